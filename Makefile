@@ -6,7 +6,8 @@ SHELL := bash
 
 # A clone that belongs to another user (as in a container) makes git refuse to answer, and go to fail with it; the
 # commit is therefore handed over here, where it may be missing.
-export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false)
+# With -trimpath, all clones on a machine share the build cache.
+export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 COMMIT := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
 LDFLAGS := -X main.commit=$(COMMIT)
 
@@ -56,8 +57,8 @@ unit: ## unit tests, quickly
 
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
-CONCURRENT := ./cmd/... ./internal/bench ./internal/config ./internal/console ./internal/node ./internal/peer/... ./internal/server \
-	./internal/store/...
+CONCURRENT := ./cmd/... ./internal/cli/bench ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
+	./internal/storage/store/...
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
 .PHONY: race
@@ -71,7 +72,7 @@ race: ## unit tests, under the race detector where there are several goroutines;
 .PHONY: purego
 purego:
 	CGO_ENABLED=0 go build ./...
-	CGO_ENABLED=0 go test -timeout 5m ./internal/store/...
+	CGO_ENABLED=0 go test -timeout 5m ./internal/storage/store/...
 
 .PHONY: sim
 sim: ## the papers' figures from the production ring, small; the whole: make sim-full

@@ -20,7 +20,7 @@ func TestEveryGoroutineIsListed(t *testing.T) {
 		if layout[dir].kind == support {
 			continue
 		}
-		name := strings.TrimPrefix(strings.TrimPrefix(dir, "internal/"), "cmd/")
+		name := shortName(dir)
 		for file, parsed := range pkg.files {
 			for _, decl := range parsed.Decls {
 				fn, ok := decl.(*ast.FuncDecl)

@@ -11,7 +11,7 @@ import (
 )
 
 // reference matches a method in ARCHITECTURE.md's table of events, with its package and its file if they follow.
-var reference = regexp.MustCompile("`(\\w+\\.\\w+)`(?: \\((?:`(internal/\\w+)`, )?(\\w+\\.go)\\))?")
+var reference = regexp.MustCompile("`(\\w+\\.\\w+)`(?: \\((?:`(internal/[\\w/]+)`, )?(\\w+\\.go)\\))?")
 
 // A newcomer finds the function that handles an event in ARCHITECTURE.md. Every method there must be in its place.
 func TestEventsAreHandledWhereArchitectureSays(t *testing.T) {

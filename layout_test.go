@@ -32,72 +32,90 @@ const (
 	support
 )
 
-// layout is the import graph: each package, its kind, and the packages of this module that it may import. Imports point
-// from higher layers to lower ones only. A new entry is a design decision.
+// layers lists the folders of internal/ from the bottom to the top. A package imports only from its own layer and from
+// lower ones.
+var layers = []string{"base", "storage", "redis", "cluster", "replica", "serving", "core", "front", "node", "sim", "cli"}
+
+// layout is the import graph: each package, its kind, and the packages of this module that it may import, by their
+// short names. A new entry is a design decision.
 var layout = map[string]struct {
 	kind kind
 	may  string
 }{
-	// Basic types that all other packages use.
-	"internal/codec":        {pure, ""},
-	"internal/ident":        {pure, ""},
-	"internal/jointoken":    {pure, "ident"},
-	"internal/slot":         {pure, "codec"},
-	"internal/sessiontoken": {pure, "codec ident slot"},
-	"internal/kv":           {pure, "codec"},
-	"internal/admin":        {pure, ""},
-	"internal/eventlog":     {pure, ""},
-	"internal/record":       {pure, "codec kv slot"},
+	"internal/base/codec":    {pure, ""},
+	"internal/base/ident":    {pure, ""},
+	"internal/base/slot":     {pure, "codec"},
+	"internal/base/admin":    {pure, ""},
+	"internal/base/eventlog": {pure, ""},
+	"internal/base/freeport": {support, ""},
 
-	// Protocols and evaluation, each a value of its own.
-	"internal/ring":            {pure, "codec ident"},
-	"internal/placement":       {pure, "ident ring slot"},
-	"internal/bootstrap":       {pure, "codec ident"},
-	"internal/registry":        {pure, "ident jointoken kv placement policy ring slot"},
-	"internal/tabletime":       {pure, ""},
-	"internal/resp":            {pure, ""},
-	"internal/lua/elementary":  {pure, ""},
-	"internal/lua":             {pure, "lua/elementary"},
-	"internal/script":          {pure, "lua resp"},
-	"internal/collection":      {pure, "codec record"},
-	"internal/rdb":             {pure, ""},
-	"internal/geo":             {pure, ""},
-	"internal/keycopy":         {pure, "rdb"},
-	"internal/hyperloglog":     {pure, ""},
-	"internal/command":         {pure, "codec collection geo hyperloglog rdb record resp script slot"},
-	"internal/command/memview": {pure, "collection command record script slot"},
-	"internal/command/manual":  {pure, "command"},
-	"internal/command/gen":     {pure, "hyperloglog rdb resp"},
-	"internal/request":         {pure, "command"},
-	"internal/policy":          {pure, "request slot"},
-	"internal/pubsub":          {pure, "codec ident"},
-	"internal/statemachine":    {pure, "codec collection command ident kv record request resp script slot"},
-	"internal/tablet":          {pure, "codec ident kv request slot statemachine tabletime"},
-	"internal/recovery":        {pure, "ident registry slot tablet"},
-	"internal/survey":          {pure, "codec ident slot tablet"},
-	"internal/wire":            {pure, "bootstrap codec ident request ring slot"},
-	"internal/membership":      {pure, "bootstrap eventlog ident jointoken kv registry ring wire"},
-	"internal/router":          {pure, "ident request slot statemachine tablet wire"},
-	"internal/quorum":          {pure, "ident tablet"},
-	"internal/core": {pure, "admin collection command eventlog ident kv membership placement policy pubsub quorum record recovery registry request resp ring router sessiontoken slot " +
-		"statemachine survey tablet tabletime wire"},
-	"internal/store/memstore": {pure, "kv"},
-	"internal/sim":            {pure, "admin command core eventlog ident kv membership placement pubsub record recovery registry request ring slot statemachine store/memstore tablet"},
+	"internal/storage/kv":              {pure, "codec"},
+	"internal/storage/store/memstore":  {pure, "kv"},
+	"internal/storage/store":           {shell, "codec kv store/journal store/badsector"}, // badsector only with the build tag testdisk
+	"internal/storage/store/journal":   {shell, "codec"},
+	"internal/storage/store/storetest": {support, "kv"},
+	"internal/storage/store/badsector": {support, ""},
 
-	// Packages that use the disk, the network or the clock.
-	"internal/store":         {shell, "codec kv store/journal store/badsector"}, // badsector only with the build tag testdisk
-	"internal/store/journal": {shell, "codec"},
-	"internal/peer":          {shell, "codec ident"},
-	"internal/server":        {shell, "admin command jointoken policy pubsub record request resp script slot"},
-	"internal/console":       {shell, ""},
-	"internal/config":        {shell, "jointoken slot"},
-	"internal/bench":         {shell, "resp"},
-	"internal/node":          {shell, "admin command config console core ident jointoken kv membership peer policy pubsub recovery registry request resp ring server slot store"},
+	"internal/redis/record":          {pure, "codec kv slot"},
+	"internal/redis/resp":            {pure, ""},
+	"internal/redis/lua/elementary":  {pure, ""},
+	"internal/redis/lua":             {pure, "lua/elementary"},
+	"internal/redis/script":          {pure, "lua resp"},
+	"internal/redis/collection":      {pure, "codec record"},
+	"internal/redis/rdb":             {pure, ""},
+	"internal/redis/geo":             {pure, ""},
+	"internal/redis/hyperloglog":     {pure, ""},
+	"internal/redis/command":         {pure, "codec collection geo hyperloglog rdb record resp script slot"},
+	"internal/redis/command/memview": {pure, "collection command record script slot"},
+	"internal/redis/command/manual":  {pure, "command"},
+	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
+	"internal/redis/request":         {pure, "command"},
 
-	// Support for tests.
-	"internal/store/storetest": {support, "kv"},
-	"internal/store/badsector": {support, ""},
-	"internal/freeport":        {support, ""},
+	"internal/cluster/jointoken":  {pure, "ident"},
+	"internal/cluster/ring":       {pure, "codec ident"},
+	"internal/cluster/placement":  {pure, "ident ring slot"},
+	"internal/cluster/bootstrap":  {pure, "codec ident"},
+	"internal/cluster/registry":   {pure, "ident jointoken kv placement policy ring slot"},
+	"internal/cluster/policy":     {pure, "request slot"},
+	"internal/cluster/pubsub":     {pure, "codec ident"},
+	"internal/cluster/wire":       {pure, "bootstrap codec ident request ring slot"},
+	"internal/cluster/membership": {pure, "bootstrap eventlog ident jointoken kv registry ring wire"},
+	"internal/cluster/peer":       {shell, "codec ident"},
+
+	"internal/replica/tabletime":    {pure, ""},
+	"internal/replica/statemachine": {pure, "codec collection command ident kv record request resp script slot"},
+	"internal/replica/tablet":       {pure, "codec ident kv request slot statemachine tabletime"},
+	"internal/replica/recovery":     {pure, "ident registry slot tablet"},
+	"internal/replica/survey":       {pure, "codec ident slot tablet"},
+
+	"internal/serving/sessiontoken": {pure, "codec ident slot"},
+	"internal/serving/router":       {pure, "ident request slot statemachine tablet wire"},
+	"internal/serving/quorum":       {pure, "ident tablet"},
+
+	"internal/core": {
+		pure,
+		`admin collection command eventlog ident kv membership placement policy pubsub quorum record recovery
+		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime wire`,
+	},
+
+	"internal/front/server":  {shell, "admin command jointoken policy pubsub record request resp script slot"},
+	"internal/front/console": {shell, ""},
+
+	"internal/node/config": {shell, "jointoken slot"},
+	"internal/node": {
+		shell,
+		`admin command config console core ident jointoken kv membership peer policy pubsub recovery registry
+		request resp ring server slot store`,
+	},
+
+	"internal/sim": {
+		pure,
+		`admin command core eventlog ident kv membership placement pubsub record recovery registry request
+		ring slot statemachine store/memstore tablet`,
+	},
+
+	"internal/cli/keycopy": {pure, "rdb"},
+	"internal/cli/bench":   {shell, "resp"},
 }
 
 // commands may import any package of the module except those for tests.
@@ -105,11 +123,11 @@ var commands = []string{"cmd/quord", "cmd/quordsim"}
 
 // confined lists the dependencies that only the named packages may import, so that each can be replaced in one place.
 var confined = map[string][]string{
-	"github.com/cockroachdb/pebble":       {"internal/store", "internal/store/journal", "internal/store/badsector"}, // the latter two use its file systems
-	"go.etcd.io/raft":                     {"internal/tablet"},
-	"github.com/knadh/koanf":              {"internal/config"},
-	"github.com/spf13":                    {"internal/config", "cmd/quord", "cmd/quordsim"},
-	"github.com/prometheus/client_golang": {"internal/console"},
+	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector"}, // the latter two use its file systems
+	"go.etcd.io/raft":                     {"internal/replica/tablet"},
+	"github.com/knadh/koanf":              {"internal/node/config"},
+	"github.com/spf13":                    {"internal/node/config", "cmd/quord", "cmd/quordsim"},
+	"github.com/prometheus/client_golang": {"internal/front/console"},
 }
 
 // maxLines is the length beyond which a file should be split.
@@ -135,11 +153,49 @@ func TestImportGraph(t *testing.T) {
 				}
 				continue
 			}
-			if !slices.Contains(strings.Fields(entry.may), strings.TrimPrefix(inside, "internal/")) {
+			if !slices.Contains(strings.Fields(entry.may), shortName(inside)) {
 				t.Errorf("%s: %s may not import %s (layout_test.go lists the allowed imports)", file, dir, inside)
 			}
 		}
 	}
+}
+
+// The folders tell a reader what a package can depend on.
+func TestImportsPointDownwards(t *testing.T) {
+	for dir, pkg := range packages(t, "internal") {
+		own := slices.Index(layers, layerOf(dir))
+		if own < 0 {
+			t.Errorf("%s lies in none of the layers %v", dir, layers)
+			continue
+		}
+		for file, imported := range pkg.imports(dir) {
+			inside, ok := strings.CutPrefix(imported, module+"/")
+			if !ok {
+				continue
+			}
+			if slices.Index(layers, layerOf(inside)) > own {
+				t.Errorf("%s imports %s, which lies in a higher layer", file, inside)
+			}
+			if layout[dir].kind == pure && layout[inside].kind != pure {
+				t.Errorf("%s is pure, and imports %s, which is not", file, inside)
+			}
+		}
+	}
+}
+
+// layerOf returns the layer of a directory below internal/.
+func layerOf(dir string) string {
+	layer, _, _ := strings.Cut(strings.TrimPrefix(dir, "internal/"), "/")
+	return layer
+}
+
+// shortName returns a package's path within its layer, or the layer's name for the package that is the layer itself.
+func shortName(dir string) string {
+	layer, rest, nested := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(dir, "internal/"), "cmd/"), "/")
+	if nested {
+		return rest
+	}
+	return layer
 }
 
 // The layout must not list packages that do not exist, nor imports that are no longer needed.
@@ -152,7 +208,9 @@ func TestLayoutNamesOnlyWhatExists(t *testing.T) {
 		}
 		used := map[string]bool{}
 		for _, imported := range there[dir].imports(dir) {
-			used[strings.TrimPrefix(imported, module+"/internal/")] = true
+			if inside, ok := strings.CutPrefix(imported, module+"/"); ok {
+				used[shortName(inside)] = true
+			}
 		}
 		for _, name := range strings.Fields(layout[dir].may) {
 			if !used[name] {

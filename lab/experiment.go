@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/lab/chart"
 	"github.com/quorddb/quord/lab/experiment"
 )

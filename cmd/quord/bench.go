@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/bench"
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/cli/bench"
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 func (a *app) bench() *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/quorddb/quord/internal/config"
 	"github.com/quorddb/quord/internal/node"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // tuneCollector limits the heap to --memory. If --memory is more than this process may use, the limit is three quarters of

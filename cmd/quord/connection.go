@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // login names a Redis server, and how to log in there.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/keycopy"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
 const (

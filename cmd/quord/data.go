@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // maxInput is the maximum size of a value that put reads from standard input. No node accepts a larger one.

@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // fakeNode is a node for tests of the command line. It replies to the commands of the subcommands and keeps strings in

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // keyspaceChange is the output of keyspace set and keyspace delete with --json.

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // Exit codes, on which scripts rely.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 )
 
 func TestMain(m *testing.M) {

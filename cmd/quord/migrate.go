@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/keycopy"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
 // migration copies the keys of a running server to another one.

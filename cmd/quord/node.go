@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/console"
+	"github.com/quorddb/quord/internal/front/console"
 	"github.com/quorddb/quord/internal/node"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // runningNode is the interface of a started node for serve.

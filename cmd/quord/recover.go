@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/node"
-	"github.com/quorddb/quord/internal/recovery"
+	"github.com/quorddb/quord/internal/replica/recovery"
 )
 
 // recoveryResult is the output of recover --dir --json.

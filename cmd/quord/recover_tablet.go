@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
 )
 
 // recoverTablet restarts one tablet of a running cluster from the replica of the node at --addr. It returns an error if

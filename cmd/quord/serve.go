@@ -11,7 +11,7 @@ import (
 	"github.com/lmittmann/tint"
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // closeWithin is the time limit for a graceful stop. After it the process ends anyway, because all acknowledged writes

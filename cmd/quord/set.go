@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // settable contains the settings that `quord set` can change in a running cluster.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
 )
 
 // maxShown is the maximum number of tablets that `quord ring` prints.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/jointoken"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/jointoken"
 )
 
 // newToken is the output of token new with --json.

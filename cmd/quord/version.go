@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/spf13/cobra"
 )
 

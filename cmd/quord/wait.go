@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
 )
 
 // waitEvery is the interval at which --wait queries the status.

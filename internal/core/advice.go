@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorddb/quord/internal/ident"
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
 // missingVoters returns the disconnected voters of a group that has no majority without them. It returns none if the

@@ -9,12 +9,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // writers keeps a fixed number of writes under way at one node.

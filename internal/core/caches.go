@@ -3,7 +3,7 @@ package core
 import (
 	"sync/atomic"
 
-	"github.com/quorddb/quord/internal/pubsub"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 )
 
 // caches collects the changed keys of the tablets that this node leads, for clients that keep values in a cache of their own

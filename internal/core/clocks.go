@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/tabletime"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/tabletime"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // observeAgain is the interval at which a quiescent tablet checks the clocks while a step of its time waits for

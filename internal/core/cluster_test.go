@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/registry"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // A client may want a write on more replicas than a majority (request.Request.Copies). The leader proposes and applies such a

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
 

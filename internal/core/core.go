@@ -7,17 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/eventlog"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/policy"
-	"github.com/quorddb/quord/internal/pubsub"
-	"github.com/quorddb/quord/internal/router"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/tabletime"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/eventlog"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/tabletime"
+	"github.com/quorddb/quord/internal/serving/router"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Now is one moment, on the monotonic clock and on the wall clock.

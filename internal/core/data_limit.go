@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // CONFIG SET maxmemory limits the data of the cluster. Replicas count once. A node knows the size of the tablets that it

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // The worker evaluates reads that other nodes send, but it also writes, sends heartbeats and runs the ring. So it

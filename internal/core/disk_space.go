@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // A node without any free disk space has to stop, because it can no longer persist its log. Two thresholds prevent

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/tablet"
 )
 
 const testMinFree = 1 << 20

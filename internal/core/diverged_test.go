@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/record"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/sim"
 )
 

@@ -3,10 +3,10 @@ package core
 import (
 	"fmt"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/pubsub"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/statemachine"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
 // events publishes the keyspace notifications of the tablets that this node leads.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/wire"
 )
 
 // Commands of 50 bytes can make each replica write megabytes. A short write must not wait for all of them, only for

@@ -3,8 +3,8 @@ package core
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
 )
 
 // The tests of whole nodes use these functions to reach states that requests and messages cannot produce.

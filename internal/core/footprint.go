@@ -1,8 +1,8 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/eventlog"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/eventlog"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // Footprint returns the size and limit of each queue and map outside of the replicas, which have a Footprint of their

@@ -3,7 +3,7 @@ package core
 import (
 	"testing"
 
-	"github.com/quorddb/quord/internal/router"
+	"github.com/quorddb/quord/internal/serving/router"
 )
 
 // Footprint counts the bytes that snapshots really occupy, without the counters.

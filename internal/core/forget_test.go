@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/registry"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // forget removes the record of removed nodes from the registry of a stopped node, as the registry itself does in time.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
 // A forged registry must not stop a node. It shows the node as removed, in its own cluster and at a later revision. A

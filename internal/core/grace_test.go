@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/tablet"
 )
 
 // The grace period starts when a node was last seen, and not when it was marked down. Otherwise each failure would

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // A new cluster has one tablet, because each further one costs CPU time for every write. The leaders split the tablets as the

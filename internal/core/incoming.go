@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // incoming is a snapshot that this node receives.

@@ -1,7 +1,7 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // Access for checkers, such as those of the simulator. They must not modify the results.

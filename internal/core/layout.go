@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // The layout tells the slot of every key. It changes when the keys of a keyspace are to be kept together, or no longer. No key

@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // leaseRead publishes a tablet's read lease, so that any goroutine can read the tablet from the local store. Until the

@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/wire"
 )
 
 // tryRead reads a key on the client's goroutine, a while from now. ok is false if the node did not allow that.

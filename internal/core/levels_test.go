@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Each level of reads keeps its promise while leaders change, nodes are killed, and the network is cut. The simulator checks it (sim.Levels).

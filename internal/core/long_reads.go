@@ -4,13 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/collection"
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // The worker evaluates most reads that other nodes send, because that is fastest, and the reads of this node's clients without a lease.

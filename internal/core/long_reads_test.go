@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // A read of a large collection, of long strings or of many keys may take long, and so may a script or LCS. The leader's worker does not

@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ring"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
 )
 
 // A node that has just started knows the replicas of its own tablets only. A lookup still names all replicas of each key.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Three nodes that start together are fully replicated as soon as copying allows. Tablets that wait for the transfer

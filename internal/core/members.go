@@ -3,10 +3,10 @@ package core
 import (
 	"errors"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // handleMembership handles the events of the node's membership.

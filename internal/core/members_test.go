@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/ring"
 	"github.com/quorddb/quord/internal/sim"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/sim"
 )
 

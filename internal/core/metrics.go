@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/router"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/router"
 )
 
 // Metrics holds a node's metrics. Each gauge of a queue comes with its limit.

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
 )
 
 // SlotOwner is the node to which cluster-aware clients send the commands on some slots.

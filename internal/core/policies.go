@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/policy"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/cluster/registry"
 )
 
 // Policies returns the policies of the keyspaces for reads and writes. Any goroutine may call it.

@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/store"
-	"github.com/quorddb/quord/internal/store/badsector"
+	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/badsector"
 )
 
 var (

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // A client that was told of an element has a promise: until it has tried to take the element, clients that began to wait later

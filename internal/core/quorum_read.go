@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/quorum"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/quorum"
 )
 
 // Reads at the level request.Quorum need no leader. A node with a replica asks others for their positions, and for the replies if

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/survey"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/survey"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // A node becomes ready once it holds every replica that placement gives it and all of them have caught up. After that,

@@ -7,15 +7,15 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/recovery"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/recovery"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // recoveringKey exists while a recovery rewrites the directory. It holds the nodes of all directories in the recovery,

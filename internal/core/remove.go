@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/survey"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/survey"
 )
 
 // errNotDown is wrapped if a silent member is not marked down yet.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/registry"
 	"github.com/quorddb/quord/internal/sim"
 )
 

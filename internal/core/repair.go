@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // A replica that finds damage in its stored data (see package tablet) is repaired with a snapshot of another replica,

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/registry"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // loseRegistry damages both copies of the registry on a stopped node, or the only one.

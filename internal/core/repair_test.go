@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/record"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 var damageSeeds = flag.Int("damage-seeds", 2, "how many worlds TestDamageAtRandom runs")

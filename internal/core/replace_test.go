@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
 )
 
 // holders returns the nodes that hold each tablet, from its leader's descriptor.

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // replicaRead lets any goroutine read a tablet from this node's replica, also if it does not lead, at the levels request.Session and

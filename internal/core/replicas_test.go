@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/sim"
 )
 

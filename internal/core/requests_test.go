@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/wire"
 )
 
 // encoded returns a command as a request of another node contains it.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/survey"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/survey"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // If a tablet of a running cluster has lost its majority for good, an operator can restart it with one remaining

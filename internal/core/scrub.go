@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Undetected damage persists, and a second replica may become damaged in the meantime. So each node continuously reads

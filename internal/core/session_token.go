@@ -3,7 +3,7 @@ package core
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/sessiontoken"
+	"github.com/quorddb/quord/internal/serving/sessiontoken"
 )
 
 // A client that changes the node takes a token along (package sessiontoken). It says up to which position the clients of the first node

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/sessiontoken"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/sessiontoken"
 )
 
 // A client can invent a token. It only makes the next read of each tablet ask the leader: after that, the node's replica answers session

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // An operator can ask any node to split a tablet. That node asks the leader again and again, with a read without keys: the

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/wire"
 )
 
 // split splits a tablet through a node.

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/survey"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/survey"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/tabletime"
 )
 
 // A node whose kernel does not report a synchronised clock restarts after hours without writes. The time of its tablets

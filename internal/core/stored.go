@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // storedCommand asks the leader which replicas have the log on disk up to a position (WAIT).

@@ -1,10 +1,10 @@
 package core
 
 import (
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // Splits create new tablets while the cluster runs. The log of a tablet alone decides about its split; all that a node

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // tickQueue is a heap of tablets by the time of their group's next tick. A quiescent group has no tick, so an idle node

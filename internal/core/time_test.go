@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tabletime"
 )
 
 // A cluster that was switched off corrects its time before it accepts the first write. A key with a TTL that is written

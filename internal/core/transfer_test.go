@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/kv"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // newBehind returns a node with a number of tablets. The disks of all others are behind for ever.

@@ -3,9 +3,9 @@ package core
 import (
 	"slices"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/pubsub"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Turn holds the effects of the events since the last turn. The package comment says how to carry them out.

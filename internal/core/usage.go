@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/collection"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/survey"
-	"github.com/quorddb/quord/internal/tablet"
-	"github.com/quorddb/quord/internal/wire"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/survey"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // usage measures how much clients use a tablet.

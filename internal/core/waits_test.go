@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/slot"
 )
 
 // A client that waits for data gets it as soon as it is there, wherever the client, the producer and the leader are.

@@ -7,14 +7,14 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/ring"
-	"github.com/quorddb/quord/internal/server"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // backend implements server.Backend for the client sessions.

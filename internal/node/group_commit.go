@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // A node without others syncs each write before it replies, and the clients that wait for a reply send their next write soon after it. If

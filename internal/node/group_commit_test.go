@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // While the worker waits for a sync, reads go on, and writes wait for the next one, in their order.

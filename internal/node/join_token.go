@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/jointoken"
-	"github.com/quorddb/quord/internal/registry"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // firstToken makes the first join token of a new cluster, and writes it to the data directory. If an earlier start was

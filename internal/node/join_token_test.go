@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/jointoken"
-	"github.com/quorddb/quord/internal/peer"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // newReachableMachine returns a machine whose peer address other machines can reach, so that it asks for join tokens.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/server"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/front/server"
 )
 
 // Keyspaces implements server.Backend.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/quorddb/quord/internal/config"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // listeners holds the node's addresses. They are bound before anything is written, so that an address in use is detected first.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/console"
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // eventTimeout is the timeout for events that should happen soon.

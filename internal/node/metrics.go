@@ -1,9 +1,9 @@
 package node
 
 import (
-	"github.com/quorddb/quord/internal/console"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/server"
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/server"
 )
 
 func (n *Node) consoleConfig() console.Config {

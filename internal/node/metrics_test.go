@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/console"
+	"github.com/quorddb/quord/internal/front/console"
 )
 
 // Dashboards and alerts need the latency of commands, and each queue with its limit. If the page cannot be parsed, they

@@ -15,17 +15,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/config"
-	"github.com/quorddb/quord/internal/console"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/peer"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/peer"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/ring"
-	"github.com/quorddb/quord/internal/server"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // Node is a running node.

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/peer"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/peer"
-	"github.com/quorddb/quord/internal/pubsub"
-	"github.com/quorddb/quord/internal/registry"
 )
 
 // peerHandler passes the events of connections to the worker, and to the publisher.

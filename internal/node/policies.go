@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/policy"
-	"github.com/quorddb/quord/internal/registry"
 )
 
 // Policies implements server.Backend.

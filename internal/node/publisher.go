@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/peer"
-	"github.com/quorddb/quord/internal/pubsub"
-	"github.com/quorddb/quord/internal/resp"
-	"github.com/quorddb/quord/internal/server"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/peer"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/pubsub"
 )
 
 // gets reads the elements of messages or confirmations.

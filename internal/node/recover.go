@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/recovery"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/replica/recovery"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // Survivors are the data directories of stopped nodes after the permanent loss of a majority. While they are open, no

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // Two processes never use the same directory. The second one gets an error that says why, and the first one is not

@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/peer"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/peer"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // ambushFaults strike at critical moments: during a change of replicas, or again before the cluster has recovered.

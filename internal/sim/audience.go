@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/pubsub"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 )
 
 // audience is a set of clients that subscribe and publish through all nodes, and checks the promises of package pubsub:

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // A client whose BLPOP or BZPOPMIN finds nothing does the same as a session (package server): it asks the leader to tell it when

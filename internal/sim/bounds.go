@@ -3,8 +3,8 @@ package sim
 import (
 	"errors"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (

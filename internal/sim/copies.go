@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
 // copyFaults run a node on a directory that lacks some of its writes, or run it twice. No second fault happens

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // damageFaults damage stored data. Such a fault begins only in a calm period, and not before all earlier damage is

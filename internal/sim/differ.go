@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // differFaults make one replica evaluate a command differently than the others. No other fault happens meanwhile: until it

@@ -1,8 +1,8 @@
 package sim
 
 import (
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/store/memstore"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memstore"
 )
 
 // Disk is a machine's disk: a store that outlives the processes and can lose power.

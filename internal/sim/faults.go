@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // harmed runs a world without faults and calls harm ten seconds after the clients' start, to cause a violation that the

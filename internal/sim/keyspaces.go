@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/slot"
 )
 
 // gather keeps the keys of a few clients together in one slot, or ends that. Most of these keys do not exist yet, but clients

@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/quorddb/quord/internal/tablet"
+import "github.com/quorddb/quord/internal/replica/tablet"
 
 // A leader serves reads alone while its lease lasts, because no other replica can be elected until then. So when a
 // replica leads in a later term, no older lease may still be valid, and a deposed leader must not get a new one. The

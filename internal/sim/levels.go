@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // Levels is a set of clients that increment counters, and read them at all levels. It checks the promises:

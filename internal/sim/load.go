@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // Load is a set of clients. Each sends one request after the other and records the results.

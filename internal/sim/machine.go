@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // format is the newest format of entries and records, for a new cluster's settings.

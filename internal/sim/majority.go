@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // majorities records, for each group, whether a majority of its voters is up and whether it has a leader.

@@ -3,9 +3,9 @@ package sim
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // memberFaults change the cluster's members. Each begins while the cluster is settled, so that a tablet loses at most

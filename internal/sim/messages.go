@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/pubsub"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 )
 
 // hubTick is the interval at which a process gives its pubsub.Hub the time.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
 // created returns how many replicas each tablet has had so far, and the nodes that hold the present ones. Ids of replicas

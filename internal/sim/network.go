@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/pubsub"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 )
 
 // network connects the machines. Two processes share one connection, which delivers frames in order, like that of

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/quorddb/quord/internal/command"
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // A pair consists of two keys of one slot. Commands on both are atomic: no client may see half of one. A pair is named

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/eventlog"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/eventlog"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/membership"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Process is a node that runs on a machine. It takes turns like the worker of package node: while it waits for the

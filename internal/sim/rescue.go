@@ -3,10 +3,10 @@ package sim
 import (
 	"encoding/binary"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/recovery"
+	"github.com/quorddb/quord/internal/replica/recovery"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // rescue recovers the cluster from its disks. All machines lose power during writes, one of them for good, and the

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // ringWatch checks Zave's invariant on the ring while her operating assumption holds: nodes fail one at a time, so that

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // Call is a client's request of one or several commands, sent to one process.

@@ -10,14 +10,14 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/ring"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 func itoa(n int) string    { return strconv.Itoa(n) }

@@ -1,9 +1,9 @@
 package sim
 
 import (
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // overlaps checks that a process has no other replica with one of the slots of a replica. Both would write the same keys.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // Story runs directed cases in one world, one command after the other. Machines are n0, n1, ...; `let NAME leader KEY`

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // In the golden story of an interrupted change of replicas, the leader's power fails. Here the power of each

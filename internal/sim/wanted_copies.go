@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/quorddb/quord/internal/kv"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // With Options.Copies, clients want some of their writes on all replicas (request.Request.Copies). The disks must have them when the

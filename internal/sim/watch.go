@@ -7,11 +7,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/tablet"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // watch checks every process after each of its turns: at most one leader in a term; no lease beside a later leader; one

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // Workers are clients that take jobs from a list with BLPOP, and producers that add them. Each job must be taken once, and soon.

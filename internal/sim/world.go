@@ -8,11 +8,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/pubsub"
-	"github.com/quorddb/quord/internal/registry"
-	"github.com/quorddb/quord/internal/slot"
 )
 
 // Config configures a world. The zero value of a field means its default.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/ring"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Balance measures how evenly tablets are distributed over nodes: Dynamo (SOSP 2007), figure 8. Both presets use

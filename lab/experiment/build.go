@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // random returns the random source for one ring of an experiment.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Churn measures lookups while nodes join and leave: ToN 2003, table III. As in the paper, joins and departures are

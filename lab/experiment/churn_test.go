@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // probed runs a world and checks ownership after every event, at and directly after the tokens that have recently

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Failures measures lookups immediately after many nodes have died at once, before any node has noticed: ToN 2003,

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Join measures the cost of adding one node to a settled ring, or of removing one: SIGCOMM 2001, theorems 1 and 3.

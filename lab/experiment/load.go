@@ -3,7 +3,7 @@ package experiment
 import (
 	"fmt"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Load measures the number of keys that each node owns: SIGCOMM 2001, figures 8 and 9; theorem 1.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Paths measures the number of nodes that a lookup asks in a converged ring: SIGCOMM 2001, figure 10; theorem 2.

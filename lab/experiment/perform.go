@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // performer performs single steps of tiny rings with the production rules. It restores the members that the step reads

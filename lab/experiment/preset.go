@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/placement"
-	"github.com/quorddb/quord/internal/ring"
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Preset selects the configuration of the measured rings.

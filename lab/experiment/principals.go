@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // ledger maintains Zave's invariant of a large ring incrementally. For each member it counts the neighbouring list

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/quorddb/quord/internal/ident"
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // Stretch measures the duration of a lookup relative to one round trip to the node found: ToN 2003, table IV. Nodes are

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/ring"
+	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // ToN 2003, table IV, on a smaller ring: recursive lookups take about half the time of iterative ones, and close

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/test/cluster"
 )
 

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/store"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/test/cluster"
 )
 

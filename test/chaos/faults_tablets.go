@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorddb/quord/internal/slot"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/test/workload"
 )
 

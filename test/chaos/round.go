@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/links"
 	"github.com/quorddb/quord/test/workload"

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/freeport"
 )
 
 // Config describes a cluster.

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 )
 
 // The intervals for polling a page and a status. A status costs a process.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command/gen"
+	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/test/cluster"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/keycopy"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // SCAN may return a key twice. The second comparison must see the entries that the first one has written.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // newerDocs lists commands whose syntax Redis 7.2 describes in another way than the installed redis-server 7.0, or to which

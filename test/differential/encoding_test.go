@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/command/memview"
+	"github.com/quorddb/quord/internal/redis/command/memview"
 )
 
 // Tools that choose a way to read a value by its encoding find that of Redis.

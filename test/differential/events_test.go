@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/gen"
-	"github.com/quorddb/quord/internal/command/memview"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // Programs that watch keys through keyspace notifications get the events of Redis, in its order.

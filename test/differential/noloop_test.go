@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // forgetAll tells a client to forget all keys. A node sends it when it may have missed a message of another node.

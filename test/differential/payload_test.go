@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/rdb"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // texts returns n different random texts. Numbers at the limits of the encodings and long texts occur among them.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 const (

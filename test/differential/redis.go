@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/gen"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/test/cluster"
 )
 

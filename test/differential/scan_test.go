@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/memview"
-	"github.com/quorddb/quord/internal/record"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // KEYS and SCAN with a pattern return the same keys as Redis.

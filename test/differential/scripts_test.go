@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/memview"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // Scripts written for Redis get the same results, errors and effects in Quord. The files in testdata/scripts contain one

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/command/memview"
+	"github.com/quorddb/quord/internal/redis/command/memview"
 )
 
 // Weights that are texts sort as in Redis. The random sequences cannot have them: Redis gives no order to equal weights.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/manual"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/manual"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // newer lists commands of Redis 7.2 to 8.0 and of Valkey 9 that Quord has and the installed redis-server 7.0 lacks.

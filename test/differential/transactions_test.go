@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/command/gen"
-	"github.com/quorddb/quord/internal/resp"
+	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
 )
 

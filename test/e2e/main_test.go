@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 )
 
 // eventTimeout is the time limit for data that should arrive soon: 3 MiB over a lossy link took 3 s on a busy machine.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/bench"
+	"github.com/quorddb/quord/internal/cli/bench"
 )
 
 // Collections have small ones, with the number of elements below, and one large one of each kind.

@@ -13,7 +13,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/test/cluster"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorddb/quord/internal/admin"
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )

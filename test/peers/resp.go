@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/bench"
+	"github.com/quorddb/quord/internal/cli/bench"
 )
 
 // resp measures a server that speaks the Redis protocol with the load generator of `quord bench`.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/freeport"
+	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/test/cluster"
 )
 

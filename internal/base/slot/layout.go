@@ -1,0 +1,195 @@
+package slot
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/quorddb/quord/internal/base/codec"
+)
+
+// Keyspace names a set of keys: those with a prefix, in every database, or all keys of one database.
+type Keyspace struct {
+	Prefix string `json:"prefix"`
+	// Database is the number of the database if Prefix is empty.
+	Database uint8 `json:"db"`
+}
+
+// String returns the name of the keyspace in messages.
+func (k Keyspace) String() string {
+	if k.Prefix == "" {
+		return "database " + strconv.Itoa(int(k.Database))
+	}
+	return "prefix " + strconv.Quote(k.Prefix)
+}
+
+// Slot returns the slot in which the keys are if they are kept together.
+func (k Keyspace) Slot() uint16 {
+	if k.Prefix == "" {
+		return Of(strconv.AppendUint(nil, uint64(k.Database), 10))
+	}
+	return crc16(tag([]byte(k.Prefix))) % Count
+}
+
+// Holds reports whether a key belongs to the keyspace.
+func (k *Keyspace) Holds(database uint8, key []byte) bool {
+	if k.Prefix == "" {
+		return k.Database == database
+	}
+	return len(key) >= len(k.Prefix) && string(key[:len(k.Prefix)]) == k.Prefix
+}
+
+// Bounds of a Layout. It is in the head of every tablet, which is written with each batch of entries.
+const (
+	MaxKept     = 64
+	MaxKeptSize = 1024 // bytes of all prefixes
+)
+
+// Layout tells the slot of every key: that of its keyspace, if the keys of this are kept together, and otherwise that of
+// Redis Cluster. It is immutable. The nil Layout keeps none together, and has version 0.
+type Layout struct {
+	// Version increases with each change.
+	Version uint64 `json:"version"`
+	// Kept are the keyspaces whose keys are kept together: longer prefixes before shorter ones, then databases. A key belongs
+	// to the first one that holds it.
+	Kept []Keyspace `json:"kept"`
+	// Next replaces Kept after a change that is under way (Changing). Until then, keys that get another slot are not served.
+	Next     []Keyspace `json:"next,omitempty"`
+	Changing bool       `json:"changing,omitempty"`
+}
+
+// Number returns the version, and 0 for nil.
+func (l *Layout) Number() uint64 {
+	if l == nil {
+		return 0
+	}
+	return l.Version
+}
+
+// Slot returns the slot of a key in a database.
+func (l *Layout) Slot(database uint8, key []byte) uint16 {
+	if l == nil || len(l.Kept) == 0 {
+		return Of(key)
+	}
+	return SlotIn(l.Kept, database, key)
+}
+
+// Moves reports whether a change that is under way gives the key another slot.
+func (l *Layout) Moves(database uint8, key []byte) bool {
+	return l != nil && l.Changing && SlotIn(l.Kept, database, key) != SlotIn(l.Next, database, key)
+}
+
+// Keeps reports whether the keys of a database are kept together, or may soon be. Such a database cannot be exchanged.
+func (l *Layout) Keeps(database uint8) bool {
+	keeps := func(k Keyspace) bool { return k.Prefix == "" && k.Database == database }
+	return l != nil && (slices.ContainsFunc(l.Kept, keeps) || slices.ContainsFunc(l.Next, keeps))
+}
+
+// SlotIn returns the slot of a key if these keyspaces are kept together.
+func SlotIn(kept []Keyspace, database uint8, key []byte) uint16 {
+	for i := range kept {
+		if k := &kept[i]; k.Holds(database, key) {
+			return k.Slot()
+		}
+	}
+	return Of(key)
+}
+
+// With returns the keyspaces in their order after one was added or removed.
+func With(kept []Keyspace, k Keyspace, together bool) []Keyspace {
+	next := slices.DeleteFunc(slices.Clone(kept), func(o Keyspace) bool { return o == k })
+	if !together {
+		return next
+	}
+	at, _ := slices.BinarySearchFunc(next, k, Keyspace.Compare)
+	return slices.Insert(next, at, k)
+}
+
+// Compare orders keyspaces: longer prefixes before shorter ones, then databases. So of all that hold a key, the first one is the
+// most specific.
+func (k Keyspace) Compare(o Keyspace) int {
+	if len(k.Prefix) != len(o.Prefix) {
+		return len(o.Prefix) - len(k.Prefix)
+	}
+	if k.Prefix != o.Prefix {
+		return strings.Compare(k.Prefix, o.Prefix)
+	}
+	return int(k.Database) - int(o.Database)
+}
+
+// CheckKept returns an error if a Layout cannot have these keyspaces. Lists of other policies have the same bounds.
+func CheckKept(kept []Keyspace) error {
+	size := 0
+	for i, k := range kept {
+		size += len(k.Prefix)
+		if !utf8.ValidString(k.Prefix) {
+			return fmt.Errorf("%s: want UTF-8", k)
+		}
+		if k.Database >= 16 || k.Prefix != "" && k.Database != 0 {
+			return fmt.Errorf("%s with database %d: want a prefix, or a database from 0 to 15", k, k.Database)
+		}
+		if i > 0 && kept[i-1].Compare(k) >= 0 {
+			return fmt.Errorf("%s is listed twice or out of order", k)
+		}
+	}
+	if len(kept) > MaxKept || size > MaxKeptSize {
+		return fmt.Errorf("%d keyspaces with prefixes of %d bytes: want at most %d and %d", len(kept), size, MaxKept, MaxKeptSize)
+	}
+	return nil
+}
+
+// AppendKept appends encoded keyspaces: their number (uvarint), then for each its database (1 byte) and its prefix (length as
+// uvarint, bytes).
+func AppendKept(dst []byte, kept []Keyspace) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(kept)))
+	for _, k := range kept {
+		dst = codec.AppendBlob(append(dst, k.Database), []byte(k.Prefix))
+	}
+	return dst
+}
+
+// DecodeKept decodes the output of AppendKept. It makes r fail if a Layout cannot have these keyspaces.
+func DecodeKept(r *codec.Reader) []Keyspace {
+	var kept []Keyspace
+	for range r.Count(2) {
+		kept = append(kept, Keyspace{Database: r.Byte(), Prefix: string(r.Blob())})
+	}
+	if r.Failed() || CheckKept(kept) != nil {
+		r.Fail()
+		return nil
+	}
+	return kept
+}
+
+// Append appends the encoded layout: the version, then 1 during a change and otherwise 0, both as uvarint, then the keyspaces
+// (AppendKept), and during a change the next ones. Nothing follows version 0, which is that of nil.
+func (l *Layout) Append(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, l.Number())
+	if l.Number() == 0 {
+		return dst
+	}
+	if !l.Changing {
+		return AppendKept(append(dst, 0), l.Kept)
+	}
+	return AppendKept(AppendKept(append(dst, 1), l.Kept), l.Next)
+}
+
+// DecodeLayout decodes the output of Append. The caller checks r for a failure.
+func DecodeLayout(r *codec.Reader) *Layout {
+	l := &Layout{Version: r.Uvarint()}
+	if l.Version == 0 {
+		return nil
+	}
+	changing := r.Byte()
+	l.Kept, l.Changing = DecodeKept(r), changing == 1
+	if l.Changing {
+		l.Next = DecodeKept(r)
+	}
+	if changing > 1 {
+		r.Fail()
+	}
+	return l
+}

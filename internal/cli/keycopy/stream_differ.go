@@ -1,0 +1,205 @@
+package keycopy
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// maxPayload bounds the uncompressed size of a payload that is compared. Larger ones count as different.
+const maxPayload = 64 << 20
+
+// samePayload reports whether two payloads of DUMP hold equal streams. The same stream has several payloads.
+func samePayload(a, b string) bool {
+	if a == b {
+		return true
+	}
+	x, errX := rdb.Parse([]byte(a), maxPayload)
+	y, errY := rdb.Parse([]byte(b), maxPayload)
+	return errX == nil && errY == nil && x.Kind == rdb.Stream && y.Kind == rdb.Stream && slices.EqualFunc(buildOf(x), buildOf(y), sameWords)
+}
+
+// buildOf returns the commands that build a stream, as streamReader does. The times of deliveries are missing.
+func buildOf(v *rdb.Value) (build [][]string) {
+	for e := range v.Entries() {
+		words := []string{"XADD", formatID(e.ID)}
+		for _, field := range e.Fields {
+			words = append(words, string(field))
+		}
+		build = append(build, words)
+	}
+	s := v.Stream()
+	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
+	for _, g := range s.Groups {
+		name := string(g.Name)
+		build = append(build, []string{"XGROUP", "CREATE", name, formatID(g.Last), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)})
+		for _, c := range g.Consumers {
+			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, string(c.Name)})
+		}
+		for _, p := range g.Pending {
+			consumer := ""
+			if p.Consumer >= 0 {
+				consumer = string(g.Consumers[p.Consumer].Name)
+			}
+			build = append(build, []string{
+				"XCLAIM", name, consumer, "0", formatID(p.ID), "IDLE", "", "RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",
+			})
+		}
+	}
+	return build
+}
+
+// sameWords reports whether two commands build the same part of a stream. The time since a delivery does not matter. Older versions
+// of Redis lack the counters at the end of XSETID and XGROUP.
+func sameWords(a, b []string) bool {
+	switch a[0] {
+	case "XCLAIM":
+		const idle = 6
+		return len(a) == len(b) && slices.Equal(a[:idle], b[:idle]) && slices.Equal(a[idle+1:], b[idle+1:])
+	case "XSETID", "XGROUP":
+		n := min(len(a), len(b))
+		return slices.Equal(a[:n], b[:n])
+	}
+	return slices.Equal(a, b)
+}
+
+// cursor goes through the commands that build a stream.
+type cursor struct {
+	words []string // the present command; nil at the end
+	next  func() ([]string, error, bool)
+}
+
+func (c *cursor) advance() (err error) {
+	c.words, err, _ = c.next() // words is nil at the end
+	return err
+}
+
+func (c *cursor) isEntry() bool {
+	return len(c.words) > 0 && c.words[0] == "XADD" && c.words[1] != "MAXLEN"
+}
+
+// id returns the ID of an entry. Everything after the entries has the largest ID.
+func (c *cursor) id() rdb.StreamID {
+	if c.isEntry() {
+		return parseID(c.words[1])
+	}
+	return rdb.StreamID{Time: math.MaxUint64, Number: math.MaxUint64}
+}
+
+// mergeStream reads a stream from both servers at the same time, and writes only the differences. It returns false if no command can
+// do so; then the stream has to be written as a whole.
+func (d *Differ) mergeStream(ctx context.Context, k *Key) (bool, error) {
+	var from, to cursor
+	var stop func()
+	from.next, stop = iter.Pull2(d.From.build(ctx, k.Name))
+	defer stop()
+	to.next, stop = iter.Pull2(d.To.build(ctx, k.Name))
+	defer stop()
+	if err := errors.Join(from.advance(), to.advance()); err != nil {
+		return false, err
+	}
+	if ok, err := d.mergeEntries(ctx, k, &from, &to); !ok || err != nil {
+		return false, err
+	}
+	for !d.large.changed && (from.words != nil || to.words != nil) {
+		d.large.changed = from.words == nil || to.words == nil || !sameWords(from.words, to.words)
+		if err := errors.Join(from.advance(), to.advance()); err != nil {
+			return false, err
+		}
+	}
+	if !d.large.changed {
+		return true, nil
+	}
+	return true, d.renewGroups(ctx, k)
+}
+
+// mergeEntries removes the entries that only To has, and adds the latest ones of From. It returns false if another entry is missing
+// or differs, because XADD adds only at the end.
+func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bool, error) {
+	if from.isEntry() && compareIDs(to.id(), from.id()) < 0 { // From was trimmed
+		d.large.changed = true
+		if err := d.Writer.do(ctx, k, "XTRIM", k.Name, "MINID", from.words[1]); err != nil {
+			return false, err
+		}
+		for compareIDs(to.id(), from.id()) < 0 {
+			if err := to.advance(); err != nil {
+				return false, err
+			}
+		}
+	}
+	deleted, added := false, false
+	for from.isEntry() || to.isEntry() {
+		var err error
+		switch order := compareIDs(from.id(), to.id()); {
+		case order > 0:
+			deleted, d.large.changed = true, true
+			err = errors.Join(d.Writer.do(ctx, k, "XDEL", k.Name, to.words[1]), to.advance())
+		case order < 0:
+			if to.isEntry() || to.words == nil {
+				return false, nil
+			}
+			entry := &Key{Database: k.Database, Name: k.Name, Type: Stream, Build: [][]string{from.words}, More: true}
+			if !added { // To may know a later ID, because From had added the entry while it was read
+				if len(to.words) > 5 && compareIDs(from.id(), parseID(to.words[5])) <= 0 {
+					return false, nil // XSETID refuses an ID before the largest deleted one
+				}
+				entry.Build = [][]string{{"XSETID", before(from.words[1])}, from.words}
+			}
+			added, d.large.changed = true, true
+			err = errors.Join(d.Writer.Write(ctx, entry), from.advance())
+		case !slices.Equal(from.words, to.words):
+			return false, nil
+		default:
+			err = errors.Join(from.advance(), to.advance())
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return !deleted || !slices.Contains(from.words, "0-0"), nil // XSETID cannot reset the largest deleted ID to 0-0
+}
+
+// renewGroups writes the counters, the consumer groups and the pending entries of a stream again.
+func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
+	to := streamReader{ask: d.To.Ask, key: *k}
+	groups, err := to.describe(ctx, "XINFO", "GROUPS", k.Name)
+	if err != nil && !errors.Is(err, errGone) {
+		return err
+	}
+	for _, g := range groups {
+		if err := d.Writer.do(ctx, k, "XGROUP", "DESTROY", k.Name, g["name"]); err != nil {
+			return err
+		}
+	}
+	from := streamReader{ask: d.From.Ask, key: *k, count: firstElements, yield: func(k *Key) error { return d.Writer.Write(ctx, k) }}
+	from.key.More, from.key.Elements = true, nil
+	if err := from.state(ctx); !errors.Is(err, errGone) {
+		return err
+	}
+	return nil
+}
+
+// build yields the commands that build a stream, or an error.
+func (r *Reader) build(ctx context.Context, name string) iter.Seq2[[]string, error] {
+	return func(yield func([]string, error) bool) {
+		all, err := r.describe(ctx, []string{name})
+		if err == nil && len(all) == 1 && all[0].key.Type == Stream {
+			_, err = r.readStream(ctx, &all[0], func(k *Key) error {
+				for _, words := range k.Build {
+					if !yield(words, nil) {
+						return ErrSkip
+					}
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}

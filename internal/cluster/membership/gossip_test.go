@@ -1,0 +1,57 @@
+package membership
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+)
+
+// All nodes announce a new registry revision within moments. A node must fetch it from one of them only. If it asked
+// each, a large cluster in which nodes come and go would do little else.
+func TestOneIsAskedForANewRegistry(t *testing.T) {
+	w := newWorld(t, 5)
+	n := w.nodes[4]
+	w.run(time.Second)
+	asked := func() (asked []ident.NodeID) {
+		n.out.BeforeSync(func(to ident.NodeID, frame []byte) {
+			if err := wire.Each(frame, func(m any) error {
+				if _, ok := m.(wire.RegistryRequest); ok {
+					asked = append(asked, to)
+				}
+				return nil
+			}); err != nil {
+				t.Fatal(err)
+			}
+		})
+		return asked
+	}
+	hear := func(revision uint64, from ...*node) []ident.NodeID {
+		for _, o := range from {
+			n.Receive(o.id, &wire.NodeStatus{Revision: revision})
+		}
+		return asked()
+	}
+	n.FetchChanged(w.nodes[2].id)
+	if got := asked(); !slices.Equal(got, []ident.NodeID{w.nodes[2].id}) {
+		t.Errorf("after its own change of the registry, the node asked %v and not the leader", got)
+	}
+	newer := n.Registry().Revision() + 1
+	if got := hear(newer, w.nodes[:4]...); !slices.Equal(got, []ident.NodeID{w.nodes[0].id}) {
+		t.Errorf("with a newer registry on four nodes: asked %v", got)
+	}
+	n.At(w.now + askAgain/2)
+	if got := hear(newer, w.nodes[2]); len(got) != 0 {
+		t.Errorf("while it waits for an answer: asked %v", got)
+	}
+	n.At(w.now + 2*askAgain)
+	if got := hear(newer, w.nodes[3]); len(got) != 1 {
+		t.Errorf("after no answer: asked %v", got)
+	}
+	n.At(w.now + time.Second)
+	if got := hear(newer-1, w.nodes[:4]...); len(got) != 0 {
+		t.Errorf("without a newer registry: asked %v", got)
+	}
+}

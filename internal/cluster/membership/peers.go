@@ -1,0 +1,138 @@
+package membership
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+)
+
+// peer is the state of another node, member or not, that outlives its connections.
+type peer struct {
+	since time.Duration // when the connection began or ended
+	seen  time.Duration // when this node, or a member that reports to it, was last connected to the node
+	// downSince is when the node was lost, as far as this node knows. It is 0 unless the registry marks the node down.
+	downSince  time.Duration
+	knowsToken bool // the node has proved that it knows this node's join token; unset for members
+
+	process      Process // the connected process, or the last one; Synced as in its latest frame
+	accountsSent uint64  // the value of rollbackGuard.version up to which accounts were sent to the node
+}
+
+// peer returns the state of a node, and creates it if there is none.
+func (m *Membership) peer(id ident.NodeID) *peer {
+	p := m.peers[id]
+	if p == nil {
+		p = &peer{since: m.now}
+		m.peers[id] = p
+	}
+	return p
+}
+
+// PeerUp reports that a process of a node has connected. wall is its wall clock in milliseconds since 1970, or 0.
+func (m *Membership) PeerUp(id ident.NodeID, process Process, wall int64, inCluster bool) {
+	m.mergeReports()
+	m.guard.acceptedByPeer = true
+	if m.IsMember(id) {
+		m.mergeAccount(id, accountOf(process))
+		if a := m.guard.accounts[id]; a.regressed(process) {
+			m.sendAccount(id, id, a)
+		}
+	}
+	p := m.peer(id)
+	p.since, p.process, p.accountsSent = m.now, process, 0
+	n := Node{Boot: process.Boot, Status: &wire.NodeStatus{Wall: wall}}
+	if wall != 0 {
+		n.StatusAt = m.now
+	}
+	m.View = m.withNode(id, &n)
+	if v := m.bootstrap.voter; v != nil {
+		v.Connected(id, inCluster)
+	}
+	if m.ring != nil {
+		m.ring.NodeUp(m.now, id)
+		m.drainRing()
+	}
+	m.StatusSoon()
+	m.emit(NodeUp{id})
+}
+
+// PeerDown reports that the connection to a node has ended.
+func (m *Membership) PeerDown(id ident.NodeID) {
+	if !m.Live(id) {
+		return
+	}
+	m.mergeReports()
+	m.peer(id).since = m.now
+	m.View = m.withNode(id, nil)
+	if v := m.bootstrap.voter; v != nil {
+		v.Disconnected(id)
+	}
+	if m.ring != nil {
+		m.ring.NodeDown(m.now, id)
+		m.drainRing()
+	}
+	if !m.IsMember(id) {
+		delete(m.peers, id)
+	}
+	m.StatusSoon() // the status lists the members that this node misses
+	m.emit(NodeDown{id})
+}
+
+// connected returns the identifiers of all connected nodes in order, members or not.
+func (m *Membership) connected() []ident.NodeID {
+	ids := slices.SortedFunc(maps.Keys(m.nodes), ident.NodeID.Compare)
+	return slices.DeleteFunc(ids, func(id ident.NodeID) bool { return id == m.self })
+}
+
+// StatusSoon brings the next status message forward, because there is news for the other members.
+func (m *Membership) StatusSoon() { m.statusAt = min(m.statusAt, m.now+statusDelay) }
+
+// StatusDue reports whether it is time for SendStatus.
+func (m *Membership) StatusDue() bool { return m.now >= m.statusAt }
+
+// SendStatus sends this node's status to all connected members. SendStatus itself adds the parts that concern the
+// membership.
+func (m *Membership) SendStatus(s *wire.NodeStatus) {
+	m.statusAt = m.NextPeriod(statusEvery)
+	s.Revision, s.Disconnected = m.Registry().Revision(), m.disconnected()
+	m.View = m.withNode(m.self, &Node{Boot: m.cfg.Boot, Status: s})
+	for _, id := range m.Others() {
+		m.out.Add(id, false, s)
+	}
+	m.mergeReports()
+	m.gossipAccounts(m.Members())
+}
+
+// handleStatus handles another member's status.
+func (m *Membership) handleStatus(from ident.NodeID, s *wire.NodeStatus) {
+	n, ok := m.Node(from)
+	if !ok {
+		return
+	}
+	n.Status, n.StatusAt = s, m.now
+	m.View = m.withNode(from, &n)
+	if s.Revision > m.Registry().Revision() {
+		m.FetchNewer(from)
+	}
+}
+
+// handleStranger handles the status of a node that the registry does not list. The node may have been removed so long
+// ago that the registry has forgotten it. It receives the registry, learns of its removal and stops. Or this node was
+// away for so long that no member it knows is left. It then asks the stranger for a newer registry, if it believes it.
+func (m *Membership) handleStranger(from ident.NodeID, s *wire.NodeStatus) {
+	switch {
+	case m.Registry() == nil:
+	case s.Revision < m.Registry().Revision():
+		m.sendRegistry(from)
+	case s.Revision == m.Registry().Revision() || len(m.Others()) > 0:
+	case m.believes(from):
+		m.FetchNewer(from)
+	case m.gossip.distrusted != from:
+		m.gossip.distrusted = from
+		m.log.Warn("an unknown node has a newer list of the members, which is ignored. If all members that this node knew were replaced, "+
+			"start it again with a join token", "node", from)
+	}
+}

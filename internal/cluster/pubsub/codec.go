@@ -1,0 +1,193 @@
+package pubsub
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/quorddb/quord/internal/base/codec"
+)
+
+// frameKind is the first byte of a frame.
+type frameKind byte
+
+const (
+	kindWhole frameKind = 0x80 + iota
+	kindChange
+	kindKnown
+	kindMessage
+	kindReceived
+	kindQuestion
+	kindAnswer
+)
+
+// IsFrame reports whether a frame between nodes belongs to this package.
+func IsFrame(frame []byte) bool { return len(frame) > 0 && frame[0] >= byte(kindWhole) }
+
+// Frame is a decoded frame of another node, for Hub.Receive.
+type Frame any
+
+type (
+	whole struct {
+		number   uint64
+		patterns map[string]struct{}
+		channels map[uint64]struct{}
+	}
+	changes struct {
+		from, to uint64
+		list     []change
+	}
+	known struct {
+		number uint64
+		again  bool
+	}
+	message struct {
+		number uint64
+		size   int // of the frame
+		Message
+	}
+	received struct {
+		first   uint64
+		clients []uint64
+	}
+	question struct {
+		ticket uint64
+		text   []byte
+	}
+	answer question
+)
+
+// ErrDamaged is returned by Decode for malformed frames.
+var ErrDamaged = errors.New("pubsub: damaged frame")
+
+// Decode decodes a frame. The result refers to it. Decoding needs no Hub, and takes a while for a node with many
+// subscriptions.
+func Decode(frame []byte) (Frame, error) {
+	if len(frame) == 0 {
+		return nil, ErrDamaged
+	}
+	r := codec.NewReader(frame[1:])
+	var f Frame
+	switch frameKind(frame[0]) {
+	case kindWhole:
+		w := &whole{number: r.Uvarint(), patterns: map[string]struct{}{}}
+		for range r.Count(1) {
+			w.patterns[string(r.Blob())] = struct{}{}
+		}
+		hashes := r.Rest()
+		if len(hashes)%8 != 0 {
+			r.Fail()
+		}
+		w.channels = make(map[uint64]struct{}, len(hashes)/8)
+		for ; len(hashes) >= 8; hashes = hashes[8:] {
+			w.channels[binary.BigEndian.Uint64(hashes)] = struct{}{}
+		}
+		f = w
+	case kindChange:
+		c := &changes{from: r.Uvarint(), to: r.Uvarint()}
+		for len(r.Rest()) > 0 {
+			flags := r.Byte()
+			x := change{added: flags&1 != 0, isPattern: flags&2 != 0}
+			if x.isPattern {
+				x.pattern = string(r.Blob())
+			} else {
+				x.hash = r.Uint64()
+			}
+			c.list = append(c.list, x)
+		}
+		f = c
+	case kindKnown:
+		f = &known{number: r.Uvarint(), again: r.Byte() == 1}
+	case kindMessage:
+		m := &message{number: r.Uvarint(), size: len(frame)}
+		m.Kind = Kind(r.Byte())
+		if m.Kind != Channel && m.Kind != Shard {
+			r.Fail()
+		}
+		m.Channel = r.Blob()
+		for range r.Count(1) {
+			m.Patterns = append(m.Patterns, string(r.Blob()))
+		}
+		m.Payload = r.Rest()
+		f = m
+	case kindReceived:
+		a := &received{first: r.Uvarint()}
+		for len(r.Rest()) > 0 {
+			a.clients = append(a.clients, r.Uvarint())
+		}
+		f = a
+	case kindQuestion:
+		f = &question{ticket: r.Uvarint(), text: r.Rest()}
+	case kindAnswer:
+		f = &answer{ticket: r.Uvarint(), text: r.Rest()}
+	default:
+		return nil, ErrDamaged
+	}
+	if r.Failed() {
+		return nil, ErrDamaged
+	}
+	return f, nil
+}
+
+func (a *announced) appendWhole(b []byte) []byte {
+	b = binary.AppendUvarint(append(b, byte(kindWhole)), a.number)
+	b = appendStrings(b, a.patterns.list)
+	for _, h := range a.channels.list {
+		b = binary.BigEndian.AppendUint64(b, h)
+	}
+	return b
+}
+
+func appendChanges(b []byte, from uint64, list []change) []byte {
+	b = binary.AppendUvarint(append(b, byte(kindChange)), from)
+	b = binary.AppendUvarint(b, from+uint64(len(list)))
+	for _, c := range list {
+		var flags byte
+		if c.added {
+			flags |= 1
+		}
+		if c.isPattern {
+			b = codec.AppendBlob(append(b, flags|2), []byte(c.pattern))
+		} else {
+			b = binary.BigEndian.AppendUint64(append(b, flags), c.hash)
+		}
+	}
+	return b
+}
+
+func appendKnown(b []byte, number uint64, again bool) []byte {
+	b = binary.AppendUvarint(append(b, byte(kindKnown)), number)
+	if again {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
+
+// appendNumber appends the beginning of a message frame, and appendBody the rest.
+func appendNumber(b []byte, number uint64) []byte {
+	return binary.AppendUvarint(append(b, byte(kindMessage)), number)
+}
+
+func (m *Message) appendBody(b []byte) []byte {
+	b = codec.AppendBlob(append(b, byte(m.Kind)), m.Channel)
+	b = appendStrings(b, m.Patterns)
+	return append(b, m.Payload...)
+}
+
+// appendReceived appends the beginning of the answer to messages. The numbers of clients follow as uvarints.
+func appendReceived(b []byte, first uint64) []byte {
+	return binary.AppendUvarint(append(b, byte(kindReceived)), first)
+}
+
+func appendTicket(b []byte, k frameKind, ticket uint64, text []byte) []byte {
+	b = binary.AppendUvarint(append(b, byte(k)), ticket)
+	return append(b, text...)
+}
+
+func appendStrings(b []byte, list []string) []byte {
+	b = binary.AppendUvarint(b, uint64(len(list)))
+	for _, s := range list {
+		b = binary.AppendUvarint(b, uint64(len(s)))
+		b = append(b, s...)
+	}
+	return b
+}

@@ -1,0 +1,85 @@
+package registry
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/slot"
+)
+
+// BeginLayout begins to change the keyspaces whose keys are kept together. Package core describes the change.
+type BeginLayout struct {
+	// Version is the version of the layout that the caller knows. If there is a newer one, the command is refused as ErrStale.
+	Version uint64 `json:"version"`
+	// Kept are the keyspaces afterwards.
+	Kept []slot.Keyspace `json:"kept"`
+}
+
+// EndLayout ends the change that gave the layout its version.
+type EndLayout struct {
+	Version uint64 `json:"version"`
+	// Misplaced is the number of keys that would be in a wrong slot. If there are any, the change is withdrawn.
+	Misplaced int64 `json:"misplaced,omitempty"`
+}
+
+// Withdrawn is a change of the layout that was withdrawn.
+type Withdrawn struct {
+	// Version is that of the layout after the withdrawal.
+	Version uint64 `json:"version"`
+	// Keys is the number of keys that were in the way.
+	Keys int64 `json:"keys"`
+}
+
+// Layout returns the layout of the keys; nil if no keyspace was ever kept together.
+func (r *Registry) Layout() *slot.Layout { return r.layout }
+
+// Withdrawn returns the latest change of the layout that was withdrawn.
+func (r *Registry) Withdrawn() Withdrawn { return r.withdrawn }
+
+func (r *Registry) beginLayout(c *BeginLayout) *Error {
+	if err := slot.CheckKept(c.Kept); err != nil {
+		return refuse(ErrInvalid, "keyspaces: %v", err)
+	}
+	l := slot.Layout{Version: r.layout.Number()}
+	if r.layout != nil {
+		l = *r.layout
+	}
+	switch {
+	case l.Changing:
+		return refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
+	case l.Version != c.Version:
+		return refuse(ErrStale, "the keyspaces have changed since version %d, the present one is %d: try again", c.Version, l.Version)
+	case slices.Equal(l.Kept, c.Kept):
+		return nil
+	}
+	r.revision++
+	r.layout = &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true}
+	return nil
+}
+
+func (r *Registry) endLayout(c *EndLayout) *Error {
+	l := r.layout
+	if l == nil || !l.Changing || l.Version != c.Version {
+		return refuse(ErrStale, "the change of the keyspaces with version %d has ended already", c.Version)
+	}
+	r.revision++
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next}
+	if c.Misplaced > 0 {
+		next.Kept, r.withdrawn = l.Kept, Withdrawn{next.Version, c.Misplaced}
+	}
+	r.layout = next
+	return nil
+}
+
+// checkLayout returns an error if the registry cannot have this layout.
+func checkLayout(l *slot.Layout) error {
+	if l == nil {
+		return nil
+	}
+	if l.Version == 0 || !l.Changing && l.Next != nil {
+		return refuse(ErrInvalid, "layout: version %d, changing: %t", l.Version, l.Changing)
+	}
+	if err := slot.CheckKept(l.Kept); err != nil {
+		return err
+	}
+	return slot.CheckKept(l.Next)
+}

@@ -1,0 +1,52 @@
+package registry
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/placement"
+)
+
+// Bounds of Settings.ReplaceAfter.
+const (
+	MinReplaceAfter = 100 * time.Millisecond
+	MaxReplaceAfter = 365 * 24 * time.Hour
+)
+
+// Format is the newest format that this version knows. A format covers everything that nodes store and send, so that a
+// cluster can be upgraded node by node: see Settings.Format.
+const Format = 1
+
+// Settings are the settings of the whole cluster.
+type Settings struct {
+	// Replicas is the number of replicas of each tablet, 1 to 7 (N).
+	Replicas int `json:"replicas"`
+	// Tablets is the number of tablets that the cluster began with, a power of two from 1 to 16384. It never changes;
+	// Registry.Slots has the current tablets.
+	Tablets int `json:"tablets"`
+	// ReplaceAfter is the time after which the replicas of an unreachable node are replaced.
+	ReplaceAfter time.Duration `json:"replace_after"`
+	// Format is the format in which all nodes store and send data. Every member knows it. It never decreases.
+	Format uint32 `json:"format"`
+}
+
+// DefaultSettings returns the settings of a new cluster, unless its creator chooses others.
+func DefaultSettings() Settings {
+	return Settings{Replicas: 3, Tablets: 1, ReplaceAfter: 5 * time.Minute, Format: Format}
+}
+
+// Validate returns an error that names an invalid value and the allowed range.
+func (s Settings) Validate() error {
+	switch {
+	case s.Replicas < 1 || s.Replicas > placement.MaxReplicas:
+		return fmt.Errorf("replicas %d: want 1 to %d", s.Replicas, placement.MaxReplicas)
+	case !slot.ValidTablets(s.Tablets):
+		return fmt.Errorf("tablets %d: want a power of two from 1 to %d", s.Tablets, slot.Count)
+	case s.ReplaceAfter < MinReplaceAfter || s.ReplaceAfter > MaxReplaceAfter:
+		return fmt.Errorf("replace_after %v: want %v to %v", s.ReplaceAfter, MinReplaceAfter, MaxReplaceAfter)
+	case s.Format < 1:
+		return fmt.Errorf("format %d: want 1 or more", s.Format)
+	}
+	return nil
+}

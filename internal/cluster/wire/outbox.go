@@ -1,0 +1,158 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/quorddb/quord/internal/base/ident"
+)
+
+// FrameSize is the size at which an outbox begins another frame for the same node. A frame exceeds it by at most one
+// message.
+const FrameSize = 4 << 20
+
+// Outbox collects the messages of one turn of the worker for each node. Early messages may be sent at once. Late
+// messages, such as votes and acknowledgements, rely on writes of this turn, and must wait until these are on disk.
+type Outbox struct {
+	// SyncedWrites is the number of synced writes on this node's disk. Each frame begins with its value at the time of
+	// sending.
+	SyncedWrites uint64
+	// Closed drops all frames: this process must not send any more.
+	Closed bool
+
+	boxes map[ident.NodeID]*box
+	order []*box // the boxes that hold messages
+}
+
+type box struct {
+	to    ident.NodeID
+	parts [2]part
+	used  bool
+}
+
+type part struct {
+	full [][]byte
+	open []byte
+}
+
+// NewOutbox returns an empty outbox.
+func NewOutbox() *Outbox { return &Outbox{boxes: map[ident.NodeID]*box{}} }
+
+// Add appends a message for a node.
+func (o *Outbox) Add(to ident.NodeID, late bool, m Message) {
+	p := o.part(to, late)
+	start := len(p.open)
+	p.open = append(p.open, byte(m.kind()))
+	// The length of the body is not known yet, so it gets a fixed width and is filled in below.
+	p.open = append(p.open, 0, 0, 0, 0, 0)
+	p.open = m.append(p.open)
+	putLength(p.open[start+1:], len(p.open)-start-6)
+}
+
+// Raft appends an encoded Raft message of a tablet.
+func (o *Outbox) Raft(to ident.NodeID, tablet uint32, late bool, encoded []byte) {
+	p := o.part(to, late)
+	p.open = append(p.open, byte(KindRaft))
+	p.open = binary.AppendUvarint(p.open, uint64(len(encoded)+uvarintLen(uint64(tablet))))
+	p.open = binary.AppendUvarint(p.open, uint64(tablet))
+	p.open = append(p.open, encoded...)
+}
+
+func (o *Outbox) part(to ident.NodeID, late bool) *part {
+	b := o.boxes[to]
+	if b == nil {
+		b = &box{to: to}
+		o.boxes[to] = b
+	}
+	if !b.used {
+		b.used = true
+		o.order = append(o.order, b)
+	}
+	p := &b.parts[0]
+	if late {
+		p = &b.parts[1]
+	}
+	if len(p.open) >= FrameSize {
+		p.full = append(p.full, p.open)
+		p.open = nil
+	}
+	if len(p.open) == 0 {
+		p.open = append(p.open, byte(KindSyncedWrites), 8, 0, 0, 0, 0, 0, 0, 0, 0) // flush fills in the number
+	}
+	return p
+}
+
+// Pending reports whether the outbox holds any message.
+func (o *Outbox) Pending() bool { return len(o.order) > 0 }
+
+// BeforeSync calls send with each early frame and removes these frames. send must not keep the frame.
+func (o *Outbox) BeforeSync(send func(to ident.NodeID, frame []byte)) { o.flush(0, send) }
+
+// AfterSync calls send with each late frame and removes these frames. The caller has synced the turn's writes before.
+// send must not keep the frame.
+func (o *Outbox) AfterSync(send func(to ident.NodeID, frame []byte)) {
+	o.flush(1, send)
+	for _, b := range o.order {
+		b.used = len(b.parts[0].open) > 0 || len(b.parts[0].full) > 0
+	}
+	kept := o.order[:0]
+	for _, b := range o.order {
+		if b.used {
+			kept = append(kept, b)
+		}
+	}
+	clear(o.order[len(kept):])
+	o.order = kept
+}
+
+// keepBuffer is the largest capacity of a buffer that is reused in the next turn.
+const keepBuffer = 1 << 20
+
+func (o *Outbox) flush(which int, send func(to ident.NodeID, frame []byte)) {
+	if o.Closed {
+		send = func(ident.NodeID, []byte) {}
+	}
+	for _, b := range o.order {
+		p := &b.parts[which]
+		for _, f := range p.full {
+			binary.BigEndian.PutUint64(f[2:], o.SyncedWrites)
+			send(b.to, f)
+		}
+		p.full = nil
+		if len(p.open) > 0 {
+			binary.BigEndian.PutUint64(p.open[2:], o.SyncedWrites)
+			send(b.to, p.open)
+		}
+		if cap(p.open) > keepBuffer {
+			p.open = nil
+		}
+		p.open = p.open[:0]
+	}
+}
+
+// Retain drops the empty buffers of all nodes for which keep returns false. It returns the number of nodes that still
+// have buffers.
+func (o *Outbox) Retain(keep func(ident.NodeID) bool) int {
+	for node, b := range o.boxes {
+		if !b.used && !keep(node) {
+			delete(o.boxes, node)
+		}
+	}
+	return len(o.boxes)
+}
+
+// putLength writes n as a uvarint of exactly five bytes, which any uvarint decoder accepts.
+func putLength(b []byte, n int) {
+	for i := range 4 {
+		b[i] = byte(n>>(7*i)) | 0x80
+	}
+	b[4] = byte(n >> 28)
+}
+
+func uvarintLen(v uint64) int {
+	n := 1
+	for v >= 0x80 {
+		v >>= 7
+		n++
+	}
+	return n
+}

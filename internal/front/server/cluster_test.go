@@ -1,0 +1,164 @@
+package server
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// clusterServer is a server for cluster-aware clients whose clock a test moves.
+type clusterServer struct {
+	*testServer
+	passed atomic.Int64
+}
+
+func newClusterServer(t *testing.T, node *fakeNode) *clusterServer {
+	s, start := &clusterServer{}, time.Now()
+	s.testServer = newTestServer(t, Config{Now: func() time.Time { return start.Add(time.Duration(s.passed.Load())) }}, node)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go s.ServeCluster(l) //nolint:errcheck // it ends with the server
+	s.connect = func() (net.Conn, error) { return net.Dial("tcp", l.Addr().String()) }
+	return s
+}
+
+// shared returns a topology in which this node and another one own random tablets, and the one that the other node has.
+func (n *fakeNode) shared(random *rand.Rand) (own, others *Topology) {
+	nodes := []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, Up: true}}
+	own, others = &Topology{Nodes: nodes}, &Topology{Nodes: nodes}
+	for i := range n.slots.Len() {
+		owner := random.IntN(2)
+		own.Slots = append(own.Slots, OwnedSlots{n.slots.At(i), owner})
+		others.Slots = append(others.Slots, OwnedSlots{n.slots.At(i), 1 - owner})
+	}
+	return own, others
+}
+
+// scanAll returns how often SCAN returns each key.
+func (c *client) scanAll(count string) map[string]int {
+	keys, cursor := map[string]int{}, "0"
+	for {
+		c.send(resp.AppendCommand(nil, "SCAN", cursor, "COUNT", count))
+		v, err := c.in.Read()
+		if err != nil || len(v.Elems) != 2 {
+			c.t.Fatalf("SCAN %s: %v, %v", cursor, v, err)
+		}
+		for _, key := range v.Elems[1].Elems {
+			keys[string(key.Text)]++
+		}
+		if cursor = string(v.Elems[0].Text); cursor == "0" {
+			return keys
+		}
+	}
+}
+
+// Cluster-aware clients add up the replies of all masters, so each key must be covered by exactly one.
+func TestMastersShareTheKeyspace(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 3))
+	node := newFakeNode(t, 64).unequal()
+	s := newClusterServer(t, node)
+	anyone := newClient(t, impatient{mustDial(t, s.addr)})
+	const keys = 300
+	for i := range keys {
+		anyone.want(`"OK"`, "SET", "key"+strconv.Itoa(i), "v")
+	}
+	c := s.dial()
+	for _, count := range []string{"1", "7", "1000"} {
+		own, others := node.shared(random)
+		found, size, listed := map[string]int{}, 0, 0
+		for _, t := range []*Topology{own, others} {
+			node.topology = t
+			s.passed.Add(int64(2 * topologyAge))
+			for key, n := range c.scanAll(count) {
+				found[key] += n
+			}
+			n, _ := strconv.Atoi(strings.TrimPrefix(c.do("DBSIZE"), "(integer) "))
+			size += n
+			listed += strings.Count(c.do("KEYS", "*"), "key")
+		}
+		if len(found) != keys || size != keys || listed != keys {
+			t.Errorf("COUNT %s: the masters return %d keys, have %d, and list %d; want %d", count, len(found), size, listed, keys)
+		}
+		for key, n := range found {
+			if n != 1 {
+				t.Errorf("COUNT %s: %s is returned %d times", count, key, n)
+			}
+		}
+	}
+	node.topology, _ = node.shared(random)
+	s.passed.Add(int64(2 * topologyAge))
+	owned := c.do("DBSIZE")
+	c.want(`"OK"`, "FLUSHALL")
+	c.want("(integer) 0", "DBSIZE")
+	anyone.want("(integer) "+strconv.Itoa(keys-integer(owned)), "DBSIZE")
+}
+
+func integer(reply string) int {
+	n, _ := strconv.Atoi(strings.TrimPrefix(reply, "(integer) "))
+	return n
+}
+
+func mustDial(t *testing.T, addr string) net.Conn {
+	var d net.Dialer
+	conn, err := d.DialContext(context.Background(), "tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// MOVED makes a client fetch the new map. Commands on the same slot that follow closely go to the other node too, so that they
+// keep their order. All others are served here.
+func TestRedirectionIsRare(t *testing.T) {
+	node := newFakeNode(t, 2)
+	node.topology = &Topology{
+		Nodes: []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "::1", Port: 6, Up: true}},
+		Slots: []OwnedSlots{{node.slots.At(0), 0}, {node.slots.At(1), 1}},
+	}
+	s := newClusterServer(t, node)
+	c := s.dial()
+	const here, there, alsoThere = "bar", "foo", "greeting" // slots 5061, 12182 and 12714
+	c.want(`"OK"`, "SET", here, "1")
+	c.want("(error) MOVED 12182 ::1:6", "SET", there, "1")
+	c.want("(error) MOVED 12182 ::1:6", "SET", there, "2")
+	c.want(`"OK"`, "SET", alsoThere, "1")
+	s.passed.Add(int64(2 * redirectFor))
+	c.want(`"OK"`, "SET", there, "3")
+	s.passed.Add(int64(redirectEvery))
+	c.want(`"OK"`, "MULTI")
+	c.want(`"QUEUED"`, "SET", there, "4")
+	c.want(`["OK"]`, "EXEC")
+	c.want("(error) MOVED 12714 ::1:6", "GET", alsoThere)
+	c.want(`"1"`, "GET", here)
+	ordinary := newClient(t, impatient{mustDial(t, s.addr)})
+	ordinary.want(`"4"`, "GET", there)
+}
+
+func TestClusterCommands(t *testing.T) {
+	node := newFakeNode(t, 4)
+	node.topology = &Topology{
+		Nodes: []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, PeerPort: 11, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, PeerPort: 12}},
+		Slots: []OwnedSlots{{node.slots.At(0), 0}, {node.slots.At(1), 1}, {node.slots.At(2), 0}, {node.slots.At(3), 0}},
+	}
+	s := newClusterServer(t, node)
+	c := s.dial()
+	c.want("[[(integer) 0 (integer) 4095 [\"10.0.0.1\" (integer) 1 \"self\" []]] [(integer) 4096 (integer) 8191 [\"10.0.0.2\" (integer) 2 \"other\" []]] "+
+		"[(integer) 8192 (integer) 12287 [\"10.0.0.1\" (integer) 1 \"self\" []]] [(integer) 12288 (integer) 16383 [\"10.0.0.1\" (integer) 1 \"self\" []]]]", "CLUSTER", "SLOTS")
+	c.want(strconv.Quote("self 10.0.0.1:1@11 myself,master - 0 0 1 connected 0-4095 8192-12287 12288-16383\n"+
+		"other 10.0.0.2:2@12 master,fail - 0 0 1 disconnected 4096-8191\n"), "CLUSTER", "NODES")
+	c.want(`"self"`, "CLUSTER", "MYID")
+	c.want(`"OK"`, "ASKING")
+	ordinary := newClient(t, impatient{mustDial(t, s.addr)})
+	ordinary.wantPrefix("(error) ERR This instance has cluster support disabled", "CLUSTER", "SLOTS")
+	ordinary.wantPrefix("(error) ERR This instance has cluster support disabled", "ASKING")
+}

@@ -1,0 +1,143 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Config holds the settings of a Server. Zero means the default.
+type Config struct {
+	// Password is required in AUTH or HELLO. If it is empty, clients need none.
+	Password string
+	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
+	MaxClients int
+	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,
+	// default 64 KiB. A longer argument is refused, and the connection stays open. An argument over 512 MiB is a
+	// protocol error.
+	MaxValue, MaxKey int
+	// MaxBatch and MaxBatchBytes bound the commands that a session executes together; default 8192 and 1 MiB. A single
+	// command may be longer.
+	MaxBatch, MaxBatchBytes int
+	// MaxOutput is the number of bytes of replies that a session collects before it writes; default 16 MiB. Later
+	// commands wait until the client has received these replies. The reply to an MGET over several tablets may be 16
+	// times as long.
+	MaxOutput int
+	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
+	// connection that needs more waits, and clients that send too slowly are disconnected.
+	MaxInput int64
+	// MaxReplies bounds the replies of all connections together, without the first 16 KiB of each; default 1 GiB. A
+	// connection waits if there is no memory for its reply, and clients that receive too slowly are disconnected.
+	MaxReplies int64
+	// MaxPushed is the number of bytes of messages that may wait for a client that has not requested them, and one
+	// message more; default 32 MiB. A client that is further behind is disconnected.
+	MaxPushed int
+	// MaxSubscribed bounds the memory of the subscriptions of all clients, in bytes; default 256 MiB. A subscription takes
+	// 256 bytes and the length of its name.
+	MaxSubscribed int64
+	// MaxCached bounds the memory for the keys that clients with CLIENT TRACKING have read, in bytes; default 256 MiB. A key takes
+	// 128 bytes, the length of its name, and four to eight bytes for each reader. Beyond the bound, clients are told to forget keys.
+	MaxCached int64
+	// CommandTimeout is the maximum pause within a command; default 30 s.
+	CommandTimeout time.Duration
+	// WriteTimeout is the maximum time in which a client receives nothing of its replies; default 30 s.
+	WriteTimeout time.Duration
+	// CloseTimeout replaces WriteTimeout when the server closes, if it is shorter; default 3 s.
+	CloseTimeout time.Duration
+	// AuthTimeout is the time that a client has to authenticate; default 10 s. It has no effect without a password.
+	AuthTimeout time.Duration
+	// AdminTimeout bounds QUORD commands that ask other nodes, and the time that FLUSHALL continues after a tablet has
+	// failed; default 10 s.
+	AdminTimeout time.Duration
+	// IdleTimeout closes a connection that has sent nothing for this time; 0 means never, as in Redis.
+	IdleTimeout time.Duration
+
+	// Now is the clock; default time.Now.
+	Now func() time.Time `json:"-"`
+	// Log receives messages for the operator; default slog.Default.
+	Log *slog.Logger `json:"-"`
+}
+
+// maxSkip is the longest argument that is skipped instead of closing the connection. It is also the limit of Redis.
+const maxSkip = 512 << 20
+
+// Validate returns an error that names the invalid setting.
+func (c Config) Validate() error {
+	for name, n := range map[string]int64{
+		"MaxClients": int64(c.MaxClients), "MaxValue": int64(c.MaxValue), "MaxKey": int64(c.MaxKey),
+		"MaxBatch": int64(c.MaxBatch), "MaxBatchBytes": int64(c.MaxBatchBytes), "MaxOutput": int64(c.MaxOutput),
+		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached, "CommandTimeout": int64(c.CommandTimeout),
+		"WriteTimeout": int64(c.WriteTimeout), "PartingTimeout": int64(c.CloseTimeout), "AuthTimeout": int64(c.AuthTimeout),
+		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout),
+	} {
+		if n < 0 {
+			return fmt.Errorf("server: %s is %d, it must not be negative", name, n)
+		}
+	}
+	if c.MaxValue > maxSkip {
+		return fmt.Errorf("server: MaxValue is %d, the protocol allows %d at most", c.MaxValue, maxSkip)
+	}
+	if d := c.withDefaults(); d.MaxInput < 2*int64(d.MaxValue) {
+		return fmt.Errorf("server: MaxInput is %d, which does not hold two values of %d", d.MaxInput, d.MaxValue)
+	}
+	return nil
+}
+
+func (c Config) withDefaults() Config {
+	def := func(v *int, d int) {
+		if *v == 0 {
+			*v = d
+		}
+	}
+	def(&c.MaxClients, 10_000)
+	def(&c.MaxValue, 32<<20)
+	def(&c.MaxKey, 64<<10)
+	def(&c.MaxBatch, 8192)
+	def(&c.MaxBatchBytes, 1<<20)
+	def(&c.MaxOutput, 16<<20)
+	def(&c.MaxPushed, 32<<20)
+	if c.MaxInput == 0 {
+		c.MaxInput = 1 << 30
+	}
+	dur := func(v *time.Duration, d time.Duration) {
+		if *v == 0 {
+			*v = d
+		}
+	}
+	if c.MaxReplies == 0 {
+		c.MaxReplies = 1 << 30
+	}
+	if c.MaxSubscribed == 0 {
+		c.MaxSubscribed = 256 << 20
+	}
+	if c.MaxCached == 0 {
+		c.MaxCached = 256 << 20
+	}
+	dur(&c.CommandTimeout, 30*time.Second)
+	dur(&c.WriteTimeout, 30*time.Second)
+	dur(&c.CloseTimeout, 3*time.Second)
+	c.CloseTimeout = min(c.CloseTimeout, c.WriteTimeout)
+	dur(&c.AuthTimeout, 10*time.Second)
+	dur(&c.AdminTimeout, 10*time.Second)
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = slog.Default()
+	}
+	return c
+}
+
+// limits returns the limits of the protocol reader, before and after authentication.
+func (c *Config) limits(authenticated bool) resp.Limits {
+	if !authenticated {
+		return resp.BeforeAuth()
+	}
+	return resp.Limits{MaxBulk: c.MaxValue, MaxCommand: 2*c.MaxValue + c.MaxBatchBytes, MaxSkip: maxSkip}
+}
+
+// ErrClosed is returned by Serve after Close.
+var ErrClosed = errors.New("server: closed")

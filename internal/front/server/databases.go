@@ -1,0 +1,228 @@
+package server
+
+import (
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// selectDB implements SELECT index.
+func (c *session) selectDB(args [][]byte, out []byte) []byte {
+	n, problem := command.ParseDatabase(args[1])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	c.database.Store(uint32(n))
+	return resp.AppendOK(out)
+}
+
+// command returns an internal command on the selected database.
+func (c *session) command(args ...[]byte) request.Command {
+	cmd := request.NewCommand(args...)
+	cmd.Database, cmd.RESP3 = uint8(c.database.Load()), c.proto == 3
+	return cmd
+}
+
+// keyCounts holds the number of keys in each tablet.
+type keyCounts []tabletKeys
+
+// tabletKeys is the number of keys of each database in one tablet.
+type tabletKeys struct {
+	slots slot.Range // of the tablet when the keys were counted
+	keys  [record.Databases]keyCount
+}
+
+// keyCount is a number of keys, and how many of them have an expiry.
+type keyCount struct{ keys, expiring int64 }
+
+// total counts the keys of a database in all tablets.
+func (k keyCounts) total(database int) (n keyCount) {
+	for i := range k {
+		n.keys += k[i].keys[database].keys
+		n.expiring += k[i].keys[database].expiring
+	}
+	return n
+}
+
+// in returns the counts of the given tablets, which are in the order of their slots.
+func (k keyCounts) in(tablets []slot.Range) (some keyCounts) {
+	for _, t := range k {
+		if i := tabletAfter(tablets, t.slots.First); i < len(tablets) && tablets[i].First <= t.slots.First {
+			some = append(some, t)
+		}
+	}
+	return some
+}
+
+// all returns the number of keys in all databases and tablets.
+func (k keyCounts) all() (n int64) {
+	for db := range record.Databases {
+		n += k.total(db).keys
+	}
+	return n
+}
+
+// countKeys counts the keys of all tablets, or returns the text of an error. It updates Server.keys.
+func (s *Server) countKeys() (counts keyCounts, problem string) {
+	s.eachTablet(s.allTablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
+		for _, r := range ended {
+			var reply []byte
+			reply, problem = answer(r)
+			if problem != "" {
+				return false
+			}
+			n, rest, err := resp.Elements(reply)
+			var count [record.Databases]keyCount
+			for db := range count {
+				for _, number := range []*int64{&count[db].keys, &count[db].expiring} {
+					if err == nil && n == 2*len(count) {
+						*number, rest, err = resp.IntAt(rest)
+					}
+				}
+			}
+			if err != nil || n != 2*len(count) {
+				problem = fmt.Sprintf("ERR internal error: a tablet answered %.64q", reply)
+				return false
+			}
+			counts = append(counts, tabletKeys{slot.Range{First: uint16(r.Tablet), End: r.TabletEnd}, count})
+		}
+		return true
+	})
+	if problem == "" {
+		s.keys.mu.Lock()
+		s.keys.counts, s.keys.at = counts, time.Now()
+		s.keys.mu.Unlock()
+	}
+	return counts, problem
+}
+
+func (c *session) dbSize(_ [][]byte, out []byte) []byte {
+	counts, problem := c.srv.countKeys()
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendInt(out, counts.in(c.tablets()).total(int(c.database.Load())).keys)
+}
+
+func (c *session) flushAll(args [][]byte, out []byte) []byte {
+	return c.flushDatabases(args, request.NewCommand([]byte("_clearall")), out)
+}
+
+func (c *session) flushDB(args [][]byte, out []byte) []byte {
+	return c.flushDatabases(args, c.command([]byte("_clear")), out)
+}
+
+func (c *session) flushDatabases(args [][]byte, cmd request.Command, out []byte) []byte {
+	if !command.ValidFlush(args) {
+		return resp.AppendError(out, errSyntax)
+	}
+	return c.changeAll(cmd, "emptied", out)
+}
+
+// swapDB implements SWAPDB index1 index2.
+func (c *session) swapDB(args [][]byte, out []byte) []byte {
+	a, b, problem := command.ParseSwap(args)
+	switch {
+	case problem != "":
+		return resp.AppendError(out, problem)
+	case a == b:
+		return resp.AppendOK(out)
+	}
+	return c.changeAll(c.command([]byte("_swap"), strconv.AppendUint(nil, uint64(a), 10), strconv.AppendUint(nil, uint64(b), 10)), "changed", out)
+}
+
+// changeAll executes a write on all tablets. Each tablet is changed atomically, the keyspace as a whole is not. If a
+// tablet fails, changeAll continues with the others, but starts no new group of tablets after AdminTimeout, because each
+// group may take a full request timeout. Without a failure there is no time limit. done says in an error what was done
+// to the other tablets.
+func (c *session) changeAll(cmd request.Command, done string, out []byte) []byte {
+	now := c.srv.cfg.Now
+	deadline := now().Add(c.srv.cfg.AdminTimeout)
+	changed, first, uncertain := 0, "", false
+	tablets := c.srv.eachTablet(c.tablets(), true, cmd, func(ended []*request.Request) bool {
+		for _, r := range ended {
+			_, problem := answer(r)
+			switch {
+			case problem == "":
+				changed++
+			case first == "":
+				first = problem
+			}
+			uncertain = uncertain || r.Failure != nil && r.Failure.Outcome.Uncertain()
+		}
+		return first == "" || now().Before(deadline)
+	})
+	switch {
+	case first == "":
+		return resp.AppendOK(out)
+	case changed == 0 && !uncertain:
+		return resp.AppendError(out, first)
+	}
+	return resp.AppendError(out, fmt.Sprintf("%s %d of %d tablets have been %s; the first of the others answered: %s",
+		request.Unknown.Word(), changed, tablets, done, first))
+}
+
+const (
+	// keyCountAge is the maximum age of the number of keys in INFO. keyCountWait is the time that INFO waits for a new
+	// count.
+	keyCountAge  = 5 * time.Second
+	keyCountWait = 250 * time.Millisecond
+)
+
+// keyCountCache caches the numbers of keys for INFO and RANDOMKEY, because counting queries all tablets.
+type keyCountCache struct {
+	mu       sync.Mutex
+	counts   keyCounts     // never modified
+	at       time.Time     // time of the count; zero if there was none
+	counting chan struct{} // closed when the current count ends; nil if none is running
+}
+
+// recentKeys returns the numbers of keys, or nil if no count has succeeded yet. They are at most keyCountAge old if the
+// tablets answer in time.
+func (s *Server) recentKeys() keyCounts {
+	s.keys.mu.Lock()
+	if s.keys.at.IsZero() || time.Since(s.keys.at) > keyCountAge {
+		if s.keys.counting == nil {
+			s.recount()
+		}
+		if counting := s.keys.counting; counting != nil {
+			s.keys.mu.Unlock()
+			timer := time.NewTimer(keyCountWait)
+			select {
+			case <-counting:
+			case <-timer.C:
+			}
+			timer.Stop()
+			s.keys.mu.Lock()
+		}
+	}
+	defer s.keys.mu.Unlock()
+	return s.keys.counts
+}
+
+// recount starts a goroutine that counts the keys. s.keys.mu is held.
+func (s *Server) recount() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing {
+		return
+	}
+	s.running.Add(1)
+	done := make(chan struct{})
+	s.keys.counting = done
+	go func() {
+		defer s.running.Done()
+		s.countKeys() // INFO shows the previous count if this one fails
+		s.keys.mu.Lock()
+		defer s.keys.mu.Unlock()
+		s.keys.counting = nil
+		close(done)
+	}()
+}

@@ -1,0 +1,226 @@
+package server
+
+import (
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// EXEC sends the queued commands to their tablet as one internal command (command.Transaction). If all of them are for a
+// tablet, that command is part of a run like any other, and the pipeline goes on. Otherwise EXEC waits for its reply, and
+// then the session executes its own commands, such as PING or PUBLISH, and puts each reply in its place. So they have no
+// effect if a watched key has changed.
+
+const (
+	errDiscarded = "EXECABORT Transaction discarded because of previous errors."
+	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+)
+
+// planExec plans EXEC. Like decide, it adds the command to a run or appends the reply to b.inline.
+func (c *session) planExec(b *batch, k *call) {
+	t := c.transaction
+	if !t.open { // the watched keys stay watched
+		b.inline = resp.AppendError(b.inline, "ERR EXEC without MULTI")
+		return
+	}
+	c.endTransaction()
+	switch {
+	case t.refused:
+		b.inline = resp.AppendError(b.inline, errDiscarded)
+		return
+	case len(t.queue)+len(t.watched) == 0:
+		b.inline = resp.AppendArray(b.inline, 0)
+		return
+	}
+	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
+	p.content.Commands = make([]command.TransactionCommand, 0, len(t.queue))
+	b.copies = 0
+	for i := range t.queue {
+		p.add(&t.queue[i])
+		b.copies = max(b.copies, c.copies(b.policies, p.database, t.queue[i].entry.spec, t.queue[i].args)) // the commands are one write
+		if c.caching != nil {
+			if t.queue[i].entry.name == "client|caching" { // concerns the rest of the transaction
+				c.clientCaching(t.queue[i].args, nil)
+			}
+			c.noteReads(b, t.queue[i].entry.spec, t.queue[i].args)
+		}
+	}
+	for w, version := range t.watched {
+		key := []byte(w.key)
+		p.content.Watched = append(p.content.Watched, command.WatchedKey{Key: key, Database: w.database, Version: version})
+		p.needs(w.database, key)
+	}
+	if p.scattered {
+		b.inline = resp.AppendError(b.inline, errCrossSlot)
+		return
+	}
+	cmd := c.command(p.content.Encode(p.write)...)
+	k, ok := c.pass(b, k, cmd.Spec)
+	if !ok {
+		return
+	}
+	k.queue = t.queue
+	if len(t.queue) > 0 {
+		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis
+	}
+	if !p.own {
+		b.level = request.Level{} // the leader executes transactions
+		k.kind, k.ref = runCall, b.add(p.tablet, cmd, t.size)
+		return
+	}
+	c.finishEarlier(b)
+	b.inline = c.execMixed(b, t.queue, p.tablet, cmd, b.inline)
+}
+
+// execPlan collects the commands of a transaction for their tablet.
+type execPlan struct {
+	slots    *slot.Map
+	content  command.Transaction
+	database uint8 // of the next command
+	write    bool  // a command writes
+	own      bool  // the session executes a command itself
+
+	tablet    uint32 // of all keys
+	known     bool   // there was a key
+	scattered bool   // the keys lie in several tablets
+}
+
+// add adds a queued command. A command on the whole keyspace needs a cluster with a single tablet.
+func (p *execPlan) add(q *queuedCommand) {
+	spec := q.entry.spec
+	if spec.Where != command.Tablet && (spec.Where != command.Cluster || spec.Inside == nil) {
+		q.own, p.own = true, true
+		if q.entry.name == "select" {
+			if n, problem := command.ParseDatabase(q.args[1]); problem == "" {
+				p.database = n
+			}
+		}
+		return
+	}
+	p.content.Commands = append(p.content.Commands, command.TransactionCommand{Args: q.args, Database: p.database})
+	p.write = p.write || spec.IsWrite()
+	if p.slots.Len() == 1 {
+		return
+	}
+	p.scattered = p.scattered || spec.Where == command.Cluster
+	spec.EachKey(p.database, q.args, func(database uint8, key []byte) bool { p.needs(database, key); return true })
+	if !p.known { // a script, which may use any keys of its tablet
+		p.tablet = tabletWithoutKeys(p.slots, p.database, spec, q.args)
+	}
+}
+
+func (p *execPlan) needs(database uint8, key []byte) {
+	tablet := p.slots.TabletOf(database, key)
+	p.scattered = p.scattered || p.known && tablet != p.tablet
+	p.tablet, p.known = tablet, true
+}
+
+// tabletWithoutKeys returns the tablet for a script without declared keys. Many programs pass the names of the keys as other
+// arguments, so this is the tablet of the first one.
+func tabletWithoutKeys(slots *slot.Map, database uint8, spec *command.Spec, args [][]byte) uint32 {
+	if len(args) > spec.First {
+		return slots.TabletOf(database, args[spec.First])
+	}
+	return 0
+}
+
+// emitQueue counts the commands of a transaction and shows them to the monitors. reply is the reply to EXEC.
+func (c *session) emitQueue(queue []queuedCommand, reply []byte, counting *callCount) {
+	shown := c.srv.monitors.any.Load()
+	if n, replies, err := resp.Elements(reply); err == nil && n == len(queue) {
+		for _, q := range queue {
+			size, err := resp.Len(replies)
+			if err != nil {
+				break
+			}
+			counting.add(q.entry, replies[:size])
+			replies = replies[size:]
+			if shown {
+				c.show(q.entry.spec, q.args)
+			}
+		}
+	}
+	if shown {
+		c.show(c.srv.table[command.Lookup([]byte("exec"))].spec, [][]byte{[]byte("EXEC")})
+	}
+}
+
+// publishAll executes the PUBLISH and SPUBLISH commands of a transaction, and returns the number of clients that each message
+// has reached.
+func (b *batch) publishAll(s *Server, queue []queuedCommand) (clients []int64) {
+	first := b.published.used // scripts of the transaction may have published, too
+	for _, q := range queue {
+		if q.entry.publishes {
+			b.publish(s, &call{entry: q.entry}, q.args)
+		}
+	}
+	b.published.await()
+	for _, p := range b.published.list[first:b.published.used] {
+		clients = append(clients, p.Clients+int64(p.clients))
+	}
+	b.published.clear()
+	return clients
+}
+
+// tabletOf returns the tablet with all keys of a command. It returns false if there are several.
+func tabletOf(slots *slot.Map, cmd request.Command) (tablet uint32, ok bool) {
+	none := true
+	ok = cmd.Spec.EachKey(cmd.Database, cmd.Args, func(database uint8, key []byte) bool {
+		t := slots.TabletOf(database, key)
+		if none {
+			tablet, none = t, false
+		}
+		return t == tablet
+	})
+	return tablet, ok && (slots.Len() == 1 || !cmd.Spec.ConcernsAllKeys(cmd.Args))
+}
+
+// execMixed executes a transaction with commands of the session. cmd holds the commands for the tablet, if there are any.
+func (c *session) execMixed(b *batch, queue []queuedCommand, tablet uint32, cmd request.Command, out []byte) []byte {
+	var replies []byte // of the tablet
+	if len(cmd.Args) > emptyTransaction {
+		reply, key, problem := b.call(cmd, b.copies, func(m *slot.Map) (uint32, bool) {
+			if m == b.slots {
+				return tablet, true
+			}
+			return tabletOf(m, cmd)
+		})
+		if key != nil {
+			return command.AppendElsewhere(out, key)
+		}
+		if problem != "" {
+			return resp.AppendError(out, problem)
+		}
+		if resp.IsNullArray(reply) {
+			return append(out, reply...)
+		}
+		var err error
+		if _, replies, err = resp.Elements(reply); err != nil {
+			return appendInternal(out, reply)
+		}
+	}
+	clients := b.publishAll(c.srv, queue)
+	start := len(out)
+	out = resp.AppendArray(out, len(queue))
+	c.transaction.executing = true
+	defer func() { c.transaction.executing = false }()
+	for _, q := range queue {
+		switch {
+		case q.entry.publishes:
+			out, clients = resp.AppendInt(out, clients[0]), clients[1:]
+		case q.own:
+			out = q.entry.handle(c, q.args, out)
+		default:
+			n, err := resp.Len(replies)
+			if err != nil {
+				return appendInternal(out[:start], replies)
+			}
+			out, replies = append(out, replies[:n]...), replies[n:]
+		}
+	}
+	return out
+}
+
+// emptyTransaction is the number of arguments of a command.Transaction without keys and commands.
+const emptyTransaction = 2

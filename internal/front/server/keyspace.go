@@ -1,0 +1,318 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const (
+	// inFlight is the number of tablets that a command on the whole keyspace queries in parallel.
+	inFlight = 64
+	// scanWidth is the number of tablets that one SCAN queries in parallel, and scanTabletBound the number that it
+	// queries in total. If SCAN has looked at scanLookBound keys without finding enough, it returns the keys found so
+	// far.
+	scanWidth       = 16
+	scanTabletBound = 512
+	scanLookBound   = 8192
+	// keysBound is the maximum size of a reply to KEYS, in bytes.
+	keysBound = 64 << 20
+)
+
+// requestGroup waits for several requests.
+type requestGroup struct {
+	pending atomic.Int32
+	done    chan struct{}
+}
+
+func (q *requestGroup) Ended(*request.Request) {
+	if q.pending.Add(-1) == 0 {
+		close(q.done)
+	}
+}
+
+// ask executes requests on different tablets and returns when all have ended.
+func (s *Server) ask(reqs []*request.Request) {
+	var submit []*request.Request
+	at := s.backend.Now()
+	for _, r := range reqs {
+		if r.Write || !s.backend.TryRead(at, r) {
+			r.Replies = nil
+			submit = append(submit, r)
+		}
+	}
+	s.askLeaders(submit)
+}
+
+// askLeaders is like ask, but never answers a read from this node's store without its worker.
+func (s *Server) askLeaders(reqs []*request.Request) {
+	if len(reqs) == 0 {
+		return
+	}
+	q := &requestGroup{done: make(chan struct{})}
+	q.pending.Store(int32(len(reqs)))
+	for _, r := range reqs {
+		r.Owner = q
+	}
+	s.backend.Submit(reqs)
+	<-q.done
+}
+
+// answer returns the only reply of an ended request, or the text of an error.
+func answer(r *request.Request) (reply []byte, problem string) {
+	switch {
+	case r.Failure != nil:
+		return nil, r.Failure.Error()
+	case len(r.Replies) != 1:
+		return nil, "ERR internal error: a tablet gave no reply"
+	case isError(r.Replies[0]):
+		return nil, string(r.Replies[0][1:max(1, len(r.Replies[0])-2)])
+	}
+	return r.Replies[0], ""
+}
+
+// about returns a request with one command without keys for a tablet.
+func about(tablet slot.Range, write bool, cmd request.Command) *request.Request {
+	return &request.Request{
+		Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Write: write, Commands: []request.Command{cmd},
+	}
+}
+
+// aboutKeys returns a request with one command for the tablet that has its keys according to slots.
+func aboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) *request.Request {
+	r := about(slots.Range(tablet), write, cmd)
+	r.Layout = slots.Layout().Number()
+	return r
+}
+
+// outdated reports whether the tablet of a request was split since, or the layout of its keys has changed.
+func outdated(slots *slot.Map, r *request.Request) bool {
+	return slots.Range(r.Tablet).End < r.TabletEnd || slots.Layout().Number() > r.Layout
+}
+
+// divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a
+// split or of a newer layout. Otherwise it returns nil.
+func (s *Server) divided(r *request.Request) (now []slot.Range) {
+	if r.Failure == nil || r.Failure.Outcome != request.Moved {
+		return nil
+	}
+	slots := s.backend.Slots()
+	if !outdated(slots, r) {
+		return nil // this node does not know the change
+	}
+	for i, _ := slots.Index(r.Tablet); i < slots.Len() && slots.At(i).First < r.TabletEnd; i++ {
+		now = append(now, slots.At(i))
+	}
+	return now
+}
+
+// eachTablet sends the same command to each of the tablets in next, inFlight at a time. It calls fn with each group of ended
+// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile.
+func (s *Server) eachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
+	tablets = len(next)
+	for len(next) > 0 {
+		var reqs, ended []*request.Request
+		for _, t := range next[:min(inFlight, len(next))] {
+			reqs = append(reqs, about(t, write, cmd))
+		}
+		next = next[len(reqs):]
+		s.ask(reqs)
+		for _, r := range reqs {
+			if now := s.divided(r); now != nil {
+				next = append(next, now...)
+				tablets += len(now) - 1
+			} else {
+				ended = append(ended, r)
+			}
+		}
+		if !fn(ended) {
+			break
+		}
+	}
+	return tablets
+}
+
+// scan queries tablets until it has found COUNT keys, has queried scanTabletBound tablets, or has looked at
+// scanLookBound keys without finding enough. If the last tablets had few keys, it queries several in parallel. It
+// discards surplus results, and the next call queries those tablets again.
+func (c *session) scan(args [][]byte, out []byte) []byte {
+	o, problem := command.ParseScan(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
+	o.Match, o.Type = bytes.Clone(o.Match), bytes.Clone(o.Type)
+	want, cursor := o.Count, o.Cursor
+	tablets := c.tablets()
+	t, cursor := resumeScan(tablets, cursor) // the next tablet, by its position in tablets
+	var found, looked int64
+	var keys []byte
+	width, asked := 1, 0
+	reqs := make([]*request.Request, 0, scanWidth)
+scanning:
+	for t < len(tablets) && found < want && asked < scanTabletBound && looked < max(want, scanLookBound) &&
+		len(keys) < command.ScanBytes && (asked == 0 || !c.abandoned()) {
+		reqs = reqs[:0]
+		o.Count = min(want-found, command.ScanBound)
+		o.Cursor = cursor
+		for next := t; next < len(tablets) && len(reqs) < width; next++ {
+			if next != t {
+				o.Cursor = startOf(tablets, next)
+			}
+			reqs = append(reqs, about(tablets[next], false, c.command(o.Command()...)))
+		}
+		c.srv.ask(reqs)
+		before := found
+		for _, r := range reqs {
+			if c.srv.divided(r) != nil { // the cursor is valid in the new tablets, too
+				tablets = c.tablets()
+				t, cursor = resumeScan(tablets, cursor)
+				width = 1
+				continue scanning
+			}
+			reply, problem := answer(r)
+			if problem != "" {
+				if asked == 0 {
+					return resp.AppendError(out, problem)
+				}
+				break scanning // return the keys found so far; the next call starts with the failed tablet
+			}
+			next, some, err := command.ParseScanReply(reply)
+			if err != nil {
+				return appendInternal(out, reply)
+			}
+			asked++
+			for _, key := range some {
+				keys = resp.AppendBulk(keys, key)
+			}
+			found += int64(len(some))
+			if next != 0 {
+				looked += o.Count
+				cursor, width = next, 1
+				continue scanning
+			}
+			looked += int64(len(some))
+			t++
+			cursor = startOf(tablets, t)
+			if found >= want {
+				break
+			}
+		}
+		// Estimate the number of tablets that hold the missing keys.
+		if got := found - before; got == 0 {
+			width = min(2*width, scanWidth)
+		} else {
+			width = int(min(max(1, (want-found)*int64(len(reqs))/got), scanWidth))
+		}
+	}
+	out = resp.AppendArray(out, 2)
+	out = resp.AppendBulk(out, strconv.FormatUint(cursor, 10))
+	out = resp.AppendArray(out, int(found))
+	return append(out, keys...)
+}
+
+// tabletAfter returns the position of the first tablet that has slot s or a later one.
+func tabletAfter(tablets []slot.Range, s uint16) int {
+	i, _ := slices.BinarySearchFunc(tablets, s, func(t slot.Range, s uint16) int { return cmp.Compare(int(t.End), int(s)+1) })
+	return i
+}
+
+// resumeScan returns the position of the tablet in which a scan continues, and the cursor there.
+func resumeScan(tablets []slot.Range, cursor uint64) (t int, at uint64) {
+	s, _ := command.ParseCursor(cursor)
+	t = tabletAfter(tablets, s)
+	if t == len(tablets) {
+		return t, 0
+	}
+	return t, max(cursor, startOf(tablets, t))
+}
+
+// startOf returns the cursor of the first possible key of the tablet at position i. After the last tablet it returns 0,
+// which ends the scan.
+func startOf(tablets []slot.Range, i int) uint64 {
+	if i == len(tablets) {
+		return 0
+	}
+	return command.Cursor(tablets[i].First, 0)
+}
+
+// position is the place in a tablet at which KEYS continues.
+type position struct {
+	tablet slot.Range
+	cursor uint64
+}
+
+// in returns the positions after the tablet was split into the given ones.
+func (p position) in(tablets []slot.Range) (now []position) {
+	at, _ := command.ParseCursor(p.cursor)
+	for _, t := range tablets {
+		if at < t.End {
+			now = append(now, position{t, max(p.cursor, command.Cursor(t.First, 0))})
+		}
+	}
+	return now
+}
+
+// matchingKeys implements KEYS pattern.
+func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
+	if len(args[1]) > command.MaxPattern {
+		return resp.AppendError(out, command.PatternTooLong(args[1]))
+	}
+	var keys []byte
+	found := 0
+	pattern := bytes.Clone(args[1]) // see scan
+	tablets := c.tablets()
+	for from := 0; from < len(tablets); from += scanWidth {
+		var open []position
+		for i := from; i < min(from+scanWidth, len(tablets)); i++ {
+			open = append(open, position{tablets[i], startOf(tablets, i)})
+		}
+		for len(open) > 0 {
+			if c.abandoned() {
+				return resp.AppendError(out, "TRYAGAIN KEYS was given up: the connection or the node is closing")
+			}
+			reqs := make([]*request.Request, len(open))
+			for i, p := range open {
+				o := command.ScanOptions{Cursor: p.cursor, Count: command.ScanBound, Match: pattern}
+				reqs[i] = about(p.tablet, false, c.command(o.Command()...))
+			}
+			c.srv.ask(reqs)
+			asked := open
+			open = nil
+			for i, r := range reqs {
+				if now := c.srv.divided(r); now != nil {
+					open = append(open, asked[i].in(now)...)
+					continue
+				}
+				reply, problem := answer(r)
+				if problem != "" {
+					return resp.AppendError(out, problem)
+				}
+				next, some, err := command.ParseScanReply(reply)
+				if err != nil {
+					return appendInternal(out, reply)
+				}
+				for _, key := range some {
+					keys = resp.AppendBulk(keys, key)
+				}
+				found += len(some)
+				if next != 0 {
+					open = append(open, position{asked[i].tablet, next})
+				}
+			}
+			if len(keys) > keysBound {
+				return resp.AppendError(out,
+					fmt.Sprintf("ERR KEYS would answer more than %d bytes; SCAN goes through any number of keys", keysBound))
+			}
+		}
+	}
+	return append(resp.AppendArray(out, found), keys...)
+}

@@ -1,0 +1,108 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const usageKeyspace = errSyntax + ": QUORD.KEYSPACE LIST | SET <PREFIX prefix | DB number> [TOGETHER | APART] [READ <level | DEFAULT>] " +
+	"[W replicas] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
+
+// quordKeyspace implements QUORD.KEYSPACE.
+func (c *session) quordKeyspace(args [][]byte, out []byte) []byte {
+	if len(args) == 2 && is(args[1], "list") {
+		return withAdminTimeout(c, out, c.srv.backend.Keyspaces)
+	}
+	change, problem := parseKeyspaceChange(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	// It takes as long as the keys are counted, and continues if the client disconnects.
+	answer, err := c.srv.backend.ChangeKeyspace(c.srv.stopping, change)
+	if err != nil {
+		return c.appendFailure(out, err)
+	}
+	return resp.AppendBulk(out, []byte(answer))
+}
+
+// KeyspaceChange changes the policies of a keyspace. A policy that it does not mention stays.
+type KeyspaceChange struct {
+	policy.Change
+	// Together keeps the keys together in one slot, Apart ends that.
+	Together, Apart bool
+	// DryRun only finds out what the change would do, and how many keys are in the way.
+	DryRun bool
+}
+
+// Deletes reports whether the change ends all policies.
+func (k *KeyspaceChange) Deletes() bool { return k.Apart && k.EndRead && k.EndCopies }
+
+// parseKeyspaceChange parses QUORD.KEYSPACE SET and DELETE. problem is the text of an error, or "".
+func parseKeyspaceChange(args [][]byte) (change KeyspaceChange, problem string) {
+	if len(args) < 4 || !is(args[1], "set") && !is(args[1], "delete") {
+		return change, usageKeyspace
+	}
+	words := args[4:]
+	if len(words) > 0 && is(words[len(words)-1], "dryrun") {
+		change.DryRun, words = true, words[:len(words)-1]
+	}
+	deletes := is(args[1], "delete")
+	if deletes != (len(words) == 0) {
+		return change, usageKeyspace
+	}
+	change.Apart, change.EndRead, change.EndCopies = deletes, deletes, deletes
+	change.Keyspace, problem = parseKeyspace(args[2], args[3])
+	for problem == "" && len(words) > 0 {
+		words, problem = change.parse(words)
+	}
+	return change, problem
+}
+
+func parseKeyspace(kind, name []byte) (k slot.Keyspace, problem string) {
+	switch {
+	case is(kind, "prefix") && len(name) == 0:
+		return k, "ERR the prefix is empty: want at least one byte"
+	case is(kind, "prefix"):
+		return slot.Keyspace{Prefix: string(name)}, ""
+	case is(kind, "db"):
+		k.Database, problem = command.ParseDatabase(name)
+		return k, problem
+	}
+	return k, usageKeyspace
+}
+
+// parse parses the first policy in words, and returns the words after it.
+func (k *KeyspaceChange) parse(words [][]byte) (rest [][]byte, problem string) {
+	switch {
+	case is(words[0], "together"):
+		k.Together, k.Apart = true, false
+		return words[1:], ""
+	case is(words[0], "apart"):
+		k.Together, k.Apart = false, true
+		return words[1:], ""
+	case len(words) == 1:
+		return nil, usageKeyspace
+	case is(words[0], "read") && is(words[1], defaultLevel):
+		k.Read, k.EndRead = nil, true
+	case is(words[0], "read"):
+		level, err := request.ParseLevel(string(words[1]))
+		if err != nil {
+			return nil, fmt.Sprintf("ERR %v; or %s, which ends the policy", err, defaultLevel)
+		}
+		k.Read, k.EndRead = &level, false
+	case is(words[0], "w"):
+		n, isInt := resp.ParseInt(words[1])
+		if !isInt || n < 0 || n > policy.MaxCopies {
+			return nil, fmt.Sprintf("ERR w %.40q: want a number of replicas, or 0, which ends the policy", words[1])
+		}
+		k.Copies, k.EndCopies = int(n), n == 0
+	default:
+		return nil, usageKeyspace
+	}
+	return words[2:], ""
+}

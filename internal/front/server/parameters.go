@@ -1,0 +1,179 @@
+package server
+
+import (
+	"fmt"
+	"math"
+	"math/bits"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// parameters are the settings that CONFIG SET changes. They are in force on every node, because the registry of the
+// cluster keeps them. A parameters value is immutable: Configure replaces it.
+type parameters struct {
+	// slowerThan is the duration from which SLOWLOG records a command; negative means never.
+	slowerThan time.Duration
+	slowlogLen int
+	// latencyThreshold is the duration from which LATENCY records an event; 0 means never.
+	latencyThreshold time.Duration
+	tracking         bool
+	percentiles      []float64
+	// idleTimeout closes a connection that has sent nothing for this time; 0 means never.
+	idleTimeout time.Duration
+	password    *password
+	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
+	maxMemory uint64
+	policy    string
+
+	values map[string]string // as shown by CONFIG GET
+}
+
+// parameter is a setting that CONFIG SET can change.
+type parameter struct {
+	name string
+	// initial returns the value before any CONFIG SET.
+	initial func(cfg *Config) string
+	// apply parses a value from the registry into p, or returns why it is invalid, in the words of Redis.
+	apply func(p *parameters, value string) (problem string)
+	// encode, if set, converts a value from a client for the registry.
+	encode func(value string) string
+}
+
+func always(value string) func(*Config) string { return func(*Config) string { return value } }
+
+var runtimeParameters = []parameter{
+	{"slowlog-log-slower-than", always("10000"), func(p *parameters, v string) string {
+		return intParameter(v, -1, math.MaxInt64, func(n int64) { p.slowerThan = scaled(n, time.Microsecond) })
+	}, nil},
+	{"slowlog-max-len", always("128"), func(p *parameters, v string) string {
+		return intParameter(v, 0, maxSlowlog, func(n int64) { p.slowlogLen = int(n) })
+	}, nil},
+	{"latency-monitor-threshold", always("0"), func(p *parameters, v string) string {
+		return intParameter(v, 0, math.MaxInt64, func(n int64) { p.latencyThreshold = scaled(n, time.Millisecond) })
+	}, nil},
+	{"latency-tracking", always("yes"), func(p *parameters, v string) string {
+		if !strings.EqualFold(v, "yes") && !strings.EqualFold(v, "no") {
+			return "argument must be 'yes' or 'no'"
+		}
+		p.tracking = strings.EqualFold(v, "yes")
+		return ""
+	}, strings.ToLower},
+	{"latency-tracking-info-percentiles", always("50 99 99.9"), (*parameters).setPercentiles, nil},
+	{"timeout", func(cfg *Config) string { return strconv.Itoa(int(cfg.IdleTimeout.Seconds())) }, func(p *parameters, v string) string {
+		return intParameter(v, 0, math.MaxInt32, func(n int64) { p.idleTimeout = time.Duration(n) * time.Second })
+	}, nil},
+	{"maxmemory", always("0"), func(p *parameters, v string) (problem string) { p.maxMemory, problem = memoryValue(v); return problem }, func(v string) string {
+		n, _ := memoryValue(v)
+		return strconv.FormatUint(n, 10)
+	}},
+	{"maxmemory-policy", always("noeviction"), func(p *parameters, v string) string {
+		if p.policy = strings.ToLower(v); !slices.Contains(policies, p.policy) {
+			return "argument(s) must be one of the following: " + strings.Join(policies, ", ")
+		}
+		return ""
+	}, strings.ToLower},
+	{"notify-keyspace-events", always(""), func(_ *parameters, v string) string { // the core publishes the events
+		if _, ok := command.ParseEvents(v); !ok {
+			return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+		}
+		return ""
+	}, func(v string) string {
+		classes, _ := command.ParseEvents(v)
+		return classes.String()
+	}},
+	{"requirepass", always(""), func(p *parameters, v string) string { p.password = &password{hash: v}; return "" }, hashPassword},
+}
+
+// policies are the values of maxmemory-policy.
+var policies = []string{"volatile-ttl", "allkeys-random", "noeviction"}
+
+// memoryValue parses a number of bytes with an optional unit, such as 100mb. As in Redis, k is 1000 and kb is 1024.
+func memoryValue(v string) (n uint64, problem string) {
+	v = strings.ToLower(v)
+	digits := strings.TrimRight(v, "bkmg")
+	unit, known := map[string]uint64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}[v[len(digits):]]
+	n, err := strconv.ParseUint(digits, 10, 63)
+	if high, _ := bits.Mul64(n, unit); !known || err != nil || high > 0 || n*unit > math.MaxInt64 {
+		return 0, "argument must be a memory value"
+	}
+	return n * unit, ""
+}
+
+// scaled returns n units, or the longest duration if that is shorter.
+func scaled(n int64, unit time.Duration) time.Duration {
+	return time.Duration(min(n, int64(math.MaxInt64/unit))) * unit
+}
+
+func intParameter(value string, least, most int64, set func(int64)) (problem string) {
+	n, ok := resp.ParseInt(value)
+	if !ok {
+		return "argument couldn't be parsed into an integer"
+	}
+	if n < least || n > most {
+		return fmt.Sprintf("argument must be between %d and %d inclusive", least, most)
+	}
+	set(n)
+	return ""
+}
+
+func (p *parameters) setPercentiles(value string) (problem string) {
+	p.percentiles = nil
+	for _, word := range strings.Fields(value) {
+		f, err := strconv.ParseFloat(word, 64)
+		if err != nil {
+			return "Invalid latency-tracking-info-percentiles parameters"
+		}
+		if !(f >= 0 && f <= 100) {
+			return "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]"
+		}
+		p.percentiles = append(p.percentiles, f)
+	}
+	return ""
+}
+
+func runtimeParameter(name string) *parameter {
+	for i := range runtimeParameters {
+		if runtimeParameters[i].name == name {
+			return &runtimeParameters[i]
+		}
+	}
+	return nil
+}
+
+// Configure adopts the parameters in the registry, which CONFIG SET has changed at any node. It does not wait for
+// anything, and any goroutine may call it.
+func (s *Server) Configure(changed map[string]string) {
+	p := &parameters{values: map[string]string{}}
+	for i := range runtimeParameters {
+		r := &runtimeParameters[i]
+		p.values[r.name] = r.initial(&s.cfg)
+		if v, set := changed[r.name]; set {
+			if problem := r.apply(p, v); problem == "" {
+				p.values[r.name] = v
+				continue
+			}
+			s.cfg.Log.Warn("this version does not understand a parameter of the cluster, and uses its default", "name", r.name, "value", v)
+		}
+		r.apply(p, p.values[r.name])
+	}
+	before := s.params.Load()
+	switch hash := p.password.hash; {
+	case hash == "":
+		p.password = s.own
+	case before != nil && before.password.hash == hash:
+		p.password = before.password // it may know the right one by now
+	}
+	s.params.Store(p)
+	if before != nil && before.idleTimeout != p.idleTimeout {
+		for _, c := range s.all() {
+			c.renewIdleDeadline()
+		}
+	}
+	s.slowlog.trim(p.slowlogLen)
+	s.setPause(changed[pauseParameter])
+}

@@ -1,0 +1,238 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// plan adds one command to the batch. It executes a command of the session immediately and adds a command on keys to a
+// run.
+func (c *session) plan(b *batch, cmd resp.Command) {
+	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute()})
+	b.bytes += cmd.Size
+	b.mark = len(b.inline)
+	c.decide(b, &b.calls[len(b.calls)-1], cmd)
+	k := &b.calls[len(b.calls)-1]
+	if k.kind == inlineCall {
+		k.from, k.to = b.mark, len(b.inline)
+	}
+	if c.caching != nil && !c.transaction.open && k.entry.name != "client|caching" {
+		c.caching.next = ""
+	}
+	if k.rejected && c.transaction.open {
+		c.refuseTransaction()
+	}
+	if !k.rejected && !k.queued && k.queue == nil && c.srv.monitors.any.Load() {
+		c.show(k.entry.spec, cmd.Args)
+	}
+}
+
+// decide checks a command and executes it or adds it to a run. Anything that it appends to b.inline is the reply.
+func (c *session) decide(b *batch, k *call, cmd resp.Command) {
+	k.entry = c.srv.unknown
+	if cmd.Oversize > 0 {
+		c.srv.counted.oversize.Add(1)
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, fmt.Sprintf(
+			"ERR an argument of %d bytes is over the limit: at most %d for a value, %d for all of a command",
+			cmd.Oversize, c.srv.cfg.MaxValue, c.srv.cfg.limits(true).MaxCommand))
+		return
+	}
+	var spec *command.Spec
+	if c.transaction.open {
+		spec, b.inline = command.CheckQueued(cmd.Args, b.inline)
+	} else {
+		spec, b.inline = command.Check(cmd.Args, b.inline)
+	}
+	if spec == nil {
+		k.rejected = true
+		if named := command.Lookup(cmd.Args[0]); named != nil {
+			k.entry = c.srv.table[named]
+			if k.entry.name == "exec" {
+				c.endTransaction()
+				b.inline = resp.AppendError(b.inline[:b.mark],
+					"EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
+			}
+		}
+		if isHTTP(cmd.Args[0]) {
+			// A malicious web page can make a browser send commands in the body of a request.
+			c.srv.cfg.Log.Warn("closed a connection that speaks HTTP, possibly an attack on this node", "client", c.addr)
+			c.quit = true
+		}
+		return
+	}
+	if c.lastEntry == nil || c.lastEntry.spec != spec {
+		c.lastEntry = c.srv.table[spec]
+	}
+	k.entry = c.lastEntry
+	if !c.authenticated && spec.Flags&command.NoAuth == 0 {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, "NOAUTH Authentication required.")
+		return
+	}
+	if c.subscriptions.total > 0 && c.proto == 2 && !k.entry.forSubscribers {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, "ERR Can't execute '"+k.entry.name+"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / "+
+			"PING / QUIT / RESET are allowed in this context")
+		return
+	}
+	if spec.AnswersOption+spec.CopiesOption > 0 {
+		if problem := c.checkReplicas(spec, cmd.Args); problem != "" {
+			k.rejected = true
+			b.inline = resp.AppendError(b.inline, problem)
+			return
+		}
+	}
+	k, ok := c.pass(b, k, spec)
+	if !ok {
+		return
+	}
+	switch {
+	case c.transaction.open && !k.entry.immediate:
+		c.queueCommand(b, k, cmd)
+		return
+	case k.entry.name == "exec":
+		c.planExec(b, k)
+		return
+	case k.entry.publishes:
+		if b.used > 0 { // a subscriber sees the writes that came before the message
+			k = c.finishEarlier(b)
+		}
+		c.last.Store(k.entry)
+		b.publish(c.srv, k, cmd.Args)
+		return
+	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
+		k.rejected = true
+		return
+	case k.entry.handle == nil:
+		if c.caching != nil {
+			c.noteReads(b, spec, cmd.Args)
+		}
+		if spec.Blocking != nil {
+			if timeout, waits := spec.Blocking.Timeout(cmd.Args); waits {
+				c.block(b, spec, cmd.Args, timeout)
+				return
+			}
+		}
+		c.planTablet(b, k, spec, cmd)
+		return
+	case k.entry.barrier:
+		k = c.finishEarlier(b)
+	}
+	c.last.Store(k.entry) // CLIENT LIST shows the current command
+	b.inline = k.entry.handle(c, cmd.Args, b.inline)
+	// CLIENT REPLY obeys its own setting, and subscribers always get their confirmations.
+	k.muted = (c.silent || c.skip > 0) && !k.entry.confirms
+}
+
+// pass waits if CLIENT PAUSE holds the last command of the batch. It returns the command's call, and false if the client or the
+// server has gone.
+func (c *session) pass(b *batch, k *call, spec *command.Spec) (*call, bool) {
+	pause := c.srv.pause.Load()
+	if pause == nil || !pause.holds(spec) {
+		return k, true
+	}
+	k = c.finishEarlier(b)
+	if c.waitForPause(spec) {
+		return k, true
+	}
+	k.rejected, c.quit = true, true
+	b.inline = resp.AppendError(b.inline, "TRYAGAIN the connection or the node is closing")
+	return k, false
+}
+
+// planTablet adds a command on keys to a run, or to several if its keys lie in several tablets.
+func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Command) {
+	args, database := cmd.Args, uint8(c.database.Load())
+	b.level, b.copies = request.Level{}, 0
+	if b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
+		b.level, b.copies = c.readLevel(b.policies, spec, args), c.copies(b.policies, database, spec, args)
+	}
+	first, last, step := spec.KeyRange(args)
+	if first > last && b.slots.Len() > 1 { // a script without declared keys
+		c.finishEarlier(b)
+		b.inline = b.callAnywhere(c.command(args...), b.copies, b.inline)
+		return
+	}
+	tablet, oneTablet, longest := uint32(0), true, 0
+	for i := first; i <= last; i += step {
+		t := b.slots.TabletOf(database, args[i])
+		if i == first {
+			tablet = t
+		}
+		longest = max(longest, len(args[i]))
+		oneTablet = oneTablet && t == tablet
+	}
+	if at := spec.TargetOf(args); at > 0 {
+		longest = max(longest, len(args[at]))
+		oneTablet = oneTablet && b.slots.TabletOf(database, args[at]) == tablet
+	}
+	if oneTablet && spec.Destination != nil {
+		_, oneTablet = tabletOf(b.slots, request.Command{Args: args, Spec: spec, Database: database})
+	}
+	switch {
+	case longest > c.srv.cfg.MaxKey:
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(longest))
+	case oneTablet:
+		k.kind = runCall
+		to := request.Command{Args: args, Spec: spec, Database: database, RESP3: c.proto == 3}
+		if spec.IsScript() {
+			to = b.shorten(tablet, to)
+		}
+		k.ref = b.add(tablet, to, cmd.Size)
+	case spec.Split == command.None:
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, errCrossSlot)
+	default:
+		c.srv.counted.splits.Add(1)
+		b.split(k, request.Command{Args: args, Spec: spec, Database: database})
+	}
+}
+
+// longKey returns the error for a key of n bytes.
+func (c *Config) longKey(n int) string {
+	return fmt.Sprintf("ERR a key of %d bytes is over the limit of %d bytes", n, c.MaxKey)
+}
+
+// finishEarlier executes all calls of the batch except the last one, which remains in the batch, and sends their replies.
+func (c *session) finishEarlier(b *batch) *call {
+	n := len(b.calls) - 1
+	last := b.calls[n]
+	if n == 0 {
+		return &b.calls[0]
+	}
+	start := time.Now()
+	b.calls = b.calls[:n]
+	b.execute(c.srv.cfg.MaxOutput)
+	if c.emit(b, start) != nil || c.flush(b) != nil {
+		c.quit = true
+	}
+	c.endWriting()
+	bytes, largest, requests, failed := b.bytes, b.largest, b.requests, b.failed
+	b.clear()
+	b.bytes, b.largest, b.requests, b.failed = bytes, largest, requests, failed
+	b.calls = append(b.calls, last)
+	b.mark = len(b.inline)
+	return &b.calls[0]
+}
+
+// mute reports whether the next command gets no reply.
+func (c *session) mute() bool {
+	if c.skip > 0 {
+		c.skip--
+	}
+	return c.silent || c.skip > 0
+}
+
+// isHTTP reports whether a command name looks like the start of an HTTP request or its Host header. HTTP header names
+// are case-insensitive and need no space after the colon.
+func isHTTP(name []byte) bool {
+	const post, host = "post", "host:"
+	return strings.EqualFold(string(name), post) || len(name) >= len(host) && strings.EqualFold(string(name[:len(host)]), host)
+}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Deliver sends a message to its subscribers on this node, and returns their number. A client that has subscribed to the
+// channel and to matching patterns receives it several times, as in Redis. Any goroutine may call Deliver.
+func (s *Server) Deliver(m *pubsub.Message) (clients int) {
+	if changed, ok := m.ChangedKeys(); ok {
+		s.forgetKeys(&changed)
+		return 0
+	}
+	if t := s.topics.find(m.Kind, m.Channel); t != nil {
+		clients += s.push(t, m)
+	}
+	for _, p := range m.Patterns {
+		if t := s.topics.find(pubsub.Pattern, []byte(p)); t != nil {
+			clients += s.push(t, m)
+		}
+	}
+	return clients
+}
+
+// push sends a message to all subscribers of a topic, and returns their number.
+func (s *Server) push(t *topic, m *pubsub.Message) (clients int) {
+	text := make([]byte, 0, 64+len(t.Name)+len(m.Channel)+len(m.Payload))
+	switch t.Kind {
+	case pubsub.Channel:
+		text = resp.AppendBulk(append(text, ">3\r\n"...), "message")
+	case pubsub.Shard:
+		text = resp.AppendBulk(append(text, ">3\r\n"...), "smessage")
+	case pubsub.Pattern:
+		text = resp.AppendBulk(resp.AppendBulk(append(text, ">4\r\n"...), "pmessage"), t.Name)
+	}
+	text = resp.AppendBulk(resp.AppendBulk(text, m.Channel), m.Payload)
+	message := newPush(text)
+	t.mu.Lock()
+	t.idle = t.idle[:0]
+	wait := false
+	for _, sub := range t.subscriptions {
+		idle, crowded := sub.session.enqueue(message)
+		if idle {
+			t.idle = append(t.idle, sub.session)
+		}
+		wait = wait || crowded
+	}
+	s.couriers.add(t.idle...)
+	clear(t.idle)
+	clients = len(t.subscriptions)
+	t.mu.Unlock()
+	if wait {
+		s.couriers.catchUp()
+	}
+	return clients
+}
+
+// publish executes PUBLISH or SPUBLISH. The reply follows when the other nodes have answered.
+func (b *batch) publish(s *Server, k *call, args [][]byte) {
+	kind := pubsub.Channel
+	if k.entry.name == "spublish" {
+		kind = pubsub.Shard
+	}
+	k.kind, k.from = publishCall, b.published.used
+	b.send(s, kind, args[1], args[2])
+}
+
+// send sends a message to the subscribers on all nodes.
+func (b *batch) send(s *Server, kind pubsub.Kind, channel, payload []byte) {
+	p := b.published.add()
+	p.Message = pubsub.Message{Kind: kind, Channel: channel, Payload: payload, Patterns: p.Patterns[:0]}
+	p.Owner, p.Clients = &b.published, 0
+	b.published.open.Add(1)
+	if !b.backend.Publish(&p.Publication) {
+		b.published.open.Add(-1)
+	}
+	p.clients = s.Deliver(&p.Message)
+}
+
+// publications are the messages that a batch publishes.
+type publications struct {
+	list []*publication // list[:used] are in use, the rest is spare
+	used int
+	// open counts the publications without the answers of other nodes, and one more until await.
+	open    atomic.Int32
+	awaited bool
+	done    chan struct{}
+}
+
+type publication struct {
+	pubsub.Publication
+	clients int // on this node
+}
+
+// Ended implements pubsub.Waiter.
+func (p *publications) Ended() {
+	if p.open.Add(-1) == 0 {
+		p.done <- struct{}{}
+	}
+}
+
+func (p *publications) add() *publication {
+	if p.used == 0 || p.awaited { // all earlier ones have ended
+		p.open.Store(1)
+		p.awaited = false
+	}
+	if p.used == len(p.list) {
+		p.list = append(p.list, &publication{})
+	}
+	p.used++
+	return p.list[p.used-1]
+}
+
+// await waits for the answers of the other nodes.
+func (p *publications) await() {
+	if p.used == 0 || p.awaited {
+		return
+	}
+	p.awaited = true
+	if p.open.Add(-1) > 0 {
+		<-p.done
+	}
+}
+
+// clear waits for the answers, because the node refers to the publications until then, and makes them spare.
+func (p *publications) clear() {
+	p.await()
+	for _, x := range p.list[:p.used] {
+		x.Message = pubsub.Message{Patterns: x.Patterns[:0]}
+	}
+	p.used = 0
+}

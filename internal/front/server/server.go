@@ -1,0 +1,256 @@
+package server
+
+import (
+	"container/list"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// Server serves clients on any number of listeners.
+type Server struct {
+	cfg     Config
+	backend Backend
+	table   map[*command.Spec]*entry
+	unknown *entry // counts commands that are not in the table
+	batches sync.Pool
+	started time.Time
+	runID   string // random for each start, so that monitoring notices a restart
+
+	own    *password // of cfg.Password
+	params atomic.Pointer[parameters]
+	pause  atomic.Pointer[pause] // nil without one
+
+	// ctx is cancelled at the end of Close, and ends commands that still wait for other nodes.
+	ctx    context.Context
+	cancel context.CancelFunc
+	// stopping is cancelled at the start of Close, and ends commands that may take hours.
+	stopping context.Context
+	stop     context.CancelFunc
+
+	nextID        atomic.Int64
+	input         *budget // memory of input buffers, without the free part of each connection
+	replies       *budget // memory of unsent replies, without the free part of each connection
+	counted       counters
+	errors        errorCounts
+	keys          keyCountCache
+	topologyCache topologyCache
+	readers       readers
+	leaving       leaveState
+	loginThrottle loginThrottle
+	monitors      monitors
+	purges        purges
+	scripts       sentScripts
+	slowlog       slowlog
+	spikes        spikes
+	rates         rates
+	couriers      couriers
+	topics        *topics
+	subscribed    atomic.Int64 // memory of all subscriptions, in bytes
+	subscribers   atomic.Int64 // clients with a subscription
+	watching      atomic.Int64 // number of sessions with watched keys
+	blocked       atomic.Int64 // number of sessions that wait for data or replicas
+
+	mu              sync.Mutex
+	closing         bool                      // guarded by mu
+	listeners       map[net.Listener]struct{} // guarded by mu
+	sessions        map[int64]*session        // guarded by mu
+	unauthenticated list.List                 // guarded by mu: unauthenticated sessions, oldest first
+	// evictionLogged is the time of the latest log message about replacing such sessions; guarded by mu.
+	evictionLogged time.Time
+	running        sync.WaitGroup // sessions and the goroutine that counts keys; Add only under mu while not closing
+}
+
+// New returns a Server for backend, whose tablets must be known. It starts no goroutine.
+func New(cfg Config, backend Backend) (*Server, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	cfg = cfg.withDefaults()
+	s := &Server{
+		cfg: cfg, backend: backend, started: cfg.Now(),
+		own: ownPassword(cfg.Password), input: newBudget(cfg.MaxInput), replies: newBudget(cfg.MaxReplies),
+		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
+		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
+	}
+	s.couriers.passed.L = &s.couriers.mu
+	s.runID = newRunID()
+	s.Configure(nil)
+	var err error
+	s.table, s.unknown, err = newTable()
+	if err != nil {
+		return nil, err
+	}
+	s.batches.New = func() any { return newBatch(s) }
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.stopping, s.stop = context.WithCancel(s.ctx)
+	return s, nil
+}
+
+// newRunID returns 40 random hexadecimal digits, like the run_id of Redis.
+func newRunID() string {
+	var b [20]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return hex.EncodeToString(b[:])
+}
+
+// Serve accepts connections until the listener fails or Close is called; then it returns ErrClosed. It closes l.
+func (s *Server) Serve(l net.Listener) error { return s.accept(l, false) }
+
+// ServeCluster is like Serve for cluster-aware clients.
+func (s *Server) ServeCluster(l net.Listener) error { return s.accept(l, true) }
+
+func (s *Server) accept(l net.Listener, clusterAware bool) error {
+	defer l.Close()
+	if !s.track(l, true) {
+		return ErrClosed
+	}
+	defer s.track(l, false)
+	var pause time.Duration
+	for {
+		conn, err := l.Accept()
+		switch {
+		case err == nil:
+			pause = 0
+			s.admit(conn, clusterAware)
+			continue
+		case s.isClosing():
+			return ErrClosed
+		case errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accept clients: %w", err)
+		}
+		// Most likely the process has no free file descriptors. Retry, because closing connections frees some.
+		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+		s.cfg.Log.Warn("cannot accept a client", "error", err, "retry_in", pause)
+		select {
+		case <-time.After(pause):
+		case <-s.ctx.Done():
+			return ErrClosed
+		}
+	}
+}
+
+// track adds or removes a listener. It returns false if the server is closing.
+func (s *Server) track(l net.Listener, add bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !add {
+		delete(s.listeners, l)
+		return true
+	}
+	if s.closing {
+		return false
+	}
+	s.listeners[l] = struct{}{}
+	return true
+}
+
+func (s *Server) isClosing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closing
+}
+
+// admit starts a session for conn, or refuses the connection.
+func (s *Server) admit(conn net.Conn, clusterAware bool) {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		// Errors mean that the connection is closed. The session notices that with its first read.
+		_ = tcp.SetNoDelay(true)
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
+			Enable: true, Idle: time.Minute, Interval: 20 * time.Second, Count: 3,
+		})
+	}
+	s.counted.accepted.Add(1)
+	s.mu.Lock()
+	if s.closing {
+		s.mu.Unlock()
+		conn.Close()
+		return
+	}
+	c, evicted := s.addSession(conn)
+	if c == nil {
+		s.mu.Unlock()
+		s.counted.rejected.Add(1)
+		// A new socket has room for one line, so the write does not block. The deadline is a safeguard.
+		_ = conn.SetWriteDeadline(time.Now().Add(time.Second)) // fails only on a closed connection
+		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
+		conn.Close()
+		return
+	}
+	c.clusterAware = clusterAware
+	s.running.Add(1)
+	s.mu.Unlock()
+	if evicted != nil {
+		evicted.evict()
+	}
+	go func() {
+		defer s.running.Done()
+		c.serve()
+		s.mu.Lock()
+		s.removeSession(c)
+		s.mu.Unlock()
+	}()
+}
+
+// Close stops accepting connections, lets every session finish and answer its current batch, and closes the
+// connections. Clients have CloseTimeout to receive their replies. A waiting QUORD.LEAVE ends. If ctx ends first,
+// Close cuts the remaining connections and returns an error; sessions that wait for the Backend end when it answers.
+func (s *Server) Close(ctx context.Context) error {
+	s.stop()
+	s.mu.Lock()
+	s.closing = true
+	for l := range s.listeners {
+		l.Close()
+	}
+	for _, c := range s.sessions {
+		c.drain()
+	}
+	s.mu.Unlock()
+
+	done := make(chan struct{})
+	go func() {
+		s.running.Wait()
+		close(done)
+	}()
+	defer s.cancel()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+	}
+	s.cancel()
+	s.mu.Lock()
+	n := len(s.sessions)
+	for _, c := range s.sessions {
+		c.conn.Close()
+	}
+	s.mu.Unlock()
+	return fmt.Errorf("close server: %d sessions were still at work: %w", n, context.Cause(ctx))
+}
+
+// sessionOf returns the session with an id, or nil.
+func (s *Server) sessionOf(id int64) *session {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sessions[id]
+}
+
+// all returns the sessions, ordered by id.
+func (s *Server) all() []*session {
+	s.mu.Lock()
+	list := make([]*session, 0, len(s.sessions))
+	for _, c := range s.sessions {
+		list = append(list, c)
+	}
+	s.mu.Unlock()
+	sortSessions(list)
+	return list
+}

@@ -1,0 +1,567 @@
+package server
+
+import (
+	"cmp"
+	"container/list"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// chunk is the maximum number of bytes written under one deadline.
+const chunk = 256 << 10
+
+// lingerFor and lingerBytes bound the input that is read and discarded before a connection is closed.
+const (
+	lingerFor   = 500 * time.Millisecond
+	lingerBytes = 1 << 20
+)
+
+// session is one client connection. Fields without a note belong to the session's goroutine.
+type session struct {
+	srv  *Server
+	conn net.Conn
+	raw  syscall.RawConn // of conn, or nil
+	rd   *resp.Reader
+
+	id            int64
+	from          netip.Prefix // client address, to delay password checks
+	addr, laddr   string
+	since         time.Time
+	proto         uint8 // 2 or 3; changed only while the session may write
+	authenticated bool
+	clusterAware  bool // see ServeCluster
+	lastMoved     lastMoved
+	caching       *caching  // nil without CLIENT TRACKING; changed only under readers.mu
+	silent        bool      // CLIENT REPLY OFF
+	skip          int       // remaining commands without reply after CLIENT REPLY SKIP, including the current one
+	quit          bool      // close after writing all replies
+	expect        int       // expected size of a reply, so that the replies of a batch stay within MaxOutput
+	writing       bool      // the session may write to the connection; see outbox
+	readDeadline  time.Time // deadline for the rest of a command; zero if none is set
+	lastEntry     *entry    // entry of the latest command, caches a lookup in Server.table
+
+	servedAtOnce bool // the last command that may wait for data has found some at once
+
+	subscriptions subscriptions
+	transaction   transaction
+	outbox        outbox
+	// These belong to the goroutine that may write to the connection.
+	broken        error // error of the first failed write
+	writeDeadline time.Time
+
+	// Read by CLIENT LIST of other sessions.
+	resp, in, out, commands atomic.Int64
+	database                atomic.Uint32                 // SELECT
+	level                   atomic.Pointer[request.Level] // READONLY and QUORD.LEVEL; nil if the client has chosen none
+	active                  atomic.Int64                  // time of the latest batch, UnixNano
+	last                    atomic.Pointer[entry]
+	queued                  atomic.Int64 // number of commands since MULTI; -1 without a transaction
+	monitoring, killed      atomic.Bool
+	renewDeadline           atomic.Bool // the next timeout of a read only renews the deadline
+	receiving, sending      claim       // shares of Server.input and Server.replies
+
+	blocked atomic.Pointer[blocked] // not nil while the session waits for data or replicas
+
+	disconnected   chan struct{} // closed by disconnect
+	disconnectOnce sync.Once
+	unauthElement  *list.Element // guarded by Server.mu: element of Server.unauthenticated
+
+	mu              sync.Mutex
+	name            string      // guarded by mu
+	libName, libVer string      // guarded by mu
+	closeDeadline   time.Time   // guarded by mu: deadline for all further writes while draining
+	draining        atomic.Bool // changed under mu: the server is closing
+}
+
+func newSession(s *Server, conn net.Conn, id int64) *session {
+	c := &session{
+		srv: s, conn: conn, raw: rawConn(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.open,
+		addr: addrOf(conn.RemoteAddr()), laddr: addrOf(conn.LocalAddr()),
+		expect: s.leastReply(), disconnected: make(chan struct{}), from: prefixOf(conn.RemoteAddr()),
+	}
+	c.resp.Store(2)
+	c.queued.Store(-1)
+	c.active.Store(c.since.UnixNano())
+	c.rd = resp.NewReader(conn, s.cfg.limits(c.authenticated))
+	c.rd.Reserve = c.reserve
+	c.rd.Spare = func(n int) bool {
+		ok := s.input.take(&c.receiving, int64(n))
+		c.receiving.setPassive(true)
+		return ok
+	}
+	c.rd.Waiting = func() int { return readableBytes(conn) }
+	c.receiving = claim{from: c.from, gone: c.disconnected, transferred: &c.in, drop: func(held int64) {
+		c.dropSlow(&s.counted.slowCommands, "its command", held, s.input)
+	}}
+	c.sending = claim{from: c.from, gone: c.disconnected, transferred: &c.out, drop: func(held int64) {
+		c.dropSlow(&s.counted.slow, "its replies", held, s.replies)
+	}}
+	c.outbox.claim = claim{from: c.from, gone: c.disconnected, transferred: &c.out, drop: func(held int64) {
+		c.dropSlow(&s.counted.slow, "its messages", held, s.replies)
+	}}
+	c.outbox.claim.passive.Store(true) // messages wait for nothing but the client
+	return c
+}
+
+// reserve is called before the input buffer grows by n bytes, and with a negative n after it has shrunk. It returns
+// false if there is no memory.
+func (c *session) reserve(n int) bool {
+	if n > 0 {
+		_, ok := c.srv.input.wait(&c.receiving, int64(n), wantedValue{}, c.srv.stopping.Done())
+		c.receiving.setPassive(true) // Fill goes on to wait for the client
+		return ok
+	}
+	c.srv.input.give(&c.receiving, int64(-n))
+	return true
+}
+
+// dropSlow closes the connection because its client is slow and other connections wait for its memory.
+func (c *session) dropSlow(count *atomic.Uint64, what string, held int64, b *budget) {
+	if c.killed.Swap(true) {
+		return
+	}
+	count.Add(1)
+	c.srv.cfg.Log.Warn("closed a connection whose client is too slow, because others wait for memory", "client", c.addr,
+		"slow_with", what, "held_bytes", held, "limit_bytes", b.limit)
+	c.disconnect()
+}
+
+// leastReply is the size of replies up to which a session uses full batches.
+func (s *Server) leastReply() int { return max(s.cfg.MaxOutput/s.cfg.MaxBatch, 1) }
+
+func addrOf(a net.Addr) string {
+	if a == nil {
+		return ""
+	}
+	return a.String()
+}
+
+func sortSessions(list []*session) {
+	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
+}
+
+// serve runs the session until the connection ends.
+func (c *session) serve() {
+	defer c.conn.Close()
+	defer c.rd.Release()
+	if !c.authenticated {
+		c.setReadDeadline(time.Now().Add(c.srv.cfg.AuthTimeout))
+	}
+	var failure error
+	for failure == nil && !c.quit {
+		c.setIdleDeadline()
+		before := c.rd.Buffered()
+		if !c.keepTransaction() {
+			failure = resp.ErrMemory
+			break
+		}
+		c.receiving.setPassive(true)
+		failure = c.rd.Fill()
+		c.receiving.setPassive(false)
+		if failure != nil && c.dropObsoleteDeadline(failure) {
+			failure = nil
+			continue
+		}
+		if failure != nil {
+			break
+		}
+		n := int64(c.rd.Buffered() - before)
+		c.in.Add(n)
+		c.srv.counted.bytesIn.Add(uint64(n))
+		failure = c.batches()
+	}
+	if c.monitoring.Load() {
+		c.srv.monitors.set(c, false)
+	}
+	c.unsubscribeAll()
+	c.stopCaching()
+	c.endTransaction()
+	c.keepTransaction()
+	c.closeOutbox()
+	c.ended(cmp.Or(c.broken, failure))
+}
+
+// setIdleDeadline sets the read deadline: CommandTimeout within a command, otherwise IdleTimeout. setAuthenticated sets
+// the deadline for the password.
+func (c *session) setIdleDeadline() {
+	switch {
+	case !c.authenticated:
+	case c.rd.Partial():
+		// Setting a deadline costs as much as a short command, so one deadline is kept for a while.
+		limit := c.srv.cfg.CommandTimeout
+		if now := time.Now(); c.readDeadline.Sub(now) < limit {
+			c.readDeadline = now.Add(limit + limit/8)
+			c.setReadDeadline(c.readDeadline)
+		}
+	default:
+		if timeout := c.srv.params.Load().idleTimeout; timeout > 0 && c.subscriptions.total == 0 {
+			c.readDeadline = time.Time{}
+			c.setReadDeadline(time.Now().Add(timeout))
+		}
+	}
+}
+
+// renewIdleDeadline makes the session apply a changed idle timeout, also while it waits for its client. Any goroutine may
+// call it.
+func (c *session) renewIdleDeadline() {
+	c.renewDeadline.Store(true)
+	c.setReadDeadline(time.Unix(1, 0))
+}
+
+// dropObsoleteDeadline removes the deadline if a read failed only because of the deadline for a command that has since
+// been completed, or because of renewIdleDeadline. It reports whether it did.
+func (c *session) dropObsoleteDeadline(failure error) bool {
+	if !errors.Is(failure, os.ErrDeadlineExceeded) || c.isDraining() {
+		return false
+	}
+	if !c.renewDeadline.Swap(false) && (c.readDeadline.IsZero() || c.rd.Partial()) {
+		return false
+	}
+	c.readDeadline = time.Time{}
+	var until time.Time
+	if !c.authenticated {
+		until = time.Now().Add(c.srv.cfg.AuthTimeout)
+	}
+	c.setReadDeadline(until)
+	return true
+}
+
+// batches executes all complete commands that were read, batch by batch.
+func (c *session) batches() error {
+	for !c.quit {
+		cmd, ok, err := c.rd.Next()
+		if err == nil && !ok {
+			return nil
+		}
+		start := time.Now()
+		b := c.srv.batches.Get().(*batch)
+		b.claim, b.slots, b.policies = &c.sending, c.srv.backend.Slots(), c.srv.backend.Policies()
+		if ok {
+			err = c.collect(b, cmd)
+		}
+		b.execute(c.srv.cfg.MaxOutput)
+		failure := c.emit(b, start)
+		if failure == nil && err != nil {
+			failure = err
+			b.out = resp.AppendError(b.out, "ERR "+err.Error())
+		}
+		if e := c.flush(b); e != nil && failure == nil {
+			failure = e
+		}
+		c.endWriting()
+		if c.caching != nil {
+			c.releaseHeld()
+		}
+		c.done(b, start)
+		if failure != nil {
+			return failure
+		}
+		if c.isDraining() {
+			c.quit = true
+		}
+	}
+	return nil
+}
+
+// collect plans cmd and the following commands in the buffer, up to the limits of a batch. The size of commands and of
+// immediate replies is bounded. It returns the error that makes the rest of the stream unreadable, if any.
+func (c *session) collect(b *batch, cmd resp.Command) error {
+	limit := min(max(c.srv.cfg.MaxOutput/c.expect, 1), c.srv.cfg.MaxBatch)
+	for {
+		c.plan(b, cmd)
+		if c.quit || len(b.calls) >= limit || b.bytes >= c.srv.cfg.MaxBatchBytes || len(b.inline) >= c.srv.cfg.MaxBatchBytes {
+			return nil
+		}
+		var ok bool
+		var err error
+		if cmd, ok, err = c.rd.Next(); err != nil || !ok {
+			return err
+		}
+	}
+}
+
+// done updates the metrics and returns the batch to the pool.
+func (c *session) done(b *batch, now time.Time) {
+	c.expect = max(c.expect/2, b.largest, c.srv.leastReply())
+	c.srv.counted.batches.Add(1)
+	c.active.Store(now.UnixNano())
+	if b.failed {
+		// The node may still read a failed request, for example after a timeout, so its buffer is not reused.
+		c.rd.Abandon()
+	}
+	b.clear()
+	b.out = shrink(b.out)
+	c.srv.batches.Put(b)
+}
+
+// emit appends the replies of all calls to the output in order, and counts them.
+func (c *session) emit(b *batch, start time.Time) error {
+	took := time.Since(start)
+	c.noteSlow(b, took)
+	if len(b.inline) > freeReplies {
+		b.reserve(len(b.inline), nil, true)
+	}
+	counting := callCount{srv: c.srv, took: took}
+	for i := range b.calls {
+		k := &b.calls[i]
+		reply := c.replyOf(b, k)
+		switch {
+		case k.queued: // counts when it is executed
+		case k.rejected:
+			k.entry.rejected.Add(1)
+			c.srv.errors.add(reply)
+		default:
+			if k.queue != nil {
+				c.emitQueue(k.queue, reply, &counting)
+			}
+			counting.add(k.entry, reply)
+		}
+		if !k.muted {
+			if err := c.put(b, reply); err != nil {
+				return err
+			}
+			if k.kind == runCall {
+				if value := k.ref.value(); value != nil {
+					if err := c.putValue(b, value); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		k.drop(b)
+	}
+	counting.end()
+	c.commands.Add(int64(len(b.calls)))
+	c.srv.counted.commands.Add(uint64(len(b.calls)))
+	if len(b.calls) > 0 {
+		c.last.Store(b.calls[len(b.calls)-1].entry)
+	}
+	return nil
+}
+
+// replyOf returns the reply to a call as RESP3. It executes the call first if that is still to be done.
+func (c *session) replyOf(b *batch, k *call) []byte {
+	switch k.kind {
+	case inlineCall:
+		return b.inline[k.from:k.to]
+	case runCall:
+		for !k.ref.done() {
+			c.finish(b, k.ref)
+			if k.kind != runCall { // its tablet was split, and so was the command
+				return c.replyOf(b, k)
+			}
+		}
+		reply, failure := k.ref.reply()
+		if failure != nil {
+			b.merged = resp.AppendError(b.merged[:0], failure.Error())
+			return b.merged
+		}
+		return reply
+	case publishCall:
+		b.published.await()
+		p := b.published.list[k.from]
+		b.merged = resp.AppendInt(b.merged[:0], p.Clients+int64(p.clients))
+		return b.merged
+	default:
+		size, bound := 0, c.srv.cfg.mergeBound()
+		for i := 0; i < k.to-k.from; i++ {
+			p := b.parts[k.from+i]
+			for ; !p.done(); p = b.parts[k.from+i] {
+				c.finish(b, p)
+			}
+			reply, _ := p.reply()
+			size += len(reply)
+			if size > bound && k.entry.spec.Split == command.Gather {
+				b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf(
+					"ERR the values take more than %d bytes; ask for fewer keys at a time", bound))
+				return b.merged
+			}
+		}
+		b.merged = b.merge(b.merged[:0], k)
+		b.largest = max(b.largest, len(b.merged))
+		if len(b.merged) > freeReplies {
+			b.reserve(len(b.merged), nil, true)
+		}
+		return b.merged
+	}
+}
+
+// finish executes the command at p. That may take long, so it first sends the replies that are ready.
+func (c *session) finish(b *batch, p replyRef) {
+	_ = c.flush(b) // an error shows again at the next write
+	c.endWriting()
+	b.finish(p)
+}
+
+// drop frees long replies after they were written.
+func (k *call) drop(b *batch) {
+	switch k.kind {
+	case runCall:
+		b.drop(k.ref)
+	case splitCall:
+		for _, p := range b.parts[k.from:k.to] {
+			b.drop(p)
+		}
+		if len(b.merged) > freeReplies {
+			b.release(len(b.merged), nil)
+			b.merged = shrink(b.merged)
+		}
+	}
+}
+
+// put appends one reply to the output, converted to the session's protocol. It writes a long reply immediately, without
+// a copy.
+func (c *session) put(b *batch, reply []byte) error {
+	if c.proto == 3 && resp.IsNullArray(reply) {
+		reply = resp.AppendNull(nil)
+	}
+	if c.proto == 3 || sameInRESP2(reply) {
+		if len(reply) < chunk/4 {
+			b.out = append(b.out, reply...)
+		} else {
+			if err := c.flush(b); err != nil {
+				return err
+			}
+			return c.write(reply)
+		}
+	} else {
+		b.out = appendRESP2(b.out, reply)
+	}
+	if len(b.out) >= chunk {
+		return c.flush(b)
+	}
+	return nil
+}
+
+// appendRESP2 appends a reply, or the confirmations of several subscriptions, in RESP2.
+func appendRESP2(out, reply []byte) []byte {
+	for len(reply) > 0 {
+		n := len(reply)
+		if reply[0] == '>' {
+			if next, err := resp.Len(reply); err == nil {
+				n = next
+			}
+		}
+		var err error
+		if out, err = resp.Downgrade(out, reply[:n]); err != nil {
+			out = appendInternal(out, reply[:n])
+		}
+		reply = reply[n:]
+	}
+	return out
+}
+
+// sameInRESP2 reports whether a reply is the same in both versions of the protocol, as nearly all replies are.
+func sameInRESP2(reply []byte) bool {
+	return len(reply) > 0 && (reply[0] == '$' || reply[0] == '+' || reply[0] == ':' || reply[0] == '-')
+}
+
+// putValue writes a value of the store, which follows its header, without a copy.
+func (c *session) putValue(b *batch, value []byte) error {
+	if err := c.flush(b); err != nil {
+		return err
+	}
+	if err := c.write(value); err != nil {
+		return err
+	}
+	b.out = append(b.out, "\r\n"...)
+	return nil
+}
+
+// flush writes the output buffer.
+func (c *session) flush(b *batch) error {
+	err := c.write(b.out)
+	b.out = b.out[:0]
+	return err
+}
+
+// ended counts the reason why a session ended, and sends an error to the client if it can still receive one.
+func (c *session) ended(failure error) {
+	n := &c.srv.counted
+	var protocol resp.ProtocolError
+	var w writeError
+	switch {
+	case failure == nil || c.isDraining() || c.killed.Load():
+	case errors.As(failure, &protocol):
+		n.protocol.Add(1)
+		c.linger()
+		c.srv.cfg.Log.Info("closed a connection that broke the protocol", "client", c.addr, "error", failure)
+	case errors.Is(failure, resp.ErrMemory):
+		n.noMemory.Add(1)
+		c.srv.cfg.Log.Warn("closed a connection: no memory left for requests", "client", c.addr, "bound", c.srv.cfg.MaxInput)
+		_ = c.conn.SetWriteDeadline(time.Now().Add(time.Second))
+		_, _ = c.conn.Write([]byte("-OOM no memory left to receive this command, " +
+			strconv.FormatInt(c.srv.cfg.MaxInput, 10) + " bytes are in use by requests\r\n"))
+		c.linger()
+	case errors.As(failure, &w) && errors.Is(failure, os.ErrDeadlineExceeded):
+		n.slow.Add(1)
+		c.srv.cfg.Log.Warn("closed a connection that did not take its replies", "client", c.addr,
+			"timeout", c.srv.cfg.WriteTimeout)
+	case !c.authenticated && errors.Is(failure, os.ErrDeadlineExceeded):
+		n.authTimeouts.Add(1)
+	case c.rd.Partial() && errors.Is(failure, os.ErrDeadlineExceeded):
+		n.slowCommands.Add(1)
+		c.srv.cfg.Log.Warn("closed a connection that did not finish its command", "client", c.addr,
+			"timeout", c.srv.cfg.CommandTimeout)
+	}
+}
+
+// linger reads and discards input for a moment. Closing a socket with unread input resets the connection, and the
+// client might not receive the last error.
+func (c *session) linger() {
+	half, can := c.conn.(interface{ CloseWrite() error })
+	if !can || half.CloseWrite() != nil {
+		return
+	}
+	c.setReadDeadline(time.Now().Add(lingerFor))
+	_, _ = io.CopyN(io.Discard, c.conn, lingerBytes)
+}
+
+// setReadDeadline sets the read deadline, unless the server is closing.
+func (c *session) setReadDeadline(t time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.isDraining() {
+		_ = c.conn.SetReadDeadline(t) // fails only on a closed connection, which the next read reports
+	}
+}
+
+// drain makes the session end after it has answered all commands that it has read. It ignores errors of the deadlines:
+// they mean a closed connection, which ends the session too.
+func (c *session) drain() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.draining.Store(true)
+	_ = c.conn.SetReadDeadline(time.Unix(1, 0))
+	// This deadline is for a write that is blocked now. Later writes set their own.
+	_ = c.conn.SetWriteDeadline(time.Now().Add(c.srv.cfg.CloseTimeout))
+}
+
+func (c *session) isDraining() bool { return c.draining.Load() }
+
+// abandoned reports whether the client has disconnected or the server is closing. Long commands check it between their
+// steps.
+func (c *session) abandoned() bool { return c.killed.Load() || c.isDraining() || clientClosed(c.conn) }
+
+// kill closes the session from another goroutine. It counts immediately, so that the metrics are right when CLIENT KILL
+// replies.
+func (c *session) kill() {
+	if !c.killed.Swap(true) {
+		c.srv.counted.killed.Add(1)
+	}
+	c.disconnect()
+}

@@ -1,0 +1,150 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const (
+	// maxSlowlog bounds slowlog-max-len. An entry takes at most about 5 KB.
+	maxSlowlog = 10_000
+	// An entry shows at most slowArgs arguments, and slowArgBytes of each, as in Redis.
+	slowArgs, slowArgBytes = 32, 128
+)
+
+// slowlog holds the latest slow commands of this node's clients, for SLOWLOG. The time of a command begins when it was
+// read, and ends when its reply is ready; so it includes the time for which the log was written on a majority.
+type slowlog struct {
+	mu      sync.Mutex
+	entries []slowEntry // newest last
+	next    int64       // number of the next entry
+}
+
+type slowEntry struct {
+	id           int64
+	at           time.Time
+	took         time.Duration
+	args         [][]byte
+	client, name string
+}
+
+// add records a command, and removes the oldest ones beyond limit.
+func (l *slowlog) add(e slowEntry, limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e.id = l.next
+	l.next++
+	l.entries = append(l.entries, e)
+	l.cut(limit)
+}
+
+func (l *slowlog) cut(limit int) {
+	if extra := len(l.entries) - limit; extra > 0 {
+		l.entries = slices.Delete(l.entries, 0, extra)
+	}
+}
+
+// trim removes the oldest entries beyond limit.
+func (l *slowlog) trim(limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cut(limit)
+}
+
+// noteSlow records the batch in SLOWLOG and LATENCY if it took long. The commands of a pipeline run together, so its first
+// command stands for all.
+func (c *session) noteSlow(b *batch, took time.Duration) {
+	p := c.srv.params.Load()
+	if p.latencyThreshold > 0 && took >= p.latencyThreshold {
+		c.srv.spikes.add(spikeOf(b), c.srv.cfg.Now(), took)
+	}
+	if p.slowerThan < 0 || took < p.slowerThan || p.slowlogLen == 0 {
+		return
+	}
+	i := slices.IndexFunc(b.calls, func(k call) bool { return k.args != nil && !secret(k.entry.spec) })
+	if i < 0 {
+		return
+	}
+	c.mu.Lock()
+	name := c.name
+	c.mu.Unlock()
+	c.srv.slowlog.add(slowEntry{
+		at: c.srv.cfg.Now(), took: took, args: shownArgs(b.calls[i].args, len(b.calls)-1), client: c.addr, name: name,
+	}, p.slowlogLen)
+}
+
+// secret reports whether the arguments of a command may hold a password.
+func secret(spec *command.Spec) bool { return spec.Flags&(command.Admin|command.NoAuth) != 0 }
+
+// shownArgs returns copies of the arguments, shortened as in Redis. more is the number of further commands in the pipeline.
+func shownArgs(args [][]byte, more int) [][]byte {
+	n := min(len(args), slowArgs)
+	shown := make([][]byte, n, n+1)
+	for i, a := range args[:n] {
+		switch {
+		case i == slowArgs-1 && len(args) > slowArgs:
+			shown[i] = fmt.Appendf(nil, "... (%d more arguments)", len(args)-slowArgs+1)
+		case len(a) > slowArgBytes:
+			shown[i] = fmt.Appendf(slices.Clone(a[:slowArgBytes]), "... (%d more bytes)", len(a)-slowArgBytes)
+		default:
+			shown[i] = slices.Clone(a)
+		}
+	}
+	if more > 0 {
+		shown = append(shown, fmt.Appendf(nil, "... (%d more commands in this pipeline)", more))
+	}
+	return shown
+}
+
+// slowlogGet implements SLOWLOG GET [count]; -1 means all entries.
+func (c *session) slowlogGet(args [][]byte, out []byte) []byte {
+	count := int64(10)
+	switch {
+	case len(args) > 3:
+		return resp.AppendError(out, fmt.Sprintf(
+			"ERR unknown subcommand or wrong number of arguments for '%s'. Try SLOWLOG HELP.", args[1]))
+	case len(args) == 3:
+		var ok bool
+		if count, ok = resp.ParseInt(args[2]); !ok || count < -1 {
+			return resp.AppendError(out, "ERR count should be greater than or equal to -1")
+		}
+	}
+	l := &c.srv.slowlog
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := len(l.entries)
+	if count >= 0 {
+		n = int(min(count, int64(n)))
+	}
+	out = resp.AppendArray(out, n)
+	for _, e := range slices.Backward(l.entries[len(l.entries)-n:]) {
+		out = resp.AppendArray(out, 6)
+		out = resp.AppendInt(out, e.id)
+		out = resp.AppendInt(out, e.at.Unix())
+		out = resp.AppendInt(out, e.took.Microseconds())
+		out = resp.AppendArray(out, len(e.args))
+		for _, a := range e.args {
+			out = resp.AppendBulk(out, a)
+		}
+		out = resp.AppendBulk(out, e.client)
+		out = resp.AppendBulk(out, e.name)
+	}
+	return out
+}
+
+func (c *session) slowlogLen(_ [][]byte, out []byte) []byte {
+	l := &c.srv.slowlog
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return resp.AppendInt(out, int64(len(l.entries)))
+}
+
+func (c *session) slowlogReset(_ [][]byte, out []byte) []byte {
+	c.srv.slowlog.trim(0)
+	return resp.AppendOK(out)
+}

@@ -1,0 +1,154 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// entry is a command of the table, with its handler and metrics.
+type entry struct {
+	spec *command.Spec
+	name string
+	// handle executes a command of the Session or the Cluster; nil for commands on tablets.
+	handle handler
+	// barrier makes the command wait for all earlier commands of the pipeline.
+	barrier bool
+	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
+	// confirms: its reply is a push.
+	publishes, forSubscribers, confirms bool
+	// immediate: MULTI does not queue the command. unqueueable: it is not allowed after MULTI.
+	immediate, unqueueable bool
+
+	ok, failed tally
+	rejected   atomic.Uint64
+}
+
+// handler executes a command and appends its reply. The number of arguments has been checked.
+type handler func(c *session, args [][]byte, out []byte) []byte
+
+// handlers maps the full names of the commands that the server itself executes. "x|help" commands need no handler.
+var handlers = map[string]handler{
+	"ping": (*session).ping, "echo": (*session).echo, "hello": (*session).hello, "auth": (*session).auth,
+	"select": (*session).selectDB, "quit": (*session).quitNow, "reset": (*session).reset,
+
+	"client|id": (*session).clientID, "client|setname": (*session).clientSetName,
+	"client|getname": (*session).clientGetName, "client|setinfo": (*session).clientSetInfo,
+	"client|info": (*session).clientInfo, "client|list": (*session).clientList, "client|kill": (*session).clientKill,
+	"client|reply": (*session).clientReply, "client|no-evict": (*session).clientFlag,
+	"client|tracking": (*session).clientTracking, "client|caching": (*session).clientCaching,
+	"client|getredir": (*session).clientGetRedir, "client|trackinginfo": (*session).clientTrackingInfo,
+	"client|no-touch": (*session).clientFlag, "client|pause": (*session).clientPause,
+	"client|unpause": (*session).clientUnpause, "client|unblock": (*session).clientUnblock,
+
+	"multi": (*session).multi, "discard": (*session).discard, "watch": (*session).watch, "unwatch": (*session).unwatch,
+
+	"info": (*session).info, "monitor": (*session).monitor, "time": (*session).time, "wait": (*session).wait,
+	"config|get": (*session).configGet, "config|set": (*session).configSet,
+	"config|rewrite": (*session).configRewrite, "config|resetstat": (*session).configResetStat,
+	"slowlog|get": (*session).slowlogGet, "slowlog|len": (*session).slowlogLen, "slowlog|reset": (*session).slowlogReset,
+	"latency|latest": (*session).latencyLatest, "latency|history": (*session).latencyHistory,
+	"latency|graph": (*session).latencyGraph, "latency|reset": (*session).latencyReset,
+	"latency|doctor": (*session).latencyDoctor, "latency|histogram": (*session).latencyHistogram,
+	"memory|doctor": (*session).memoryDoctor, "memory|malloc-stats": (*session).memoryMallocStats,
+	"memory|stats": (*session).memoryStats, "memory|purge": (*session).memoryPurge,
+	"script|load": (*session).scriptLoad, "script|exists": (*session).scriptExists, "script|flush": (*session).scriptFlush,
+	"script|kill": (*session).scriptKill, "script|debug": (*session).scriptDebug,
+	"function|load": (*session).functionWrite, "function|delete": (*session).functionWrite,
+	"function|flush": (*session).functionWrite, "function|restore": (*session).functionWrite,
+	"function|list": (*session).functionRead, "function|dump": (*session).functionRead, "function|stats": (*session).functionRead,
+	"function|kill":   (*session).scriptKill,
+	"cluster|keyslot": (*session).clusterKeySlot, "cluster|myid": clusterOnly((*Topology).appendID),
+	"cluster|info": clusterOnly((*Topology).appendInfo), "cluster|nodes": clusterOnly((*Topology).appendNodes),
+	"cluster|slots": clusterOnly((*Topology).appendSlots), "cluster|shards": clusterOnly((*Topology).appendShards),
+	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
+	"quord.session": (*session).quordSession,
+	"asking":        clusterOnly(acceptMode),
+
+	"role": reply([]byte("*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n")), "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
+	"bgsave": (*session).bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
+	"lolwut": (*session).lolwut, "module|list": reply([]byte("*0\r\n")),
+	"acl|whoami": reply([]byte("$7\r\ndefault\r\n")), "acl|users": reply([]byte("*1\r\n$7\r\ndefault\r\n")),
+	"acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
+
+	"dbsize": (*session).dbSize, "scan": (*session).scan, "randomkey": (*session).randomKey, "keys": (*session).matchingKeys,
+	"flushall": (*session).flushAll, "flushdb": (*session).flushDB, "swapdb": (*session).swapDB,
+
+	"subscribe": subscribe(channels), "psubscribe": subscribe(patterns), "ssubscribe": subscribe(shardChannels),
+	"unsubscribe": unsubscribe(channels), "punsubscribe": unsubscribe(patterns), "sunsubscribe": unsubscribe(shardChannels),
+	"pubsub|channels": topicNames("channels"), "pubsub|shardchannels": topicNames("shardchannels"),
+	"pubsub|numsub": countClients("numsub"), "pubsub|shardnumsub": countClients("shardnumsub"),
+	"pubsub|numpat": (*session).countPatterns,
+
+	"quord.lookup": (*session).quordLookup, "quord.ring": (*session).quordRing,
+	"quord.status": (*session).quordStatus, "quord.leave": (*session).quordLeave,
+	"quord.setting": (*session).quordSetting,
+	"quord.remove":  (*session).quordRemove, "quord.replace": (*session).quordReplace,
+	"quord.split": (*session).quordSplit, "quord.recover": (*session).quordRecover, "quord.token": (*session).quordToken,
+	"quord.keyspace": (*session).quordKeyspace,
+}
+
+// barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
+// messages to the client (see outbox).
+var barriers = map[string]bool{"info": true, "wait": true, "hello": true, "reset": true, "monitor": true, "watch": true, "quord.session": true}
+
+// immediate are the commands that MULTI does not queue.
+var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
+
+// notInTransaction are the commands that are not allowed after MULTI, and so are SUBSCRIBE and its relatives. Their replies, and
+// those to CLIENT REPLY and MONITOR, are no elements of an array. The commands of operators may take hours.
+var notInTransaction = map[string]bool{
+	"client|reply": true, "monitor": true, "quord.leave": true, "quord.remove": true, "quord.replace": true,
+	"quord.recover": true, "quord.setting": true, "quord.token": true,
+}
+
+// newTable returns an entry for every command, and one more for unknown commands.
+func newTable() (map[*command.Spec]*entry, *entry, error) {
+	table := map[*command.Spec]*entry{}
+	add := func(parent, spec *command.Spec) error {
+		e := &entry{spec: spec, name: spec.FullName()}
+		e.barrier = spec.Where == command.Cluster || barriers[e.name]
+		e.publishes = e.name == "publish" || e.name == "spublish"
+		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
+		e.barrier = e.barrier || e.confirms
+		e.immediate, e.unqueueable = immediate[e.name], notInTransaction[e.name] || e.confirms || spec.Flags&command.NoMulti != 0
+		e.forSubscribers = e.confirms || e.name == "ping" || e.name == "quit" || e.name == "reset"
+		if spec.Where != command.Tablet && len(spec.Subcommands) == 0 {
+			e.handle = handlers[e.name]
+			switch {
+			case e.handle != nil, e.publishes, e.name == "exec": // see session.decide
+			case parent != nil && parent.Name == "command":
+				e.handle = describeCommands
+			case parent != nil && spec.Name == "help":
+				e.handle = helpOn(parent)
+			default:
+				return fmt.Errorf("server: the command %q has no handler", e.name)
+			}
+		} else if spec.Name == "command" {
+			e.handle = describeCommands
+		}
+		table[spec] = e
+		return nil
+	}
+	for _, spec := range command.List() {
+		if err := add(nil, spec); err != nil {
+			return nil, nil, err
+		}
+		for _, sub := range spec.Subcommands {
+			if err := add(spec, sub); err != nil {
+				return nil, nil, err
+			}
+		}
+	}
+	return table, &entry{spec: &command.Spec{Name: "unknown"}, name: "unknown"}, nil
+}
+
+func describeCommands(_ *session, args [][]byte, out []byte) []byte {
+	return command.AppendCommand(out, args)
+}
+
+func helpOn(spec *command.Spec) handler {
+	return func(_ *session, _ [][]byte, out []byte) []byte { return command.AppendHelp(out, spec) }
+}

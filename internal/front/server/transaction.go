@@ -1,0 +1,233 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// transaction is the state of a connection between MULTI and EXEC, with its watched keys. exec.go executes it.
+type transaction struct {
+	executing bool // EXEC executes the commands of the session, which must not wait
+	open      bool // since MULTI
+	refused   bool // a command could not be queued, so EXEC will discard the transaction
+	queue     []queuedCommand
+	watched   map[watchedKey]uint64 // the version of each watched key
+
+	size int // memory of the queue and the watched keys, in bytes
+	// The first copied commands of the queue have memory of their own. The others alias the input buffer.
+	copied   int
+	reserved int // bytes of Server.input that the session holds for the transaction
+}
+
+type watchedKey struct {
+	database uint8
+	key      string
+}
+
+// queuedCommand is a command between MULTI and EXEC.
+type queuedCommand struct {
+	entry *entry
+	args  [][]byte
+	own   bool // the session executes it after the commit
+}
+
+const (
+	// queuedSize and queuedArgSize are the memory that a queued command and each argument take in addition to their bytes.
+	queuedSize, queuedArgSize = 64, 24
+	// freeTransaction is the size up to which a transaction needs no memory of Server.input.
+	freeTransaction = 16 << 10
+)
+
+// size is the memory that the command takes.
+func (q *queuedCommand) size() int {
+	n := queuedSize + queuedArgSize*len(q.args)
+	for _, a := range q.args {
+		n += len(a)
+	}
+	return n
+}
+
+func (c *session) multi(_ [][]byte, out []byte) []byte {
+	if c.transaction.open {
+		return resp.AppendError(out, "ERR MULTI calls can not be nested")
+	}
+	c.transaction.open = true
+	c.queued.Store(0)
+	return resp.AppendOK(out)
+}
+
+func (c *session) discard(_ [][]byte, out []byte) []byte {
+	if !c.transaction.open {
+		return resp.AppendError(out, "ERR DISCARD without MULTI")
+	}
+	c.endTransaction()
+	return resp.AppendOK(out)
+}
+
+// endTransaction forgets the queue and the watched keys. Their memory counts until keepTransaction, because a request may
+// still refer to it.
+func (c *session) endTransaction() {
+	c.queued.Store(-1)
+	c.forgetWatched()
+	c.transaction = transaction{reserved: c.transaction.reserved}
+}
+
+// queueCommand adds a command to the open transaction, and replies QUEUED or an error.
+func (c *session) queueCommand(b *batch, k *call, cmd resp.Command) {
+	t, limit := &c.transaction, c.srv.cfg.limits(true).MaxCommand
+	q := queuedCommand{entry: k.entry, args: cmd.Args}
+	problem := ""
+	switch {
+	case k.entry.unqueueable:
+		problem = "ERR Command not allowed inside a transaction"
+	case t.size+q.size() > limit:
+		problem = fmt.Sprintf("ERR the transaction takes more than %d bytes", limit)
+	default:
+		k.entry.spec.EachKey(0, cmd.Args, func(_ uint8, key []byte) bool {
+			if len(key) > c.srv.cfg.MaxKey {
+				problem = c.srv.cfg.longKey(len(key))
+			}
+			return problem == ""
+		})
+	}
+	if problem != "" {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, problem)
+		return
+	}
+	k.queued = true
+	b.inline = append(b.inline, "+QUEUED\r\n"...)
+	if !t.refused {
+		t.queue = append(t.queue, q)
+		t.size += q.size()
+		c.queued.Store(int64(len(t.queue)))
+	}
+}
+
+// refuseTransaction makes EXEC discard the open transaction, because a command was refused.
+func (c *session) refuseTransaction() {
+	t := &c.transaction
+	for _, q := range t.queue {
+		t.size -= q.size()
+	}
+	t.refused, t.queue, t.copied = true, nil, 0
+}
+
+// keepTransaction prepares the transaction for the end of the input buffer: the session is about to wait for its client. It
+// copies the commands that were queued since the last call, and takes or returns memory. It returns false if there is none.
+func (c *session) keepTransaction() bool {
+	t := &c.transaction
+	if t.size == 0 && t.reserved == 0 {
+		return true
+	}
+	if grow := max(t.size-freeTransaction, 0) - t.reserved; grow != 0 {
+		if !c.reserve(grow) {
+			return false
+		}
+		t.reserved += grow
+	}
+	args, size := 0, 0
+	for _, q := range t.queue[t.copied:] {
+		args += len(q.args)
+		for _, a := range q.args {
+			size += len(a)
+		}
+	}
+	list, text := make([][]byte, 0, args), make([]byte, 0, size)
+	for ; t.copied < len(t.queue); t.copied++ {
+		q, first := &t.queue[t.copied], len(list)
+		for _, a := range q.args {
+			text = append(text, a...)
+			list = append(list, text[len(text)-len(a):len(text):len(text)])
+		}
+		q.args = list[first:len(list):len(list)]
+	}
+	return true
+}
+
+// watch implements WATCH: it asks the leaders for the versions of the keys, which EXEC compares. On an error, it watches no
+// further key.
+func (c *session) watch(args [][]byte, out []byte) []byte {
+	t := &c.transaction
+	if t.open {
+		return resp.AppendError(out, "ERR WATCH inside MULTI is not allowed")
+	}
+	slots, size, database := c.srv.backend.Slots(), 0, uint8(c.database.Load())
+	var reqs []*request.Request
+	of := map[uint32]*request.Request{}
+	versions := map[watchedKey]uint64{}
+	for _, key := range args[1:] {
+		w := watchedKey{database, string(key)}
+		_, watched := t.watched[w]
+		if _, again := versions[w]; watched || again {
+			continue
+		}
+		if len(key) > c.srv.cfg.MaxKey {
+			return resp.AppendError(out, c.srv.cfg.longKey(len(key)))
+		}
+		versions[w] = 0 // until the leader replies
+		size += len(key) + queuedSize
+		tablet := slots.TabletOf(database, key)
+		r := of[tablet]
+		if r == nil {
+			r = aboutKeys(slots, tablet, false, c.command([]byte("_versions")))
+			of[tablet], reqs = r, append(reqs, r)
+		}
+		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
+	}
+	if limit := c.srv.cfg.limits(true).MaxCommand; t.size+size > limit {
+		return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
+	}
+	c.srv.ask(reqs)
+	for _, r := range reqs {
+		if c.srv.divided(r) != nil {
+			return c.watch(args, out) // the tablet was split, or the layout has changed
+		}
+		reply, problem := answer(r)
+		if problem != "" {
+			return resp.AppendError(out, problem)
+		}
+		keys := r.Commands[0].Args[1:]
+		n, rest, err := resp.Elements(reply)
+		if err != nil || n != len(keys) {
+			return appendInternal(out, reply)
+		}
+		for _, key := range keys {
+			var version int64
+			if version, rest, err = resp.IntAt(rest); err != nil {
+				return appendInternal(out, reply)
+			}
+			versions[watchedKey{database, string(key)}] = uint64(version)
+		}
+	}
+	if len(t.watched) == 0 {
+		t.watched = versions
+		c.srv.watching.Add(1)
+	} else {
+		maps.Copy(t.watched, versions)
+	}
+	t.size += size
+	return resp.AppendOK(out)
+}
+
+func (c *session) unwatch(_ [][]byte, out []byte) []byte {
+	c.forgetWatched()
+	return resp.AppendOK(out)
+}
+
+// forgetWatched forgets the watched keys.
+func (c *session) forgetWatched() {
+	t := &c.transaction
+	if t.watched == nil {
+		return
+	}
+	for w := range t.watched {
+		t.size -= len(w.key) + queuedSize
+	}
+	t.watched = nil
+	c.srv.watching.Add(-1)
+}

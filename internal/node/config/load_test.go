@@ -1,0 +1,257 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/pflag"
+
+	"github.com/quorddb/quord/internal/cluster/jointoken"
+)
+
+// machine is a set of files that Load can read, by name.
+type machine map[string]string
+
+func (m machine) read(name string) ([]byte, error) {
+	if text, ok := m[name]; ok {
+		return []byte(text), nil
+	}
+	return nil, &os.PathError{Op: "open", Path: name, Err: os.ErrNotExist}
+}
+
+func newTestLoad(t *testing.T, m machine, environ []string, args ...string) (Serve, error) {
+	t.Helper()
+	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	Flags(fs)
+	if err := fs.Parse(args); err != nil {
+		t.Fatalf("parse flags: %v", err)
+	}
+	return load(fs, environ, m.read)
+}
+
+// Without any settings, the defaults are the documented ones.
+func TestDefaults(t *testing.T) {
+	got, err := newTestLoad(t, machine{"/proc/meminfo": "MemTotal:        8388608 kB\n"}, []string{"HOME=/root", "PATH"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := Serve{
+		Dir: "./quord-data", Addr: "127.0.0.1:6379", ClusterAddr: "127.0.0.1:8379", PeerAddr: "127.0.0.1:16379", HTTPAddr: "127.0.0.1:7379",
+		Weight: 1, Tokens: 64, Replicas: 3, Tablets: 1, ReplaceAfter: 5 * time.Minute,
+		RequestTimeout: 5 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
+	}
+	if d := cmp.Diff(want, got); d != "" {
+		t.Errorf("defaults (-want +got):\n%s", d)
+	}
+}
+
+// A flag takes precedence over the environment, and the environment over the file.
+func TestPrecedence(t *testing.T) {
+	m := machine{"q.yaml": `
+addr: 127.0.0.1:1000
+zone: file
+tokens: 100
+weight: 1.5
+insecure: true
+replace-after: 90s
+join: [10.0.0.1:1, "10.0.0.2:2"]
+password: "007"
+max-value: 1048576
+`}
+	got, err := newTestLoad(t, m, []string{"QUORD_ADDR=127.0.0.1:2000", "QUORD_ZONE=env", "QUORD_CONFIG=q.yaml", "QUORD_HTTP_ADDR="},
+		"--addr=[::1]:3000", "--init=false", "--advertise=[::1]", "--tablets", "16")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := Serve{
+		Dir: "./quord-data", Addr: "[::1]:3000", ClusterAddr: "[::1]:5000", PeerAddr: "[::1]:13000", HTTPAddr: "", Advertise: "::1",
+		Zone: "env", Weight: 1.5, Tokens: 100, Replicas: 3, Tablets: 16, ReplaceAfter: 90 * time.Second,
+		RequestTimeout: 5 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory,
+		Join: []string{"10.0.0.1:1", "10.0.0.2:2"}, Password: "007", Insecure: true, Config: "q.yaml",
+	}
+	if d := cmp.Diff(want, got); d != "" {
+		t.Errorf("merged (-want +got):\n%s", d)
+	}
+	if got, err := newTestLoad(t, machine{"a": "zone: a", "b": "zone: b"}, []string{"QUORD_CONFIG=a"}, "--config", "b"); err != nil || got.Zone != "b" {
+		t.Errorf("--config over QUORD_CONFIG: zone %q, %v; want b", got.Zone, err)
+	}
+}
+
+// The error for a typo or an invalid value contains the setting, the value, its source and the allowed values.
+func TestErrors(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		files   machine
+		environ []string
+		args    []string
+		want    []string
+	}{
+		{name: "unknown key of the file", files: machine{"f": "adr: x"}, args: []string{"--config=f"}, want: []string{`unknown setting adr (file f): allowed are dir addr cluster-addr peer-addr`}},
+		{name: "config in the file", files: machine{"f": "config: x"}, args: []string{"--config=f"}, want: []string{`unknown setting config (file f)`}},
+		{name: "dotted key of the file", files: machine{"f": "http.addr: x"}, args: []string{"--config=f"}, want: []string{`unknown setting http.addr (file f)`}},
+		{name: "unknown variable", environ: []string{"QUORD_ADR=x"}, want: []string{`unknown setting QUORD_ADR (environment): allowed are QUORD_DIR QUORD_ADDR`, "did you mean QUORD_ADDR?"}},
+		{name: "variable in lower case", environ: []string{"QUORD_addr=x"}, want: []string{`unknown setting QUORD_addr`}},
+		{name: "variable with the flag's hyphen", environ: []string{"QUORD_PEER-ADDR=x"}, want: []string{`unknown setting QUORD_PEER-ADDR`}},
+		{name: "no file", args: []string{"--config=nowhere"}, want: []string{`config "nowhere": file does not exist: want a YAML file`}},
+		{name: "not YAML", files: machine{"f": "a: b: c"}, args: []string{"--config=f"}, want: []string{`config "f": want YAML lines`}},
+		{name: "huge file", files: machine{"f": strings.Repeat("#", maxFile+1)}, args: []string{"--config=f"}, want: []string{`at most 1MiB`}},
+		{name: "nested", files: machine{"f": "addr: {host: x}"}, args: []string{"--config=f"}, want: []string{`addr (file f): want one value, not a list or a map`}},
+		{name: "list", files: machine{"f": "addr: [x]"}, args: []string{"--config=f"}, want: []string{`addr (file f): want one value`}},
+		{name: "list of numbers", files: machine{"f": "join: [1]"}, args: []string{"--config=f"}, want: []string{`join (file f): want a list of peer addresses`}},
+		{name: "nothing", files: machine{"f": "zone:"}, args: []string{"--config=f"}, want: []string{`zone (file f): want a value; "" is the empty one`}},
+		{name: "number as a password", files: machine{"f": "password: 007"}, args: []string{"--config=f"}, want: []string{`password (file f): want text: put the value into quotes`}},
+		{name: "source flag", args: []string{"--tokens=3"}, want: []string{`tokens "3" (flag): want a whole number from 17 to 1024`}},
+		{name: "source environment", environ: []string{"QUORD_TOKENS=3"}, want: []string{`tokens "3" (environment QUORD_TOKENS): want`}},
+		{name: "source file", files: machine{"f": "tokens: 3"}, args: []string{"--config=f"}, want: []string{`tokens "3" (file f): want`}},
+		{name: "dir", args: []string{"--dir="}, want: []string{`dir (flag): want the path`}},
+		{name: "addr", args: []string{"--addr=6379"}, want: []string{`addr "6379" (flag): want host:port, such as`}},
+		{name: "port", args: []string{"--addr=localhost:65536"}, want: []string{`addr "localhost:65536" (flag): want host:port with a port from 0 to 65535`}},
+		{name: "peer-addr", args: []string{"--peer-addr="}, want: []string{`peer-addr (flag): want host:port`}},
+		{name: "http-addr", args: []string{"--http-addr=x"}, want: []string{`http-addr "x" (flag): want host:port, or ""`}},
+		{name: "advertise with a port", args: []string{"--advertise=a:1"}, want: []string{`advertise "a:1" (flag): want a host name`}},
+		{name: "advertise everything", args: []string{"--advertise=0.0.0.0"}, want: []string{`means every interface`}},
+		{name: "init", args: []string{"--init=perhaps"}, want: []string{`init "perhaps" (flag): want true or false`}},
+		{name: "join", args: []string{"--join=a:1,b"}, want: []string{`join "a:1,b" (flag): want peer addresses host:port separated by commas; "b" is none`}},
+		{name: "zone", args: []string{"--zone=a b"}, want: []string{`zone "a b" (flag): want up to 64 printable`}},
+		{name: "weight", args: []string{"--weight=NaN"}, want: []string{`weight "NaN" (flag): want a number above 0, up to 100`}},
+		{name: "weight and tokens", args: []string{"--weight=20"}, want: []string{`weight "20": at most 16 where a node of weight 1 has 64 tokens`}},
+		{name: "replicas", args: []string{"--replicas=8"}, want: []string{`replicas "8" (flag): want a whole number from 1 to 7`}},
+		{name: "tablets", args: []string{"--tablets=1000"}, want: []string{`tablets "1000" (flag): want a power of two from 1 to 16384`}},
+		{name: "duration", args: []string{"--replace-after=5"}, want: []string{`replace-after "5" (flag): want a duration from 1s to 720h0m0s`}},
+		{name: "timeout", args: []string{"--request-timeout=0s"}, want: []string{`request-timeout "0s" (flag): want a duration from 10ms`}},
+		{name: "size", args: []string{"--max-value=32M"}, want: []string{`max-value "32M" (flag): want a size such as`}},
+		{name: "size out of range", args: []string{"--max-value=1GiB"}, want: []string{`max-value "1GiB" (flag): want a size from 1KiB to 48MiB`}},
+		{name: "memory", args: []string{"--memory=1MB"}, want: []string{`memory "1MB" (flag): want a size of at least 64MiB`}},
+		{name: "max-clients", args: []string{"--max-clients=0"}, want: []string{`max-clients "0" (flag): want a whole number from 1`}},
+		{name: "log-format", args: []string{"--log-format=xml"}, want: []string{`log-format "xml" (flag): want text or json`}},
+		{name: "log-level", args: []string{"--log-level=loud"}, want: []string{`log-level "loud" (flag): want debug, info, warn or error`}},
+		{name: "init and the list of others", args: []string{"--init", "--join=a:1"}, want: []string{`join "a:1": with --init a list that all nodes share`, "that of this node is 127.0.0.1:16379"}},
+		{name: "two listeners on one address", args: []string{"--peer-addr=127.0.0.1:6379"}, want: []string{`peer-addr "127.0.0.1:6379": an address of its own: addr has this one already`}},
+		{name: "derived port too high", args: []string{"--addr=127.0.0.1:60000"}, want: []string{`peer-addr (derived from addr 127.0.0.1:60000): the port of addr plus 10000 is above 65535`}},
+		{name: "open to the world", args: []string{"--addr=10.0.0.1:1"}, want: []string{`addr "10.0.0.1:1": without a password only loopback`, `http-addr "10.0.0.1:1001": without`}},
+		{name: "join token in a file", files: machine{"t": "hunter2"}, args: []string{"--token-file=t"}, want: []string{`token-file "t": want quord1- and 32 hexadecimal digits`}},
+		{name: "join token", environ: []string{"QUORD_TOKEN=quord1-xyz"}, want: []string{`QUORD_TOKEN (environment): want quord1- and 32 hexadecimal digits`}},
+		{name: "every interface", args: []string{"--addr=:1", "--insecure"}, want: []string{`advertise: a host that others can reach, since addr :1 listens on every interface`}},
+		{name: "all at once", args: []string{"--weight=x", "--zone=a b"}, environ: []string{"QUORD_X=1"}, want: []string{"QUORD_X", "weight", "zone"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, err := newTestLoad(t, c.files, c.environ, c.args...)
+			if err == nil {
+				t.Fatal("accepted")
+			}
+			var ce *Error
+			if !errors.As(err, &ce) {
+				t.Errorf("%v holds no *Error", err)
+			}
+			for _, want := range c.want {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("error %q lacks %q", err, want)
+				}
+			}
+		})
+	}
+}
+
+// An invalid password must not appear in an error, because errors are logged.
+func TestSecretsStaySecret(t *testing.T) {
+	_, err := newTestLoad(t, nil, []string{"QUORD_PASSWORD=" + strings.Repeat("hunter2", 100)})
+	if err == nil || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("error %v; want one without the password", err)
+	}
+}
+
+// The join token comes from the flag, or else from QUORD_TOKEN, or else from the file of settings. A missing file does
+// not keep a node from starting that is a member already.
+func TestJoinToken(t *testing.T) {
+	one, two := "quord1-"+strings.Repeat("01", 16), "quord1-"+strings.Repeat("02", 16)
+	files := machine{"one": one + "\n", "two": two, "f": "token-file: two"}
+	for name, c := range map[string]struct {
+		environ, args []string
+		want          string
+	}{
+		"flag":        {[]string{"QUORD_TOKEN=" + two}, []string{"--token-file=one", "--config=f"}, one},
+		"environment": {[]string{"QUORD_TOKEN=" + one}, []string{"--config=f"}, one},
+		"file":        {nil, []string{"--config=f"}, two},
+		"none":        {[]string{"QUORD_TOKEN="}, nil, jointoken.Token{}.Text()},
+		"no file":     {nil, []string{"--token-file=three"}, jointoken.Token{}.Text()},
+	} {
+		s, err := newTestLoad(t, files, c.environ, c.args...)
+		if err != nil || s.Token.Text() != c.want {
+			t.Errorf("%s: %s, %v; want %s", name, s.Token.Text(), err, c.want)
+		}
+		if strings.Contains(fmt.Sprintf("%+v", s), c.want) {
+			t.Errorf("%s: the settings show the token", name)
+		}
+	}
+}
+
+// A node starts in a Kubernetes cluster that has a service named quord.
+func TestInjectedVariables(t *testing.T) {
+	if _, err := newTestLoad(t, nil, []string{"QUORD_PORT=tcp://10.0.0.1:6379", "QUORD_SERVICE_HOST=10.0.0.1", "QUORD_PORT_6379_TCP=x"}); err != nil {
+		t.Errorf("variables that Kubernetes sets: %v", err)
+	}
+}
+
+// Every setting can be set by flag, by environment and by file.
+func TestEverySettingEverywhere(t *testing.T) {
+	sample := map[string]string{
+		"dir": "/d", "addr": "127.0.0.1:1", "peer-addr": "127.0.0.1:2", "http-addr": "127.0.0.1:3", "cluster-addr": "127.0.0.1:4", "advertise": "h", "init": "true",
+		"join": "h:1", "zone": "z", "weight": "2", "tokens": "17", "replicas": "7", "tablets": "2", "replace-after": "1s",
+		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true",
+		"log-format": "json", "log-level": "debug", "token-file": "/t",
+	}
+	for _, s := range settings {
+		value, ok := sample[s.key]
+		if !ok {
+			t.Errorf("no sample for %s", s.key)
+			continue
+		}
+		byFlag, err1 := newTestLoad(t, nil, nil, "--"+s.key+"="+value)
+		byEnv, err2 := newTestLoad(t, nil, []string{envName(s.key) + "=" + value})
+		byFile, err3 := newTestLoad(t, machine{"f": s.key + ": '" + value + "'"}, nil, "--config=f")
+		if err := errors.Join(err1, err2, err3); err != nil {
+			t.Errorf("%s: %v", s.key, err)
+		}
+		byFile.Config = ""
+		if cmp.Diff(byFlag, byEnv) != "" || cmp.Diff(byFlag, byFile) != "" {
+			t.Errorf("%s means different things by flag, environment and file", s.key)
+		}
+		def, _ := newTestLoad(t, nil, nil)
+		if cmp.Diff(byFlag, def) == "" {
+			t.Errorf("%s %s changes nothing", s.key, value)
+		}
+	}
+}
+
+// An invalid or incomplete file of settings returns an error with a message. It never results in an invalid node.
+func FuzzFile(f *testing.F) {
+	for _, text := range []string{
+		"addr: 127.0.0.1:7001\njoin: [127.0.0.1:17002]\nmemory: 64MiB\n", "replicas: 9\n", "a: [b", "{}", "- 1\n- 2\n", "addr: &a [*a]\n",
+		"request-timeout: 1h\nweight: .inf\n", "password: !!binary aGVsbG8=\n", "tokens: 0x40\ninsecure: yes\n",
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+		Flags(fs)
+		if err := fs.Parse([]string{"--config", "file"}); err != nil {
+			t.Fatal(err)
+		}
+		s, err := load(fs, nil, func(string) ([]byte, error) { return text, nil })
+		if err != nil {
+			if len(err.Error()) == 0 {
+				t.Fatal("an error without words")
+			}
+			return
+		}
+		if err := s.Validate(); err != nil {
+			t.Fatalf("the loaded settings are invalid: %v", err)
+		}
+	})
+}

@@ -1,0 +1,254 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/cluster/jointoken"
+)
+
+// Default offsets from the port of --addr to the other ports.
+const (
+	peerPortOffset    = 10000
+	httpPortOffset    = 1000
+	clusterPortOffset = 2000
+)
+
+// Serve holds the settings of one node. Load returns it complete and valid, with the addresses that are derived from
+// --addr and with the memory size. Sizes are in bytes.
+type Serve struct {
+	// Dir is the data directory. Only one process may use it at a time.
+	Dir string
+	// Addr is the address for Redis clients, host:port. Port 0 selects a free port.
+	Addr string
+	// ClusterAddr is the address for cluster-aware Redis clients, host:port; "" disables it.
+	ClusterAddr string
+	// PeerAddr is the address for other nodes, host:port.
+	PeerAddr string
+	// HTTPAddr is the address of /metrics, /healthz, /readyz and /expendable, host:port; "" disables them.
+	HTTPAddr string
+	// Advertise is the host that this node announces to others instead of the hosts above; "" announces those.
+	Advertise string
+	// Init creates a new cluster if Dir is empty. Together with Join, it does so only if a majority of the listed
+	// nodes, including this one, is up and none of them belongs to a cluster. Then one of them creates the cluster and
+	// the others join.
+	Init bool
+	// Join lists peer addresses of members, host:port. It may contain this node's own address.
+	Join []string
+	// Zone is the failure domain of the node. Replicas of a tablet are placed in different zones if possible. "" is a
+	// zone like any other.
+	Zone string
+	// Weight scales this node's share of the data; 1 is the default.
+	Weight float64
+	// Tokens is the number of tokens on the ring for a node of weight 1.
+	Tokens int
+	// Replicas is the replication factor. It is a setting of the cluster and is used only when the cluster is created.
+	Replicas int
+	// Tablets is the number of tablets, a power of two. It is a setting of the cluster and is used only when the
+	// cluster is created.
+	Tablets int
+	// ReplaceAfter is the time after which the replicas of an unreachable node are copied to other nodes. It is a
+	// setting of the cluster and is used only when the cluster is created.
+	ReplaceAfter time.Duration
+	// RequestTimeout is the maximum time that a request waits until it can be served.
+	RequestTimeout time.Duration
+	// MaxValue is the maximum size of a value, and of any argument.
+	MaxValue Size
+	// MaxClients is the maximum number of client connections.
+	MaxClients int
+	// Memory determines the sizes of caches and buffers. A quarter is for the block cache, and a quarter for the cache
+	// of values. An eighth each is for messages of other nodes that wait for the worker, for incoming commands of
+	// clients, and for replies. When the changes in memory reach 1/32 (at most 128 MiB), a checkpoint starts; there may
+	// be up to four times as many. Memory is not a limit for the process: connections, the ends of logs, the state of
+	// tablets, and the overhead of Go come on top.
+	Memory Size
+	// Machine is the memory that this process may use, by the size of the machine and the limits of its control groups;
+	// 0 means unknown. Load determines it.
+	Machine Size
+	// Token is the join token, from TokenFile or QUORD_TOKEN; zero if there is none. A node with an empty Dir joins
+	// with it, or gives it to the cluster that it creates.
+	Token jointoken.Token
+	// TokenFile is the file that holds the join token. It may be missing once the node is a member.
+	TokenFile string
+	// Password is the password of the default user; "" means that none is required.
+	Password string
+	// Insecure allows clients at non-loopback addresses without a password.
+	Insecure bool
+	// LogFormat is "text" or "json"; "" means text on a terminal and json otherwise.
+	LogFormat string
+	// LogLevel is the lowest level that is logged.
+	LogLevel slog.Level
+	// Config is the file from which settings were read; "" if there was none.
+	Config string
+}
+
+// complete sets the addresses that are derived from Addr.
+func (s *Serve) complete(given func(key string) bool) error {
+	var errs []error
+	derive := func(key string, into *string, offset int) {
+		if given(key) {
+			return
+		}
+		addr, err := shiftPort(s.Addr, offset)
+		if err != nil {
+			errs = append(errs, &Error{
+				Key: key, Source: "derived from addr " + s.Addr,
+				Want: fmt.Sprintf("the port of addr plus %d is above 65535: set %s, or take a port up to %d for addr", offset, key, 65535-offset),
+			})
+			return
+		}
+		*into = addr
+	}
+	derive("peer-addr", &s.PeerAddr, peerPortOffset)
+	derive("http-addr", &s.HTTPAddr, httpPortOffset)
+	derive("cluster-addr", &s.ClusterAddr, clusterPortOffset)
+	return errors.Join(errs...)
+}
+
+// shiftPort adds offset to the port of addr. Port 0 (any free port) does not change.
+func shiftPort(addr string, offset int) (string, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", err
+	}
+	n, err := strconv.Atoi(port)
+	if err != nil {
+		return "", err
+	}
+	if n != 0 {
+		n += offset
+	}
+	if n > 65535 {
+		return "", fmt.Errorf("port %d is above 65535", n)
+	}
+	return net.JoinHostPort(host, strconv.Itoa(n)), nil
+}
+
+// Validate checks the settings in combination. Load calls it. Its errors are *Error values.
+func (s Serve) Validate() error {
+	var errs []error
+	bad := func(key, value, want string) {
+		errs = append(errs, &Error{Key: key, Value: value, Want: want})
+	}
+	if own := s.Advertised(s.PeerAddr); s.Init && len(s.Join) > 0 && !slices.Contains(s.Join, own) {
+		bad("join", joinList(s.Join), "with --init a list that all nodes share, and that contains the advertised peer address of each node; "+
+			"that of this node is "+own)
+	}
+	taken := map[string]string{}
+	for _, a := range s.addresses() {
+		if other, ok := taken[a.value]; ok && !hasPortZero(a.value) {
+			bad(a.key, a.value, "an address of its own: "+other+" has this one already")
+		}
+		taken[a.value] = a.key
+		switch {
+		case s.Insecure || IsLoopback(a.value) || a.key == "peer-addr": // nodes prove that they belong to the cluster
+		case s.Password == "":
+			bad(a.key, a.value, "without a password only loopback addresses (127.0.0.1, [::1], localhost) are accepted: "+
+				"set a password (--password, QUORD_PASSWORD or the file), or --insecure to accept all clients that reach this address")
+		}
+	}
+	if math.Round(float64(s.Tokens)*s.Weight) > maxTokens {
+		bad("weight", strconv.FormatFloat(s.Weight, 'g', -1, 64), fmt.Sprintf(
+			"at most %g where a node of weight 1 has %d tokens: one node has %d at most", float64(maxTokens)/float64(s.Tokens), s.Tokens, maxTokens))
+	}
+	if s.Advertise == "" {
+		for _, a := range s.addresses() {
+			if a.key != "http-addr" && isUnspecified(a.value) {
+				bad("advertise", "", fmt.Sprintf("a host that others can reach, since %s %s listens on every interface: give --advertise HOST", a.key, a.value))
+				break
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+type address struct{ key, value string }
+
+// addresses returns the addresses that the node listens on.
+func (s Serve) addresses() []address {
+	list := []address{{"addr", s.Addr}, {"peer-addr", s.PeerAddr}}
+	if s.ClusterAddr != "" {
+		list = append(list, address{"cluster-addr", s.ClusterAddr})
+	}
+	if s.HTTPAddr != "" {
+		list = append(list, address{"http-addr", s.HTTPAddr})
+	}
+	return list
+}
+
+// Advertised returns the address that others must use for a listener at addr: the same port at the advertised host.
+// addr must have the port that was actually bound. For "" it returns "".
+func (s Serve) Advertised(addr string) string {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return addr
+	}
+	switch {
+	case s.Advertise != "":
+		host = s.Advertise
+	case isUnspecified(addr):
+		// Validate allows this only for http-addr, which is reachable at the same host as peer-addr.
+		host, _, _ = net.SplitHostPort(s.PeerAddr)
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// Loopback reports whether the node is reachable only from its own machine.
+func (s Serve) Loopback() bool {
+	for _, a := range s.addresses() {
+		if !IsLoopback(a.value) {
+			return false
+		}
+	}
+	return true
+}
+
+// Exposed returns the names of address settings that other machines can reach without a password. The node logs a
+// warning about them at each start.
+func (s Serve) Exposed() (keys []string) {
+	for _, a := range s.addresses() {
+		if !IsLoopback(a.value) && s.Password == "" && a.key != "peer-addr" {
+			keys = append(keys, a.key)
+		}
+	}
+	return keys
+}
+
+// AsksForToken reports whether a new node has to prove with a join token that it may connect to this one, and this node
+// to a cluster that it joins. Only processes of the same machine reach a loopback address.
+func (s Serve) AsksForToken() bool { return !IsLoopback(s.PeerAddr) }
+
+// IsLoopback reports whether host:port is reachable only from this machine. It does not resolve names other than
+// localhost, because their addresses can change, and returns false for them.
+func IsLoopback(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	if host == "localhost" {
+		return true
+	}
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback()
+}
+
+// isUnspecified reports whether host:port means all interfaces.
+func isUnspecified(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(host)
+	return host == "" || ip != nil && ip.IsUnspecified()
+}
+
+func hasPortZero(addr string) bool {
+	_, port, _ := net.SplitHostPort(addr)
+	return port == "0"
+}

@@ -1,0 +1,148 @@
+package collection
+
+import (
+	"encoding/binary"
+
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// Store is the data of one tablet, as the evaluation of a command sees it. command.View implements it.
+type Store interface {
+	// Get returns the live record of key.
+	Get(key []byte) (record.Record, bool)
+	// Put stores the record of key. If the old record had other elements, they are deleted.
+	Put(key []byte, r record.Record)
+	// Delete deletes the record of key and its elements.
+	Delete(key []byte)
+	// NewElements returns a reference to new elements for key. They exist once the record of key refers to them.
+	NewElements(key []byte) record.Elements
+	// Elements returns the elements behind a reference.
+	Elements(e record.Elements) Elements
+	// Now returns the tablet's time in milliseconds since 1970.
+	Now() int64
+	// NoteExpired notes that a part of the value of key has expired at a time. The result of a read is used only after a log
+	// entry has recorded this time or a later one.
+	NoteExpired(key []byte, at int64)
+	// CountRead counts an entry of a small collection like an element that is read, so that the limits of a command apply to commands
+	// that read many small collections. bytes is the size of its value.
+	CountRead(bytes int)
+}
+
+// Elements are the elements of one large collection, in the order of their keys.
+type Elements interface {
+	Get(key []byte) (value []byte, ok bool)
+	// Put stores an element. It copies key and value.
+	Put(key, value []byte)
+	// Grow makes room for n more elements. It has no effect but to save time.
+	Grow(n int)
+	Delete(key []byte)
+	// Scan calls fn for each element in [lower, upper) in ascending order until fn returns false. A nil upper means no
+	// bound. key and value are valid only during the call, and fn must not change the elements. It may put elements into another
+	// collection.
+	Scan(lower, upper []byte, fn func(key, value []byte) bool)
+	// Descend is like Scan in descending order.
+	Descend(lower, upper []byte, fn func(key, value []byte) bool)
+	// DeleteRange deletes the elements in [lower, upper).
+	DeleteRange(lower, upper []byte)
+}
+
+// Limits of a small collection.
+const (
+	maxPacked  = 4 << 10
+	maxEntries = 128
+)
+
+// head is the common part of all collections: the record of a key while a command uses it.
+type head struct {
+	store   Store
+	key     []byte
+	record  record.Record
+	changed bool
+	// large holds the elements of a large collection; nil if it is small. bytes is the size of its entries.
+	large Elements
+	bytes int64
+}
+
+// open reads the record of key. ok is false if the key holds another kind of value. If there is no key, the record is
+// empty.
+func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
+	r, found := s.Get(key)
+	if found && r.Kind != kind {
+		return head{}, false
+	}
+	r.Kind = kind
+	h = head{store: s, key: key, record: r}
+	if r.Elements.Number != 0 {
+		h.large, h.bytes = s.Elements(r.Elements), ElementBytes(&r)
+		_, size := binary.Uvarint(r.Value)
+		h.record.Value = r.Value[max(size, 0):]
+	}
+	return h, true
+}
+
+// grow makes the collection large. The caller moves its entries to h.large.
+func (h *head) grow() {
+	h.record.Elements = h.store.NewElements(h.key)
+	h.large = h.store.Elements(h.record.Elements)
+}
+
+// save stores the record with a new value, or deletes the key of an empty collection.
+func (h *head) save(length int, value []byte) {
+	switch {
+	case !h.changed:
+	case length == 0:
+		h.store.Delete(h.key)
+	default:
+		if h.large != nil {
+			value = append(binary.AppendUvarint(make([]byte, 0, len(value)+binary.MaxVarintLen64), uint64(max(h.bytes, 0))), value...)
+		}
+		h.record.Value = value
+		h.store.Put(h.key, h.record)
+	}
+	h.changed = false
+}
+
+// ElementBytes returns the size of the elements of a record. After the deletion of many elements of a list, it is an
+// estimate. The nodes of the tree, the elements for the expiry of fields and
+// those of consumer groups are not counted.
+func ElementBytes(r *record.Record) int64 {
+	if r.Elements.Number == 0 {
+		return 0
+	}
+	n, _ := binary.Uvarint(r.Value)
+	return int64(n)
+}
+
+// Len returns the number of elements of the collection in a record. The value of every large collection begins with its length,
+// after the size of its elements.
+func Len(r *record.Record) int64 {
+	if r.Elements.Number == 0 {
+		small := packed{b: r.Value}
+		return int64(small.len())
+	}
+	_, size := binary.Uvarint(r.Value)
+	n, _ := binary.Uvarint(r.Value[max(size, 0):])
+	return int64(n)
+}
+
+// elementSize returns the size of an element.
+func elementSize(key, value []byte) int64 { return int64(elementOverhead + len(key) + len(value)) }
+
+// elementOverhead is about the size of the rest of a stored element: the prefix of its key, and its checksum.
+const elementOverhead = 9
+
+// Key returns the key of the collection.
+func (h *head) Key() []byte { return h.key }
+
+// Copy copies all elements of the collection in a record.
+func Copy(r *record.Record, from, to Elements) {
+	n := int(Len(r))
+	if r.Kind == record.SortedSet {
+		n *= 2
+	}
+	to.Grow(n)
+	from.Scan(nil, nil, func(key, value []byte) bool {
+		to.Put(key, value)
+		return true
+	})
+}

@@ -1,0 +1,111 @@
+package command
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// evalMove moves a key to another database, unless that has the key already.
+func evalMove(v View, args [][]byte, out []byte) []byte {
+	to, problem := ParseDatabase(args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	from := v.Selected()
+	if from == to {
+		return resp.AppendError(out, errSameKey)
+	}
+	r, found := v.Get(args[1])
+	v.Select(to)
+	defer v.Select(from)
+	_, exists := v.Get(args[1])
+	if !found || exists {
+		return resp.AppendInt(out, 0)
+	}
+	v.Select(from)
+	copyRecord(v, r, to, args[1])
+	v.Delete(args[1])
+	v.Notify(GenericEvent, "move_from", args[1])
+	v.Select(to)
+	v.Notify(GenericEvent, "move_to", args[1])
+	return resp.AppendInt(out, 1)
+}
+
+// moveDestination is the Destination of MOVE.
+func moveDestination(args [][]byte) (database uint8, key []byte, ok bool) {
+	if len(args) != 3 {
+		return 0, nil, false
+	}
+	database, problem := ParseDatabase(args[2])
+	return database, args[1], problem == ""
+}
+
+// ParseDatabase parses the number of a database. problem is the error text, or empty.
+func ParseDatabase(b []byte) (db uint8, problem string) {
+	n, ok := resp.ParseInt(b)
+	if !ok {
+		return 0, errNotInteger
+	}
+	if n < 0 || n >= record.Databases {
+		return 0, errDatabase
+	}
+	return uint8(n), ""
+}
+
+// evalLen returns an array with two numbers for each database: the tablet's keys, and those of them with an expiry.
+func evalLen(v View, _ [][]byte, out []byte) []byte {
+	out = resp.AppendArray(out, 2*record.Databases)
+	eachDatabase(v, func() { out = resp.AppendInt(resp.AppendInt(out, v.Len()), v.Expiring()) })
+	return out
+}
+
+// evalClear removes the keys of the selected database.
+func evalClear(v View, _ [][]byte, out []byte) []byte {
+	v.Clear()
+	return resp.AppendOK(out)
+}
+
+// evalClearAll removes the keys of all databases.
+func evalClearAll(v View, _ [][]byte, out []byte) []byte {
+	eachDatabase(v, func() {
+		if v.Len() > 0 {
+			v.Clear()
+		}
+	})
+	return resp.AppendOK(out)
+}
+
+// eachDatabase calls fn with each database selected.
+func eachDatabase(v View, fn func()) {
+	defer v.Select(v.Selected())
+	for db := range uint8(record.Databases) {
+		v.Select(db)
+		fn()
+	}
+}
+
+// swap exchanges two databases.
+func swap(v View, a, b uint8, out []byte) []byte {
+	for _, db := range []uint8{a, b} {
+		if a != b && v.KeepsTogether(db) {
+			return resp.AppendError(out, fmt.Sprintf("ERR the keys of database %d are kept together in one slot, so it cannot be exchanged with another one", db))
+		}
+	}
+	v.Swap(a, b)
+	return resp.AppendOK(out)
+}
+
+// evalSwap exchanges two databases.
+func evalSwap(v View, args [][]byte, out []byte) []byte {
+	a, problem := ParseDatabase(args[1])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	b, problem := ParseDatabase(args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return swap(v, a, b, out)
+}

@@ -1,0 +1,191 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const (
+	errBusyKey  = "BUSYKEY Target key name already exists."
+	errTTL      = "ERR Invalid TTL value, must be >= 0"
+	errIdleTime = "ERR Invalid IDLETIME value, must be >= 0"
+	errFreq     = "ERR Invalid FREQ value, must be >= 0 and <= 255"
+	errChecksum = "ERR DUMP payload version or checksum are wrong"
+	errFormat   = "ERR Bad data format"
+)
+
+// evalDump returns a value in the format of Redis, without its expiry.
+func evalDump(v View, args [][]byte, out []byte) []byte {
+	r, found := v.Get(args[1])
+	if !found {
+		return resp.AppendNull(out)
+	}
+	start := len(out)
+	out = appendPayload(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
+	if len(out)-start > MaxReply {
+		return resp.AppendError(out[:start], fmt.Sprintf("ERR the value takes more than %d bytes", MaxReply))
+	}
+	out = slices.Insert(out, start, resp.AppendBulkHeader(nil, len(out)-start)...)
+	return append(out, '\r', '\n')
+}
+
+// appendPayload appends the payload of the record of key.
+func appendPayload(v View, key []byte, r *record.Record, out []byte) []byte {
+	switch r.Kind {
+	case record.List:
+		l, _ := collection.OpenList(v, key)
+		return rdb.AppendList(out, func(yield func([]byte) bool) { l.Each(0, yield) })
+	case record.Set:
+		s, _ := openSet(v, key)
+		return rdb.AppendSet(out, func(yield func([]byte) bool) { s.Each(func(member, _ []byte) bool { return yield(member) }) })
+	case record.SortedSet:
+		z, _ := collection.OpenSortedSet(v, key)
+		return rdb.AppendSortedSet(out, func(yield func([]byte, float64) bool) { z.Ascend(collection.First, collection.Last, yield) })
+	case record.Stream:
+		return appendStreamPayload(v, key, out)
+	case record.Hash:
+		h, _ := collection.OpenHash(v, key)
+		return rdb.AppendHash(out, r.PartsExpireAt != 0, func(yield func(rdb.Field) bool) {
+			h.Each(func(field, value []byte, expiry int64) bool {
+				return yield(rdb.Field{Name: field, Value: value, ExpireAt: expiry})
+			})
+		})
+	}
+	return rdb.AppendString(out, r.Value)
+}
+
+// restoreOptions holds the options of RESTORE.
+type restoreOptions struct{ replace, absolute bool }
+
+// parseRestore parses the options of RESTORE. IDLETIME and FREQ are checked but have no effect.
+func parseRestore(words [][]byte) (o restoreOptions, problem string) {
+	idle, freq := false, false
+	for i := 0; i < len(words); i++ {
+		switch {
+		case equalFold(words[i], "replace"):
+			o.replace = true
+		case equalFold(words[i], "absttl"):
+			o.absolute = true
+		case equalFold(words[i], "idletime") && i+1 < len(words) && !freq:
+			i++
+			n, ok := resp.ParseInt(words[i])
+			if !ok {
+				return o, errNotInteger
+			}
+			if n < 0 {
+				return o, errIdleTime
+			}
+			idle = true
+		case equalFold(words[i], "freq") && i+1 < len(words) && !idle:
+			i++
+			n, ok := resp.ParseInt(words[i])
+			if !ok {
+				return o, errNotInteger
+			}
+			if n < 0 || n > 255 {
+				return o, errFreq
+			}
+			freq = true
+		default:
+			return o, errSyntax
+		}
+	}
+	return o, ""
+}
+
+// evalRestore stores a value that DUMP of any Redis has returned.
+func evalRestore(v View, args [][]byte, out []byte) []byte {
+	o, problem := parseRestore(args[4:])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	if _, taken := v.Get(args[1]); taken && !o.replace {
+		return resp.AppendError(out, errBusyKey)
+	}
+	at, ok := resp.ParseInt(args[2])
+	switch {
+	case !ok:
+		return resp.AppendError(out, errNotInteger)
+	case at < 0:
+		return resp.AppendError(out, errTTL)
+	case at > 0 && !o.absolute:
+		at += v.Now() // beyond the largest number lies the past, as in Redis
+	}
+	value, err := rdb.Parse(args[3], v.MaxValue())
+	switch {
+	case errors.Is(err, rdb.ErrChecksum):
+		return resp.AppendError(out, errChecksum)
+	case errors.Is(err, rdb.ErrTooLarge):
+		return resp.AppendError(out, errTooLong)
+	case err != nil:
+		return resp.AppendError(out, errFormat)
+	}
+	existed := remove(v, args[1])
+	if at != 0 && at <= v.Now() {
+		notifyStored(v, GenericEvent, "restore", args[1], 0, existed)
+		return resp.AppendOK(out)
+	}
+	storeValue(v, args[1], value)
+	if at != 0 {
+		r, _ := v.Get(args[1])
+		r.ExpireAt = at
+		v.Put(args[1], r)
+	}
+	v.Notify(GenericEvent, "restore", args[1])
+	return resp.AppendOK(out)
+}
+
+// storeValue stores a value, which is not empty, under a key that does not exist.
+func storeValue(v View, key []byte, value *rdb.Value) {
+	switch value.Kind {
+	case rdb.String:
+		v.Put(key, record.Record{Kind: record.String, Value: value.Text()})
+	case rdb.List:
+		l, _ := collection.OpenList(v, key)
+		l.Fill(copiesOf(value))
+		l.Save()
+	case rdb.Set:
+		members := copiesOf(value)
+		s, _ := openSet(v, key)
+		s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
+		s.Save()
+	case rdb.SortedSet:
+		var all scoredMembers
+		for member, score := range value.Members() {
+			all.add(member, score)
+		}
+		z, _ := collection.OpenSortedSet(v, key)
+		z.Fill(all.list)
+		z.Save()
+	case rdb.Stream:
+		storeStream(v, key, value)
+	case rdb.Hash:
+		h, _ := collection.OpenHash(v, key)
+		var c copies
+		fields := make([]collection.Field, 0, value.Len)
+		for f := range value.Fields() {
+			fields = append(fields, collection.Field{Name: c.add(f.Name), Value: c.add(f.Value), ExpireAt: f.ExpireAt})
+		}
+		h.Fill(fields)
+		h.Save()
+	}
+}
+
+// copiesOf returns copies of the elements of a list or a set.
+func copiesOf(value *rdb.Value) [][]byte {
+	var c copies
+	all := make([][]byte, 0, value.Len)
+	for e := range value.Elements() {
+		all = append(all, c.add(e))
+	}
+	return all
+}
+
+// reachOfRestore is the Reach of RESTORE, because a payload may be compressed.
+func reachOfRestore(args [][]byte) int { return rdb.StringLen(args[3]) }

@@ -1,0 +1,42 @@
+package command
+
+import (
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// AppendEffect appends the words of View.Emit as they precede a reply: as a push message of RESP3.
+func AppendEffect(out []byte, words ...[]byte) []byte {
+	out = append(out, '>', '0'+byte(len(words)), '\r', '\n')
+	for _, w := range words {
+		out = resp.AppendBulk(out, w)
+	}
+	return out
+}
+
+// CutEffect returns the words of the first effect before a reply, and the rest. words is nil if there is none.
+func CutEffect(reply []byte) (words [][]byte, rest []byte) {
+	if len(reply) == 0 || reply[0] != '>' {
+		return nil, reply
+	}
+	n, rest := int(reply[1]-'0'), reply[len(">0\r\n"):]
+	for range n {
+		var w []byte
+		var err error
+		if w, rest, err = resp.BulkAt(rest); err != nil {
+			return nil, nil // no reply of a tablet
+		}
+		words = append(words, w)
+	}
+	return words, rest
+}
+
+// effectWork is the work of an effect, without its bytes.
+const effectWork = 2000
+
+// evalPublish publishes a message after the script is committed. The number of its subscribers is unknown until then, so the
+// reply is 0.
+func evalPublish(v View, args [][]byte, out []byte) []byte {
+	v.Spend(effectWork + 4*len(args[1]) + 4*len(args[2]))
+	v.Emit(args...)
+	return resp.AppendInt(out, 0)
+}

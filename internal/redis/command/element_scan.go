@@ -1,0 +1,76 @@
+package command
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// elementScan is one call of HSCAN, SSCAN or ZSCAN. Its cursor consists of the first bits of an element's position, which
+// never changes. So an element that exists during a whole scan is returned at least once. Elements with the same cursor
+// are returned in one reply. All elements of a small collection are.
+type elementScan struct {
+	options ScanOptions
+	from    uint64 // the first position
+
+	out           []byte
+	seen          int64
+	work          int
+	last, next    uint64 // cursors of the last element, and of the first one that is not returned
+	returned      int
+	withoutValues bool
+}
+
+// positionBits is the number of bits of a position that a cursor omits. See Cursor.
+const positionBits = 64 - cursorBits
+
+// beginScan parses the arguments of a scan: name, key, cursor and options. isKind and length describe the value of the key.
+// Like Redis, it ignores wrong options if there is no key. problem is the error text, or empty.
+func beginScan(args [][]byte, isKind bool, length int) (s elementScan, problem string) {
+	if _, ok := parseUint(args[2]); !ok {
+		return s, errCursor
+	}
+	if !isKind {
+		return s, errWrongType
+	}
+	if length == 0 {
+		return s, ""
+	}
+	s.options, problem = parseScan(args[2:], false)
+	s.from = s.options.Cursor << positionBits
+	return s, problem
+}
+
+// visit is called for each element from the position s.from on, in their order. It returns false at the end of the reply.
+func (s *elementScan) visit(position uint64, element, value []byte) bool {
+	here := position >> positionBits
+	if s.seen > 0 && here != s.last && (s.seen >= min(s.options.Count, ScanBound) || len(s.out) >= ScanBytes || s.work >= scanWork) {
+		s.next = here
+		return false
+	}
+	s.last = here
+	s.seen++
+	s.work += (len(element) + len(value)) / 4
+	if s.options.Match != nil {
+		matches, compared := match(s.options.Match, element, false)
+		s.work += compared
+		if !matches {
+			return true
+		}
+	}
+	s.out = resp.AppendBulk(s.out, element)
+	s.returned++
+	if !s.withoutValues {
+		s.out = resp.AppendBulk(s.out, value)
+		s.returned++
+	}
+	return true
+}
+
+// reply appends an array with the next cursor and the elements.
+func (s *elementScan) reply(out []byte) []byte {
+	out = resp.AppendArray(slices.Grow(out, len(s.out)+64), 2)
+	out = resp.AppendBulk(out, strconv.AppendUint(nil, s.next, 10))
+	return append(resp.AppendArray(out, s.returned), s.out...)
+}

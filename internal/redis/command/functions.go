@@ -1,0 +1,377 @@
+package command
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+// Every tablet has all libraries of functions, so that it can execute any function. The tablet with slot 0 decides about
+// changes, and counts them. The front end copies the result to the other tablets, which ignore what is older than they have.
+//
+// View.Libraries holds the count under "v"; the text of each library under "l" and its name; and for each function, under "f"
+// and its name in lower case: the SHA1 of the library, the length of the library's name (1 byte), both names.
+const (
+	libraryCount   = 'v'
+	libraryText    = 'l'
+	libraryOf      = 'f'
+	maxLibraryName = 255
+	// maxLibraries bounds the size of all libraries in bytes, because a split of the tablet copies them.
+	maxLibraries = 4 << 20
+)
+
+const errNoFunction = "ERR Function not found"
+
+// catalog is the set of libraries while a command uses it.
+type catalog struct{ v View }
+
+func under(kind byte, name string) []byte { return append([]byte{kind}, name...) }
+
+// texts returns the texts of all libraries in the order of their names.
+func (c catalog) texts() (texts [][]byte) {
+	c.v.Libraries().Scan([]byte{libraryText}, []byte{libraryText + 1}, func(_, text []byte) bool {
+		texts = append(texts, bytes.Clone(text))
+		return true
+	})
+	return texts
+}
+
+func (c catalog) count() uint64 {
+	b, ok := c.v.Libraries().Get([]byte{libraryCount})
+	if !ok {
+		return 0
+	}
+	return binary.BigEndian.Uint64(b)
+}
+
+func (c catalog) setCount(n uint64) {
+	c.v.Libraries().Put([]byte{libraryCount}, binary.BigEndian.AppendUint64(nil, n))
+}
+
+// clear removes all libraries, but not the count.
+func (c catalog) clear() {
+	c.v.Libraries().DeleteRange([]byte{libraryOf}, []byte{libraryOf + 1})
+	c.v.Libraries().DeleteRange([]byte{libraryText}, []byte{libraryText + 1})
+}
+
+// find returns a function and its library. The names of functions ignore case.
+func (c catalog) find(name []byte) (*script.Library, *script.Function) {
+	ref, ok := c.v.Libraries().Get(under(libraryOf, string(bytes.ToLower(name))))
+	if !ok {
+		return nil, nil
+	}
+	var d script.Digest
+	n := copy(d[:], ref)
+	library, function := string(ref[n+1:n+1+int(ref[n])]), string(ref[n+1+int(ref[n]):])
+	text, _ := c.v.Libraries().Get(under(libraryText, library))
+	c.v.CountCompilation(d, len(text))
+	l, err := script.CompileLibraryAs(d, text)
+	if err != nil {
+		return nil, nil
+	}
+	return l, l.Function(function)
+}
+
+// add stores a library. problem is the text of an error, after which the command must undo its changes.
+func (c catalog) add(text []byte, replace bool) (l *script.Library, problem string) {
+	name, _, err := script.ParseLibrary(string(text))
+	switch {
+	case err != nil:
+		return nil, err.Error()
+	case len(name) > maxLibraryName:
+		return nil, fmt.Sprintf("ERR the name of the library has more than %d characters", maxLibraryName)
+	}
+	if _, exists := c.v.Libraries().Get(under(libraryText, name)); exists && !replace {
+		return nil, fmt.Sprintf("ERR Library '%s' already exists", name)
+	}
+	c.remove(name)
+	l, err = script.CompileLibrary(text)
+	if err != nil {
+		return nil, err.Error()
+	}
+	d := script.DigestOf(text)
+	for _, f := range l.Functions {
+		key := under(libraryOf, string(bytes.ToLower([]byte(f.Name))))
+		if _, exists := c.v.Libraries().Get(key); exists {
+			return nil, fmt.Sprintf("ERR Function %s already exists", f.Name)
+		}
+		ref := append(append(d[:len(d):len(d)], byte(len(l.Name))), l.Name...)
+		c.v.Libraries().Put(key, append(ref, f.Name...))
+	}
+	c.v.Libraries().Put(under(libraryText, l.Name), text)
+	return l, ""
+}
+
+// remove deletes a library and its functions, and reports whether it was there.
+func (c catalog) remove(name string) bool {
+	text, exists := c.v.Libraries().Get(under(libraryText, name))
+	if !exists {
+		return false
+	}
+	l, err := script.CompileLibrary(text)
+	if err == nil {
+		for _, f := range l.Functions {
+			c.v.Libraries().Delete(under(libraryOf, string(bytes.ToLower([]byte(f.Name)))))
+		}
+	}
+	c.v.Libraries().Delete(under(libraryText, name))
+	return true
+}
+
+// change makes a change of the libraries, which counts if it succeeds and is undone otherwise.
+func change(v View, out []byte, fn func(c catalog, out []byte) (reply []byte, problem string)) []byte {
+	undo, c := v.Savepoint(), catalog{v}
+	reply, problem := fn(c, out)
+	if problem == "" {
+		size := 0
+		for _, text := range c.texts() {
+			size += len(text)
+		}
+		if size > maxLibraries {
+			problem = fmt.Sprintf("ERR the libraries would take more than %d bytes", maxLibraries)
+		}
+	}
+	if problem != "" {
+		undo()
+		return resp.AppendError(out, problem)
+	}
+	c.setCount(c.count() + 1)
+	return reply
+}
+
+// evalFunctionLoad implements FUNCTION LOAD [REPLACE] text.
+func evalFunctionLoad(v View, args [][]byte, out []byte) []byte {
+	replace := false
+	for _, option := range args[2 : len(args)-1] {
+		if !equalFold(option, "replace") {
+			return resp.AppendError(out, fmt.Sprintf("ERR Unknown option given: %s", cut(option, shownName)))
+		}
+		replace = true
+	}
+	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
+		l, problem := c.add(args[len(args)-1], replace)
+		if problem != "" {
+			return nil, problem
+		}
+		return resp.AppendBulk(out, l.Name), ""
+	})
+}
+
+// evalFunctionDelete implements FUNCTION DELETE name.
+func evalFunctionDelete(v View, args [][]byte, out []byte) []byte {
+	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
+		if !c.remove(string(args[2])) {
+			return nil, "ERR Library not found"
+		}
+		return resp.AppendOK(out), ""
+	})
+}
+
+// evalFunctionFlush implements FUNCTION FLUSH [ASYNC|SYNC].
+func evalFunctionFlush(v View, args [][]byte, out []byte) []byte {
+	switch {
+	case len(args) > 3:
+		return resp.AppendError(out, "ERR unknown subcommand or wrong number of arguments for 'flush'. Try FUNCTION HELP.")
+	case len(args) == 3 && !equalFold(args[2], "sync") && !equalFold(args[2], "async"):
+		return resp.AppendError(out, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+	}
+	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
+		c.clear()
+		return resp.AppendOK(out), ""
+	})
+}
+
+// evalFunctionRestore implements FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE].
+func evalFunctionRestore(v View, args [][]byte, out []byte) []byte {
+	replace, flush := false, false
+	switch {
+	case len(args) > 4:
+		return resp.AppendError(out, "ERR unknown subcommand or wrong number of arguments for 'restore'. Try FUNCTION HELP.")
+	case len(args) == 3 || equalFold(args[3], "append"):
+	case equalFold(args[3], "replace"):
+		replace = true
+	case equalFold(args[3], "flush"):
+		flush = true
+	default:
+		return resp.AppendError(out, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
+	}
+	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
+		if flush {
+			c.clear()
+		}
+		return resp.AppendOK(out), c.restore(args[2], replace)
+	})
+}
+
+func (c catalog) restore(payload []byte, replace bool) (problem string) {
+	texts, err := rdb.ParseLibraries(payload, maxLibraries)
+	switch {
+	case errors.Is(err, rdb.ErrChecksum):
+		return errChecksum
+	case err != nil:
+		return "ERR given type is not a function"
+	}
+	for _, text := range texts {
+		if _, problem = c.add(text, replace); problem != "" {
+			return problem
+		}
+	}
+	return ""
+}
+
+// evalFunctionDump implements FUNCTION DUMP.
+func evalFunctionDump(v View, _ [][]byte, out []byte) []byte {
+	return resp.AppendBulk(out, rdb.AppendLibraries(nil, catalog{v}.texts()))
+}
+
+// evalFunctionList implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
+func evalFunctionList(v View, args [][]byte, out []byte) []byte {
+	var pattern []byte
+	code := false
+	for i := 2; i < len(args); i++ {
+		switch {
+		case !code && equalFold(args[i], "withcode"):
+			code = true
+		case pattern == nil && equalFold(args[i], "libraryname") && i+1 == len(args):
+			return resp.AppendError(out, "ERR library name argument was not given")
+		case pattern == nil && equalFold(args[i], "libraryname"):
+			i++
+			pattern = args[i]
+		default:
+			return resp.AppendError(out, fmt.Sprintf("ERR Unknown argument %s", cut(args[i], shownName)))
+		}
+	}
+	if len(pattern) > MaxPattern {
+		return resp.AppendError(out, PatternTooLong(pattern))
+	}
+	n := 0
+	var list []byte
+	for _, text := range (catalog{v}).texts() {
+		l, err := script.CompileLibrary(text)
+		if err != nil || pattern != nil && !Match(bytes.ToLower(pattern), bytes.ToLower([]byte(l.Name))) {
+			continue
+		}
+		n++
+		if !code {
+			text = nil
+		}
+		list = appendLibrary(list, l, text)
+	}
+	return append(resp.AppendArray(out, n), list...)
+}
+
+// appendLibrary appends the description of a library, with its text if that is not nil.
+func appendLibrary(out []byte, l *script.Library, text []byte) []byte {
+	fields := 3
+	if text != nil {
+		fields++
+	}
+	out = resp.AppendMap(out, fields)
+	out = resp.AppendBulk(resp.AppendBulk(out, "library_name"), l.Name)
+	out = resp.AppendBulk(resp.AppendBulk(out, "engine"), engine)
+	out = resp.AppendArray(resp.AppendBulk(out, "functions"), len(l.Functions))
+	for _, f := range l.Functions {
+		out = resp.AppendMap(out, 3)
+		out = resp.AppendBulk(resp.AppendBulk(out, "name"), f.Name)
+		out = resp.AppendBulk(out, "description")
+		if f.Description == "" {
+			out = resp.AppendNull(out)
+		} else {
+			out = resp.AppendBulk(out, f.Description)
+		}
+		names := f.Flags.Names()
+		out = resp.AppendSet(resp.AppendBulk(out, "flags"), len(names))
+		for _, name := range names {
+			out = resp.AppendSimple(out, name)
+		}
+	}
+	if text != nil {
+		out = resp.AppendBulk(resp.AppendBulk(out, "library_code"), text)
+	}
+	return out
+}
+
+const engine = "LUA"
+
+// evalFunctionStats implements FUNCTION STATS. While it is evaluated, no function is.
+func evalFunctionStats(v View, _ [][]byte, out []byte) []byte {
+	texts, functions := catalog{v}.texts(), 0
+	for _, text := range texts {
+		if l, err := script.CompileLibrary(text); err == nil {
+			functions += len(l.Functions)
+		}
+	}
+	out = resp.AppendMap(out, 2)
+	out = resp.AppendNull(resp.AppendBulk(out, "running_script"))
+	out = resp.AppendMap(resp.AppendBulk(out, "engines"), 1)
+	out = resp.AppendMap(resp.AppendBulk(out, engine), 2)
+	out = resp.AppendInt(resp.AppendBulk(out, "libraries_count"), int64(len(texts)))
+	return resp.AppendInt(resp.AppendBulk(out, "functions_count"), int64(functions))
+}
+
+// evalFunction evaluates a subcommand of FUNCTION in the tablet that decides about it.
+func evalFunction(v View, args [][]byte, out []byte) []byte {
+	s := Lookup([]byte("function")).Subcommand(args[1])
+	if s == nil || s.Inside == nil || !s.CheckArity(len(args)) {
+		return appendUnknown(out, args)
+	}
+	return s.Inside(v, args, out)
+}
+
+// The table refers to evalFunction, which refers to the table.
+func init() {
+	for _, name := range []string{"_function", "_functionread"} {
+		Find([]byte(name)).Eval = evalFunction
+	}
+}
+
+// evalLibraries returns the number of changes of the libraries, and their payload.
+func evalLibraries(v View, args [][]byte, out []byte) []byte {
+	out = resp.AppendInt(resp.AppendArray(out, 2), int64(catalog{v}.count()))
+	return evalFunctionDump(v, args, out)
+}
+
+// evalSetLibraries adopts the result of evalLibraries from another tablet, unless it is older than what the tablet has.
+func evalSetLibraries(v View, args [][]byte, out []byte) []byte {
+	c := catalog{v}
+	n, ok := resp.ParseInt(args[1])
+	if !ok {
+		return resp.AppendError(out, errNotInteger)
+	}
+	if uint64(n) > c.count() {
+		c.clear()
+		if problem := c.restore(args[2], false); problem != "" {
+			return resp.AppendError(out, problem)
+		}
+		c.setCount(uint64(n))
+	}
+	return resp.AppendOK(out)
+}
+
+func evalFCall(v View, args [][]byte, out []byte) []byte { return callFunction(v, args, false, out) }
+
+func evalFCallRO(v View, args [][]byte, out []byte) []byte { return callFunction(v, args, true, out) }
+
+// callFunction executes a function.
+func callFunction(v View, args [][]byte, readOnly bool, out []byte) []byte {
+	l, f := catalog{v}.find(args[1])
+	if f == nil {
+		return resp.AppendError(out, errNoFunction)
+	}
+	if _, ok := resp.ParseInt(args[2]); !ok {
+		return resp.AppendError(out, "ERR Bad number of keys provided")
+	}
+	keys, rest, problem := scriptArgs(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return run(v, execution{
+		name: f.Name, keys: keys, args: rest, flags: f.Flags | script.Declared, readOnly: readOnly,
+		execute: func(r *script.Run, out []byte) ([]byte, error) { return r.Call(l, f.Name, out) },
+	}, out)
+}

@@ -1,0 +1,356 @@
+package command
+
+import (
+	"math"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const (
+	errFieldsWord  = "ERR Mandatory argument FIELDS is missing or not at the right position"
+	errFieldCount  = "ERR Number of fields must be a positive integer"
+	errFieldsMatch = "ERR The `numfields` parameter must match the number of arguments"
+)
+
+// Replies for a single field. 1 means that the change was made.
+const (
+	fieldMissing  = -2
+	fieldForever  = -1 // has no expiry
+	fieldRefused  = 0  // a condition did not hold
+	fieldExpires  = 1
+	fieldDeleted  = 2 // the new expiry lies in the past
+	fieldPersists = 1
+)
+
+// fieldList parses FIELDS with the number of fields and the fields, each of which takes size arguments.
+func fieldList(words [][]byte, size int) (fields [][]byte, problem string) {
+	if len(words) < 2 || !equalFold(words[0], "fields") {
+		return nil, errFieldsWord
+	}
+	n, ok := resp.ParseInt(words[1])
+	if !ok || n < 1 {
+		return nil, errFieldCount
+	}
+	fields = words[2:]
+	if n > math.MaxInt32 || int(n)*size != len(fields) {
+		return nil, errFieldsMatch
+	}
+	return fields, ""
+}
+
+// splitAtFields returns the options before FIELDS, and the rest.
+func splitAtFields(words [][]byte) (options, rest [][]byte) {
+	for i, w := range words {
+		if equalFold(w, "fields") {
+			return words[:i], words[i:]
+		}
+	}
+	return words, nil
+}
+
+// fieldExpiryAt parses a time since base, in units of the given number of milliseconds, and returns it in milliseconds since 1970.
+// Unlike a key, a field may get the time 0, which deletes it. The result is at least 1, because 0 means no expiry.
+func fieldExpiryAt(command string, number []byte, unit, base int64) (at int64, problem string) {
+	n, ok := resp.ParseInt(number)
+	switch {
+	case !ok:
+		return 0, errNotInteger
+	case n < 0:
+		return 0, "ERR invalid expire time, must be >= 0"
+	case n > math.MaxInt64/unit || n*unit > math.MaxInt64-base:
+		return 0, invalidExpire(command)
+	}
+	return max(1, n*unit+base), ""
+}
+
+// fieldExpiry is like expiry, but for fields of a hash.
+func (o *setOptions) fieldExpiry(now int64, command string) (at int64, problem string) {
+	switch o.unit {
+	case ex:
+		return fieldExpiryAt(command, o.expire, 1000, now)
+	case px:
+		return fieldExpiryAt(command, o.expire, 1, now)
+	case exat:
+		return fieldExpiryAt(command, o.expire, 1000, 0)
+	case pxat:
+		return fieldExpiryAt(command, o.expire, 1, 0)
+	}
+	return 0, ""
+}
+
+func evalHExpire(v View, args [][]byte, out []byte) []byte {
+	return expireFields(v, "hexpire", args, 1000, v.Now(), out)
+}
+
+func evalHPExpire(v View, args [][]byte, out []byte) []byte {
+	return expireFields(v, "hpexpire", args, 1, v.Now(), out)
+}
+
+func evalHExpireAt(v View, args [][]byte, out []byte) []byte {
+	return expireFields(v, "hexpireat", args, 1000, 0, out)
+}
+
+func evalHPExpireAt(v View, args [][]byte, out []byte) []byte {
+	return expireFields(v, "hpexpireat", args, 1, 0, out)
+}
+
+// expireFields implements HEXPIRE and its variants. args[2] is the time since base, in units of the given number of
+// milliseconds.
+func expireFields(v View, name string, args [][]byte, unit, base int64, out []byte) []byte {
+	options, rest := splitAtFields(args[3:])
+	fields, problem := fieldList(rest, 1)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	if len(options) > 1 {
+		return resp.AppendError(out, "ERR Multiple condition flags specified")
+	}
+	o, wrong := parseExpire(options)
+	if wrong != nil {
+		return resp.AppendError(out, string(wrong))
+	}
+	at, problem := fieldExpiryAt(name, args[2], unit, base)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	h, ok := collection.OpenHash(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	out = resp.AppendArray(out, len(fields))
+	set, deleted := false, false
+	for _, field := range fields {
+		value, present, found := h.Get(field)
+		reply := int64(fieldExpires)
+		switch {
+		case !found:
+			reply = fieldMissing
+		case !o.allow(at, present):
+			reply = fieldRefused
+		case at <= v.Now():
+			h.Delete(field)
+			reply, deleted = fieldDeleted, true
+		default:
+			h.Set(field, value, at)
+			set = true
+		}
+		out = resp.AppendInt(out, reply)
+	}
+	h.Save()
+	if set {
+		v.Notify(HashEvent, "hexpire", args[1])
+	}
+	if deleted {
+		notifyRemoval(v, HashEvent, "hdel", args[1], h.Len())
+	}
+	return out
+}
+
+func evalHPersist(v View, args [][]byte, out []byte) []byte {
+	persisted := false
+	out = eachField(v, args, out, func(h *collection.Hash, field, value []byte, _ int64) int64 {
+		h.Set(field, value, 0)
+		persisted = true
+		return fieldPersists
+	})
+	if persisted {
+		v.Notify(HashEvent, "hpersist", args[1])
+	}
+	return out
+}
+
+func evalHTTL(v View, args [][]byte, out []byte) []byte {
+	return fieldTime(v, args, 1000, v.Now(), out)
+}
+
+func evalHPTTL(v View, args [][]byte, out []byte) []byte { return fieldTime(v, args, 1, v.Now(), out) }
+
+func evalHExpireTime(v View, args [][]byte, out []byte) []byte {
+	return fieldTime(v, args, 1000, 0, out)
+}
+
+func evalHPExpireTime(v View, args [][]byte, out []byte) []byte {
+	return fieldTime(v, args, 1, 0, out)
+}
+
+// fieldTime appends the expiry of fields relative to base, rounded up to units.
+func fieldTime(v View, args [][]byte, unit, base int64, out []byte) []byte {
+	return eachField(v, args, out, func(_ *collection.Hash, _, _ []byte, expiry int64) int64 {
+		left := expiry - base
+		n := left / unit
+		if left%unit > 0 {
+			n++
+		}
+		return n
+	})
+}
+
+// eachField appends a number for each field in args: that of fn for a field with an expiry.
+func eachField(v View, args [][]byte, out []byte, fn func(h *collection.Hash, field, value []byte, expiry int64) int64) []byte {
+	fields, problem := fieldList(args[2:], 1)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	h, ok := collection.OpenHash(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	out = resp.AppendArray(out, len(fields))
+	for _, field := range fields {
+		value, expiry, found := h.Get(field)
+		switch {
+		case !found:
+			out = resp.AppendInt(out, fieldMissing)
+		case expiry == 0:
+			out = resp.AppendInt(out, fieldForever)
+		default:
+			out = resp.AppendInt(out, fn(&h, field, value, expiry))
+		}
+	}
+	h.Save()
+	return out
+}
+
+func evalHGetEX(v View, args [][]byte, out []byte) []byte {
+	options, rest := splitAtFields(args[2:])
+	fields, problem := fieldList(rest, 1)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	o, ok := parseSet(options, true)
+	if !ok {
+		return resp.AppendError(out, errSyntax)
+	}
+	at, problem := o.fieldExpiry(v.Now(), "hgetex")
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	event := "hexpire"
+	switch {
+	case o.persist:
+		event = "hpersist"
+	case at <= v.Now():
+		event = "hdel"
+	}
+	return takeFields(v, event, args[1], fields, out, func(h *collection.Hash, field, value []byte, expiry int64) bool {
+		switch {
+		case o.unit == none && (!o.persist || expiry == 0):
+			return false
+		case at != 0 && at <= v.Now():
+			h.Delete(field)
+		default:
+			h.Set(field, value, at)
+		}
+		return true
+	})
+}
+
+func evalHGetDel(v View, args [][]byte, out []byte) []byte {
+	fields, problem := fieldList(args[2:], 1)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return takeFields(v, "hdel", args[1], fields, out, func(h *collection.Hash, field, _ []byte, _ int64) bool { return h.Delete(field) })
+}
+
+// takeFields replies with the values of fields, and calls change for each that exists. It reports an event if a call returns true.
+func takeFields(
+	v View, event string, key []byte, fields [][]byte, out []byte, change func(h *collection.Hash, field, value []byte, expiry int64) bool,
+) []byte {
+	h, ok := collection.OpenHash(v, key)
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	size := 0
+	for _, field := range fields {
+		value, _, _ := h.Get(field)
+		size += len(value)
+	}
+	if size > MaxReply {
+		return resp.AppendError(out, errResult())
+	}
+	out = resp.AppendArray(out, len(fields))
+	changed := false
+	for _, field := range fields {
+		value, expiry, found := h.Get(field)
+		if !found {
+			out = resp.AppendNull(out)
+			continue
+		}
+		out = resp.AppendBulk(out, value)
+		if change(&h, field, value, expiry) {
+			changed = true
+		}
+	}
+	h.Save()
+	if changed {
+		notifyRemoval(v, HashEvent, event, key, h.Len())
+	}
+	return out
+}
+
+// fieldConditions takes FXX and FNX out of the options of HSETEX.
+func fieldConditions(options [][]byte) (allExist, noneExists bool, others [][]byte) {
+	for _, w := range options {
+		switch {
+		case equalFold(w, "fxx"):
+			allExist = true
+		case equalFold(w, "fnx"):
+			noneExists = true
+		default:
+			others = append(others, w)
+		}
+	}
+	return allExist, noneExists, others
+}
+
+// evalHSetEX sets fields with an expiry, all or none.
+func evalHSetEX(v View, args [][]byte, out []byte) []byte {
+	options, rest := splitAtFields(args[2:])
+	pairs, problem := fieldList(rest, 2)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	allExist, noneExists, options := fieldConditions(options)
+	o, ok := parseSet(options, false)
+	if !ok || o.ifeq || o.get || allExist && noneExists {
+		return resp.AppendError(out, errSyntax)
+	}
+	at, problem := o.fieldExpiry(v.Now(), "hsetex")
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	h, ok := collection.OpenHash(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	if exists := h.Live() > 0; o.nx && exists || o.xx && !exists {
+		return resp.AppendInt(out, 0)
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		if _, _, found := h.Get(pairs[i]); allExist && !found || noneExists && found {
+			return resp.AppendInt(out, 0)
+		}
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		expiry := at
+		if o.keepTTL {
+			_, expiry, _ = h.Get(pairs[i])
+		}
+		if expiry != 0 && expiry <= v.Now() {
+			h.Delete(pairs[i])
+		} else {
+			h.Set(pairs[i], pairs[i+1], expiry)
+		}
+	}
+	h.Save()
+	v.Notify(HashEvent, "hset", args[1])
+	switch {
+	case at > v.Now():
+		v.Notify(HashEvent, "hexpire", args[1])
+	case at != 0:
+		notifyRemoval(v, HashEvent, "hdel", args[1], h.Len())
+	}
+	return resp.AppendInt(out, 1)
+}

@@ -1,0 +1,109 @@
+package command
+
+import (
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// These functions evaluate commands on the whole keyspace inside a tablet that holds all keys (Spec.Inside).
+
+func evalDBSize(v View, _ [][]byte, out []byte) []byte { return resp.AppendInt(out, v.Len()) }
+
+func evalFlushAll(v View, args [][]byte, out []byte) []byte {
+	if !ValidFlush(args) {
+		return resp.AppendError(out, errSyntax)
+	}
+	return evalClearAll(v, args, out)
+}
+
+func evalFlushDB(v View, args [][]byte, out []byte) []byte {
+	if !ValidFlush(args) {
+		return resp.AppendError(out, errSyntax)
+	}
+	return evalClear(v, args, out)
+}
+
+// ValidFlush reports whether the options of FLUSHALL or FLUSHDB are valid.
+func ValidFlush(args [][]byte) bool {
+	return len(args) == 1 || len(args) == 2 && (equalFold(args[1], "sync") || equalFold(args[1], "async"))
+}
+
+func evalSwapDB(v View, args [][]byte, out []byte) []byte {
+	a, b, problem := ParseSwap(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return swap(v, a, b, out)
+}
+
+// ParseSwap parses the arguments of SWAPDB. problem is the error text, or empty.
+func ParseSwap(args [][]byte) (a, b uint8, problem string) {
+	first, okA := resp.ParseInt(args[1])
+	second, okB := resp.ParseInt(args[2])
+	switch {
+	case !okA:
+		return 0, 0, "ERR invalid first DB index"
+	case !okB:
+		return 0, 0, "ERR invalid second DB index"
+	case min(first, second) < 0 || max(first, second) >= record.Databases:
+		return 0, 0, errDatabase
+	}
+	return uint8(first), uint8(second), ""
+}
+
+func evalRandomKey(v View, _ [][]byte, out []byte) []byte {
+	return evalRandom(v, RandomKey(v.Random(), int(v.Random()%RandomSpread)), out)
+}
+
+// evalKeys returns all keys that match a pattern. It stops when the transaction has reached its limits.
+func evalKeys(v View, args [][]byte, out []byte) []byte {
+	o := ScanOptions{Match: args[1]}
+	if len(o.Match) > MaxPattern {
+		return resp.AppendError(out, PatternTooLong(o.Match))
+	}
+	var keys []byte
+	found, start, now := 0, v.Spend(0), v.Now()
+	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
+		accepted, work := o.accept(key, &r, now)
+		if accepted {
+			keys = resp.AppendBulk(keys, key)
+			found++
+		}
+		return len(keys) <= MaxReply && v.Spend(work)-start <= maxTransactionWork
+	})
+	return append(resp.AppendArray(out, found), keys...)
+}
+
+// The following functions are for scripts only. In a transaction, the session executes these commands.
+
+func evalPing(_ View, args [][]byte, out []byte) []byte {
+	if len(args) > 2 {
+		return resp.AppendError(out, "ERR wrong number of arguments for 'ping' command")
+	}
+	if len(args) == 2 {
+		return resp.AppendBulk(out, args[1])
+	}
+	return resp.AppendSimple(out, "PONG")
+}
+
+func evalEcho(_ View, args [][]byte, out []byte) []byte { return resp.AppendBulk(out, args[1]) }
+
+// evalSelect selects a database for the rest of the script.
+func evalSelect(v View, args [][]byte, out []byte) []byte {
+	db, problem := ParseDatabase(args[1])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	v.Select(db)
+	return resp.AppendOK(out)
+}
+
+// evalTime returns the time of the tablet, which does not pass during a script.
+func evalTime(v View, _ [][]byte, out []byte) []byte {
+	now := v.Now()
+	out = resp.AppendArray(out, 2)
+	out = resp.AppendBulk(out, strconv.FormatInt(now/1000, 10))
+	return resp.AppendBulk(out, strconv.FormatInt(now%1000*1000, 10))
+}

@@ -1,0 +1,209 @@
+package command
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// longestName is the maximum length of a command name; index checks it.
+const longestName = 32
+
+var (
+	// commands contains all commands, including internal ones.
+	commands = index(table)
+	// public lists the commands for clients, sorted by name.
+	public = listPublic(table)
+)
+
+// hashTable is a hash table of commands by name, ignoring case. A command stands at its hash or in the next free place.
+type hashTable [1024]*Spec
+
+func (t *hashTable) find(name []byte) (place **Spec) {
+	h := uint32(len(name))
+	for _, c := range name {
+		h = h*31 + uint32(c|0x20) // the same for upper and lower case
+	}
+	for ; ; h++ {
+		place = &t[h%uint32(len(t))]
+		if *place == nil || equalFold(name, (*place).Name) {
+			return place
+		}
+	}
+}
+
+func index(groups []group) *hashTable {
+	t := &hashTable{}
+	for _, g := range groups {
+		for i := range g.specs {
+			s := &g.specs[i]
+			place := t.find([]byte(s.Name))
+			if len(s.Name) > longestName || *place != nil {
+				panic("command: the name " + s.Name + " is too long or appears twice")
+			}
+			*place = s
+			s.Group = g.name
+			if s.Eval != nil {
+				s.Where = Tablet
+			}
+			if s.Subcommands == nil { // the categories of a container apply to its subcommands only
+				s.Categories |= g.categories
+			}
+			for _, sub := range s.Subcommands {
+				sub.Group, sub.container = g.name, s
+				sub.Categories |= g.categories
+				if sub.Eval != nil {
+					sub.Where = Tablet
+				}
+			}
+		}
+	}
+	return t
+}
+
+func listPublic(groups []group) []*Spec {
+	var list []*Spec
+	for _, g := range groups {
+		for i := range g.specs {
+			if g.specs[i].Flags&Internal == 0 {
+				list = append(list, &g.specs[i])
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b *Spec) int {
+		if a.Name < b.Name {
+			return -1
+		}
+		return 1
+	})
+	return list
+}
+
+// Lookup returns the command with this name, ignoring case, or nil if clients have no such command. It does not resolve
+// subcommands and does not allocate.
+func Lookup(name []byte) *Spec {
+	s := Find(name)
+	if s == nil || s.Flags&Internal != 0 {
+		return nil
+	}
+	return s
+}
+
+// Find is like Lookup but includes internal commands, which are only for requests to a tablet. Names from clients must
+// go through Lookup or Check.
+func Find(name []byte) *Spec {
+	if len(name) > longestName {
+		return nil
+	}
+	return *commands.find(name)
+}
+
+// Resolve returns the command for these arguments, including internal commands: that of the first argument, or its
+// subcommand that the second argument names. It returns nil if there is none.
+func Resolve(args [][]byte) *Spec {
+	s := Find(args[0])
+	if s != nil && len(s.Subcommands) > 0 && len(args) > 1 {
+		return s.Subcommand(args[1])
+	}
+	return s
+}
+
+// List returns the commands for clients, sorted by name. The slice must not be modified.
+func List() []*Spec { return public }
+
+// Check returns the command or subcommand for args, which must hold at least the name, and checks the number of
+// arguments. If the command is invalid, it returns nil and appends the error to out.
+func Check(args [][]byte, out []byte) (*Spec, []byte) {
+	s, out := CheckQueued(args, out)
+	if s != nil && !s.CheckArity(len(args)) {
+		return nil, AppendWrongArity(out, s)
+	}
+	return s, out
+}
+
+// CheckQueued is like Check for a command after MULTI. A key without a value is an error only when EXEC executes the
+// command, as in Redis.
+func CheckQueued(args [][]byte, out []byte) (*Spec, []byte) {
+	s := Lookup(args[0])
+	if s == nil {
+		return nil, appendUnknown(out, args)
+	}
+	if len(s.Subcommands) > 0 && len(args) > 1 {
+		sub := s.Subcommand(args[1])
+		if sub == nil {
+			return nil, appendUnknownSubcommand(out, s, args[1])
+		}
+		s = sub
+	}
+	if !s.takes(len(args)) {
+		return nil, AppendWrongArity(out, s)
+	}
+	return s, out
+}
+
+// Evaluate executes a Tablet command, internal or not, and appends the reply to out. s is the result of Resolve for
+// args. Any other command, or a wrong number of arguments, gives an error reply and changes nothing.
+func Evaluate(v View, s *Spec, args [][]byte, out []byte) []byte {
+	if s == nil || s.Eval == nil {
+		return appendUnknown(out, args)
+	}
+	if !s.CheckArity(len(args)) {
+		return AppendWrongArity(out, s)
+	}
+	return s.Eval(v, args, out)
+}
+
+// Maximum lengths of client input that is repeated in an error.
+const (
+	shownName = 128
+	shownArgs = 128
+)
+
+func appendUnknown(out []byte, args [][]byte) []byte {
+	text := append([]byte("ERR unknown command '"), cut(args[0], shownName)...)
+	text = append(text, "', with args beginning with: "...)
+	start := len(text)
+	for _, a := range args[1:] {
+		shown := len(text) - start
+		if shown >= shownArgs {
+			break
+		}
+		text = append(text, '\'')
+		text = append(text, cut(a, shownArgs-shown)...)
+		text = append(text, "' "...)
+	}
+	return resp.AppendError(out, string(text))
+}
+
+func appendUnknownSubcommand(out []byte, s *Spec, name []byte) []byte {
+	text := append([]byte("ERR unknown subcommand '"), cut(name, shownName)...)
+	text = append(text, "'. Try "...)
+	text = appendUpper(text, s.Name)
+	return resp.AppendError(out, string(append(text, " HELP."...)))
+}
+
+// AppendWrongArity appends the error for a wrong number of arguments.
+func AppendWrongArity(out []byte, s *Spec) []byte {
+	return resp.AppendError(out, wrongArity(s.FullName()))
+}
+
+func wrongArity(name string) string {
+	return "ERR wrong number of arguments for '" + name + "' command"
+}
+
+// cut returns the beginning of b that an error shows: at most n bytes and, as in Redis, nothing after a NUL byte.
+func cut(b []byte, n int) []byte {
+	b, _, _ = bytes.Cut(b[:min(len(b), n)], []byte{0})
+	return b
+}
+
+func appendUpper(out []byte, s string) []byte {
+	for _, c := range []byte(s) {
+		if 'a' <= c && c <= 'z' {
+			c -= 'a' - 'A'
+		}
+		out = append(out, c)
+	}
+	return out
+}

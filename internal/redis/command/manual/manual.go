@@ -1,0 +1,88 @@
+// Package manual writes doc/commands.md: all commands with their complexity and the differences to Redis, and the commands of Redis
+// that are missing, with the reason. It reads the command table, so that the page cannot grow old. The package is pure.
+package manual
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+const introduction = `# Commands
+
+Quord follows the commands, options and error texts of Redis 7.2. This page is generated from the command table; COMMAND DOCS and
+COMMAND INFO return the same at run time, for tools.
+
+The keys of a command, a transaction or a script have to lie in one tablet, otherwise the reply is CROSSSLOT. A new cluster has few
+tablets, and keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `, always lie together. So do all
+keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `. DEL, EXISTS, MGET, MSET, TOUCH and UNLINK
+accept any keys; each tablet executes its part atomically.
+
+A write may read and change up to 256 MiB each, with 128 bytes for each element. So COPY, LREM, SDIFFSTORE and the like refuse
+collections of more than about 1.7 million short elements, and COPY sorted sets of more than 800,000. They have no effect then, and the
+error names the limit. A read may read up to 2 GiB, which is about 14 million short elements.
+
+When several clients wait for elements of the same key, the one that has waited longest gets the next element, unless a command that
+does not wait, such as LPOP, takes it first. After the failure of a client's node, the next client may get the element a second later.
+`
+
+// titles names the groups of the command table, in the order of the page.
+var titles = []struct{ group, title string }{
+	{"string", "Strings"},
+	{"hash", "Hashes"},
+	{"list", "Lists"},
+	{"set", "Sets"},
+	{"sorted-set", "Sorted sets"},
+	{"stream", "Streams"},
+	{"geo", "Places"},
+	{"hyperloglog", "HyperLogLogs"},
+	{"bitmap", "Bitmaps"},
+	{"generic", "Keys"},
+	{"transactions", "Transactions"},
+	{"scripting", "Scripts"},
+	{"pubsub", "Publish and subscribe"},
+	{"connection", "Connections"},
+	{"server", "Servers"},
+	{"cluster", "Redis Cluster"},
+	{"module", "Commands of Quord alone"},
+}
+
+// Page returns the text of doc/commands.md.
+func Page() string {
+	var b strings.Builder
+	b.WriteString(introduction)
+	for _, t := range titles {
+		fmt.Fprintf(&b, "\n## %s\n| command | what it does | complexity | notes |\n|---|---|---|---|\n", t.title)
+		for _, s := range command.List() {
+			if s.Group != t.group {
+				continue
+			}
+			if len(s.Subcommands) == 0 {
+				writeRow(&b, s)
+			}
+			for _, sub := range s.Subcommands {
+				if sub.Name != "help" {
+					writeRow(&b, sub)
+				}
+			}
+		}
+	}
+	b.WriteString("\n## Missing\n| commands of Redis 7.0 | reason |\n|---|---|\n")
+	for _, m := range missing {
+		names := strings.Fields(strings.ToUpper(strings.ReplaceAll(m.commands, "|", "_")))
+		slices.Sort(names)
+		fmt.Fprintf(&b, "| %s | %s |\n", strings.ReplaceAll(strings.Join(names, ", "), "_", " "), m.reason)
+	}
+	return b.String()
+}
+
+func writeRow(b *strings.Builder, s *command.Spec) {
+	notes := differences[s.FullName()]
+	if s.ReplacedBy != "" {
+		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
+	}
+	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
+	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, s.Summary, strings.TrimSuffix(s.Complexity, "."), notes)
+}

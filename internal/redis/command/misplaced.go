@@ -1,0 +1,60 @@
+package command
+
+import (
+	"encoding/binary"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// misplacedWork bounds the work of one evaluation of _misplaced, with the last key.
+const misplacedWork = 8 << 20
+
+// evalMisplaced counts the tablet's keys whose slot would be wrong if the given keyspaces were kept together (slot.AppendKept). It
+// begins at a cursor, which is empty or has the number of a database (1 byte) and a cursor of SCAN (8 bytes). It returns the number
+// of live keys, that of expired ones, the number of all keys that it has examined, and the next cursor, which is empty at the end.
+func evalMisplaced(v View, args [][]byte, out []byte) []byte {
+	r := codec.NewReader(args[1])
+	kept := slot.DecodeKept(&r)
+	var first, cursor uint64
+	if c := codec.NewReader(args[2]); len(args[2]) > 0 {
+		first, cursor = uint64(c.Byte()), c.Uint64()
+		if !c.Done() {
+			return resp.AppendError(out, errCursor)
+		}
+	}
+	if !r.Done() {
+		return resp.AppendError(out, errSyntax)
+	}
+	var live, expired int64
+	var next []byte
+	now, start, looked := v.Now(), v.Spend(0), int64(0)
+	defer v.Select(v.Selected())
+	for db := first; db < record.Databases && next == nil; db++ {
+		v.Select(uint8(db))
+		s, hash := ParseCursor(cursor)
+		last := cursor
+		v.Scan(s, hash, func(at uint16, hash uint64, key []byte, r record.Record) bool {
+			cursor := Cursor(at, hash)
+			if cursor != last && (looked >= ScanBound || v.Spend(0)-start > misplacedWork) {
+				next = binary.BigEndian.AppendUint64([]byte{byte(db)}, cursor)
+				return false
+			}
+			last = cursor
+			looked++
+			switch {
+			case slot.SlotIn(kept, uint8(db), key) == at:
+			case r.Expired(now):
+				expired++
+			default:
+				live++
+			}
+			return true
+		})
+		cursor = 0
+	}
+	out = resp.AppendInt(resp.AppendInt(resp.AppendInt(resp.AppendArray(out, 4), live), expired), looked)
+	return resp.AppendBulk(out, next)
+}

@@ -1,0 +1,80 @@
+package command
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+// Missing is the part that a tablet lacks to execute a command: the text of a script, or else a key.
+type Missing struct {
+	Script script.Digest
+	Key    []byte
+}
+
+// The reply of a tablet that lacks something is an error with a length, which no command and no script can return.
+const missingScript, missingKey = 's', 'k'
+
+// AppendMissing appends the reply of a tablet that refuses a command.
+func AppendMissing(out []byte, m Missing) []byte {
+	kind, value := byte(missingKey), m.Key
+	if m.Key == nil {
+		kind, value = missingScript, m.Script[:]
+	}
+	out = strconv.AppendInt(append(out, '!'), int64(len(value)+1), 10)
+	out = append(append(out, '\r', '\n', kind), value...)
+	return append(out, '\r', '\n')
+}
+
+// ParseMissing returns what the tablet lacks if reply is the output of AppendMissing.
+func ParseMissing(reply []byte) (m Missing, refused bool) {
+	if len(reply) == 0 || reply[0] != '!' {
+		return Missing{}, false
+	}
+	_, value, _ := bytes.Cut(reply, []byte("\r\n"))
+	value = bytes.TrimSuffix(value, []byte("\r\n"))
+	if len(value) == 1+len(m.Script) && value[0] == missingScript {
+		copy(m.Script[:], value[1:])
+		return m, true
+	}
+	m.Key = value[min(1, len(value)):]
+	return m, true
+}
+
+// AppendElsewhere appends the error for a script that uses a key of another tablet than its declared keys.
+func AppendElsewhere(out, key []byte) []byte {
+	return resp.AppendError(out, "CROSSSLOT the script needs the key '"+string(cut(key, shownName))+
+		"', which is in another tablet than the keys that it declares; it has changed nothing")
+}
+
+// The commands that name a script by its SHA1, and those with its text.
+var textCommands = map[string]string{"evalsha": "eval", "evalsha_ro": "eval_ro"}
+
+// WithText returns the arguments of a command, or of a transaction, with the text of a script in place of its SHA1. If text
+// is nil, the cluster does not know the script: then the command gets a SHA1 that belongs to none, and answers so.
+func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
+	s := Resolve(args)
+	switch {
+	case s == nil:
+	case s.Flags&Nested != 0:
+		t, _ := decodeTransaction(args)
+		for i, c := range t.Commands {
+			t.Commands[i].Args = WithText(c.Args, d, text)
+		}
+		return t.Encode(s.IsWrite())
+	case textCommands[s.Name] != "" && len(args) > 1:
+		if named, ok := script.ParseDigest(args[1]); !ok || named != d {
+			break
+		}
+		args = slices.Clone(args)
+		if text == nil {
+			args[1] = []byte("unknown")
+		} else {
+			args[0], args[1] = []byte(textCommands[s.Name]), text
+		}
+	}
+	return args
+}

@@ -1,0 +1,51 @@
+package command
+
+import (
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// RandomSpread is the number of keys from which RANDOMKEY selects one. Keys behind a large gap in the keyspace would
+// otherwise be selected much more often than others.
+const RandomSpread = 64
+
+// RandomKey returns the internal command that requests a key of a tablet: the one that follows the first live key from
+// the cursor on by skip places. After the last key of the tablet comes the first one.
+func RandomKey(cursor uint64, skip int) [][]byte {
+	return [][]byte{[]byte("_random"), strconv.AppendUint(nil, cursor, 10), strconv.AppendInt(nil, int64(skip), 10)}
+}
+
+// evalRandom returns null if the tablet has no live key, or none among the ScanBound next keys.
+func evalRandom(v View, args [][]byte, out []byte) []byte {
+	cursor, ok := parseUint(args[1])
+	skip, ok2 := parseUint(args[2])
+	if !ok || !ok2 || skip >= RandomSpread {
+		return resp.AppendError(out, errNotInteger)
+	}
+	var live [][]byte
+	seen, work, now := 0, 0, v.Now()
+	look := func(from, to uint64) {
+		slot, hash := ParseCursor(from)
+		v.Scan(slot, hash, func(s uint16, h uint64, key []byte, r record.Record) bool {
+			if Cursor(s, h) >= to && to != 0 || seen >= ScanBound || work >= scanWork {
+				return false
+			}
+			seen++
+			work += len(r.Value) / 4
+			if !r.Expired(now) {
+				live = append(live, append([]byte(nil), key...))
+			}
+			return len(live) <= int(skip)
+		})
+	}
+	look(cursor, 0)
+	if len(live) <= int(skip) && cursor > 0 {
+		look(0, cursor)
+	}
+	if len(live) == 0 {
+		return resp.AppendNull(out)
+	}
+	return resp.AppendBulk(out, live[int(skip)%len(live)])
+}

@@ -1,0 +1,110 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+func evalRename(v View, args [][]byte, out []byte) []byte {
+	if problem := rename(v, args[1], args[2]); problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendOK(out)
+}
+
+func evalRenameNX(v View, args [][]byte, out []byte) []byte {
+	_, found := v.Get(args[2])
+	if _, there := v.Get(args[1]); there && found {
+		return resp.AppendInt(out, 0)
+	}
+	if problem := rename(v, args[1], args[2]); problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendInt(out, 1)
+}
+
+// rename moves the value and the expiry of a key to another key. problem is the error text, or empty.
+func rename(v View, from, to []byte) (problem string) {
+	if _, found := v.Get(from); !found {
+		return errNoKey
+	}
+	if !bytes.Equal(from, to) {
+		r, _ := v.Take(from)
+		v.Put(to, r)
+		v.Notify(GenericEvent, "rename_from", from)
+		v.Notify(GenericEvent, "rename_to", to)
+	}
+	return ""
+}
+
+// copyOptions parses the options of COPY. to is the database of the copy, by default that of the key. problem is the error text,
+// or empty.
+func copyOptions(words [][]byte, from uint8) (to uint8, replace bool, problem string) {
+	to = from
+	for ; len(words) > 0; words = words[1:] {
+		switch {
+		case equalFold(words[0], "replace"):
+			replace = true
+		case equalFold(words[0], "db") && len(words) > 1:
+			words = words[1:]
+			to, problem = ParseDatabase(words[0])
+			if problem != "" {
+				return 0, false, problem
+			}
+		default:
+			return 0, false, errSyntax
+		}
+	}
+	return to, replace, ""
+}
+
+// copyDestination is the Destination of COPY.
+func copyDestination(args [][]byte) (database uint8, key []byte, ok bool) {
+	if len(args) < 5 { // without DB
+		return 0, nil, false
+	}
+	const none = record.Databases
+	to, _, problem := copyOptions(args[3:], none)
+	return to, args[2], problem == "" && to != none
+}
+
+func evalCopy(v View, args [][]byte, out []byte) []byte {
+	from := v.Selected()
+	to, replace, problem := copyOptions(args[3:], from)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	if from == to && bytes.Equal(args[1], args[2]) {
+		return resp.AppendError(out, errSameKey)
+	}
+	r, found := v.Get(args[1])
+	v.Select(to)
+	_, taken := v.Get(args[2])
+	v.Select(from)
+	if !found || taken && !replace {
+		return resp.AppendInt(out, 0)
+	}
+	copyRecord(v, r, to, args[2])
+	v.Select(to)
+	v.Notify(GenericEvent, "copy_to", args[2])
+	v.Select(from)
+	return resp.AppendInt(out, 1)
+}
+
+// copyRecord stores a copy of a record of the selected database, with its elements, under a key of the database to.
+func copyRecord(v View, r record.Record, to uint8, key []byte) {
+	defer v.Select(v.Selected())
+	if r.Elements.Number == 0 {
+		v.Select(to)
+		v.Put(key, r)
+		return
+	}
+	elements := v.Elements(r.Elements)
+	v.Select(to)
+	r.Elements = v.NewElements(key)
+	collection.Copy(&r, elements, v.Elements(r.Elements))
+	v.Put(key, r)
+}

@@ -1,0 +1,247 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+func evalEval(v View, args [][]byte, out []byte) []byte   { return evalText(v, args, false, out) }
+func evalEvalRO(v View, args [][]byte, out []byte) []byte { return evalText(v, args, true, out) }
+
+func evalEvalSHA(v View, args [][]byte, out []byte) []byte { return evalDigest(v, args, false, out) }
+
+func evalEvalSHARO(v View, args [][]byte, out []byte) []byte { return evalDigest(v, args, true, out) }
+
+// evalText executes a script. The tablet stores its text, unless it only reads.
+func evalText(v View, args [][]byte, readOnly bool, out []byte) []byte {
+	keys, rest, problem := scriptArgs(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	p, err := script.Compile(args[1])
+	if err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	v.CountCompilation(p.Digest, len(args[1]))
+	if !readOnly {
+		storeScript(v, p.Digest, args[1], false)
+	}
+	return runScript(v, p, keys, rest, readOnly, out)
+}
+
+const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
+
+// evalDigest executes a script that the tablet knows.
+func evalDigest(v View, args [][]byte, readOnly bool, out []byte) []byte {
+	d, ok := script.ParseDigest(args[1])
+	if !ok {
+		return resp.AppendError(out, errNoScript)
+	}
+	keys, rest, problem := scriptArgs(args)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	text, kept := v.Script(d)
+	if text == nil {
+		v.Refuse(Missing{Script: d})
+		return resp.AppendError(out, errNoScript)
+	}
+	if !kept && !readOnly {
+		v.StoreScript(d, text, true)
+	}
+	v.CountCompilation(d, len(text))
+	p, err := script.CompileAs(d, text)
+	if err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	return runScript(v, p, keys, rest, readOnly, out)
+}
+
+// storeScript stores a script if the tablet does not know it, or has not to keep it yet.
+func storeScript(v View, d script.Digest, text []byte, keep bool) {
+	if known, kept := v.Script(d); known == nil || keep && !kept {
+		v.StoreScript(d, text, keep)
+	}
+}
+
+// evalLoadScript stores a script if it can be compiled, and returns its SHA1. With a second argument, the tablet need not keep
+// it.
+func evalLoadScript(v View, args [][]byte, out []byte) []byte {
+	p, err := script.Compile(args[1])
+	if err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	storeScript(v, p.Digest, args[1], len(args) == 2)
+	return resp.AppendBulk(out, p.Digest.String())
+}
+
+// evalScript returns the text of a script, or null.
+func evalScript(v View, args [][]byte, out []byte) []byte {
+	d, ok := script.ParseDigest(args[1])
+	text, _ := v.Script(d)
+	if !ok || text == nil {
+		return resp.AppendNull(out)
+	}
+	return resp.AppendBulk(out, text)
+}
+
+// evalKnownScripts returns 1 for each script that the tablet knows, and 0 for the others.
+func evalKnownScripts(v View, args [][]byte, out []byte) []byte {
+	out = resp.AppendArray(out, len(args)-1)
+	for _, name := range args[1:] {
+		known := int64(0)
+		d, ok := script.ParseDigest(name)
+		if text, _ := v.Script(d); ok && text != nil {
+			known = 1
+		}
+		out = resp.AppendInt(out, known)
+	}
+	return out
+}
+
+func evalFlushScripts(v View, _ [][]byte, out []byte) []byte {
+	v.ClearScripts()
+	return resp.AppendOK(out)
+}
+
+// scriptArgs returns the keys and the other arguments of a script.
+func scriptArgs(args [][]byte) (keys, rest [][]byte, problem string) {
+	n, ok := resp.ParseInt(args[2])
+	switch {
+	case !ok:
+		return nil, nil, errNotInteger
+	case n > int64(len(args)-3):
+		return nil, nil, "ERR Number of keys can't be greater than number of args"
+	case n < 0:
+		return nil, nil, "ERR Number of keys can't be negative"
+	}
+	return args[3 : 3+n], args[3+n:], ""
+}
+
+// runScript executes a script.
+func runScript(v View, p *script.Program, keys, args [][]byte, readOnly bool, out []byte) []byte {
+	return run(v, execution{
+		name: p.Digest.String(), keys: keys, args: args, flags: p.Flags, readOnly: readOnly,
+		execute: func(r *script.Run, out []byte) ([]byte, error) { return r.Execute(p, out) },
+	}, out)
+}
+
+// execution is one execution of a script or a function.
+type execution struct {
+	name       string // SHA1 of the script, or name of the function
+	keys, args [][]byte
+	flags      script.Flags
+	readOnly   bool
+	execute    func(r *script.Run, out []byte) ([]byte, error)
+}
+
+// run executes a script or a function on v. If it goes beyond its limits, or needs a key of another tablet, it has no effect.
+func run(v View, e execution, out []byte) []byte {
+	if e.readOnly && e.flags&(script.Declared|script.NoWrites) == script.Declared {
+		return resp.AppendError(out, "ERR Can not execute a script with write flag using *_ro command.")
+	}
+	if v.Full() && e.flags&script.Declared != 0 && e.flags&(script.AllowOOM|script.NoWrites) == 0 {
+		return resp.AppendError(out, "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'")
+	}
+	r := script.Run{
+		Keys: e.keys, Args: e.args, ReadOnly: e.readOnly || e.flags&script.NoWrites != 0,
+		Seed: v.Random(), Limits: script.DefaultLimits, Host: &scriptHost{view: v, full: v.Full() && e.flags&script.AllowOOM == 0},
+	}
+	defer func(database uint8, resp3 bool) { v.Select(database); v.SetRESP3(resp3) }(v.Selected(), v.RESP3())
+	undo := func() {}
+	if !r.ReadOnly {
+		undo = v.Savepoint()
+	}
+	before := len(out)
+	out, err := e.execute(&r, out)
+	v.NoteScript(e.name, int(r.Steps)*stepWork)
+	v.Spend(int(r.Steps) * stepWork)
+	if err == nil {
+		return out
+	}
+	undo()
+	out = out[:before]
+	var other otherTablet
+	if errors.As(err, &other) {
+		if other.key == nil {
+			return resp.AppendError(out, other.Error())
+		}
+		v.Refuse(Missing{Key: other.key})
+		return AppendElsewhere(out, other.key)
+	}
+	return resp.AppendError(out, fmt.Sprintf("ERR %v; it has changed nothing script: %s", err, e.name))
+}
+
+// otherTablet ends a script that needs a key of another tablet. key is nil if it needs all keys.
+type otherTablet struct{ key []byte }
+
+func (otherTablet) Error() string {
+	return "CROSSSLOT a command on all keys in a script needs a cluster with one tablet; the script has changed nothing"
+}
+
+// scriptHost executes the commands of a script. It implements script.Host.
+type scriptHost struct {
+	view View
+	// full is set if commands that need room get an error. As in Redis, this ends with the first write, so that the script is
+	// not interrupted in the middle.
+	full bool
+}
+
+// A step of a script counts as this much work (see View.Spend), and so much work of a command counts as one step.
+const stepWork, workPerStep = 8, 4
+
+// Call implements script.Host.
+func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int64, err error) {
+	s := Resolve(c.Args)
+	problem := ""
+	switch {
+	case s == nil || s.Flags&Internal != 0:
+		problem = "ERR Unknown Redis command called from script"
+	case s.Arity >= 0 && len(c.Args) != s.Arity || len(c.Args) < -s.Arity:
+		problem = "ERR Wrong number of args calling Redis command from script"
+	case s.Flags&NoScript != 0:
+		problem = "ERR This Redis command is not allowed from script"
+	case c.ReadOnly && (s.IsWrite() || s.Flags&PubSub != 0):
+		problem = "ERR Write commands are not allowed from read-only scripts."
+	case s.evaluation() == nil:
+		problem = "ERR This Redis command is not allowed from script"
+	case h.full && s.Flags&DenyOOM != 0:
+		problem = "OOM command not allowed when used memory > 'maxmemory'."
+	case s.Where == Cluster && !h.view.HoldsAll():
+		return out, 0, otherTablet{}
+	}
+	if problem != "" {
+		return resp.AppendError(out, problem), c.Steps, nil
+	}
+	var elsewhere []byte
+	if s.Flags&PubSub == 0 && !s.EachKey(h.view.Selected(), c.Args, func(database uint8, key []byte) bool {
+		elsewhere = key
+		return h.view.Holds(database, key)
+	}) {
+		return out, 0, otherTablet{append([]byte{}, elsewhere...)}
+	}
+	if !s.CheckArity(len(c.Args)) { // a key without a value
+		return AppendWrongArity(out, s), c.Steps, nil
+	}
+	h.full = h.full && s.Flags&Write == 0
+	h.view.SetRESP3(c.RESP3)
+	before := h.view.Spend(0)
+	out = s.evaluation()(h.view, c.Args, out)
+	return out, c.Steps - int64(h.view.Spend(0)-before)/workPerStep, nil
+}
+
+// Exists implements script.Host.
+func (h *scriptHost) Exists(args [][]byte) bool {
+	s := Resolve(args)
+	return s != nil && s.Flags&Internal == 0
+}
+
+// Log implements script.Host.
+func (h *scriptHost) Log(level int, line string) {
+	h.view.Spend(effectWork + 4*len(line))
+	h.view.Emit([]byte("log"), strconv.AppendInt(nil, int64(level), 10), []byte(line))
+}

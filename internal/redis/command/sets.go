@@ -1,0 +1,336 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+func openSet(v View, key []byte) (collection.Map, bool) {
+	return collection.OpenMap(v, key, record.Set)
+}
+
+func endSet(c *collector) []byte { return c.end(resp.AppendSet) }
+
+func evalSAdd(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	added := int64(0)
+	for _, member := range args[2:] {
+		if _, has := s.Get(member); !has { // SADD of a present member changes nothing, also for WATCH
+			s.Add(member, nil)
+			added++
+		}
+	}
+	s.Save()
+	if added > 0 {
+		v.Notify(SetEvent, "sadd", args[1])
+	}
+	return resp.AppendInt(out, added)
+}
+
+func evalSRem(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	removed := int64(0)
+	for _, member := range args[2:] {
+		if s.Delete(member) {
+			removed++
+		}
+	}
+	s.Save()
+	if removed > 0 {
+		notifyRemoval(v, SetEvent, "srem", args[1], s.Len())
+	}
+	return resp.AppendInt(out, removed)
+}
+
+func evalSCard(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	return resp.AppendInt(out, int64(s.Len()))
+}
+
+func evalSIsMember(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	return appendMembership(&s, args[2], out)
+}
+
+func evalSMIsMember(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	out = resp.AppendArray(out, len(args)-2)
+	for _, member := range args[2:] {
+		out = appendMembership(&s, member, out)
+	}
+	return out
+}
+
+func appendMembership(s *collection.Map, member, out []byte) []byte {
+	if _, found := s.Get(member); found {
+		return resp.AppendInt(out, 1)
+	}
+	return resp.AppendInt(out, 0)
+}
+
+func evalSMembers(v View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	c := collect(out)
+	s.Each(func(member, _ []byte) bool { return c.bulk(member) })
+	return endSet(&c)
+}
+
+func evalSMove(v View, args [][]byte, out []byte) []byte {
+	from, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	if from.Len() == 0 {
+		return resp.AppendInt(out, 0)
+	}
+	to, ok := openSet(v, args[2])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	if _, found := from.Get(args[3]); !found {
+		return resp.AppendInt(out, 0)
+	}
+	if string(args[1]) != string(args[2]) {
+		from.Delete(args[3])
+		from.Save()
+		notifyRemoval(v, SetEvent, "srem", args[1], from.Len())
+		if to.Put(args[3], nil) {
+			to.Save()
+			v.Notify(SetEvent, "sadd", args[2])
+		}
+	}
+	return resp.AppendInt(out, 1)
+}
+
+func evalSPop(v View, args [][]byte, out []byte) []byte {
+	if len(args) > 3 {
+		return resp.AppendError(out, errSyntax)
+	}
+	count := int64(1)
+	if len(args) == 3 {
+		var ok bool
+		count, ok = resp.ParseInt(args[2])
+		if !ok || count < 0 {
+			return resp.AppendError(out, errPositive)
+		}
+	}
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	if len(args) == 2 && s.Len() == 0 {
+		return resp.AppendNull(out)
+	}
+	undo, c := v.Savepoint(), collect(out)
+	if count > 0 && s.Len() > 0 {
+		notifyRemoval(v, SetEvent, "spop", args[1], max(s.Len()-int(min(count, maxCount)), 0))
+	}
+	if count >= int64(s.Len()) {
+		s.Each(func(member, _ []byte) bool { return c.bulk(member) })
+		v.Delete(args[1])
+	} else {
+		for range count {
+			member, _ := s.Random(v.Random)
+			if !c.bulk(member) {
+				break
+			}
+			s.Delete(member)
+		}
+		s.Save()
+	}
+	if c.full {
+		undo()
+	}
+	if len(args) == 2 {
+		return c.out
+	}
+	return endSet(&c)
+}
+
+func evalSRandMember(v View, args [][]byte, out []byte) []byte {
+	c, problem := parseSample(args, "")
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	return c.reply(v, out, population{length: s.Len(), random: func() (_, _ []byte) { return s.Random(v.Random) }, each: s.Each})
+}
+
+func evalSScan(v View, args [][]byte, out []byte) []byte {
+	m, ok := openSet(v, args[1])
+	s, problem := beginScan(args, ok, m.Len())
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	s.withoutValues = true
+	m.From(s.from, s.visit)
+	return s.reply(out)
+}
+
+// operation is an operation on several sets. each calls fn for the members of the result until fn returns false. They are
+// valid during the call.
+type operation func(sets []collection.Map, fn func(member []byte) bool)
+
+func evalSUnion(v View, args [][]byte, out []byte) []byte { return combine(v, union, args[1:], out) }
+
+func evalSInter(v View, args [][]byte, out []byte) []byte {
+	return combine(v, intersect, args[1:], out)
+}
+
+func evalSDiff(v View, args [][]byte, out []byte) []byte { return combine(v, subtract, args[1:], out) }
+
+func evalSUnionStore(v View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sunionstore", union, args, out)
+}
+
+func evalSInterStore(v View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sinterstore", intersect, args, out)
+}
+
+func evalSDiffStore(v View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sdiffstore", subtract, args, out)
+}
+
+// openSets opens sets. ok is false if a key holds another kind of value.
+func openSets(v View, keys [][]byte) (sets []collection.Map, ok bool) {
+	sets = make([]collection.Map, len(keys))
+	for i, key := range keys {
+		sets[i], ok = openSet(v, key)
+		if !ok {
+			return nil, false
+		}
+	}
+	return sets, true
+}
+
+// combine replies with the result of an operation.
+func combine(v View, o operation, keys [][]byte, out []byte) []byte {
+	sets, ok := openSets(v, keys)
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	c := collect(out)
+	o(sets, c.bulk)
+	return endSet(&c)
+}
+
+// combineInto stores the result of an operation at the first key, and replies with the number of its members.
+func combineInto(v View, name string, o operation, args [][]byte, out []byte) []byte {
+	sets, ok := openSets(v, args[2:])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	// The first key may be one of the sets, so it is replaced at the end.
+	var members [][]byte
+	var c copies
+	size := 0
+	o(sets, func(member []byte) bool {
+		members = appendDoubling(members, c.add(member))
+		size += len(member) + elementCost
+		return size <= MaxReply
+	})
+	if size > MaxReply {
+		return resp.AppendError(out, errResult())
+	}
+	existed := remove(v, args[1])
+	s, _ := openSet(v, args[1])
+	s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
+	s.Save()
+	notifyStored(v, SetEvent, name, args[1], len(members), existed)
+	return resp.AppendInt(out, int64(len(members)))
+}
+
+func noValue(int) []byte { return nil }
+
+// elementCost is about the memory that an element needs in addition to its bytes.
+const elementCost = 32
+
+func errResult() string {
+	return fmt.Sprintf("ERR the result would take more than %d bytes", MaxReply)
+}
+
+func union(sets []collection.Map, fn func(member []byte) bool) {
+	collection.Union(sets, func(member []byte, _ []collection.Value) bool { return fn(member) })
+}
+
+func intersect(sets []collection.Map, fn func(member []byte) bool) {
+	smallest := 0
+	for i := range sets {
+		if sets[i].Len() < sets[smallest].Len() {
+			smallest = i
+		}
+	}
+	set := &sets[smallest]
+	if set.Len() == 0 {
+		return
+	}
+	var others []*collection.Finder
+	for i := range sets {
+		if i != smallest {
+			others = append(others, set.Find(&sets[i], len(sets)-1))
+		}
+	}
+	set.Each(func(member, _ []byte) bool {
+		missing := slices.ContainsFunc(others, func(f *collection.Finder) bool { return !f.Has(member) })
+		return missing || fn(member)
+	})
+}
+
+func subtract(sets []collection.Map, fn func(member []byte) bool) {
+	collection.Difference(sets, func(member, _ []byte) bool { return fn(member) })
+}
+
+func evalSInterCard(v View, args [][]byte, out []byte) []byte {
+	keys, ok := resp.ParseInt(args[1])
+	switch {
+	case !ok || keys < 1:
+		return resp.AppendError(out, errKeyCount)
+	case keys > int64(len(args)-2):
+		return resp.AppendError(out, "ERR Number of keys can't be greater than number of args")
+	}
+	limit := int64(0)
+	for words := args[2+keys:]; len(words) > 0; words = words[2:] {
+		if len(words) == 1 || !equalFold(words[0], "limit") {
+			return resp.AppendError(out, errSyntax)
+		}
+		limit, ok = resp.ParseInt(words[1])
+		if !ok || limit < 0 {
+			return resp.AppendError(out, errLimitSign)
+		}
+	}
+	sets, ok := openSets(v, args[2:2+keys])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	n := int64(0)
+	intersect(sets, func([]byte) bool {
+		n++
+		return n != limit
+	})
+	return resp.AppendInt(out, n)
+}

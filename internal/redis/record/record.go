@@ -1,0 +1,205 @@
+package record
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/bits"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Kind is the type of the value that a key holds.
+type Kind uint8
+
+// The kinds of values. The numbers are stored on disk: never change them, only add new ones.
+const (
+	String Kind = iota + 1
+	List
+	Set
+	SortedSet
+	Hash
+	Stream
+)
+
+// String returns the reply of the command TYPE for k.
+func (k Kind) String() string {
+	switch k {
+	case String:
+		return "string"
+	case List:
+		return "list"
+	case Set:
+		return "set"
+	case SortedSet:
+		return "zset"
+	case Hash:
+		return "hash"
+	case Stream:
+		return "stream"
+	}
+	return "unknown"
+}
+
+// Record is the record of a key.
+type Record struct {
+	Kind Kind
+	// ExpireAt is the expiry in tablet time, in milliseconds since 1970; 0 means never.
+	ExpireAt int64
+	// PartsExpireAt is a lower bound for the earliest expiry of a field of a hash, or 0 if no field expires.
+	PartsExpireAt int64
+	// Version is the log position of the write.
+	Version uint64
+	// Elements refers to the elements of a large collection.
+	Elements Elements
+	// Value is the value of a string, or the data that a collection stores in its head.
+	Value []byte
+}
+
+// Elements refers to elements that are stored under keys of their own, in the area Element. The zero value refers to none.
+type Elements struct {
+	// Number is unique in the tablet: no two collections have the same one, whenever they existed.
+	Number uint64
+	// Slot is the slot in the keys of the elements. A renamed collection keeps the slot of its first key until its elements are
+	// moved.
+	Slot uint16
+	// Target is the slot to which the elements are being moved, in the order of their keys. Next is the first key that is still in
+	// Slot; it is empty if no move is under way.
+	Target uint16
+	Next   string
+}
+
+// InSlot reports whether all elements are in a slot.
+func (e *Elements) InSlot(s uint16) bool { return e.Number == 0 || e.Slot == s && e.Next == "" }
+
+// Expired reports whether the record has expired at tablet time now (milliseconds since 1970).
+func (r *Record) Expired(now int64) bool { return r.ExpireAt != 0 && r.ExpireAt <= now }
+
+// DueAt returns when a log entry has to delete the record or a part of it, or 0 for never.
+func (r *Record) DueAt() int64 {
+	if r.ExpireAt == 0 || r.PartsExpireAt != 0 && r.PartsExpireAt < r.ExpireAt {
+		return r.PartsExpireAt
+	}
+	return r.ExpireAt
+}
+
+// ErrChecksum is returned if a record is damaged. It wraps kv.ErrCorrupt.
+var ErrChecksum = fmt.Errorf("%w: checksum mismatch of a record", kv.ErrCorrupt)
+
+// Flags of a stored record.
+const (
+	flagExpiry = 1 << iota
+	flagElements
+	flagParts
+	flagMove
+)
+
+// Overhead is the maximum size of a record in addition to its value.
+const Overhead = 2 + 8 + 8 + 8 + 2 + binary.MaxVarintLen64 + 4
+
+// Size returns the size of the encoded record.
+func (r *Record) Size() int {
+	n := 2 + 8 + len(r.Value) + 4
+	if r.ExpireAt != 0 {
+		n += 8
+	}
+	if r.PartsExpireAt != 0 {
+		n += 8
+	}
+	if r.Elements.Number != 0 {
+		n += 2 + uvarintSize(r.Elements.Number)
+	}
+	if next := len(r.Elements.Next); next > 0 {
+		n += 2 + uvarintSize(uint64(next)) + next
+	}
+	return n
+}
+
+func uvarintSize(n uint64) int { return (bits.Len64(n) + 6) / 7 }
+
+// HasElements reports whether an encoded record refers to elements. It does not verify the checksum.
+func HasElements(b []byte) bool { return len(b) > 1 && b[1]&flagElements != 0 }
+
+// HasExpiry reports whether an encoded record has an expiry. It does not verify the checksum.
+func HasExpiry(b []byte) bool { return len(b) > 1 && b[1]&flagExpiry != 0 }
+
+// Append appends the encoded record to dst. stored is its stored key.
+func (r *Record) Append(dst, stored []byte) []byte {
+	start := len(dst)
+	dst = append(dst, byte(r.Kind), 0)
+	dst = binary.BigEndian.AppendUint64(dst, r.Version)
+	if r.ExpireAt != 0 {
+		dst[start+1] |= flagExpiry
+		dst = binary.BigEndian.AppendUint64(dst, uint64(r.ExpireAt))
+	}
+	if r.PartsExpireAt != 0 {
+		dst[start+1] |= flagParts
+		dst = binary.BigEndian.AppendUint64(dst, uint64(r.PartsExpireAt))
+	}
+	if r.Elements.Number != 0 {
+		dst[start+1] |= flagElements
+		dst = binary.BigEndian.AppendUint16(dst, r.Elements.Slot)
+		dst = binary.AppendUvarint(dst, r.Elements.Number)
+	}
+	if r.Elements.Next != "" {
+		dst[start+1] |= flagMove
+		dst = binary.BigEndian.AppendUint16(dst, r.Elements.Target)
+		dst = append(binary.AppendUvarint(dst, uint64(len(r.Elements.Next))), r.Elements.Next...)
+	}
+	dst = append(dst, r.Value...)
+	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
+}
+
+// Decode decodes a record encoded by Append with the same stored key. Value aliases b.
+func Decode(stored, b []byte) (Record, error) {
+	if len(b) < 14 {
+		return Record{}, fmt.Errorf("%w: %d bytes are too few", ErrChecksum, len(b))
+	}
+	body, ok := codec.CutChecksum(stored, b)
+	if !ok {
+		return Record{}, ErrChecksum
+	}
+	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
+	rest := body[10:]
+	if body[1]&flagExpiry != 0 {
+		if len(rest) < 8 {
+			return Record{}, fmt.Errorf("%w: the expiry is cut off", ErrChecksum)
+		}
+		r.ExpireAt = int64(binary.BigEndian.Uint64(rest))
+		rest = rest[8:]
+	}
+	if body[1]&flagParts != 0 {
+		if len(rest) < 8 {
+			return Record{}, fmt.Errorf("%w: the expiry of a part is cut off", ErrChecksum)
+		}
+		r.PartsExpireAt = int64(binary.BigEndian.Uint64(rest))
+		rest = rest[8:]
+	}
+	if body[1]&flagElements != 0 {
+		if len(rest) < 3 {
+			return Record{}, fmt.Errorf("%w: the reference to the elements is cut off", ErrChecksum)
+		}
+		n := 0
+		r.Elements.Slot = binary.BigEndian.Uint16(rest)
+		r.Elements.Number, n = binary.Uvarint(rest[2:])
+		if n <= 0 || r.Elements.Number == 0 {
+			return Record{}, fmt.Errorf("%w: the number of the elements is damaged", ErrChecksum)
+		}
+		rest = rest[2+n:]
+	}
+	if body[1]&flagMove != 0 {
+		if len(rest) < 4 {
+			return Record{}, fmt.Errorf("%w: the target of the elements is cut off", ErrChecksum)
+		}
+		r.Elements.Target = binary.BigEndian.Uint16(rest)
+		size, n := binary.Uvarint(rest[2:])
+		rest = rest[2+max(n, 0):]
+		if n <= 0 || size == 0 || size > uint64(len(rest)) || r.Elements.Number == 0 {
+			return Record{}, fmt.Errorf("%w: the move of the elements is damaged", ErrChecksum)
+		}
+		r.Elements.Next = string(rest[:size])
+		rest = rest[size:]
+	}
+	r.Value = rest
+	return r, nil
+}

@@ -1,0 +1,99 @@
+// Package request defines the requests that the front end sends to the node, and their outcomes.
+//
+// A Request is a sequence of commands on one tablet, all reads or all writes, executed in order. The writes of one
+// request form one entry of the tablet's log.
+//
+// A request ends exactly once, with a Failure or with replies. A Failure holds for all its commands; its Outcome says
+// whether they may have been executed. Replies may cover only the first commands, at least one, if those took too long
+// or changed too much; the remaining commands were not executed and need another request.
+//
+// The package is pure.
+package request
+
+import (
+	"math"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// Command is one command for a tablet.
+type Command struct {
+	// Args are the name and the arguments.
+	Args [][]byte
+	// Spec is the command's entry in the command table, or nil if the table has no such name. A node looks it up once,
+	// when it receives the command or decodes a log entry.
+	Spec *command.Spec
+	// Database is the number of the database, as in SELECT.
+	Database uint8
+	// RESP3 is set if the client uses version 3 of the protocol. Few replies depend on it; see command.View.
+	RESP3 bool
+}
+
+// NewCommand returns the command with this name and these arguments.
+func NewCommand(args ...[]byte) Command { return Command{Args: args, Spec: command.Resolve(args)} }
+
+// Request is one sequence of commands. The front end sets the first group of fields. Until Owner is notified, it must
+// not modify them or the bytes that Commands refers to.
+type Request struct {
+	Tablet uint32
+	// TabletEnd is the slot after the last one of the tablet, as the front end knows it. The tablet may have been split
+	// since. A command without keys, such as the count of a tablet's keys, then ends with Moved, because it concerns all
+	// slots up to TabletEnd.
+	TabletEnd uint16
+	// Layout is the version of the layout in which the front end has found the slots of the keys, or AnyLayout for a command
+	// without keys. The request ends with Moved if the tablet has a newer one.
+	Layout uint64
+	// Deadline is when the request ends at the latest, on the clock of the node, which sets it. A request in place of one that
+	// has ended with Moved gets its Deadline, so that the client does not wait longer.
+	Deadline time.Duration
+	Write    bool
+	Level    Level // of a read
+	// Copies is the number of replicas that must have a write on disk before the request ends; 0 means a majority. If fewer
+	// have it after a while, the write stands, and the replies are errors with the word of NoQuorum.
+	Copies uint8
+	// Yields is set for the first attempt of a command that waits for data (command.Blocking). If other clients have waited longer, or
+	// if the leader is busy, the command is not executed, and the reply is NoData.
+	Yields   bool
+	Commands []Command
+	// Named asks the node to set Origin, which identifies this write in messages about changed keys (pubsub.ChangedKeys).
+	Named  bool
+	Origin uint64
+	// Owner is notified once, when the request has ended, from any goroutine.
+	Owner Owner
+
+	// Replies holds one reply per command as RESP3 bytes, for at least the first command. It is valid if Failure is
+	// nil.
+	Replies [][]byte
+	// Values avoids copying long values: if Values[i] is not nil, the reply is Replies[i], then Values[i], then CRLF.
+	// Values may be shorter than Replies. The values are read-only.
+	Values [][]byte
+	// ByQuorum is set if several replicas have answered the read, and not the leader.
+	ByQuorum bool
+	// Failure is the reason why there are no replies, or nil.
+	Failure *Failure
+}
+
+// NoData is the reply to a request that yields.
+const NoData = "_\r\n"
+
+// AnyLayout is the Layout of commands that do not depend on it.
+const AnyLayout = math.MaxUint64
+
+// Known is the knowledge of a request's sender about the tablet: TabletEnd and Layout of the Request.
+type Known struct {
+	End    uint16
+	Layout uint64
+}
+
+// Known returns what the front end knows about the tablet.
+func (r *Request) Known() Known { return Known{r.TabletEnd, r.Layout} }
+
+// Owner is notified of the end of its requests. Ended must not block.
+type Owner interface{ Ended(*Request) }
+
+// End sets the outcome and notifies the owner.
+func (r *Request) End(replies [][]byte, f *Failure) {
+	r.Replies, r.Failure = replies, f
+	r.Owner.Ended(r)
+}

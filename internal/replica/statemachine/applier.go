@@ -1,0 +1,218 @@
+package statemachine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Applier applies the entries of one tablet's log on one replica. It collects their changes until Flush.
+type Applier struct {
+	tablet  uint32
+	machine Machine
+	state   *State
+	tx      Tx
+	long    *LongValues
+	changed ChangeFunc
+	// Notify holds the classes of events for Result.Events. The caller may set it before each entry.
+	Notify command.EventClasses
+	// context is the context of the entry that is being applied. It is a field so that it is not allocated for each entry.
+	context  ApplyContext
+	expiries ExpirySchedule
+	maxMoved int // maxMovedBytes; tests lower it
+}
+
+// NewApplier returns an Applier that continues from state and changes it. store contains the changes of all earlier
+// entries. long and changed are those of ApplyContext, and may be nil.
+func NewApplier(tablet uint32, m Machine, store kv.Reader, state *State, long *LongValues, changed ChangeFunc) *Applier {
+	return &Applier{tablet: tablet, machine: m, state: state, tx: Tx{store: store, maxCommand: maxCommandBytes}, long: long, changed: changed, maxMoved: maxMovedBytes}
+}
+
+// Result is the effect of an entry.
+type Result struct {
+	// Outcome is the outcome of a write: request.Done, request.Forgotten for a retry whose result is no longer stored,
+	// request.Moved if the tablet was split and no longer has all keys, or request.Busy if its layout has changed since the
+	// proposal. A write that was applied before the split or the change is still answered with its result.
+	Outcome request.Outcome
+	// Replies holds the replies to the commands of a write. There may be fewer than commands; see Machine.Apply.
+	Replies [][]byte
+	// Expired counts the expired keys that the entry has deleted, Evicted the keys that it has evicted.
+	Expired, Evicted int
+	// MoreExpired reports that an Expiry has left some expired data.
+	MoreExpired bool
+	// Freed is the size of the evicted keys and their values in bytes.
+	Freed int64
+	// Corrupt counts the damaged records and results that the entry met on the only replica of the tablet.
+	Corrupt uint64
+	// Events are the keyspace notifications of the classes in Applier.Notify.
+	Events Events
+}
+
+// Apply applies the entry at a log index. onlyReplica is set if the tablet has no other replica. If the entry needs
+// damaged data that another replica has, Flush returns the error, and no entry since the last Flush takes effect.
+func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err error) {
+	s := a.state
+	switch {
+	case e.TimeSets != s.TimeSets: // the leader did not know of the latest setting of the time
+	case e.Kind == SetTime:
+		s.Time = e.Time
+		s.TimeSets++
+		a.expiries.Forget()
+	default:
+		s.Time = max(s.Time, e.Time)
+	}
+	m, before := &a.context, a.tx.mark()
+	*m = ApplyContext{
+		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
+		kept: s.kept, keptChanges: m.keptChanges[:0],
+		Removed: s.Removed, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
+		// After damage in an earlier entry, this entry must have no effect either.
+		OnlyReplica: onlyReplica && a.tx.err == nil,
+	}
+	switch e.Kind {
+	case Write, SetTime:
+		if e.Layout != s.layout.Number() && !s.dedup.knows(e.ID) {
+			r.Outcome = request.Busy // the leader finds out what the change means for the write
+			break
+		}
+		if s.Excludes(e.Commands) && !s.dedup.knows(e.ID) {
+			r.Outcome = request.Moved
+			break
+		}
+		r, err = a.write(e)
+	case Expiry:
+		r.Expired = a.machine.Expire(m, s.ownKeys(e.Commands))
+		r.MoreExpired = m.MoreExpired
+	case Eviction:
+		r.Evicted, r.Freed = a.evict(e)
+	case CountSplit:
+		a.countSplit(index, e)
+	case SetLayout:
+		err = a.setLayout(e)
+	case MoveElements, Split: // see Applier.Split for the rest
+		a.moveElements()
+	case Dismissal, CrossSlot:
+	}
+	s.Databases, s.Sizes, s.upper, s.Removed, s.Collections = m.Databases, m.Sizes, m.upper, m.Removed, m.Collections
+	if m.CrossSlot || e.Kind == CrossSlot {
+		s.CrossSlot = s.Time
+	}
+	if !onlyReplica { // it has no other one to be compared with
+		s.Changes = a.tx.checksum(s.Changes, before)
+	}
+	r.Corrupt, r.Events = m.CorruptCount, m.Events
+	if errors.Is(err, kv.ErrCorrupt) {
+		a.tx.fail(err)
+		err = nil
+	}
+	return r, err
+}
+
+// write executes the commands of a write, or returns the stored result if the write is a retry.
+func (a *Applier) write(e *Entry) (r Result, err error) {
+	status, first, dropped := a.state.dedup.admit(e.ID, a.context.Index)
+	switch status {
+	case newWrite:
+		r.Outcome, r.Replies = request.Done, a.machine.Apply(&a.context, e.Commands)
+		encoded := a.encodeResult(e.Commands, r.Replies)
+		apart, over := a.state.dedup.store(e.ID, encoded)
+		dropped = append(dropped, over...)
+		if apart {
+			k := resultKey(a.tablet, e.ID)
+			a.tx.Set(k, kv.Seal(k, encoded))
+		}
+	case repeatedWrite:
+		r, err = a.repeat(e.ID, first)
+	case expiredWrite:
+		r.Outcome = request.Forgotten
+	}
+	for _, id := range dropped {
+		a.tx.Delete(resultKey(a.tablet, id))
+	}
+	return r, err
+}
+
+// repeat returns the result of a write that was applied before.
+func (a *Applier) repeat(id RequestID, first result) (r Result, err error) {
+	encoded, before := first.replies, a.context.savepoint()
+	if encoded == nil {
+		k := resultKey(a.tablet, id)
+		encoded, err = kv.Unseal(k, a.tx.Get(k))
+	}
+	if a.context.OnlyReplica && errors.Is(err, kv.ErrCorrupt) && (a.tx.err == nil || errors.Is(a.tx.err, kv.ErrCorrupt)) {
+		a.context.rollback(before) // no other replica has the result
+		a.context.CorruptCount++
+		return Result{Outcome: request.Forgotten}, nil
+	}
+	if err == nil {
+		r.Outcome = request.Done
+		r.Replies, err = a.decodeResult(encoded)
+	}
+	if errors.Is(err, errOverwritten) {
+		return Result{Outcome: request.Forgotten}, nil
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("the result of a repeated write: %w", err)
+	}
+	return r, nil
+}
+
+// PendingBytes returns the size of the changes since the last Flush.
+func (a *Applier) PendingBytes() int { return a.tx.bytes }
+
+// PendingChanges returns the number of these changes.
+func (a *Applier) PendingChanges() int { return len(a.tx.ops) }
+
+// Flush appends the changes of the entries since the last Flush to ops. The caller writes them, together with the State,
+// before it applies the next entry. If an entry needs damaged data, the error wraps kv.ErrCorrupt; the caller discards
+// the changes and continues from the stored State (Restore).
+func (a *Applier) Flush(ops []kv.Op) ([]kv.Op, error) { return a.tx.take(ops) }
+
+// Restore replaces the State.
+func (a *Applier) Restore(s *State) { a.state, a.machine = s, s.MachineFor(a.machine) }
+
+// FindCorruption returns the damage that a write would run into, or nil.
+func (a *Applier) FindCorruption(e *Entry) error {
+	if a.state.dedup.hasOwnKey(e.ID) {
+		k := resultKey(a.tablet, e.ID)
+		b, err := a.tx.store.Get(k)
+		if err == nil {
+			_, err = kv.Unseal(k, b)
+		}
+		if errors.Is(err, kv.ErrCorrupt) {
+			return err
+		}
+	}
+	if a.state.Excludes(e.Commands) {
+		return nil
+	}
+	return a.machine.FindCorruption(a.tx.store, a.state.Databases, e.Commands)
+}
+
+// Expiries tells when keys expire.
+func (a *Applier) Expiries() *ExpirySchedule { return &a.expiries }
+
+// FindExpired returns about limit expired keys. It may read only a part of the slots; Expiries tells whether there may be
+// more.
+func (a *Applier) FindExpired(r *ReadContext, limit int) (KeyList, error) {
+	return a.machine.FindExpired(r, &a.expiries, limit)
+}
+
+// Ranges returns the key ranges of a tablet's state in the store: those of the machine, and the large results.
+func Ranges(tablet uint32, m Machine) [][2][]byte {
+	return append(slices.Clone(m.Ranges()), Results(tablet))
+}
+
+// CheckPair verifies the checksum of a key-value pair from one of the Ranges: a record, or a sealed value. Entries of the
+// expiry index have no value and no checksum.
+func CheckPair(key, value []byte) error {
+	if k, ok := kindOf(key); ok {
+		return k.check(key, value)
+	}
+	_, err := kv.Unseal(key, value)
+	return err
+}

@@ -1,0 +1,280 @@
+package statemachine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Data is the state machine of a tablet with keys: it executes Redis commands over records. It is immutable and may
+// be shared.
+type Data struct {
+	first, last uint16 // slots
+	layout      *slot.Layout
+}
+
+// NewData returns the machine of the tablet with these slots, and with the layout nil.
+func NewData(slots slot.Range) *Data { return &Data{first: slots.First, last: slots.Last()} }
+
+// Apply implements Machine.
+func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
+	v := d.newWriteView(m)
+	defer v.release()
+	replies := make([][]byte, len(commands))
+	size := 0
+	for i, c := range commands {
+		if size > maxReplyBytes || v.written > maxEntryBytes || v.work > maxEntryWork {
+			return replies[:i]
+		}
+		v.start, v.writtenBefore = m.savepoint(), v.written
+		begin(v, &c)
+		v.slots = usedSlots{}
+		before := v.work
+		replies[i] = v.evaluate(&c)
+		m.Long.noteWork(&c, v.work-before)
+		m.CrossSlot = m.CrossSlot || v.crossSlot(&c)
+		if err := m.Tx.err; err != nil && m.OnlyReplica && errors.Is(err, kv.ErrCorrupt) {
+			m.rollback(v.start)
+			m.CorruptCount++
+			replies[i] = corruptReply(nil, err)
+		}
+		if v.missing != nil {
+			v.undoCommand()
+			replies[i] = command.AppendMissing(nil, *v.missing)
+			return replies[:i+1]
+		}
+		replies[i] = v.withEffects(replies[i])
+		size += len(replies[i])
+	}
+	return replies
+}
+
+// evaluate executes a command. If the evaluation panics, or reads or changes more than maxCommandBytes, the command has no effect.
+// Otherwise one command could stop all replicas of the tablet, and each of them again after every start.
+func (v *writeView) evaluate(c *request.Command) (reply []byte) {
+	v.m.Tx.beginCommand()
+	v.read, v.maxRead = 0, v.m.Tx.maxCommand
+	defer func() {
+		v.m.Tx.endCommand()
+		v.maxRead = 0
+		cause := recover()
+		if cause == nil {
+			return
+		}
+		v.undoCommand()
+		problem := fmt.Sprintf("ERR internal error: %.64q failed: %v", c.Args[0], cause)
+		if cause == errTooMuch {
+			problem = "ERR the command has no effect, because it would read or change " + tooMuch(maxCommandBytes)
+		}
+		reply = resp.AppendError(nil, problem)
+	}()
+	return command.Evaluate(v, c.Spec, c.Args, nil)
+}
+
+// tooMuch describes the limit that a command has exceeded.
+func tooMuch(limit int) string {
+	return fmt.Sprintf("too much at once: more than %d MiB, where each element or lookup counts at least %d bytes", limit>>20, changeOverhead)
+}
+
+// Limits for the changes of one entry and the replies to one request. A short APPEND may rewrite a long value, so the
+// number of commands is no limit. Beyond a limit, the remaining commands need another request. All replicas must stop
+// at the same command, so these values are part of the log format.
+const (
+	maxEntryBytes = 8 << 20  // bytes of records, without those of the last command
+	maxReplyBytes = 8 << 20  // bytes of replies, without the last one
+	maxEntryWork  = 64 << 20 // work, about in nanoseconds, without that of the last command
+)
+
+// corruptReply returns the reply to a command that needs a damaged record on the only replica.
+func corruptReply(dst []byte, err error) []byte {
+	return resp.AppendError(dst, fmt.Sprintf("ERR a stored record is damaged, and there is no other replica to mend it from (SET replaces it): %v", err))
+}
+
+// Read implements Machine.
+func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte) (out [][]byte, expired KeyList) {
+	v := readViews.Get().(*readView)
+	defer func() { *v = readView{view: view{key: v.key[:0], compiled: v.compiled[:0]}}; readViews.Put(v) }()
+	v.data, v.now, v.r = d, r.Time, r
+	v.random.Seed(r.Seed, 0)
+	size := 0
+	for i, c := range commands {
+		if size > maxReplyBytes || v.work > maxEntryWork {
+			break
+		}
+		var reply []byte
+		if i < cap(replies) {
+			reply = replies[:i+1][i][:0] // reuse the space of an earlier reply
+		}
+		if c.Spec == nil || c.Spec.IsWrite() {
+			replies = append(replies, unknownReply(c.Args[0]))
+			continue
+		}
+		begin(v, &c)
+		v.copies = r.Lend && c.Spec.Copies
+		v.slots = usedSlots{}
+		reply = v.evaluate(&c, reply)
+		r.CrossSlot = r.CrossSlot || v.crossSlot(&c)
+		if v.lent != nil {
+			r.Values = append(append(r.Values, make([][]byte, len(replies)-len(r.Values))...), v.lent)
+			size += len(v.lent)
+			v.lent = nil
+		}
+		switch {
+		case errors.Is(v.err, kv.ErrStaleVersion):
+			r.StaleVersion = true
+			return replies, nil
+		case errors.Is(v.err, errNoSizes):
+			r.NeedsSizes = true
+			return replies, nil
+		case errors.Is(v.err, errLong):
+			return replies, nil
+		case errors.Is(v.err, errTooMuch):
+			reply = resp.AppendError(reply[:0], "ERR the command would read "+tooMuch(maxReadBytes))
+		case errors.Is(v.err, kv.ErrCorrupt): // if there are other replicas, the caller drops this reply and one of them answers
+			reply = corruptReply(reply[:0], v.err)
+			r.Corruption = v.err
+		case v.err != nil:
+			reply = resp.AppendError(reply[:0], fmt.Sprintf("ERR this node cannot read its store: %v", v.err))
+		case v.missing != nil:
+			return append(replies, command.AppendMissing(reply[:0], *v.missing)), v.expired
+		}
+		reply = v.withEffects(reply)
+		replies = append(replies, reply)
+		size += len(reply)
+	}
+	r.Lookups.add(v.lookedUp-v.missed, v.missed)
+	return replies, v.expired
+}
+
+func unknownReply(name []byte) []byte {
+	return resp.AppendError(nil, fmt.Sprintf("ERR '%.64s' is no read that the replica knows", name))
+}
+
+// FindCorruption implements Machine.
+func (d *Data) FindCorruption(state kv.Reader, databases DatabaseOrder, commands []request.Command) error {
+	for _, c := range commands {
+		if c.Spec == nil {
+			continue
+		}
+		var damage error
+		c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+			stored := record.AppendKey(nil, databases.Stored(database), d.layout.Slot(database, key), key)
+			b, err := state.Get(stored)
+			if err == nil {
+				_, err = record.Decode(stored, b)
+			}
+			if errors.Is(err, kv.ErrCorrupt) {
+				damage = fmt.Errorf("key %q: %w", key, err)
+			}
+			return damage == nil
+		})
+		if damage != nil {
+			return damage
+		}
+	}
+	return nil
+}
+
+// Expire implements Machine.
+func (d *Data) Expire(m *ApplyContext, keys KeyList) (n int) {
+	v := d.newWriteView(m)
+	defer v.release()
+	for _, c := range keys {
+		v.Select(m.Databases.client(record.Database(c.Database)))
+		for _, k := range c.Args {
+			if v.work > maxEntryWork {
+				m.MoreExpired = true
+				return n
+			}
+			if v.expire(k) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// expiredParts is the number of expired fields of one hash that an entry deletes at most.
+const expiredParts = 4096
+
+// expire deletes the record of key if it has expired, or its expired parts. It reports whether the record has gone.
+func (v *writeView) expire(key []byte) bool {
+	before := v.m.savepoint()
+	r, ok := v.stored(key)
+	if v.dropDamaged(before) {
+		return true
+	}
+	if !ok {
+		return false
+	}
+	if r.Expired(v.m.Time) {
+		v.Delete(key)
+		return true
+	}
+	h, ok := collection.OpenHash(v, key)
+	if !ok {
+		return false
+	}
+	expired := h.ExpireFields(expiredParts)
+	h.Save()
+	v.m.MoreExpired = v.m.MoreExpired || expired == expiredParts
+	if expired > 0 {
+		v.Notify(command.HashEvent, "hexpired", key)
+	}
+	if expired > 0 && h.Len() == 0 {
+		v.Notify(command.GenericEvent, "del", key)
+	}
+	return h.Len() == 0
+}
+
+// dropDamaged deletes the record that was looked up last if it is damaged and no other replica has it. before is the
+// savepoint before the lookup. The entry in the expiry index becomes stale (see validExpiry).
+func (v *writeView) dropDamaged(before savepoint) bool {
+	m := v.m
+	if !m.OnlyReplica || !errors.Is(m.Tx.err, kv.ErrCorrupt) {
+		return false
+	}
+	m.rollback(before)
+	m.Tx.Delete(bytes.Clone(v.key))
+	v.noteDeletion()
+	m.count(v.key, -1, 0, 0)
+	m.CorruptCount++
+	return true
+}
+
+// Ranges implements Machine.
+func (d *Data) Ranges() [][2][]byte {
+	ranges := make([][2][]byte, 0, len(record.Areas)*record.Databases)
+	for _, a := range record.Areas {
+		for db := range record.Database(record.Databases) {
+			lower, upper := record.Range(a, db, d.first, d.last)
+			ranges = append(ranges, [2][]byte{lower, upper})
+		}
+	}
+	scripts, end := scriptRange(d.first, d.last)
+	libraries, libraryEnd := kv.PrefixRange(libraryPrefix(d.first))
+	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd})
+}
+
+// Slots implements SlotMachine.
+func (d *Data) Slots() slot.Range { return slot.Range{First: d.first, End: d.last + 1} }
+
+// Layout returns the layout of the tablet.
+func (d *Data) Layout() *slot.Layout { return d.layout }
+
+// WithLayout returns the machine with another layout.
+func (d *Data) WithLayout(l *slot.Layout) *Data { return &Data{d.first, d.last, l} }
+
+// With implements SlotMachine.
+func (d *Data) With(r slot.Range, l *slot.Layout) Machine { return NewData(r).WithLayout(l) }
+
+// Reload implements Machine. Data keeps no state outside the store.
+func (d *Data) Reload(kv.Reader) error { return nil }

@@ -1,0 +1,134 @@
+package statemachine
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/zeebo/xxh3"
+)
+
+// Kind is the kind of an Entry.
+type Kind uint8
+
+// The kinds of entries.
+const (
+	// Write executes the commands of one write.
+	Write Kind = iota + 1
+	// Expiry deletes keys that the leader found expired. Its only command lists them.
+	Expiry
+	// Dismissal drops the former replicas from the descriptor (package tablet). The argument of its only command is the
+	// epoch of the descriptor (8 bytes, big endian).
+	Dismissal
+	// SetTime sets the tablet time, forwards or backwards, then executes its commands at the new time.
+	SetTime
+	// CountSplit starts to count the changes of the keys in the upper half of the slots, for a Split. The argument of its
+	// only command is the first slot of this half (2 bytes, big endian).
+	CountSplit
+	// Split makes the upper half of the slots a tablet of its own. The argument of its only command is a SplitOrder.
+	Split
+	// Eviction deletes keys that the leader has chosen to make room for others. The argument of its first command is the log
+	// index of the state in which they were chosen (8 bytes, big endian). The other commands list the keys, like those of
+	// an Expiry. Keys that were written since stay.
+	Eviction
+	// CrossSlot sets State.CrossSlot, because a read has used keys of several slots together. Writes do it by themselves.
+	CrossSlot
+	// SetLayout changes the layout. The argument of its only command is the encoded slot.Layout.
+	SetLayout
+	// MoveElements moves elements of renamed collections to the slots of their keys, see strays.go. It has no commands.
+	MoveElements
+)
+
+// ErrEntry is wrapped by errors about log entries that cannot be decoded.
+var ErrEntry = errors.New("statemachine: damaged log entry")
+
+// RequestID identifies a write: the node that received it from the client, the boot of that node, and a serial number
+// that counts the writes of this boot to this tablet. Low is the smallest number that the node may still retry.
+type RequestID struct {
+	Node   ident.NodeID
+	Boot   uint64
+	Number uint64
+	Low    uint64
+}
+
+// Origin returns a number that identifies the write among those to all tablets. It is never 0.
+func (id *RequestID) Origin(tablet uint32) uint64 {
+	b := append(make([]byte, 0, 36), id.Node[:]...)
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, id.Boot), id.Number)
+	return max(xxh3.Hash(binary.BigEndian.AppendUint32(b, tablet)), 1)
+}
+
+// Entry is a log entry. Applying it needs nothing but the entry and the state.
+type Entry struct {
+	Kind Kind
+	ID   RequestID
+	// Time is the tablet time in milliseconds since 1970. TimeSets is how often it had been set when the leader read its
+	// clock; see State.TimeSets.
+	Time     int64
+	TimeSets uint64
+	// Layout is the version of the tablet's layout when the leader proposed the entry. A Write has no effect if the layout has
+	// changed since.
+	Layout uint64
+	// Seed is for commands that make random choices.
+	Seed uint64
+	// MaxValue is the maximum size of a value in bytes. It is the leader's setting, so that replicas with different
+	// settings agree.
+	MaxValue uint64
+	// Full is set if there was no room for more data. Commands of scripts that need some then get an error.
+	Full     bool
+	Commands []request.Command
+}
+
+// Encode returns the encoded entry.
+func (e *Entry) Encode() []byte {
+	return e.append(make([]byte, 0, entryHead+maxEncodedSize(e.Commands)))
+}
+
+func (e *Entry) append(dst []byte) []byte {
+	head := byte(e.Kind)
+	if e.Full {
+		head |= headFull
+	}
+	dst = append(dst, head)
+	dst = append(dst, e.ID.Node[:]...)
+	dst = binary.AppendUvarint(dst, e.ID.Boot)
+	dst = binary.AppendUvarint(dst, e.ID.Number)
+	dst = binary.AppendUvarint(dst, e.ID.Low)
+	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Time))
+	dst = binary.BigEndian.AppendUint64(dst, e.Seed)
+	dst = binary.AppendUvarint(dst, e.MaxValue)
+	dst = binary.AppendUvarint(dst, e.TimeSets)
+	dst = binary.AppendUvarint(dst, e.Layout)
+	return AppendCommands(dst, e.Commands)
+}
+
+// headFull is the bit for Entry.Full in the first byte, beside the kind.
+const headFull = 0x80
+
+// entryHead is the maximum size of an entry without its commands.
+const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 3*binary.MaxVarintLen64
+
+// DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
+func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
+	r := codec.NewReader(b)
+	head := r.Byte()
+	e := Entry{Kind: Kind(head &^ headFull), Full: head&headFull != 0}
+	r.Fill(e.ID.Node[:])
+	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
+	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
+	e.TimeSets, e.Layout = r.Uvarint(), r.Uvarint()
+	if r.Failed() || e.Kind < Write || e.Kind > MoveElements {
+		return Entry{}, ErrEntry
+	}
+	var err error
+	e.Commands, err = buffer.decode(r.Rest())
+	return e, err
+}
+
+// IsDismissal reports whether an encoded entry is a Dismissal.
+func IsDismissal(b []byte) bool { return len(b) > 0 && Kind(b[0]) == Dismissal }
+
+// IsSplit reports whether an encoded entry is a Split.
+func IsSplit(b []byte) bool { return len(b) > 0 && Kind(b[0]) == Split }

@@ -1,0 +1,24 @@
+package statemachine
+
+import (
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// Events are keyspace notifications in their order.
+type Events []command.Event
+
+// EventFilter holds the classes of events that subscribers get (CONFIG SET notify-keyspace-events). Any goroutine may use it.
+type EventFilter struct{ classes atomic.Uint32 }
+
+// Set sets the classes.
+func (f *EventFilter) Set(c command.EventClasses) { f.classes.Store(uint32(c)) }
+
+// Classes returns the classes: none if f is nil.
+func (f *EventFilter) Classes() command.EventClasses {
+	if f == nil {
+		return 0
+	}
+	return command.EventClasses(f.classes.Load())
+}

@@ -1,0 +1,210 @@
+package statemachine
+
+import (
+	"bytes"
+	"errors"
+	"math"
+
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// KeyList lists keys as the commands of an Expiry. Each command belongs to one database, by its number in stored keys,
+// and its arguments are keys.
+type KeyList []request.Command
+
+// add adds a key, unless it was the last one: a read of a hash finds the same key expired for each of its expired fields.
+func (e *KeyList) add(db record.Database, key []byte) {
+	if n := len(*e); n == 0 || (*e)[n-1].Database != uint8(db) {
+		*e = append(*e, request.Command{Database: uint8(db)})
+	}
+	c := &(*e)[len(*e)-1]
+	if n := len(c.Args); n == 0 || !bytes.Equal(c.Args[n-1], key) {
+		c.Args = append(c.Args, bytes.Clone(key))
+	}
+}
+
+// Len returns the number of keys.
+func (e KeyList) Len() (n int) {
+	for _, c := range e {
+		n += len(c.Args)
+	}
+	return n
+}
+
+// ExpirySchedule tells for each slot of a tablet when its next key expires, so that a leader reads only the slots with
+// expired keys. It is not part of the replicated state: a replica that becomes the leader reads it from the expiry index,
+// some slots at a time.
+type ExpirySchedule struct {
+	// times holds a lower bound of the earliest expiry for each slot, from the machine's first slot on: milliseconds of
+	// tablet time, unknownExpiry or noExpiry. If it is nil, all are unknown.
+	times []int64
+	next  int64 // a lower bound for all slots
+}
+
+const (
+	unknownExpiry = 0
+	noExpiry      = math.MaxInt64
+)
+
+// Next returns a lower bound for the earliest expiry in the tablet. ok is false if no key expires.
+func (s *ExpirySchedule) Next() (at int64, ok bool) { return s.next, s.next != noExpiry }
+
+// Forget makes all times unknown.
+func (s *ExpirySchedule) Forget() {
+	if s != nil {
+		*s = ExpirySchedule{}
+	}
+}
+
+// Clear notes that no key of the tablet expires.
+func (s *ExpirySchedule) Clear() { *s = ExpirySchedule{next: noExpiry} }
+
+// add notes that a key in the slot at index i expires at a time.
+func (s *ExpirySchedule) add(i int, at int64) {
+	if s == nil {
+		return
+	}
+	if s.times != nil && at < s.times[i] {
+		s.times[i] = at
+	}
+	s.next = min(s.next, at)
+}
+
+// scanBudget is the number of range reads that one call of FindExpired makes, approximately.
+const scanBudget = 256
+
+// FindExpired implements Machine.
+func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys KeyList, err error) {
+	if s.times == nil {
+		s.times = make([]int64, int(d.last-d.first)+1)
+	}
+	f := d.newExpirySearch(r, s, limit)
+	for i := 0; i < len(s.times) && f.found < limit && f.budget > 0 && err == nil; i++ {
+		switch {
+		case s.times[i] == unknownExpiry:
+			err = f.skipEmpty(i)
+			if err == nil && s.times[i] == unknownExpiry {
+				_, err = f.visit(i)
+			}
+		case s.times[i] <= r.Time:
+			_, err = f.visit(i)
+		}
+	}
+	s.updateNext()
+	return f.keys, err
+}
+
+func (s *ExpirySchedule) updateNext() {
+	s.next = noExpiry
+	for _, at := range s.times {
+		s.next = min(s.next, at)
+	}
+}
+
+// expirySearch is one call of FindExpired.
+type expirySearch struct {
+	data      *Data
+	r         *ReadContext
+	s         *ExpirySchedule
+	databases []record.Database // those with keys
+	limit     int
+	budget    int // remaining range reads
+	found     int
+	keys      KeyList
+	// until is the latest expiry of the wanted keys. whole excludes hashes of which only fields expire.
+	until int64
+	whole bool
+}
+
+// newExpirySearch returns a search for at most limit expired keys.
+func (d *Data) newExpirySearch(r *ReadContext, s *ExpirySchedule, limit int) expirySearch {
+	f := expirySearch{data: d, r: r, s: s, limit: limit, budget: scanBudget, until: r.Time}
+	for db, n := range r.Sizes.Keys {
+		if n > 0 {
+			f.databases = append(f.databases, record.Database(db))
+		}
+	}
+	return f
+}
+
+// skipEmpty finds the first slot from index i on with an expiry, and notes that the slots before it have none.
+func (f *expirySearch) skipEmpty(i int) error {
+	first := len(f.s.times)
+	for _, db := range f.databases {
+		lower, upper := record.Range(record.Expiry, db, f.data.first+uint16(i), f.data.last)
+		f.budget--
+		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) bool {
+			first = min(first, int(record.SlotOf(stored)-f.data.first))
+			return false
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for ; i < first; i++ {
+		if f.s.times[i] == unknownExpiry {
+			f.s.times[i] = noExpiry
+		}
+	}
+	return nil
+}
+
+// visit collects the wanted keys of the slot at index i, and notes when its next key expires. It returns when the first
+// key expires that it has not read.
+func (f *expirySearch) visit(i int) (beyond int64, err error) {
+	next := int64(noExpiry)
+	beyond = noExpiry
+	for _, db := range f.databases {
+		lower, upper := record.Range(record.Expiry, db, f.data.first+uint16(i), f.data.first+uint16(i))
+		f.budget--
+		var bad error
+		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) bool {
+			var at int64
+			var key []byte
+			at, key, bad = record.ParseExpiry(stored)
+			if bad != nil {
+				return false
+			}
+			if at > f.until || f.found >= f.limit {
+				beyond = min(beyond, at)
+				return false
+			}
+			var valid, parts bool
+			valid, parts, bad = validExpiry(f.r, db, record.SlotOf(stored), key, at)
+			if valid {
+				next = min(next, at) // until the key is deleted
+			}
+			if valid && !(parts && f.whole) {
+				f.keys.add(db, key)
+				f.found++
+			}
+			return bad == nil
+		})
+		if err = errors.Join(err, bad); err != nil {
+			return 0, err
+		}
+	}
+	f.s.times[i] = min(next, beyond)
+	return beyond, nil
+}
+
+// validExpiry reports whether an entry of the expiry index is valid, and whether only parts of the key expire at that time.
+// An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in r.
+func validExpiry(r *ReadContext, db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
+	stored := record.AppendKey(nil, db, s, key)
+	b, err := r.State.Get(stored)
+	if errors.Is(err, kv.ErrNotFound) {
+		return false, false, nil
+	}
+	var rec record.Record
+	if err == nil {
+		rec, err = record.Decode(stored, b)
+	}
+	if errors.Is(err, kv.ErrCorrupt) {
+		r.Corruption = err
+		return true, false, nil
+	}
+	return rec.DueAt() == at, rec.ExpireAt != at, err
+}

@@ -1,0 +1,92 @@
+package statemachine
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/request"
+	"pgregory.net/rapid"
+)
+
+// stored returns the whole state of a tablet.
+func (p *part) stored() (pairs []string) {
+	p.t.Helper()
+	for _, bounds := range Ranges(p.tablet, p.machine) {
+		err := p.store.Scan(bounds[0], bounds[1], func(k, v []byte) bool {
+			pairs = append(pairs, string(k)+": "+string(v))
+			return true
+		})
+		if err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	return append(pairs, string(p.state.Append(nil)))
+}
+
+// restart continues from the stored state, as after the end of a process.
+func (p *part) restart() {
+	p.t.Helper()
+	p.flush()
+	state, err := decodeState(p.state.Append(nil))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.state = state
+	p.resume()
+}
+
+// Replicas apply the same entries, but not in the same batches, and one of them may start again at any time. For the commands
+// of every group, they give the same replies and store the same bytes, and a read finds the same data as an entry of the log.
+func TestReplicasStoreTheSame(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		group := rapid.SampledFrom(append(gen.Groups(), "")).Draw(t, "group")
+		now := int64(someTime)
+		commands := gen.New(gen.Config{
+			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
+		})
+		single, batched := newPart(t), newPart(t)
+		for number := range uint64(150) {
+			args := commands.Next()
+			if spec, _ := command.Check(args, nil); spec == nil || spec.Eval == nil {
+				continue
+			}
+			w := write{number: number, commands: []request.Command{request.NewCommand(args...)}}
+			e := w.entry(now)
+			e.Seed = number
+			var read [][]byte
+			if spec := w.commands[0].Spec; !spec.IsWrite() && !strings.HasSuffix(spec.Name, "randmember") && !strings.HasSuffix(spec.Name, "randfield") {
+				read, _ = single.machine.Read(&ReadContext{
+					State: single.store, Time: now, Seed: number, MaxValue: 1 << 20, Databases: single.state.Databases, Sizes: &single.state.Sizes,
+				}, w.commands, nil)
+			}
+			want, got := single.apply(e), batched.apply(e)
+			if !equal(got.Replies, want.Replies) {
+				t.Fatalf("%s: %.300q, and in a batch %.300q", gen.Format(args), want.Replies, got.Replies)
+			}
+			if read != nil && !equal(read, want.Replies) {
+				t.Fatalf("%s: %.300q, and a read %.300q", gen.Format(args), want.Replies, read)
+			}
+			single.flush()
+			switch rapid.IntRange(0, 12).Draw(t, "then") {
+			case 3:
+				batched.restart()
+			case 4:
+				batched.flush()
+			case 5:
+				now += 3_600_000
+			}
+		}
+		batched.flush()
+		a, b := single.stored(), batched.stored()
+		if len(a) != len(b) {
+			t.Fatalf("%d pairs are stored, and %d after batches", len(a), len(b))
+		}
+		for i := range a {
+			if a[i] != b[i] {
+				t.Fatalf("%.300q is stored, and after batches %.300q", a[i], b[i])
+			}
+		}
+	})
+}

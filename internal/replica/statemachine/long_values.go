@@ -1,0 +1,149 @@
+package statemachine
+
+import (
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/zeebo/xxh3"
+)
+
+const (
+	// longValue is the minimum size in bytes of a long value.
+	longValue = 64 << 10
+	// longSlots is the number of long values with a remembered size.
+	longSlots = 4096
+)
+
+// LongValues remembers the sizes of recently read or written long values, and the work of slow commands and scripts. A node uses it
+// before it proposes a short command to estimate how many megabytes each replica would read or write for it. The estimates are best
+// effort: a restart clears them, and keys with the same hash slot displace each other. Several goroutines may use it. The zero value is
+// ready to use.
+type LongValues struct {
+	slots atomic.Pointer[longSizes] // nil until the first long value
+	// Scripts remembers the work of scripts.
+	Scripts SlowScripts
+	// Collections remembers the largest collections.
+	Collections LargeCollections
+}
+
+// longSizes holds sizes by the hashes of the keys, and the work of slow commands by those of their names and keys. An entry has the
+// upper half of the hash, and the size below it.
+type longSizes [longSlots]atomic.Uint64
+
+const sizeMask = 1<<32 - 1
+
+// note records that the value of key has size bytes.
+func (l *LongValues) note(key []byte, size int) {
+	if l != nil && (size >= longValue || l.slots.Load() != nil) {
+		l.remember(record.HashOf(key), size, longValue)
+	}
+}
+
+// slowCommand is the work from which a command counts as slow, in about nanoseconds.
+const slowCommand = 256 << 10
+
+// noteWork records the work of a command that is not a script.
+func (l *LongValues) noteWork(cmd *request.Command, work int) {
+	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&command.Fast != 0 || work < slowCommand && l.slots.Load() == nil {
+		return
+	}
+	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool {
+		l.remember(workHash(cmd.Spec, key), work, slowCommand)
+		return true
+	})
+}
+
+// workHash returns the hash under which the work of a command on key is remembered.
+func workHash(spec *command.Spec, key []byte) uint64 {
+	return record.HashOf(key) ^ xxh3.HashString(spec.FullName())
+}
+
+// remember stores a size, or replaces an earlier one with this hash if the size is below least.
+func (l *LongValues) remember(hash uint64, size, least int) {
+	if l.slots.Load() == nil {
+		l.slots.CompareAndSwap(nil, new(longSizes))
+	}
+	if s := &l.slots.Load()[hash%longSlots]; size >= least || s.Load()&^sizeMask == hash&^sizeMask {
+		s.Store(hash&^sizeMask | uint64(min(size, sizeMask)))
+	}
+}
+
+// Size returns the last known size of the value of key, or 0 if it is short or unknown.
+func (l *LongValues) Size(key []byte) int { return l.find(record.HashOf(key)) }
+
+func (l *LongValues) find(hash uint64) int {
+	slots := l.slots.Load()
+	if slots == nil {
+		return 0
+	}
+	if s := slots[hash%longSlots].Load(); s&^sizeMask == hash&^sizeMask {
+		return int(s & sizeMask)
+	}
+	return 0
+}
+
+// maxWeight is the maximum result of Weight: about as much as one entry may change, including its last command.
+const maxWeight = 64 << 20
+
+// A command with more than manyArguments arguments costs another keyWeight bytes for each of its keys, and kv.OpCost for each other
+// argument, which may be an element to write.
+const (
+	manyArguments = 128
+	keyWeight     = 512
+)
+
+// Weight estimates how many bytes each replica reads and writes to apply the commands. Commands on many keys count
+// extra.
+func (l *LongValues) Weight(commands []request.Command) int {
+	weight := 0
+	for _, cmd := range commands {
+		for _, arg := range cmd.Args {
+			weight += len(arg)
+		}
+		if len(cmd.Args) > manyArguments {
+			weight += argumentWeight(cmd)
+		}
+		if cmd.Spec != nil && cmd.Spec.Reach != nil {
+			weight += cmd.Spec.Reach(cmd.Args)
+		}
+		if l.slots.Load() != nil {
+			weight += l.sizes(cmd)
+		}
+		if l.Scripts.known.Load() && cmd.Spec != nil {
+			cmd.Spec.EachScript(cmd.Args, func(name []byte) { weight += l.Scripts.workOf(name) })
+		}
+		if weight > maxWeight {
+			return maxWeight
+		}
+	}
+	return weight
+}
+
+// argumentWeight returns the weight of the arguments of a command without their bytes.
+func argumentWeight(cmd request.Command) int {
+	keys := len(cmd.Args)
+	if cmd.Spec != nil {
+		keys = 0
+		cmd.Spec.EachKey(cmd.Database, cmd.Args, func(uint8, []byte) bool { keys++; return true })
+	}
+	return keys*keyWeight + max(0, len(cmd.Args)-keys)*kv.OpCost
+}
+
+// sizes returns the total known size of the values of a command's keys, and the work of the command with one of them.
+func (l *LongValues) sizes(cmd request.Command) int {
+	if cmd.Spec == nil {
+		return 0
+	}
+	size, work := 0, 0
+	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool {
+		size += l.Size(key)
+		if cmd.Spec.Flags&command.Fast == 0 {
+			work = max(work, l.find(workHash(cmd.Spec, key)))
+		}
+		return true
+	})
+	return size + work
+}

@@ -1,0 +1,153 @@
+package statemachine
+
+import (
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Machine executes commands on the state behind a log. Its results depend only on the entry and the state, so all
+// replicas compute the same.
+type Machine interface {
+	// Apply executes the commands of one write and returns their replies in RESP3. The machine does not touch the
+	// replies again. Apply may stop early, after a command that exceeds the bounds on changes or replies; the
+	// commands without a reply then have no effect. The bytes of the commands stay valid until Applier.Flush.
+	Apply(m *ApplyContext, commands []request.Command) [][]byte
+	// FindCorruption returns the corruption that a write with these commands would run into, or nil.
+	FindCorruption(state kv.Reader, databases DatabaseOrder, commands []request.Command) error
+	// Expire deletes the given keys that have expired and returns their number. If some expired data may be left, because
+	// one entry deletes a limited amount, it sets ApplyContext.MoreExpired.
+	Expire(m *ApplyContext, keys KeyList) int
+	// Read executes read commands and appends their replies to replies; it may reuse the spare capacity of replies.
+	// It may stop early if the replies are long. expired lists the keys that Read found expired: the caller must not
+	// send the replies until a log entry has deleted these keys.
+	Read(r *ReadContext, commands []request.Command, replies [][]byte) (out [][]byte, expired KeyList)
+	// FindExpired adds about limit expired keys to keys, and updates s. It may stop after a part of the slots.
+	FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys KeyList, err error)
+	// Ranges returns the key ranges of the machine's state, as [lower, upper) pairs.
+	Ranges() [][2][]byte
+	// Reload tells the machine that a snapshot has replaced its whole state.
+	Reload(r kv.Reader) error
+}
+
+// ApplyContext is the context in which one entry is applied. The machine updates Databases, Sizes, Expiries and
+// CorruptCount.
+type ApplyContext struct {
+	// Tx shows the state after all earlier entries, and takes the changes.
+	Tx *Tx
+	// Index is the log index of the entry, and the version of the records that it writes.
+	Index uint64
+	// Time is the tablet time in milliseconds since 1970. Seed feeds the random choices of commands.
+	Time int64
+	Seed uint64
+	// MaxValue is the maximum size of a value in bytes.
+	MaxValue int
+	// Full is that of the entry.
+	Full bool
+	// Databases and Sizes are those of State.
+	Databases DatabaseOrder
+	Sizes
+	upper       upperCount
+	kept        []KeptSlot   // that of State, changed in place
+	keptChanges []keptChange // of this entry
+	// Removed and Collections are those of State.
+	Removed     uint64
+	Collections uint64
+	// Expiries tells when keys expire; it may be nil. The effect of the entry must not depend on it.
+	Expiries *ExpirySchedule
+	// OnlyReplica is set if no other replica applies the entry. A command that runs into a damaged record is then refused,
+	// and CorruptCount counts these commands. Otherwise damage is an error of Tx, and the whole entry has no effect.
+	OnlyReplica  bool
+	CorruptCount uint64
+	// MoreExpired is set by Expire.
+	MoreExpired bool
+	// CrossSlot is set by Apply if a command has used keys of several slots together.
+	CrossSlot bool
+	// Long records the sizes of long values; it may be nil. The effect of the entry must not depend on it.
+	Long *LongValues
+	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
+	Changed ChangeFunc
+	ID      *RequestID
+	// Notify holds the classes of the events to add to Events. The effect of the entry must not depend on it.
+	Notify command.EventClasses
+	Events Events
+}
+
+// Change is a change of a key, for the clients that wait for elements of its value or have it in a cache.
+type Change struct {
+	Database uint8
+	Key      []byte // nil stands for all keys of the database
+	Kind     record.Kind
+	// Grown is false if the value only became smaller.
+	Grown bool
+	// Write is the write that has changed the key. It is valid during the call.
+	Write *RequestID
+}
+
+// ChangeFunc is told of changes. It must copy the key if it keeps it.
+type ChangeFunc func(Change)
+
+func (m *ApplyContext) noteChange(c Change) {
+	if m.Changed != nil {
+		c.Write = m.ID
+		m.Changed(c)
+	}
+}
+
+// savepoint is a point in the execution of an entry. rollback undoes everything since then.
+type savepoint struct {
+	changes   int
+	databases DatabaseOrder
+	sizes     Sizes
+	upper     upperCount
+	kept      int // number of keptChanges
+
+	removed     uint64
+	collections uint64
+	events      int
+}
+
+func (m *ApplyContext) savepoint() savepoint {
+	return savepoint{m.Tx.mark(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Collections, len(m.Events)}
+}
+
+func (m *ApplyContext) rollback(p savepoint) {
+	m.Tx.rollback(p.changes)
+	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
+	m.rollbackKept(p.kept)
+	m.Events = m.Events[:p.events]
+}
+
+// ReadContext is the context of a read.
+type ReadContext struct {
+	// State is the state at one moment, or a kv.View, which tells when a later write has changed it.
+	State kv.Reader
+	Time  int64
+	// Recorded is State.Time. Fields of hashes that had expired by then have expired for every later leader, so a read need not wait for
+	// their deletion. 0 means unknown.
+	Recorded int64
+	// Seed feeds the random choices of commands.
+	Seed uint64
+	// MaxValue is the maximum size of a value in bytes.
+	MaxValue int
+	// Databases is State.Databases. Sizes is State.Sizes, or nil if no sizes are known that match the state.
+	Databases DatabaseOrder
+	Sizes     *Sizes
+	// Lookups counts the keys that are looked up; it may be nil.
+	Lookups *Lookups
+	// Removed is State.Removed. It is unknown if Sizes is nil.
+	Removed uint64
+	// StaleVersion is set by Read if a later write has changed the state behind a kv.View, and NeedsSizes if a command needs Sizes and
+	// they are unknown. The replies are then invalid.
+	StaleVersion, NeedsSizes bool
+	// Lend allows replies to refer to long values in the store instead of copying them. Read then sets Values, as in
+	// request.Request. It sets Long if a command would have to copy a long value; its reply is then invalid.
+	Lend   bool
+	Values [][]byte
+	Long   bool
+	// CrossSlot is set by Read if a command has used keys of several slots together.
+	CrossSlot bool
+	// Corruption is set by Read and FindExpired if they found corrupt data. The replies then only report the error.
+	Corruption error
+}

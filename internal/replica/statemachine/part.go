@@ -1,0 +1,49 @@
+package statemachine
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Part returns the state of tablet to, which takes over some slots from the stored replica of tablet from with the state
+// s. It also returns copies of the results that tablet to needs. It is for recovery, where replicas of different tablets
+// may have the same slots. All keys are counted, which takes time.
+func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State, []kv.Op, error) {
+	if from == to && slots == s.slots {
+		return s, nil, nil
+	}
+	view, err := store.Snapshot()
+	if err != nil {
+		return nil, nil, fmt.Errorf("tablet %d: count the keys: %w", to, err)
+	}
+	count := HalfCount{view: view, half: slots}
+	_, err = count.Next(math.MaxInt, math.MaxInt)
+	if err = errors.Join(err, count.Close()); err != nil {
+		return nil, nil, fmt.Errorf("tablet %d: %w", to, err)
+	}
+	next := *s
+	next.dedup, next.slots, next.upper = s.dedup.clone(), slots, upperCount{}
+	next.Sizes, next.kept = count.order.Sizes, keptWithin(s.kept, slots)
+	if from == to {
+		return &next, nil, nil
+	}
+	var copies []kv.Op
+	for id := range s.dedup.largeResults() {
+		key, k := resultKey(from, id), resultKey(to, id)
+		sealed, err := store.Get(key)
+		if err != nil {
+			if errors.Is(err, kv.ErrNotFound) || errors.Is(err, kv.ErrCorrupt) {
+				continue // a repetition of this write is answered with an error
+			}
+			return nil, nil, fmt.Errorf("tablet %d: copy a result: %w", to, err)
+		}
+		if b, err := kv.Unseal(key, sealed); err == nil {
+			copies = append(copies, kv.Op{Kind: kv.Set, Key: k, Value: kv.Seal(k, b)})
+		}
+	}
+	return &next, copies, nil
+}

@@ -1,0 +1,164 @@
+package statemachine
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// readViews is a pool, because reads are frequent, short and on many goroutines.
+var readViews = sync.Pool{New: func() any { return new(readView) }}
+
+// readView is the view of a read command on the leader.
+type readView struct {
+	view
+	r       *ReadContext
+	expired KeyList
+	err     error
+	lent    []byte // a value in the store's memory that follows the reply
+	copies  bool   // the command would copy the values that it reads
+
+	lookedUp, missed uint64 // keys, and those that do not exist
+}
+
+// maxReadBytes is the maximum size of the records and elements that one read may read: about 14 million short ones, which takes some
+// seconds. With repeated keys, a short command could go on for days.
+const maxReadBytes = 2 << 30
+
+// errLong means that a command would copy a long value. See ReadContext.Long.
+var errLong = errors.New("statemachine: a long value")
+
+// evaluate appends the reply of a command to out. If it sets err, there is no reply.
+func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
+	v.err, v.read, v.maxRead = nil, 0, maxReadBytes
+	defer func() {
+		if v.read > v.maxRead {
+			v.err = errTooMuch
+		}
+		if v.err != nil {
+			_ = recover() // of the panic in fail or CountRead
+			reply = out
+		}
+	}()
+	return command.Evaluate(v, c.Spec, c.Args, out)
+}
+
+// fail ends the evaluation of the command. With missing data, it might not only be wrong, but go on for ever.
+func (v *readView) fail(err error) {
+	v.err = err
+	panic(err)
+}
+
+// Lend implements command.Lender.
+func (v *readView) Lend(value []byte) bool {
+	if v.r.Lend {
+		v.lent = value
+	}
+	return v.r.Lend
+}
+
+// Select implements command.View.
+func (v *readView) Select(database uint8) {
+	v.selected, v.db = database, v.r.Databases.Stored(database)
+}
+
+// Get implements command.View.
+func (v *readView) Get(key []byte) (record.Record, bool) {
+	v.work += command.RecordWork
+	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
+	v.slots.note(record.SlotOf(v.key))
+	v.lookedUp++
+	b, err := v.r.State.Get(v.key)
+	if err != nil {
+		v.missed++
+		if !errors.Is(err, kv.ErrNotFound) {
+			v.fail(err)
+		}
+		return record.Record{}, false
+	}
+	v.CountRead(len(b))
+	r, err := record.Decode(v.key, b)
+	if err != nil {
+		v.fail(err)
+	}
+	if r.Expired(v.now) {
+		v.missed++
+		v.expired.add(v.db, key)
+		return record.Record{}, false
+	}
+	if v.copies && len(r.Value) >= command.LongValue {
+		v.r.Long = true
+		v.fail(errLong)
+	}
+	return r, true
+}
+
+// Scan implements command.View.
+func (v *readView) Scan(s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
+	if err := v.scan(v.r.State, s, hash, fn); err != nil {
+		v.fail(err)
+	}
+}
+
+// Notify implements command.View. Reads change nothing.
+func (v *readView) Notify(command.EventClasses, string, []byte) {}
+
+// Savepoint implements command.View. Reads change nothing.
+func (v *readView) Savepoint() func() { return func() {} }
+
+// MaxValue implements command.View.
+func (v *readView) MaxValue() int { return v.r.MaxValue }
+
+// Full implements command.View.
+func (v *readView) Full() bool { return false }
+
+var errNoSizes = errors.New("the sizes are unknown")
+
+// Len implements command.View.
+func (v *readView) Len() int64 {
+	if v.r.Sizes == nil {
+		v.fail(errNoSizes)
+	}
+	return v.r.Sizes.Keys[v.db]
+}
+
+// Expiring implements command.View.
+func (v *readView) Expiring() int64 {
+	if v.r.Sizes == nil {
+		v.fail(errNoSizes)
+	}
+	return v.r.Sizes.Expiring[v.db]
+}
+
+// Put implements command.View. It panics: a read command that writes is an error in the command table.
+func (v *readView) Put([]byte, record.Record) { panic("statemachine: a read command writes") }
+
+// Delete implements command.View. Like Put, it panics.
+func (v *readView) Delete([]byte) { panic("statemachine: a read command deletes") }
+
+// NoteExpired implements command.View.
+func (v *readView) NoteExpired(key []byte, at int64) {
+	if at > v.r.Recorded {
+		v.expired.add(v.db, key)
+	}
+}
+
+// Take implements command.View. Like Put, it panics.
+func (v *readView) Take([]byte) (record.Record, bool) {
+	panic("statemachine: a read command takes a record")
+}
+
+// NewElements implements command.View. Like Put, it panics.
+func (v *readView) NewElements([]byte) record.Elements {
+	panic("statemachine: a read command creates elements")
+}
+
+// Clear implements command.View. Like Put, it panics.
+func (v *readView) Clear() { panic("statemachine: a read command clears") }
+
+// Swap implements command.View. Like Put, it panics.
+func (v *readView) Swap(uint8, uint8) { panic("statemachine: a read command exchanges databases") }

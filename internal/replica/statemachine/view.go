@@ -1,0 +1,170 @@
+package statemachine
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+// view is the common part of readView and writeView, which implement command.View.
+type view struct {
+	data     *Data
+	now      int64
+	selected uint8           // the selected database
+	db       record.Database // its number in stored keys
+	resp3    bool
+	key      []byte // scratch
+	slots    usedSlots
+	random   rand.PCG
+	work     int // see command.View.Spend
+	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
+	// effect; 0 means no limit.
+	read, maxRead int
+
+	missing  *command.Missing
+	compiled []script.Digest // see command.View.CountCompilation
+	emitted  []byte          // effects of the command, see command.AppendEffect
+}
+
+// usedSlots tells whether a command uses keys of several slots.
+type usedSlots struct {
+	first         uint16
+	some, several bool
+}
+
+func (u *usedSlots) note(s uint16) {
+	u.several = u.several || u.some && s != u.first
+	u.first, u.some = s, true
+}
+
+// crossSlot reports whether the command that was just evaluated fails if a split puts its keys into different tablets. Its keys
+// count also if the evaluation has not needed them all, like those of a BLPOP.
+func (v *view) crossSlot(c *request.Command) bool {
+	s := c.Spec
+	switch {
+	case s == nil || s.First == 0 && s.Flags&command.Nested == 0 || s.Split != command.None:
+		return false
+	case !v.slots.several && s.HasSeveralKeys():
+		s.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+			v.slots.note(v.data.layout.Slot(database, key))
+			return !v.slots.several
+		})
+	}
+	return v.slots.several
+}
+
+// Spend implements command.View.
+func (v *view) Spend(n int) int {
+	v.work += n
+	return v.work
+}
+
+// CountRead implements command.View, and counts also the elements that are read or looked up. Beyond the limit, it panics with errTooMuch.
+func (v *view) CountRead(bytes int) {
+	v.work += readWork + bytes
+	v.read += changeOverhead + bytes
+	if v.maxRead > 0 && v.read > v.maxRead {
+		panic(errTooMuch)
+	}
+}
+
+// Random implements command.View.
+func (v *view) Random() uint64 { return v.random.Uint64() }
+
+// begin selects the database and the protocol of a command.
+func begin(v command.View, c *request.Command) {
+	v.Select(c.Database)
+	v.SetRESP3(c.RESP3)
+}
+
+// withEffects puts the effects of a command before its reply.
+func (v *view) withEffects(reply []byte) []byte {
+	if len(v.emitted) == 0 {
+		return reply
+	}
+	both := append(v.emitted, reply...)
+	v.emitted = nil
+	return both
+}
+
+// RESP3 implements command.View.
+func (v *view) RESP3() bool { return v.resp3 }
+
+// SetRESP3 implements command.View.
+func (v *view) SetRESP3(on bool) { v.resp3 = on }
+
+// Selected implements command.View.
+func (v *view) Selected() uint8 { return v.selected }
+
+// Now implements command.View.
+func (v *view) Now() int64 { return v.now }
+
+// scanner reads a range of the state: a kv.Reader or a Tx.
+type scanner interface {
+	Scan(lower, upper []byte, fn func(key, value []byte) bool) error
+	Descend(lower, upper []byte, fn func(key, value []byte) bool) error
+}
+
+// scan calls fn for the records of the database from a position on. It stops at a decoding error.
+func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
+	if s < v.data.first {
+		s, hash = v.data.first, 0
+	}
+	if s > v.data.last {
+		return nil
+	}
+	_, upper := record.Range(record.Head, v.db, v.data.first, v.data.last)
+	var bad error
+	err := r.Scan(record.AppendPosition(nil, v.db, s, hash), upper, func(stored, value []byte) bool {
+		var at uint16
+		var h uint64
+		var key []byte
+		at, h, key, bad = record.ParseKey(stored)
+		if bad != nil {
+			return false
+		}
+		v.work += command.RecordWork + len(value)
+		var rec record.Record
+		rec, bad = record.Decode(stored, value)
+		if bad != nil {
+			return false
+		}
+		return fn(at, h, key, rec)
+	})
+	return errors.Join(err, bad)
+}
+
+// Emit implements command.View.
+func (v *view) Emit(words ...[]byte) { v.emitted = command.AppendEffect(v.emitted, words...) }
+
+// compileWork is the work of compiling one byte of a script.
+const compileWork = 50
+
+// CountCompilation implements command.View.
+func (v *view) CountCompilation(d script.Digest, bytes int) {
+	if !slices.Contains(v.compiled, d) {
+		v.compiled = append(v.compiled, d)
+		v.work += compileWork * bytes
+	}
+}
+
+// Refuse implements command.View.
+func (v *view) Refuse(m command.Missing) { v.missing = &m }
+
+// Holds implements command.View.
+func (v *view) Holds(database uint8, key []byte) bool {
+	l := v.data.layout
+	return v.data.Slots().Contains(l.Slot(database, key)) && !l.Moves(database, key)
+}
+
+// KeepsTogether implements command.View.
+func (v *view) KeepsTogether(database uint8) bool { return v.data.layout.Keeps(database) }
+
+// HoldsAll implements command.View.
+func (v *view) HoldsAll() bool { return v.data.first == 0 && v.data.last == slot.Count-1 }

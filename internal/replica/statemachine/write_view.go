@@ -1,0 +1,256 @@
+package statemachine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// writeView is the view of a command in an entry that is being applied.
+type writeView struct {
+	view
+	m       *ApplyContext
+	written int // bytes of records written
+	latest  lookup
+	// The beginning of the current command.
+	start         savepoint
+	writtenBefore int
+}
+
+// lookup is the result of a lookup without an error. Most commands look up the record of a key, change it and store it, which has to
+// look up the old record again.
+type lookup struct {
+	valid  bool // the record has not changed since, and the stored key is still in view.key
+	key    []byte
+	record record.Record
+	found  bool
+	work   int
+}
+
+// writeViews is a pool, like readViews.
+var writeViews = sync.Pool{New: func() any { return new(writeView) }}
+
+func (d *Data) newWriteView(m *ApplyContext) *writeView {
+	v := writeViews.Get().(*writeView)
+	v.data, v.now, v.m = d, m.Time, m
+	v.random.Seed(m.Seed, m.Index)
+	v.Select(0)
+	return v
+}
+
+func (v *writeView) release() {
+	*v = writeView{view: view{key: v.key[:0], compiled: v.compiled[:0]}, latest: lookup{key: v.latest.key[:0]}}
+	writeViews.Put(v)
+}
+
+// Select implements command.View.
+func (v *writeView) Select(database uint8) {
+	v.selected, v.db, v.latest.valid = database, v.m.Databases.Stored(database), false
+}
+
+// stored returns the record of key, even if it has expired, and leaves the key in the store in v.key.
+func (v *writeView) stored(key []byte) (record.Record, bool) {
+	l := &v.latest
+	if !l.valid || !bytes.Equal(l.key, key) {
+		b := v.m.Tx.Get(v.storedKey(key))
+		*l = lookup{key: append(l.key[:0], key...), found: b != nil, work: command.RecordWork + len(b)}
+		if b != nil {
+			var err error
+			if l.record, err = record.Decode(v.key, b); err != nil {
+				v.m.Tx.fail(fmt.Errorf("key %q: %w", key, err))
+				l.found = false
+			}
+			v.m.Long.note(key, len(l.record.Value))
+		}
+		l.valid = v.m.Tx.err == nil
+	}
+	v.work += l.work
+	return l.record, l.found
+}
+
+// Get implements command.View.
+func (v *writeView) Get(key []byte) (record.Record, bool) {
+	r, ok := v.stored(key)
+	if !ok || r.Expired(v.now) {
+		return record.Record{}, false
+	}
+	return r, true
+}
+
+// storedKey returns the key in the store, and leaves it in v.key.
+func (v *writeView) storedKey(key []byte) []byte {
+	v.latest.valid = false
+	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
+	v.slots.note(record.SlotOf(v.key))
+	return v.key
+}
+
+// Put implements command.View.
+func (v *writeView) Put(key []byte, r record.Record) {
+	mark := v.m.Tx.err
+	old, had := v.stored(key)
+	if mark == nil && v.m.OnlyReplica && errors.Is(v.m.Tx.err, kv.ErrCorrupt) {
+		v.m.Tx.err, had = nil, true // replaces the damaged record; its old expiry entry becomes stale
+		v.m.CorruptCount++
+	}
+	grown := sizeOf(v.key, &r)
+	if had {
+		grown -= sizeOf(v.key, &old)
+	}
+	expired := had && old.Expired(v.now)
+	if expired {
+		v.Notify(command.ExpiredEvent, "expired", key)
+	}
+	if expired || !had {
+		v.Notify(command.NewEvent, "new", key)
+	}
+	v.m.count(v.key, one(!had), one(r.ExpireAt != 0)-one(old.ExpireAt != 0), grown)
+	v.m.noteChange(Change{Database: v.selected, Key: key, Kind: r.Kind, Grown: grown > 0 || expired || had && old.Kind != r.Kind})
+	if old.Elements != r.Elements {
+		v.dropElements(&old)
+		v.markStray(&r)
+	}
+	if before, due := old.DueAt(), r.DueAt(); due != before {
+		if before != 0 {
+			v.m.Tx.Delete(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), before, key))
+		}
+		if due != 0 {
+			v.m.Tx.Set(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), due, key), nil)
+			v.m.Expiries.add(int(record.SlotOf(v.key)-v.data.first), due)
+		}
+	}
+	r.Version = v.m.Index
+	both := make([]byte, 0, len(v.key)+len(r.Value)+record.Overhead)
+	both = append(both, v.key...)
+	stored := both[:len(v.key):len(v.key)]
+	value := r.Append(both[len(stored):], stored)
+	v.latest.valid = false
+	v.m.Tx.Set(stored, value)
+	v.m.Long.note(key, len(r.Value))
+	if v.m.Long != nil {
+		v.m.Long.Collections.Note(stored, &r)
+	}
+	v.written += len(stored) + len(value)
+	v.work += len(value)
+}
+
+// one returns 1 for true.
+func one(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Delete implements command.View.
+func (v *writeView) Delete(key []byte) {
+	old, had := v.stored(key)
+	if had {
+		v.dropElements(&old)
+		v.remove(key, &old)
+	}
+}
+
+// Take implements command.View.
+func (v *writeView) Take(key []byte) (record.Record, bool) {
+	r, found := v.stored(key)
+	if !found {
+		return record.Record{}, false
+	}
+	v.unmarkStray(&r)
+	v.remove(key, &r)
+	return r, !r.Expired(v.now)
+}
+
+// remove deletes the record of key, which is stored under v.key.
+func (v *writeView) remove(key []byte, old *record.Record) {
+	v.m.count(v.key, -1, -one(old.ExpireAt != 0), -sizeOf(v.key, old))
+	v.m.noteChange(Change{Database: v.selected, Key: key, Kind: old.Kind})
+	if old.Expired(v.now) {
+		v.Notify(command.ExpiredEvent, "expired", key)
+	}
+	if due := old.DueAt(); due != 0 {
+		v.m.Tx.Delete(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), due, key))
+	}
+	v.latest.valid = false
+	v.m.Tx.Delete(bytes.Clone(v.key))
+	v.noteDeletion()
+}
+
+// Notify implements command.View.
+func (v *writeView) Notify(class command.EventClasses, name string, key []byte) {
+	if v.m.Notify&class != 0 {
+		v.m.Events = append(v.m.Events, command.Event{Database: v.selected, Name: name, Key: bytes.Clone(key)})
+	}
+}
+
+// NoteExpired implements command.View.
+func (v *writeView) NoteExpired([]byte, int64) {}
+
+// Clear implements command.View.
+func (v *writeView) Clear() {
+	v.latest.valid = false
+	v.work += len(record.Areas) * changeWork
+	for _, a := range record.Areas {
+		v.m.Tx.DeleteRange(record.Range(a, v.db, v.data.first, v.data.last))
+	}
+	v.m.Removed = v.m.Index
+	v.m.Sizes.clear(v.db)
+	v.m.upper.clear(v.db)
+	v.m.clearKept(v.db)
+	if v.m.Keys.Total() == 0 {
+		v.m.Expiries.Forget()
+	}
+	v.m.noteChange(Change{Database: v.selected})
+}
+
+// Swap implements command.View.
+func (v *writeView) Swap(a, b uint8) {
+	v.m.Databases, v.m.Removed = v.m.Databases.swap(a, b), v.m.Index
+	v.m.noteChange(Change{Database: a, Grown: true})
+	v.m.noteChange(Change{Database: b, Grown: true})
+	v.Select(v.selected)
+}
+
+// Savepoint implements command.View.
+func (v *writeView) Savepoint() (undo func()) {
+	if v.m.Tx.mark() == v.start.changes && v.m.Databases == v.start.databases && len(v.emitted) == 0 {
+		return v.undoCommand // costs less than another savepoint
+	}
+	before, written, emitted := v.m.savepoint(), v.written, len(v.emitted)
+	return func() { v.undo(before, written, emitted) }
+}
+
+// undoCommand undoes all changes of the current command.
+func (v *writeView) undoCommand() { v.undo(v.start, v.writtenBefore, 0) }
+
+// undo undoes all changes since a savepoint. An error of the store stays: the entry must not take effect.
+func (v *writeView) undo(p savepoint, written, emitted int) {
+	err := v.m.Tx.err
+	v.m.rollback(p)
+	v.m.Tx.err, v.written, v.emitted, v.latest.valid = err, written, v.emitted[:emitted], false
+}
+
+// MaxValue implements command.View.
+func (v *writeView) MaxValue() int { return v.m.MaxValue }
+
+// Full implements command.View.
+func (v *writeView) Full() bool { return v.m.Full }
+
+// Len implements command.View.
+func (v *writeView) Len() int64 { return v.m.Keys[v.db] }
+
+// Expiring implements command.View.
+func (v *writeView) Expiring() int64 { return v.m.Expiring[v.db] }
+
+// Scan implements command.View.
+func (v *writeView) Scan(s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
+	if err := v.scan(v.m.Tx, s, hash, fn); err != nil {
+		v.m.Tx.fail(err)
+	}
+}

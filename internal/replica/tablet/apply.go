@@ -1,0 +1,123 @@
+package tablet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// apply applies as many committed entries as fit into one Write and into the turn (see lane.full). It adds their changes and the new head to
+// the lane's state, and returns the size of these changes.
+func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
+	g.work.waited = 0
+	done, events, databases, layout := len(l.done), len(g.events), g.head.state.Databases, g.Layout()
+	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxStateBytes && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
+		e := g.work.applying[0]
+		g.work.applying = g.work.applying[1:]
+		g.head.applied = kv.Position{Index: e.GetIndex(), Term: e.GetTerm()}
+		g.retention.applied += len(e.GetData()) + entryOverhead
+		g.retention.bytes += uint64(len(e.GetData()) + entryOverhead)
+		switch e.GetType() {
+		case pb.EntryNormal:
+			if len(e.GetData()) > 0 {
+				if err := g.applyNormal(l, e); err != nil {
+					return 0, err
+				}
+			}
+		case pb.EntryConfChangeV2:
+			if err := g.applyMembership(e); err != nil {
+				return 0, err
+			}
+		default:
+			return 0, fmt.Errorf("tablet %d: entry %d has the unknown type %s", g.cfg.Tablet, e.GetIndex(), e.GetType())
+		}
+		g.noteSum()
+	}
+	g.clock.follow(&g.head.state, l.now)
+	before := len(l.state.State)
+	ops, err := g.applier.Flush(l.state.State)
+	if errors.Is(err, kv.ErrCorrupt) {
+		l.splits, g.events = l.splits[:0], g.events[:events]
+		return 0, g.stopApplying(l, done, err)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("tablet %d: apply up to entry %d: %w", g.cfg.Tablet, g.head.applied.Index, err)
+	}
+	if g.head.state.Databases != databases || g.Layout() != layout {
+		l.swapped = append(l.swapped, g)
+	}
+	encoded := g.head.append(make([]byte, 0, g.work.headBytes+headSlack))
+	g.work.headBytes = len(encoded)
+	ops = append(ops, kv.Op{Kind: kv.Set, Key: g.headKey, Value: encoded})
+	l.state.State = ops
+	for _, s := range l.splits {
+		if err := g.finishSplit(l, s); err != nil {
+			return 0, err
+		}
+	}
+	l.changes += len(l.state.State) - before
+	for _, op := range l.state.State[before:] {
+		size += len(op.Key) + len(op.Value)
+	}
+	if g.fastPath.on {
+		g.log.forget(g.head.applied.Index, 0) // no other replica needs them
+	} else {
+		g.log.forget(g.head.applied.Index, tailEntries)
+	}
+	g.truncate(l)
+	return size, nil
+}
+
+// applyNormal applies an entry of the state machine, and notes its result for the waiter.
+func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
+	e, err := statemachine.DecodeEntry(raw.GetData(), &l.commands)
+	if err != nil {
+		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
+	}
+	g.applier.Notify = g.cfg.Events.Classes()
+	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
+		g.applier.Notify = 0 // another replica has proposed the entry
+	}
+	r, err := g.applier.Apply(raw.GetIndex(), &e, g.OnlyReplica())
+	if err != nil {
+		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
+	}
+	g.corruptCount += r.Corrupt
+	g.events = append(g.events, r.Events...)
+	switch e.Kind {
+	case statemachine.Dismissal:
+		return g.applyDismissal(&e)
+	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements:
+		return nil
+	case statemachine.SetLayout:
+		g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)
+		return nil
+	case statemachine.Split:
+		return g.applySplit(l, &e)
+	case statemachine.Expiry:
+		g.clock.moreExpired = r.MoreExpired
+		if g.leading {
+			l.expired += r.Expired
+		}
+		return nil
+	case statemachine.Eviction:
+		g.eviction.freed += r.Freed
+		if g.leading {
+			l.evicted += r.Evicted
+		}
+		return nil
+	}
+	for _, reply := range r.Replies {
+		l.bytes += len(reply)
+	}
+	key := waitKey{e.ID.Node, e.ID.Boot, e.ID.Number}
+	if w, ok := g.waiting[key]; ok {
+		delete(g.waiting, key)
+		l.done = append(l.done, finished{w, r.Outcome, r.Replies})
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package tablet
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Config is the configuration of a replica. All fields but Lookups, Long, Changed, Events and Timing are required.
+type Config struct {
+	Tablet uint32
+	Node   ident.NodeID
+	Store  kv.Store
+	// Machine executes the commands. The replica continues with a machine for the slots that its state names.
+	Machine statemachine.Machine
+	// Random is the source of election jitter and of the seeds in entries.
+	Random *rand.Rand
+	// MaxValue is the maximum size of a value in bytes. The setting of the leader applies.
+	MaxValue int
+	// Lookups counts the keys that reads look up; it may be nil.
+	Lookups *statemachine.Lookups
+	// Long records the sizes of long values; it may be nil.
+	Long *statemachine.LongValues
+	// Changed is told of changed collections; it may be nil.
+	Changed statemachine.ChangeFunc
+	// Events holds the classes of keyspace notifications that a leader collects; it may be nil.
+	Events *statemachine.EventFilter
+	Timing Timing
+}
+
+// Timing holds the timeouts and intervals of a group. A zero field means its default.
+type Timing struct {
+	// Heartbeat is the interval between a leader's heartbeats. They carry the commit index to followers and reveal
+	// lost messages. Lost connections, not missing heartbeats, reveal a dead node. Default 500ms.
+	Heartbeat time.Duration
+	// Lease is how long a replica refuses to vote against a leader after hearing from it, and to vote at all after
+	// its own start. Default 200ms.
+	Lease time.Duration
+	// Silence is how long a follower waits for a message from a leader whose node is connected before it considers
+	// the leader gone. It should span several heartbeats. Default 2.5s.
+	Silence time.Duration
+	// Stagger is the delay between the campaigns of replicas with consecutive ranks. Default 50ms.
+	Stagger time.Duration
+}
+
+func (t Timing) withDefaults() Timing {
+	set := func(d *time.Duration, v time.Duration) {
+		if *d == 0 {
+			*d = v
+		}
+	}
+	set(&t.Heartbeat, 500*time.Millisecond)
+	set(&t.Lease, 200*time.Millisecond)
+	set(&t.Silence, 2500*time.Millisecond)
+	set(&t.Stagger, 50*time.Millisecond)
+	return t
+}
+
+// Limits of one group.
+const (
+	maxWaiting        = 16384    // waiting writes; waiting reads have the same limit
+	maxUncommitted    = 96 << 20 // bytes of uncommitted proposals; further proposals are refused
+	maxAppend         = 1 << 20  // bytes of entries in one append, unless a single entry is larger
+	maxInflight       = 256      // appends in flight to one follower
+	maxInflightBytes  = 8 << 20  // and their bytes: a follower that lacks a long log gets so much in one turn
+	maxApplyPerTurn   = 1 << 20  // bytes of committed entries; the group answers no message until they are applied
+	truncateThreshold = 128      // applied entries after which the log is truncated
+	truncateBytes     = 1 << 20  // or bytes of applied entries
+	lagBytes          = 4 * truncateBytes
+)

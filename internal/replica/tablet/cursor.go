@@ -1,0 +1,47 @@
+package tablet
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Cursor is a position in the stored state of a tablet, between two parts of a snapshot or of a scrub. The zero value is
+// the beginning.
+type Cursor struct {
+	rangeIndex int    // the current range
+	lastKey    []byte // the last key read from it, or nil
+}
+
+// read reads about size bytes of the ranges from the cursor on, and calls fn for each pair until it returns false. It returns the
+// position after them, and whether this is the end. It stops with an error at a damaged pair.
+func (c Cursor) read(r kv.Reader, ranges [][2][]byte, size int, fn func(key, value []byte) bool) (next Cursor, done bool, err error) {
+	for ; c.rangeIndex < len(ranges) && size > 0; c.rangeIndex++ {
+		lower, upper := ranges[c.rangeIndex][0], ranges[c.rangeIndex][1]
+		if c.lastKey != nil {
+			lower, c.lastKey = append(bytes.Clone(c.lastKey), 0), nil
+		}
+		var damaged error
+		err := r.Scan(lower, upper, func(k, v []byte) bool {
+			damaged = statemachine.CheckPair(k, v)
+			if damaged != nil {
+				return false
+			}
+			size -= len(k) + len(v)
+			more := fn(k, v) && size > 0
+			if !more {
+				c.lastKey = bytes.Clone(k)
+			}
+			return more
+		})
+		if err = errors.Join(err, damaged); err != nil {
+			return c, false, err
+		}
+		if c.lastKey != nil {
+			return c, false, nil
+		}
+	}
+	return c, c.rangeIndex >= len(ranges), nil
+}

@@ -1,0 +1,180 @@
+package tablet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+)
+
+// handover is the transfer of leadership to another replica, on the leader.
+//
+// During a transfer, the leader refuses writes, so a node that hangs must not prolong it. The leader first sends a
+// heartbeat, and takes writes as usual until the other replica has responded. Then it begins the transfer, which it ends
+// after a short time if no other replica leads by then. After a failure it pauses before it asks the same replica again.
+type handover struct {
+	to       uint64        // the replica that is to lead; 0: none
+	since    time.Duration // when the leader asked it for a response
+	until    time.Duration // when the leader gives up
+	begun    bool          // the transfer has begun, and the leader refuses writes
+	failures []failure     // of this leader
+}
+
+// failure records that a replica has not taken over.
+type failure struct {
+	replica uint64
+	times   int
+	until   time.Duration // when it may be asked again
+}
+
+const (
+	// answerWithin is how long a leader waits for the response of the replica that is to lead.
+	answerWithin = time.Second
+	// leadWithin is how long a leader refuses writes for a transfer, or three times the time of that response if that is
+	// longer: the other replica may have to receive the last entries before it campaigns.
+	leadWithin = 150 * time.Millisecond
+	// firstPause is the pause after the first failure of a replica. It doubles with each further one, up to lastPause.
+	firstPause, lastPause = 2 * time.Second, time.Minute
+)
+
+// startHandover prepares a transfer of leadership to a replica.
+func (g *Group) startHandover(now time.Duration, replica uint64) {
+	g.stopHandover()
+	h := &g.handover
+	h.to, h.since, h.until = replica, now, now+answerWithin
+	g.touch(now)
+	g.recordTime(now)
+	g.elect.heartbeatAt = now
+}
+
+// stepHandover begins the transfer if the replica that is to lead has responded, and ends it when its time is over.
+func (g *Group) stepHandover(now time.Duration) {
+	h := &g.handover
+	switch {
+	case h.to == 0:
+	case !h.begun && g.lease.lastAck(h.to) >= h.since:
+		g.transferTo(now, h.to)
+	case now >= h.until:
+		h.fail(now)
+		g.stopHandover()
+	}
+}
+
+// transferTo tells a replica to campaign as soon as it has the whole log. Until it has won, or the time is over, this
+// leader refuses writes.
+func (g *Group) transferTo(now time.Duration, replica uint64) {
+	h := &g.handover
+	took := time.Duration(0)
+	if h.to == replica {
+		took = now - h.since
+	}
+	h.to, h.begun, h.until = replica, true, now+max(leadWithin, 3*took)
+	g.revokeLease()
+	g.touch(now)
+	g.proposeAll()
+	g.raft.TransferLeader(replica)
+}
+
+// stopHandover ends the transfer, so that this leader takes writes again. The other replica may still campaign and win.
+func (g *Group) stopHandover() {
+	if g.handover.begun {
+		g.raft.TransferLeader(g.replica) // the library ends a transfer when it is told to transfer to the leader itself
+		g.proposals.refused = false
+	}
+	g.handover.to, g.handover.begun = 0, false
+}
+
+// HandoverAt returns when Tick must be called for a transfer of leadership at the latest.
+func (g *Group) HandoverAt() time.Duration {
+	if g.handover.to == 0 {
+		return Never
+	}
+	return min(g.handover.until, g.elect.heartbeatAt)
+}
+
+func (h *handover) fail(now time.Duration) {
+	i := slices.IndexFunc(h.failures, func(f failure) bool { return f.replica == h.to })
+	if i < 0 {
+		if len(h.failures) == maxReplicas {
+			h.failures = slices.Delete(h.failures, 0, 1)
+		}
+		i = len(h.failures)
+		h.failures = append(h.failures, failure{replica: h.to})
+	}
+	f := &h.failures[i]
+	f.until = now + min(firstPause<<min(f.times, 10), lastPause)
+	f.times++
+}
+
+// pauses reports whether a replica has failed to take over and must not be asked yet.
+func (h *handover) pauses(now time.Duration, replica uint64) bool {
+	return slices.ContainsFunc(h.failures, func(f failure) bool { return f.replica == replica && now < f.until })
+}
+
+// HandOver asks a voter that is able to lead and has caught up to take over. It reports whether there is such a
+// voter, or one that may be asked later.
+func (g *Group) HandOver(now time.Duration, able func(ident.NodeID) bool) bool {
+	voters := g.head.descriptor.Voters()
+	if _, ok := g.askToLead(now, voters, able); ok {
+		return true
+	}
+	return slices.ContainsFunc(voters, func(r Replica) bool { return r.ID != g.replica && able(r.Node) })
+}
+
+// askToLead asks the first of the voters that can take over leadership, and returns it. The voter must be able to lead
+// and have caught up. A transfer in progress is left alone; after a failed one, the next voter is asked.
+func (g *Group) askToLead(now time.Duration, voters []Replica, able func(ident.NodeID) bool) (Replica, bool) {
+	fit := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
+		return r.ID == g.replica || !able(r.Node) || !g.caughtUp(r.ID) || g.handover.pauses(now, r.ID)
+	})
+	if len(fit) == 0 {
+		return Replica{}, false
+	}
+	if i := slices.IndexFunc(fit, func(r Replica) bool { return r.ID == g.handover.to }); i >= 0 {
+		return fit[i], true
+	}
+	g.startHandover(now, fit[0].ID)
+	return fit[0], true
+}
+
+// handOverToRemaining transfers leadership to a voter that stays, because this replica is to be removed.
+func (g *Group) handOverToRemaining(now time.Duration, voters, surplus []Replica, able func(ident.NodeID) bool) (Step, string, bool) {
+	stays := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
+		return slices.ContainsFunc(surplus, func(x Replica) bool { return x.ID == r.ID })
+	})
+	if r, ok := g.askToLead(now, stays, able); ok {
+		return HandingOver, "to " + r.Node.Short() + ", as this replica is to go", true
+	}
+	return Stuck, "this replica is to go and no other voter can lead at present", true
+}
+
+// handOverToTarget transfers leadership to the first target that can lead, unless this replica is that target. After a transfer that
+// failed, this leader has no lease for the rest of its term, and each read has to ask a majority. So another voter leads for a while,
+// once all of them are able to.
+func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able func(ident.NodeID) bool) (Step, string) {
+	for _, n := range targets {
+		if n == g.cfg.Node {
+			voters := g.head.descriptor.Voters()
+			if g.lease.revoked && !slices.ContainsFunc(voters, func(r Replica) bool { return !able(r.Node) }) {
+				if r, ok := g.askToLead(now, voters, able); ok {
+					return HandingOver, "to " + r.Node.Short() + ", because this leader has no lease"
+				}
+			}
+			return Settled, ""
+		}
+		r, ok := g.head.descriptor.Find(n)
+		if !ok || !able(n) || r.Role != Voter {
+			continue
+		}
+		switch {
+		case !g.caughtUp(r.ID):
+			return CatchingUp, "the first target is behind"
+		case g.handover.pauses(now, r.ID):
+			return Settled, n.Short() + " has not taken over and is asked again later"
+		case g.handover.to != r.ID:
+			g.startHandover(now, r.ID)
+		}
+		return HandingOver, "to " + n.Short() + ", the first live target"
+	}
+	return Settled, ""
+}

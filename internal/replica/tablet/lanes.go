@@ -1,0 +1,221 @@
+package tablet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Lanes lets several goroutines apply the committed entries of a turn at the same time, each those of other groups. The
+// zero value applies all on the caller's goroutine.
+type Lanes struct {
+	// Count is the maximum number of goroutines.
+	Count int
+	// Entries is the number of entries that is worth a goroutine.
+	Entries int
+	// Run calls fn(0) to fn(n-1), each perhaps on a goroutine of its own, and returns after all of them.
+	Run func(n int, fn func(lane int))
+}
+
+// lane is the work of one goroutine in Turn.Apply: some groups of the turn, and the results of their entries.
+type lane struct {
+	now    time.Duration
+	groups []*Group
+	next   int // groups before this index have no entries left
+	size   int // estimated work
+
+	// The results of one call of Turn.Apply.
+	state     kv.Write
+	splits    []*Split
+	swapped   []*Group
+	abandoned []*Group // stopped groups; their requests have to end
+	expired   int
+	evicted   int
+	err       error
+
+	bytes    int                        // bytes written and answered in this turn
+	changes  int                        // changes in this turn
+	done     []finished                 // in this turn
+	commands statemachine.CommandBuffer // holds the commands of the entry that is being applied
+	own      []*Group                   // backing array of groups
+}
+
+// A lane that has written more than maxSpareBytes drops its list of changes, which would keep them in memory until the next large turn.
+const maxSpareBytes = 1 << 20
+
+// finished is an applied write whose waiter is called when the new state is visible.
+type finished struct {
+	waiter  Waiter
+	outcome request.Outcome
+	replies [][]byte
+}
+
+func (l *lane) reset(now time.Duration) {
+	clear(l.done)
+	clear(l.own)
+	clear(l.splits)
+	clear(l.swapped)
+	clear(l.abandoned)
+	l.commands.Clear()
+	if l.bytes > maxSpareBytes {
+		l.state.State = nil
+	}
+	*l = lane{
+		now: now, state: kv.Write{Log: l.state.Log[:0], State: l.state.State[:0]}, done: l.done[:0], commands: l.commands, own: l.own[:0],
+		splits: l.splits[:0], swapped: l.swapped[:0], abandoned: l.abandoned[:0],
+	}
+}
+
+// apply applies entries until the changes of the call reach maxState bytes, or those of the turn maxTurn bytes or maxTurnChanges. It
+// stops when a group has entries left, or after a split: the changes must be written before the next entry of the group.
+func (l *lane) apply(maxState, maxTurn int) {
+	l.state.Log, l.state.State, l.splits, l.swapped, l.abandoned = l.state.Log[:0], l.state.State[:0], l.splits[:0], l.swapped[:0], l.abandoned[:0]
+	l.expired, l.evicted = 0, 0
+	for size := 0; l.next < len(l.groups) && size <= maxState && !l.full(maxTurn, 0) && len(l.splits) == 0; {
+		g := l.groups[l.next]
+		if g.corruption.stuck {
+			if l.err = g.applyMembershipOnly(); l.err != nil {
+				return
+			}
+		}
+		if len(g.work.applying) == 0 {
+			g.work.applying = nil
+			l.next++
+			continue
+		}
+		n, err := g.apply(l, maxTurn)
+		if err != nil {
+			l.err = err
+			return
+		}
+		size += n
+		l.bytes += n
+		if len(g.work.applying) > 0 && !g.corruption.stuck {
+			return // the next entries must see these changes in the store
+		}
+	}
+}
+
+// full reports whether the changes of the turn, with those of a group that are pending, have reached a limit.
+func (l *lane) full(maxTurn, pending int) bool {
+	return l.bytes > maxTurn || l.changes+pending >= maxTurnChanges
+}
+
+const (
+	// backlog is the size of committed entries, in bytes, from which on a group lets others go first.
+	backlog = 16 << 10
+	// preference is the number of turns that a group with a backlog waits longer than others.
+	preference = 4
+)
+
+// order sorts the groups of the turn by the number of turns since their last entry was applied. Groups with few entries come before
+// those with a backlog, unless some of them were applied in an earlier turn. So a group whose entries take many turns keeps no other one
+// waiting.
+func (t *Turn) order() {
+	uneven := false
+	for _, g := range t.Groups {
+		w := &g.work
+		if len(w.applying) == 0 {
+			w.priority = 0
+			continue
+		}
+		w.waited++ // until apply
+		w.priority = w.waited
+		if len(w.applying) == len(w.ready.CommittedEntries) && !w.hasBacklog() {
+			w.priority += preference
+		}
+		uneven = uneven || w.priority != 1+preference
+	}
+	if uneven {
+		slices.SortStableFunc(t.Groups, func(a, b *Group) int { return b.work.priority - a.work.priority })
+	}
+}
+
+func (w *work) hasBacklog() bool {
+	size := 0
+	for _, e := range w.applying {
+		if size += len(e.GetData()) + entryOverhead; size >= backlog {
+			return true
+		}
+	}
+	return false
+}
+
+// distribute gives each group of the turn to one of the lanes. It depends only on the groups and their entries, so that a
+// run of the simulator can be repeated.
+func (t *Turn) distribute() {
+	t.order()
+	n, entries, busy := 1, 0, 0
+	if t.Lanes.Count > 1 {
+		for _, g := range t.Groups {
+			if len(g.work.applying) > 0 {
+				entries += len(g.work.applying)
+				busy++
+			}
+		}
+		n = max(1, min(t.Lanes.Count, busy, entries/max(1, t.Lanes.Entries)))
+	}
+	for len(t.lanes) < n {
+		t.lanes = append(t.lanes, &lane{})
+	}
+	for _, l := range t.lanes {
+		l.reset(t.Now)
+	}
+	t.active = t.lanes[:n]
+	if n == 1 {
+		t.active[0].groups = t.Groups
+		return
+	}
+	for _, g := range t.Groups {
+		least := t.active[0]
+		for _, l := range t.active[1:] {
+			if l.size < least.size {
+				least = l
+			}
+		}
+		least.own = append(least.own, g)
+		for _, e := range g.work.applying {
+			least.size += len(e.GetData()) + entryOverhead
+		}
+	}
+	for _, l := range t.active {
+		l.groups = l.own
+	}
+}
+
+// Apply applies committed entries and puts their changes and the new heads into State. It returns true if State has
+// changes, which must be written before the next call. Errors are as for Ready.
+func (t *Turn) Apply() (bool, error) {
+	if t.active == nil {
+		t.distribute()
+	}
+	n := len(t.active)
+	if n == 1 {
+		t.active[0].apply(maxStateBytes, maxTurnBytes)
+	} else {
+		t.Lanes.Run(n, func(i int) { t.active[i].apply(maxStateBytes/n, maxTurnBytes/n) })
+	}
+	t.Swapped = t.Swapped[:0]
+	for i, l := range t.active {
+		if l.err != nil {
+			return false, l.err
+		}
+		if i == 0 {
+			t.State = l.state
+		} else {
+			t.State.Log, t.State.State = append(t.State.Log, l.state.Log...), append(t.State.State, l.state.State...)
+		}
+		t.Splits = append(t.Splits, l.splits...)
+		t.Swapped = append(t.Swapped, l.swapped...)
+		t.Expired += l.expired
+		t.Evicted += l.evicted
+		for _, g := range l.abandoned {
+			g.Abandon()
+		}
+	}
+	t.active[0].state = t.State // keeps the larger arrays
+	return !t.State.Empty(), nil
+}

@@ -1,0 +1,55 @@
+package tablet
+
+import (
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// LongWaiter is the Waiter of a read that may take long. The group does not evaluate such a read, but leaves that to the waiter.
+type LongWaiter interface {
+	Waiter
+	// Due is called when the state is recent enough for the read. The waiter evaluates the read then or later. If the evaluation finds
+	// expired data, Due is called again after its deletion.
+	Due(*LongRead)
+}
+
+// LongRead is the evaluation of a read that may take long. The goroutine of the group calls Begin, then any goroutine calls Run, and
+// then that of the group calls End.
+//
+// The read has the same result as one that the group evaluates during Begin: it sees a snapshot of that moment.
+type LongRead struct {
+	group    *Group
+	read     read
+	machine  statemachine.Machine
+	snapshot kv.Snapshot
+	sizes    statemachine.Sizes
+	evaluation
+}
+
+// Begin prepares the read. It returns false if it has ended the read instead.
+func (r *LongRead) Begin(now time.Duration) bool {
+	g := r.group
+	if !g.mayEvaluate(&r.read) {
+		return false
+	}
+	snapshot, err := g.cfg.Store.Snapshot()
+	if err != nil {
+		r.read.waiter.Ended(request.Unknown, nil)
+		return false
+	}
+	r.machine, r.snapshot, r.sizes, r.evaluation = g.cfg.Machine, snapshot, g.head.state.Sizes, g.newEvaluation(now, &r.read)
+	r.context.State, r.context.Sizes = snapshot, &r.sizes
+	return true
+}
+
+// Run evaluates the read.
+func (r *LongRead) Run() {
+	r.run(r.machine, r.read.commands)
+	_ = r.snapshot.Close() // the replies are valid nevertheless
+}
+
+// End answers the read, unless it has to wait for the deletion of expired data. The group may have work afterwards.
+func (r *LongRead) End(now time.Duration) { r.group.endRead(now, r.read, &r.evaluation) }

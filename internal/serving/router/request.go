@@ -1,0 +1,312 @@
+package router
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+)
+
+const (
+	// maxRequest bounds the encoded commands of one request, in bytes. They have to fit into a frame with room to
+	// spare.
+	maxRequest = 48 << 20
+	// attemptTimeout is how long one node may take to answer before another one is asked.
+	attemptTimeout = time.Second
+	firstBackoff   = 5 * time.Millisecond  // the first pause; doubles with each attempt
+	lastBackoff    = 80 * time.Millisecond // the longest pause
+)
+
+// state is the state of a request under way. The package comment has a table.
+type state uint8
+
+const (
+	choosing state = iota
+	local
+	remote
+	waiting
+	ended
+)
+
+// pendingRequest is one request under way.
+type pendingRequest struct {
+	router   *Router
+	req      *request.Request
+	route    *route
+	id       uint64 // identifies the request in messages
+	number   uint64 // sequence number of a write
+	encoded  []byte // the commands, once another node has been asked
+	begun    time.Duration
+	deadline time.Duration // when the request ends at the latest
+	timeouts *timeouts     // those of its kind
+	patience time.Duration // how much longer an answer may take
+	state    state
+
+	// The current attempt, in state remote.
+	asked         ident.NodeID
+	attempt       int  // counts the attempts at other nodes
+	forward       bool // the node has to forward the request to the leader
+	quorum        bool // several replicas answer, and not the leader
+	askedReplicas bool // this or an earlier attempt has asked replicas that do not lead
+
+	// The pause, in state waiting.
+	since, until time.Duration
+	pauses       int // number of pauses so far
+
+	// What earlier attempts have shown.
+	maybeExecuted bool            // one of them may have been executed
+	refusal       request.Outcome // of the last attempt that was refused
+	refuser       ident.NodeID    // the node that has just refused, so another one is asked next
+	named         int             // how many times in a row a leader that a refusal named was asked at once
+	rotation      int             // how many nodes were chosen without a known leader
+}
+
+// underWay reports whether a node has the request and has not answered.
+func (q *pendingRequest) underWay() bool { return q.state == local || q.state == remote }
+
+// yields reports whether the request may end without data (request.Request.Yields). It may not if an earlier attempt may have taken
+// some.
+func (q *pendingRequest) yields() bool { return q.req.Yields && !q.maybeExecuted }
+
+// encodedSize estimates the size of encoded commands, in bytes.
+func encodedSize(commands []request.Command) (n int) {
+	for _, cmd := range commands {
+		for _, arg := range cmd.Args {
+			n += len(arg) + 8
+		}
+	}
+	return n
+}
+
+// checkSize returns a failure if the encoded commands are too large for one request.
+func checkSize(size int) *request.Failure {
+	if size <= maxRequest {
+		return nil
+	}
+	return &request.Failure{Outcome: request.Invalid, Message: fmt.Sprintf(
+		"the request has about %d bytes for one tablet; the bound is %d", size, maxRequest)}
+}
+
+// try starts an attempt: at this node if it leads the tablet, otherwise at the most likely leader.
+func (r *Router) try(q *pendingRequest) {
+	q.state, q.forward = choosing, false
+	replica := r.tablets.Replica(q.route.tablet)
+	q.quorum = r.withoutLeader(q, &replica)
+	if q.quorum {
+		q.askedReplicas = true
+		r.tryQuorum(q, &replica)
+		return
+	}
+	withoutMajority := q.refuser == r.cfg.Self // this node leads, but another one may have been elected
+	if replica.Leading && !withoutMajority {
+		q.state = local
+		o := request.Busy
+		if !q.yields() || !r.tablets.MustYield(q.route.tablet, q.req.Commands) {
+			o = r.tablets.Serve(q.route.tablet, q.req.Known(), q.req.Write, q.req.Copies, r.requestID(q), q.req.Commands, q)
+		}
+		if o != request.Accepted {
+			r.attemptFailed(q, &wire.Response{Outcome: o})
+		}
+		return
+	}
+	to := r.chooseNode(q, &replica)
+	if to.IsZero() {
+		r.retryLater(q)
+		return
+	}
+	q.forward = q.forward || withoutMajority
+	r.send(q, to)
+}
+
+// send sends the request to a node.
+func (r *Router) send(q *pendingRequest, to ident.NodeID) {
+	if q.encoded == nil {
+		size := encodedSize(q.req.Commands)
+		if f := checkSize(size); f != nil {
+			r.finish(q, nil, f)
+			return
+		}
+		q.encoded = statemachine.AppendCommands(make([]byte, 0, size+16), q.req.Commands)
+	}
+	q.state, q.asked = remote, to
+	q.attempt++
+	q.timeouts.attempts.push(timeout{request: q, attempt: q.attempt, at: r.now + attemptTimeout + q.patience})
+	id := r.requestID(q)
+	r.out.Add(to, false, &wire.Request{
+		ID: q.id, Tablet: q.route.tablet, Known: q.req.Known(), Write: q.req.Write, Forward: q.forward, Copies: q.req.Copies, Yields: q.yields(),
+		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Commands: q.encoded,
+	})
+}
+
+// requestID identifies a write by its node, process and sequence number, so that the tablet executes it only once.
+func (r *Router) requestID(q *pendingRequest) statemachine.RequestID {
+	if !q.req.Write {
+		return statemachine.RequestID{}
+	}
+	return statemachine.RequestID{Node: r.cfg.Self, Boot: r.cfg.Boot, Number: q.number, Low: q.route.sequence.low()}
+}
+
+// retryLater schedules the next attempt, with exponential backoff.
+func (r *Router) retryLater(q *pendingRequest) {
+	q.named = 0
+	r.retryAfter(q, min(firstBackoff<<min(q.pauses, 6), lastBackoff))
+	q.pauses++
+}
+
+// retryAfter schedules the next attempt after a fixed pause.
+func (r *Router) retryAfter(q *pendingRequest, pause time.Duration) {
+	q.since, q.until = r.now, r.now+pause
+	if q.state != waiting {
+		q.state = waiting
+		r.waiting = append(r.waiting, q)
+	}
+}
+
+// HandleResponse handles a node's response to a request of this node's clients or to a forwarded one.
+func (r *Router) HandleResponse(from ident.NodeID, m *wire.Response) {
+	if r.returnResponse(from, m) {
+		return
+	}
+	q, ok := r.pending[m.ID]
+	if !ok {
+		return
+	}
+	if q.state != remote || q.asked != from {
+		// The response is late: the request has moved on to another node. It is still valid, because the sequence
+		// number is the same. But if this node's own replica has the request, it uses the request's buffers and has to
+		// end it.
+		if m.Outcome == request.Done && q.state != local && r.members.IsMember(from) {
+			r.finishReplies(q, m)
+		}
+		return
+	}
+	switch {
+	case m.Outcome != request.Done:
+		r.attemptFailed(q, m)
+		return
+	case q.quorum:
+		r.finishReplies(q, m)
+		return
+	}
+	leader := from
+	q.route.forwarder = ident.NodeID{}
+	if !m.Leader.IsZero() {
+		leader, q.route.forwarder = m.Leader, from
+	}
+	q.route.update(leader, m.Epoch, nil)
+	r.finishReplies(q, m)
+}
+
+// finishReplies ends a request with the replies in a response.
+func (r *Router) finishReplies(q *pendingRequest, m *wire.Response) {
+	replies, err := statemachine.DecodeReplies(m.Replies)
+	if n := len(replies); err != nil || n == 0 || n > len(q.req.Commands) {
+		q.maybeExecuted = true
+		r.retryLater(q)
+		return
+	}
+	switch {
+	case q.askedReplicas, q.patience > 0: // perhaps not from a leader with a majority
+		r.tablets.Seen(q.route.tablet, m.Applied)
+	case q.req.Write:
+		r.tablets.Acknowledged(q.route.tablet, m.Applied, 0)
+	default:
+		r.tablets.Acknowledged(q.route.tablet, m.Applied, q.begun)
+	}
+	r.finish(q, replies, nil)
+}
+
+// Ended implements tablet.Waiter, for requests that this node's own replica executes.
+func (q *pendingRequest) Ended(o request.Outcome, replies [][]byte) {
+	switch {
+	case q.state == ended:
+	case o == request.Done:
+		q.router.finish(q, replies, nil)
+	default:
+		q.router.attemptFailed(q, &wire.Response{Outcome: o})
+	}
+}
+
+// attemptFailed handles the outcome of an attempt without replies.
+func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
+	if m.Outcome == request.Busy && q.yields() {
+		r.finish(q, [][]byte{[]byte(request.NoData)}, nil) // the client has to wait
+		return
+	}
+	switch m.Outcome {
+	case request.NotLeader, request.Busy, request.NoMajority:
+		r.refused(q, m)
+	case request.Invalid:
+		r.deny(q, &request.Failure{Outcome: m.Outcome, Message: m.Text})
+	case request.DiskFull:
+		r.deny(q, &request.Failure{
+			Outcome: m.Outcome,
+			Message: "the disk is almost full; nothing was applied. Make room or add a node; deleting keys works",
+		})
+	case request.OutOfMemory:
+		r.deny(q, &request.Failure{Outcome: m.Outcome, Message: "command not allowed when used memory > 'maxmemory'."})
+	case request.Forgotten:
+		r.finish(q, nil, uncertain("its result is no longer known"))
+	case request.Moved:
+		// No other attempt was executed either, and none will be.
+		r.tablets.Moved(q.route.tablet, m.End, m.Layout)
+		r.finish(q, nil, &request.Failure{Outcome: m.Outcome, Message: r.tablets.Name(q.route.tablet) + " was split, or the layout of the keys has changed; nothing was applied"})
+	default:
+		q.maybeExecuted = true
+		r.retryLater(q)
+	}
+}
+
+// deny ends a request that was refused for good. If an earlier attempt to write may have been executed, the outcome is
+// uncertain instead.
+func (r *Router) deny(q *pendingRequest, f *request.Failure) {
+	if q.req.Write && q.maybeExecuted {
+		f = uncertain("tried again, it was refused with " + f.Outcome.Word())
+	}
+	r.finish(q, nil, f)
+}
+
+// timedOut ends a request at its deadline, with the most exact outcome known.
+func (r *Router) timedOut(q *pendingRequest) {
+	after, name := r.cfg.Timeout, r.tablets.Name(q.route.tablet)
+	f := &request.Failure{}
+	switch {
+	case q.req.Write && (q.maybeExecuted || q.underWay()):
+		f = uncertain(fmt.Sprintf("no answer within %v", after))
+	case q.refusal == request.NoMajority || r.LacksMajority(q.route.tablet):
+		f.Outcome, f.Message = request.NoMajority, fmt.Sprintf(
+			"a majority of the replicas of %s is out of reach; nothing was applied within %v. `quord status` names the nodes to start, or how to go on without them", name, after)
+	case q.refusal == request.Busy:
+		f.Outcome, f.Message = request.Busy, fmt.Sprintf("the leader of %s has too much to do, or the keyspace of a key is being changed; nothing was applied within %v", name, after)
+	default:
+		f.Outcome, f.Message = request.NotLeader, fmt.Sprintf("%s has no leader that answers; nothing was applied within %v", name, after)
+	}
+	r.finish(q, nil, f)
+}
+
+// uncertain returns the failure of a write that may have been executed.
+func uncertain(why string) *request.Failure {
+	return &request.Failure{Outcome: request.Unknown, Message: "the write may or may not have been applied: " + why}
+}
+
+// finish ends a request, unless it has ended already.
+func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure) {
+	if q.state == ended {
+		return
+	}
+	q.state = ended
+	delete(r.pending, q.id)
+	if q.timeouts == &r.patient {
+		r.patients--
+	}
+	if q.req.Write {
+		q.route.sequence.done(q.number)
+	}
+	req := q.req
+	req.ByQuorum = q.quorum && f == nil
+	q.req, q.encoded = nil, nil // the queues keep q until its timeout, and these may be large
+	req.End(replies, f)
+}

@@ -1,0 +1,258 @@
+package router
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
+
+// Members is the router's view of the cluster.
+type Members interface {
+	// Live reports whether a node is connected. This node always is.
+	Live(id ident.NodeID) bool
+	// IsMember reports whether the registry lists a node.
+	IsMember(id ident.NodeID) bool
+	// Members returns all members.
+	Members() []ident.NodeID
+}
+
+// Tablets is the router's view of this node's tablets.
+type Tablets interface {
+	// Replica returns the state of this node's replica of a tablet.
+	Replica(tablet uint32) Replica
+	// Serve passes a request to this node's replica. If it returns request.Accepted, w receives the outcome, possibly
+	// before Serve returns. Otherwise the commands were not executed. known and copies are those of the request.
+	Serve(tablet uint32, known request.Known, write bool, copies uint8, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome
+	// MustYield reports whether the data that commands wait for is for clients that have waited longer. A request that yields then
+	// ends with request.NoData.
+	MustYield(tablet uint32, commands []request.Command) bool
+	// ReadQuorum is like Serve for reads that several replicas answer (request.Quorum); 0 stands for a majority. It needs a replica on
+	// this node. After request.NotLeader, the leader has to answer.
+	ReadQuorum(tablet uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome
+	// Unquiesce wakes this node's replica, because the leader that it knows does not lead.
+	Unquiesce(tablet uint32)
+	// Moved reports that a tablet was split, or has a newer layout. end is the slot after its last one. It is 0 if this node
+	// knows the change already.
+	Moved(tablet uint32, end uint16, layout *slot.Layout)
+	// Acknowledged reports that the leader's replica of a tablet, which has answered a request of this node's clients, had
+	// applied the log up to an index. begun is when the request began, or 0 if it was a write.
+	Acknowledged(tablet uint32, applied uint64, begun time.Duration)
+	// Seen is like Acknowledged for the answer of replicas that do not lead.
+	Seen(tablet uint32, applied uint64)
+	// LookUp asks the ring for the replicas of a tablet. If it returns true, Router.LookedUp receives the answer,
+	// possibly before LookUp returns.
+	LookUp(tablet uint32) bool
+	// Name returns the name of a tablet in messages.
+	Name(tablet uint32) string
+}
+
+// Replica is the state of this node's replica of a tablet. It is zero if there is none, or none with a state.
+type Replica struct {
+	Leading    bool
+	Leader     ident.NodeID // zero if the replica knows none
+	Descriptor *tablet.Descriptor
+}
+
+// Config configures a router.
+type Config struct {
+	Self ident.NodeID
+	// Boot identifies this process among those of the node.
+	Boot uint64
+	// Timeout is how long a request is repeated before it fails.
+	Timeout time.Duration
+}
+
+// MaxPending bounds the requests of this node's clients that are under way.
+const MaxPending = 1 << 17
+
+// MaxWait is the longest time for which the leader of a tablet may hold back the answer to a condition (command.Blocking).
+const MaxWait = 10 * time.Second
+
+// Router holds the requests under way. The package comment describes it.
+type Router struct {
+	cfg     Config
+	members Members
+	tablets Tablets
+	out     *wire.Outbox
+	now     time.Duration
+
+	routes    map[uint32]*route          // by tablet
+	nextID    uint64                     // the last request id
+	pending   map[uint64]*pendingRequest // by request id
+	waiting   []*pendingRequest          // the requests in state waiting
+	timeouts  timeouts                   // of all requests but conditions
+	patient   timeouts                   // of conditions, which may take MaxWait longer
+	patients  int                        // number of conditions in pending
+	forwarded forwardTable
+}
+
+// bootShift is the number of bits for the request ids of one process.
+const bootShift = 40
+
+// New returns a router without tablets. The request ids depend on the boot: a leader may answer a request of this
+// node's earlier process late, and that response must not match a new request.
+func New(cfg Config, members Members, tablets Tablets, out *wire.Outbox) *Router {
+	return &Router{
+		cfg: cfg, members: members, tablets: tablets, out: out,
+		routes: map[uint32]*route{}, nextID: cfg.Boot << bootShift, pending: map[uint64]*pendingRequest{},
+	}
+}
+
+// Add adds a tablet. All other methods take only tablets that were added.
+func (r *Router) Add(t uint32) { r.routes[t] = &route{tablet: t} }
+
+// Split adds a tablet that was part of another one until a split. The writes to it continue the numbers of the other one,
+// because the tablet remembers the results of writes from before the split. Probably the nodes are the same.
+func (r *Router) Split(from, t uint32) {
+	old := r.routes[from]
+	r.routes[t] = &route{tablet: t, leader: old.leader, replicas: old.replicas, sequence: writeSequence{next: old.sequence.next}}
+}
+
+// At sets the time of the events that follow.
+func (r *Router) At(now time.Duration) { r.now = now }
+
+// Submit starts a request of a client, or ends it with an error if a limit is reached.
+func (r *Router) Submit(req *request.Request) {
+	t := r.routes[req.Tablet]
+	var refusal *request.Failure
+	switch {
+	case len(r.pending) >= MaxPending:
+		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d requests under way, its bound", MaxPending)}
+	case req.Write && len(t.sequence.inFlight) >= maxInFlight:
+		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d writes to one tablet under way, its bound", maxInFlight)}
+	case req.Deadline > 0 && r.now >= req.Deadline:
+		refusal = &request.Failure{Outcome: request.Busy, Message: "the keys have moved to another tablet; nothing was applied in time"}
+	case req.Write:
+		refusal = checkSize(encodedSize(req.Commands))
+	}
+	if refusal != nil {
+		req.End(nil, refusal)
+		return
+	}
+	r.nextID++
+	q := &pendingRequest{router: r, req: req, route: t, id: r.nextID, timeouts: &r.timeouts, begun: r.now}
+	if _, _, ok := req.Commands[0].Spec.ConditionTimes(req.Commands[0].Args); ok {
+		q.timeouts, q.patience = &r.patient, MaxWait
+		r.patients++
+	}
+	if req.Deadline == 0 {
+		req.Deadline = r.now + r.cfg.Timeout + q.patience
+	}
+	q.deadline = req.Deadline
+	if req.Write {
+		q.number = t.sequence.take()
+		if req.Named {
+			id := r.requestID(q)
+			req.Origin = id.Origin(t.tablet)
+		}
+	}
+	r.pending[q.id] = q
+	q.timeouts.deadlines.push(timeout{request: q, at: q.deadline})
+	r.try(q)
+}
+
+// Tick ends requests that have reached their deadline, gives up slow attempts, and starts the next ones.
+func (r *Router) Tick() {
+	for _, t := range []*timeouts{&r.timeouts, &r.patient} {
+		t.deadlines.compact(len(r.pending))
+		t.attempts.compact(len(r.pending))
+		for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
+			r.timedOut(w.request)
+		}
+		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
+			if q := w.request; q.state == remote && q.attempt == w.attempt {
+				q.maybeExecuted = true
+				q.route.drop(q.asked)
+				r.retryLater(q)
+			}
+		}
+	}
+	r.endWaits()
+	r.tickForwarded()
+}
+
+// endWaits starts the next attempt of the requests whose pause is over or whose tablet has a new leader.
+func (r *Router) endWaits() {
+	all := r.waiting
+	r.waiting = nil
+	for _, q := range all {
+		switch {
+		case q.state == ended:
+		case q.until > r.now && q.route.leaderChangedAt <= q.since:
+			r.waiting = append(r.waiting, q)
+		default:
+			r.try(q)
+		}
+	}
+}
+
+// NodeDown handles the end of the connection to a node. The requests that it had are tried elsewhere.
+func (r *Router) NodeDown(node ident.NodeID) {
+	var asked []*pendingRequest
+	for _, q := range r.pending {
+		if q.state == remote && q.asked == node {
+			asked = append(asked, q)
+		}
+	}
+	slices.SortFunc(asked, func(a, b *pendingRequest) int { return cmp.Compare(a.id, b.id) })
+	for _, q := range asked {
+		q.maybeExecuted = true
+		r.retryAfter(q, firstBackoff)
+	}
+	for _, t := range r.routes {
+		t.drop(node)
+	}
+	r.dropForwarded(node)
+}
+
+// Stop ends all requests, with the given failure if they have certainly not been executed.
+func (r *Router) Stop(f *request.Failure) {
+	for _, id := range slices.Sorted(maps.Keys(r.pending)) { // in a fixed order, for reproducible simulations
+		q := r.pending[id]
+		if q.req.Write && (q.maybeExecuted || q.underWay()) {
+			r.finish(q, nil, uncertain("the node that took it is stopping"))
+		} else {
+			r.finish(q, nil, f)
+		}
+	}
+}
+
+// Pending returns the number of requests of this node's clients that are under way.
+func (r *Router) Pending() int { return len(r.pending) }
+
+// Idle reports whether Tick has nothing to do until the next event or the time Next.
+func (r *Router) Idle() bool {
+	return len(r.pending) == r.patients && len(r.waiting) == 0 && len(r.forwarded.order) == 0
+}
+
+// Next returns the next timeout of a condition.
+func (r *Router) Next() time.Duration {
+	return min(r.patient.deadlines.next(), r.patient.attempts.next())
+}
+
+// Footprint returns the size and limit of each queue and map. It visits everything, so it is meant for tests.
+func (r *Router) Footprint() []tablet.Usage {
+	largest, writes := 0, 0
+	for _, q := range r.pending {
+		largest = max(largest, len(q.encoded))
+	}
+	for _, t := range r.routes {
+		writes = max(writes, len(t.sequence.inFlight))
+	}
+	return []tablet.Usage{
+		{Name: "requests under way", Size: len(r.pending), Limit: MaxPending},
+		{Name: "bytes of one request under way", Size: largest, Limit: maxRequest},
+		{Name: "writes to one tablet under way", Size: writes, Limit: maxInFlight},
+		{Name: "forwarded requests of other nodes", Size: len(r.forwarded.pending), Limit: maxForwarded},
+		{Name: "forwarded requests in order of time", Size: len(r.forwarded.order), Limit: 2 * maxForwarded},
+	}
+}

@@ -1,0 +1,347 @@
+package store
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A checkpoint moves the changes in memory to Pebble, in one batch together with the number of the last Write that it
+// contains. After a crash, Open replays the journal from that number. So Pebble needs no write-ahead log, writes each
+// key once per checkpoint however often it changed, and does not see entries that were truncated before.
+
+// checkpointer triggers checkpoints, one at a time, on its own goroutine.
+type checkpointer struct {
+	wake chan struct{} // has room for one token
+	done chan struct{}
+
+	mu     sync.Mutex
+	ended  sync.Cond // signalled when a checkpoint ends, with or without success, and when the store closes; uses mu
+	closed bool      // guarded by mu
+}
+
+func (k *checkpointer) init() {
+	k.wake, k.done = make(chan struct{}, 1), make(chan struct{})
+	k.ended.L = &k.mu
+}
+
+func (k *checkpointer) trigger() {
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
+}
+
+// signalEnd signals the end of a checkpoint. It returns false if the store is closing.
+func (k *checkpointer) signalEnd() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.ended.Broadcast()
+	return !k.closed
+}
+
+// close waits for a running checkpoint and ends the goroutine. It does not wait once wedged is closed, because then the
+// checkpoint may never end.
+func (k *checkpointer) close(wedged <-chan struct{}) {
+	k.mu.Lock()
+	k.closed = true
+	k.ended.Broadcast()
+	k.mu.Unlock()
+	k.trigger()
+	select {
+	case <-k.done:
+	case <-wedged:
+	}
+}
+
+// runCheckpoints takes checkpoints when they are due, and prepares files for the journal, until the store is closed.
+// Errors make the store fail, so the next caller of the store gets them.
+func (s *Store) runCheckpoints() {
+	defer close(s.checkpointer.done)
+	for range s.checkpointer.wake {
+		if s.journal.NeedsFile() && s.Err() == nil {
+			if err := s.journal.Prepare(); err != nil {
+				_ = s.fail("journal", err)
+			}
+		}
+		for s.checkpointDue(1) && s.Err() == nil {
+			if err := s.checkpoint(); err != nil {
+				_ = s.fail("checkpoint", err)
+			}
+			if !s.checkpointer.signalEnd() {
+				return
+			}
+		}
+		if !s.checkpointer.signalEnd() {
+			return
+		}
+	}
+}
+
+// stallFactor is the factor by which the changes in memory may exceed CheckpointBytes before Writes wait.
+const stallFactor = 4
+
+// memoryFactor is the number of bytes that the changes of state may take in memory for each byte of CheckpointBytes. Those
+// of long records take as much as in the journal, and those of short elements five times as much.
+const memoryFactor = 3
+
+// checkpointDue reports whether the changes that Pebble does not have reach times*CheckpointBytes in the journal, or
+// memoryFactor times as much in memory.
+func (s *Store) checkpointDue(times int64) bool {
+	limit := times * s.cfg.CheckpointBytes
+	return s.backlog.Load() >= limit || s.memtables.Load().bytes() >= memoryFactor*limit
+}
+
+// throttle triggers a checkpoint if it is due, and waits for it if it is long overdue. The caller must not hold
+// applyMu.
+func (s *Store) throttle() {
+	if !s.checkpointDue(1) {
+		return
+	}
+	s.checkpointer.trigger()
+	if !s.checkpointDue(stallFactor) {
+		return
+	}
+	s.counts.stalls.Add(1)
+	s.cfg.Logger.Warn("writes wait for a checkpoint", "dir", s.cfg.Dir, "journal_bytes", s.backlog.Load(),
+		"memory_bytes", s.memtables.Load().bytes())
+	k := &s.checkpointer
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for s.checkpointDue(stallFactor) && !k.closed && s.Err() == nil {
+		k.ended.Wait()
+	}
+}
+
+// capture is the content of a checkpoint: the state of the store after one Write.
+type capture struct {
+	number    uint64 // number of that Write in the journal
+	backlog   int64
+	memtables memtables
+	groups    []groupCapture
+}
+
+// capture captures the store after the newest Write. last returns the number of that Write.
+func (s *Store) capture(last func() uint64) capture {
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	c := capture{number: last(), backlog: s.backlog.Load(), memtables: s.rotate()[1:]}
+	for _, l := range c.memtables {
+		l.captured = true
+	}
+	s.groupMu.RLock()
+	defer s.groupMu.RUnlock()
+	for _, g := range s.groups {
+		if g.changed {
+			c.groups = append(c.groups, g.capture())
+		}
+	}
+	return c
+}
+
+// rotate adds a new first memtable, so that the current one no longer changes, and returns the list of memtables. It
+// does nothing if the current memtable is empty. applyMu is held.
+func (s *Store) rotate() memtables {
+	above := *s.memtables.Load()
+	if above[0].empty() {
+		return above
+	}
+	next := append(memtables{new(memtable)}, above...)
+	s.memtables.Store(&next)
+	return next
+}
+
+func (s *Store) checkpoint() error {
+	c := s.capture(s.journal.Last)
+	// Pebble must not contain Writes that the journal may lose.
+	if err := s.journal.Sync(c.number); err != nil {
+		return err
+	}
+	if err := s.flushCapture(&c); err != nil {
+		return err
+	}
+	return s.journal.Release(c.number)
+}
+
+// flushCapture writes a capture to Pebble and removes it from memory.
+func (s *Store) flushCapture(c *capture) error {
+	if err := s.write(c); err != nil {
+		return err
+	}
+	s.release(c)
+	return nil
+}
+
+// write commits a capture to Pebble durably. The cache of values must be updated before the memtables are removed.
+func (s *Store) write(c *capture) error {
+	b := s.db.NewBatchWithSize(int(min(c.memtables.batchBytes(), maxBatchBytes)))
+	for i := range c.groups {
+		c.groups[i].fill(b)
+	}
+	s.fillState(b, c.memtables)
+	if err := b.Set([]byte{checkpointKey}, encodeCheckpoint(c.number), nil); err != nil {
+		return err
+	}
+	return guard(func() error {
+		s.pebbleVersion.Store(c.number)
+		if err := b.Commit(pebble.NoSync); err != nil {
+			return err
+		}
+		s.valueCache.end()
+		return errors.Join(b.Close(), s.flush())
+	})
+}
+
+// maxBatchBytes bounds the memory that is reserved for a batch before it is filled.
+const maxBatchBytes = 1 << 30
+
+// yieldEvery is the number of changes after which a checkpoint lets other goroutines run. Go itself would do so only after 10 ms, and
+// clients would wait for each of the goroutines that serve them.
+const yieldEvery = 256
+
+// fillState adds the operations to b that bring Pebble up to date with the memtables, and prepares the cache of values
+// for them. It ignores the errors of Batch methods, which only indexed batches return.
+func (s *Store) fillState(b *pebble.Batch, changed memtables) {
+	c := changed.between(ascending, nil, nil, now)
+	deleted := make([][]keyRange, len(c.cursors))
+	for i := range c.cursors {
+		deleted[i] = c.cursors[i].ranges
+		for _, r := range deleted[i] {
+			d := b.DeleteRangeDeferred(1+len(r.lower), 1+len(r.upper))
+			putStateKey(d.Key, r.lower)
+			putStateKey(d.Value, r.upper)
+			_ = d.Finish()
+		}
+	}
+	s.valueCache.hideRanges(deleted...)
+	n := 0
+	for key, value, ok := c.next(); ok; key, value, ok = c.next() {
+		if n++; n%yieldEvery == 0 {
+			runtime.Gosched()
+		}
+		if value == nil {
+			d := b.DeleteDeferred(1 + len(key))
+			putStateKey(d.Key, key)
+			_ = d.Finish()
+		} else {
+			d := b.SetDeferred(1+len(key), len(value))
+			putStateKey(d.Key, key)
+			copy(d.Value, value)
+			_ = d.Finish()
+		}
+		s.valueCache.hide(key, value)
+	}
+}
+
+func putStateKey(dst []byte, key string) {
+	dst[0] = statePrefix
+	copy(dst[1:], key)
+}
+
+// flush waits until Pebble has flushed its memtables, or returns an error if the store fails. Pebble itself would retry
+// a failed flush until it is closed.
+func (s *Store) flush() error {
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-s.failed:
+		return s.Err()
+	}
+}
+
+// release removes a capture from memory, because Pebble contains it now.
+func (s *Store) release(c *capture) {
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	above := *s.memtables.Load()
+	next := append(memtables(nil), above[:len(above)-len(c.memtables)]...)
+	s.memtables.Store(&next)
+	s.backlog.Add(-c.backlog)
+	s.groupMu.Lock()
+	defer s.groupMu.Unlock()
+	for i := range c.groups {
+		if g := c.groups[i].group; g.wrote(&c.groups[i]) {
+			delete(s.groups, g.now.ID)
+		}
+	}
+}
+
+// encodeCheckpoint returns the value of the checkpoint key. number is the last Write in Pebble.
+func encodeCheckpoint(number uint64) []byte {
+	v := binary.BigEndian.AppendUint64(nil, number)
+	return binary.BigEndian.AppendUint32(v, codec.KeyedChecksum([]byte{checkpointKey}, v))
+}
+
+// checkpointed returns the number of the last Write in Pebble, or 0 if there is none.
+func (s *Store) checkpointed() (uint64, error) {
+	body, err := s.own(checkpointKey, checkpointLen)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, readError("read the number of the checkpoint", err)
+	}
+	return binary.BigEndian.Uint64(body), nil
+}
+
+// own returns the store's own value under a key, which has a fixed size with its checksum. The error wraps
+// pebble.ErrNotFound if there is none.
+func (s *Store) own(key byte, size int) ([]byte, error) {
+	v, closer, err := s.db.Get([]byte{key})
+	if err != nil {
+		return nil, err
+	}
+	body, err := verify([]byte{key}, v, size)
+	if err == nil && len(v) != size {
+		err = fmt.Errorf("%w: %d bytes", kv.ErrCorrupt, len(v))
+	}
+	if err != nil {
+		return nil, errors.Join(err, closer.Close())
+	}
+	return bytes.Clone(body), closer.Close()
+}
+
+// makeSecret stores a random secret for a new journal. It is in Pebble, where damage to it is detected: with a wrong
+// secret, all records of the journal would look invalid.
+func (s *Store) makeSecret() error {
+	v := make([]byte, secretLen-4, secretLen)
+	rand.Read(v) //nolint:errcheck // never fails
+	v = binary.BigEndian.AppendUint32(v, codec.KeyedChecksum([]byte{secretKey}, v))
+	if err := s.db.Set([]byte{secretKey}, v, pebble.NoSync); err != nil {
+		return err
+	}
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+	case <-s.failed: // Pebble would retry forever, and its Close would not return
+		s.wedge()
+	}
+	return s.Err()
+}
+
+// secret returns the secret of the journal.
+func (s *Store) secret() (uint32, error) {
+	body, err := s.own(secretKey, secretLen)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return 0, fmt.Errorf("%w: the secret of the journal is missing", kv.ErrCorrupt)
+	}
+	if err != nil {
+		return 0, readError("read the secret of the journal", err)
+	}
+	return binary.BigEndian.Uint32(body), nil
+}

@@ -1,0 +1,69 @@
+package store
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// lookup finds the values of single keys in Pebble.
+//
+// Pebble's Get ignores the Bloom filters of the last level, which has most keys. So it reads a block to find out that a
+// key does not exist, at a random place of the disk. An iterator uses these filters, but costs more if the key exists.
+// lookup uses an iterator while most keys do not exist: for example, while a client adds elements to a large collection.
+type lookup struct {
+	// absent grows with each key that does not exist, and shrinks with each one that does. Concurrent reads may lose
+	// changes.
+	absent atomic.Int32
+}
+
+// maxAbsent is the maximum of absent. From half of it on, an iterator is used.
+const maxAbsent = 32
+
+// filters reports whether the next lookup uses the filters of the last level.
+func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
+
+func (l *lookup) get(db *pebble.DB, key []byte) (value []byte, err error) {
+	if l.filters() {
+		value, err = getFiltered(db, key)
+	} else {
+		value, err = get(db, key)
+	}
+	absent := l.absent.Load()
+	switch {
+	case errors.Is(err, kv.ErrNotFound) && absent < maxAbsent:
+		l.absent.Store(absent + 1)
+	case err == nil && absent > 0:
+		l.absent.Store(absent - 1)
+	}
+	return value, err
+}
+
+// getFiltered returns the same as get. It is faster if the key does not exist.
+func getFiltered(db *pebble.DB, key []byte) (value []byte, err error) {
+	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	if err != nil {
+		return nil, readError("get", err)
+	}
+	buf := keyBuffers.Get().(*[]byte)
+	*buf = append(append((*buf)[:0], statePrefix), key...)
+	found := it.SeekPrefixGE(*buf)
+	keyBuffers.Put(buf)
+	if found {
+		var stored []byte
+		stored, err = it.ValueAndErr()
+		value = append(make([]byte, 0, len(stored)), stored...)
+	}
+	if closeErr := it.Close(); err == nil {
+		err = closeErr
+	}
+	if err != nil {
+		return nil, readError("get", err)
+	}
+	if !found {
+		return nil, kv.ErrNotFound
+	}
+	return value, nil
+}

@@ -1,0 +1,335 @@
+package store
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/tidwall/btree"
+)
+
+// memtable holds changes of state that are in the journal but not yet in Pebble, which has memtables of its own. It
+// keeps only the latest change of each key, so a key that is overwritten often is written to Pebble once. Apply changes
+// the newest memtable; all others are immutable.
+//
+// A map finds a single key. For ordered scans there are also buckets: ordered maps of keys with the same first three
+// bytes, which are the kind and the slot of a record. They are small and are updated only when a key is new. One
+// ordered map of all keys would cost a dozen cache misses per update.
+//
+// A snapshot is identified by the number of its last Write, and ignores later changes. So a memtable keeps an
+// overwritten change while an open snapshot may need it.
+//
+// One goroutine changes a memtable, and any number of goroutines read it. Each shard has its own lock. If a reader has
+// seen that a DeleteRange removed one key, it must not see another key of the range. So deleteRange publishes the range
+// before it removes the keys.
+type memtable struct {
+	shards [memtableShards]memtableShard
+	// tombstones holds the ranges that DeleteRange deleted in the memtables below and in Pebble. Changes in this memtable
+	// are newer than that.
+	tombstones rangeTombstones
+	// lastRangeDelete is the number of the last Write with a DeleteRange.
+	lastRangeDelete atomic.Uint64
+	bytes           atomic.Int64
+	// If there are runs, the memtable has nothing else, and never changes.
+	runs     runs
+	captured bool // by a checkpoint. Guarded by Store.applyMu.
+}
+
+const (
+	memtableShards = 64
+	// itemCost is the estimated memory of a change in addition to its key and value, in bytes.
+	itemCost = 150
+)
+
+type memtableShard struct {
+	mu sync.RWMutex
+	// All below is guarded by mu.
+	items   map[string]*item
+	buckets map[uint32]*bucket
+}
+
+type bucket = btree.Map[string, *item]
+
+// item is the latest change of a key, with older changes that an open snapshot may need. It is guarded by the lock of
+// its shard.
+type item struct {
+	value []byte // nil if the key was deleted
+	write uint64 // number of the Write
+	older *item
+}
+
+// at returns the latest change up to the Write with this number, or nil.
+func (i *item) at(number uint64) *item {
+	for i != nil && i.write > number {
+		i = i.older
+	}
+	return i
+}
+
+// now is the number to read the latest state with.
+const now = ^uint64(0)
+
+// bucketOf returns the bucket of a key. Buckets have the order of their keys.
+func bucketOf[T []byte | string](key T) uint32 {
+	var id uint32
+	for i := range 3 {
+		id <<= 8
+		if i < len(key) {
+			id |= uint32(key[i])
+		}
+	}
+	return id
+}
+
+func (l *memtable) shard(bucket uint32) *memtableShard { return &l.shards[bucket%memtableShards] }
+
+// get returns the value of key after the Write with this number, or nil if the key was deleted. ok is false if the
+// memtable has no change of the key.
+func (l *memtable) get(key []byte, number uint64) (value []byte, ok bool) {
+	if l.runs != nil {
+		value, write, ok := l.runs.get(key)
+		if !ok || write > number {
+			return nil, false
+		}
+		return value, true
+	}
+	s := l.shard(bucketOf(key))
+	s.mu.RLock()
+	it := s.items[string(key)].at(number)
+	if it != nil {
+		value = it.value
+	}
+	s.mu.RUnlock()
+	if it != nil {
+		return value, true
+	}
+	return nil, l.tombstones.covers(key, number)
+}
+
+// getAt returns the value of key at version, or nil if the key was deleted. ok is false if the memtable has no change
+// of the key. It returns kv.ErrStaleVersion if a later Write has, or may have, changed the key.
+func (l *memtable) getAt(version uint64, key []byte) (value []byte, ok bool, err error) {
+	if l.runs != nil {
+		value, write, ok := l.runs.get(key)
+		if ok && write > version {
+			return nil, false, kv.ErrStaleVersion
+		}
+		return value, ok, nil
+	}
+	s := l.shard(bucketOf(key))
+	s.mu.RLock()
+	it := s.items[string(key)]
+	write := uint64(0)
+	if it != nil {
+		value, write = it.value, it.write
+	}
+	s.mu.RUnlock()
+	ok = it != nil
+	if !ok {
+		// A DeleteRange may have removed the key. deleteRange stores lastRangeDelete first, so it is read last here. In the
+		// opposite order, a Write that is not completely visible yet could delete the key for this read.
+		ok = l.tombstones.covers(key, now)
+		write = l.lastRangeDelete.Load()
+	}
+	if write > version {
+		return nil, false, kv.ErrStaleVersion
+	}
+	return value, ok, nil
+}
+
+// apply applies the operations of a Write and keeps references to their bytes. It works backwards and skips operations
+// that a later one overwrites, so that no reader sees an intermediate value. write is the number of the Write, and
+// snapshot the number of the newest open snapshot, or 0.
+func (l *memtable) apply(ops []kv.Op, write, snapshot uint64) {
+	var later rangeTombstones // the ranges that later operations delete
+	for i := len(ops) - 1; i >= 0; i-- {
+		op := &ops[i]
+		switch {
+		case op.Kind == kv.DeleteRange:
+			l.deleteRange(op.Key, op.Value, write, snapshot)
+			if bytes.Compare(op.Key, op.Value) < 0 {
+				later.add(keyRange{string(op.Key), string(op.Value), write}, 0)
+			}
+		case later.covers(op.Key, write):
+		case op.Kind == kv.Delete:
+			l.set(op.Key, nil, write, snapshot)
+		case op.Value == nil:
+			l.set(op.Key, []byte{}, write, snapshot)
+		default:
+			l.set(op.Key, op.Value, write, snapshot)
+		}
+	}
+}
+
+func (l *memtable) set(key, value []byte, write, snapshot uint64) {
+	id := bucketOf(key)
+	s := l.shard(id)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if it := s.items[string(key)]; it != nil {
+		if it.write != write {
+			l.bytes.Add(it.change(value, write, snapshot))
+		}
+		return
+	}
+	if s.items == nil {
+		s.items, s.buckets = make(map[string]*item), make(map[uint32]*bucket)
+	}
+	b := s.buckets[id]
+	if b == nil {
+		b = btree.NewMap[string, *item](bucketDegree)
+		s.buckets[id] = b
+	}
+	name, it := nameOf(key, value), &item{value: value, write: write}
+	s.items[name] = it
+	b.Set(name, it)
+	l.bytes.Add(int64(len(key)+len(value)) + itemCost)
+}
+
+// maxShared is the maximum length of a value that may stay in memory because of its key.
+const maxShared = 64
+
+// nameOf returns the key of an operation as a string. Most callers store key and value in the same allocation, which is
+// kept for the value. So nameOf copies the key only if it would keep a long value in memory after the value is replaced.
+func nameOf(key, value []byte) string {
+	if len(value) > maxShared {
+		return string(key)
+	}
+	return unsafe.String(unsafe.SliceData(key), len(key)) // the store owns key, which does not change any more
+}
+
+// change replaces the value of an item and returns by how many bytes the memtable grows.
+func (i *item) change(value []byte, write, snapshot uint64) int64 {
+	grown := int64(len(value) - len(i.value))
+	if older := i.older; i.write <= snapshot {
+		i.older = &item{i.value, i.write, older}
+		grown += int64(len(i.value)) + itemCost
+	} else if snapshot == 0 {
+		i.older = nil
+	}
+	i.value, i.write = value, write
+	return grown
+}
+
+// bucketDegree is small, because there are many buckets with few keys each.
+const bucketDegree = 8
+
+// deleteRange deletes [lower, upper) in this memtable, in those below and in Pebble. It keeps keys that the same Write
+// sets after the range.
+func (l *memtable) deleteRange(lower, upper []byte, write, snapshot uint64) {
+	if bytes.Compare(lower, upper) >= 0 {
+		return
+	}
+	l.lastRangeDelete.Store(write)
+	l.bytes.Add(l.tombstones.add(keyRange{string(lower), string(upper), write}, snapshot))
+	var gone []string
+	first, last := bucketRange(lower, upper)
+	l.buckets(first, last, func(s *memtableShard, id uint32) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		b := s.buckets[id]
+		gone = gone[:0]
+		b.Ascend(string(lower), func(key string, it *item) bool {
+			if key >= string(upper) {
+				return false
+			}
+			switch {
+			case it.write == write:
+			case snapshot > 0:
+				l.bytes.Add(it.change(nil, write, snapshot))
+			default:
+				gone = append(gone, key)
+				l.bytes.Add(-int64(len(key)+len(it.value)) - itemCost)
+			}
+			return true
+		})
+		for _, key := range gone {
+			b.Delete(key)
+			delete(s.items, key)
+		}
+		if b.Len() == 0 {
+			delete(s.buckets, id)
+		}
+	})
+}
+
+const (
+	// maxRemoved is about how many keys a DeleteRange may remove from a memtable. To remove more takes so long that a new memtable is
+	// better: there the range only hides them.
+	maxRemoved = 16384
+	// maxMemtables bounds the memtables that are made for this, because a read may have to look into all of them.
+	maxMemtables = 8
+)
+
+// crowded reports whether the DeleteRanges among ops may have to remove more than maxRemoved keys.
+func (l *memtable) crowded(ops []kv.Op) bool {
+	n := 0
+	for i := range ops {
+		if op := &ops[i]; op.Kind == kv.DeleteRange && bytes.Compare(op.Key, op.Value) < 0 && l.bytes.Load() > maxRemoved*itemCost {
+			first, last := bucketRange(op.Key, op.Value)
+			l.buckets(first, last, func(s *memtableShard, id uint32) {
+				s.mu.RLock()
+				defer s.mu.RUnlock()
+				n += s.buckets[id].Len()
+			})
+		}
+	}
+	return n > maxRemoved
+}
+
+// bucketRange returns the first and the last bucket that may have keys in [lower, upper). An empty upper means no bound.
+func bucketRange(lower, upper []byte) (first, last uint32) {
+	if len(upper) == 0 {
+		return bucketOf(lower), ^uint32(0)
+	}
+	return bucketOf(lower), bucketOf(upper)
+}
+
+// buckets calls fn for each bucket from first to last, in no particular order.
+func (l *memtable) buckets(first, last uint32, fn func(s *memtableShard, id uint32)) {
+	if last-first < memtableShards { // one lookup for each bucket
+		for id := first; ; id++ {
+			if s := l.shard(id); s.has(id) {
+				fn(s, id)
+			}
+			if id == last {
+				return
+			}
+		}
+	}
+	for i := range l.shards {
+		s := &l.shards[i]
+		s.mu.RLock()
+		ids := make([]uint32, 0, len(s.buckets))
+		for id := range s.buckets {
+			if id >= first && id <= last {
+				ids = append(ids, id)
+			}
+		}
+		s.mu.RUnlock()
+		for _, id := range ids {
+			fn(s, id)
+		}
+	}
+}
+
+func (s *memtableShard) has(id uint32) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.buckets[id] != nil
+}
+
+// len returns the number of changed keys that are not in runs.
+func (l *memtable) len() (n int64) {
+	for i := range l.shards {
+		s := &l.shards[i]
+		s.mu.RLock()
+		n += int64(len(s.items))
+		s.mu.RUnlock()
+	}
+	return n
+}
+
+func (l *memtable) empty() bool { return l.bytes.Load() == 0 && l.tombstones.empty() }

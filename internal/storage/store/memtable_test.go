@@ -1,0 +1,134 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// While a DeleteRange is being applied, a read at the version before it never shows a key as deleted: the next read at
+// that version could still show another key of the range.
+func TestRangeIsNotSeenEarly(t *testing.T) {
+	for end := time.Now().Add(200 * time.Millisecond); time.Now().Before(end); {
+		l := new(memtable)
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			l.apply([]kv.Op{{Kind: kv.DeleteRange, Key: []byte("a"), Value: []byte("b")}}, 2, 0)
+		}()
+		for {
+			_, ok, err := l.getAt(1, []byte("ab"))
+			if ok {
+				t.Fatal("a read as of write 1 shows the deletion of write 2")
+			}
+			if err != nil {
+				break
+			}
+		}
+		<-done
+	}
+}
+
+// A Write may set very many keys and delete ranges after them, as when a node puts a snapshot into its place. The time must not
+// grow with the square of their number: all tablets of the node wait meanwhile.
+func TestManyKeysBeforeARange(t *testing.T) {
+	const keys = 300_000
+	var ops []kv.Op
+	for i := range keys {
+		ops = append(ops, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "%c%d", 'a'+i%3, i), Value: []byte("v")})
+	}
+	ops = append(ops, kv.Op{Kind: kv.DeleteRange, Key: []byte("b"), Value: []byte("c")})
+	l := new(memtable)
+	l.apply(ops, 1, 0)
+	for i := range ops[:keys] {
+		value, ok := l.get(ops[i].Key, now)
+		if !ok || (value == nil) != (i%3 == 1) {
+			t.Fatalf("key %s has the value %q, known: %v", ops[i].Key, value, ok)
+		}
+	}
+}
+
+// A large collection is deleted soon after its creation. All clients of the node wait for the Write, so it must not remove the
+// elements from memory one by one.
+func TestALargeRangeIsHidden(t *testing.T) {
+	dir := t.TempDir()
+	s, err := Open(Config{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	apply := func(ops ...kv.Op) {
+		t.Helper()
+		p, err := s.Apply(&kv.Write{State: ops}, true)
+		if err = errors.Join(err, p.Wait()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const keys = 2 * maxRemoved
+	var ops []kv.Op
+	for i := range keys { // not in their order, because a run is never changed
+		ops = append(ops, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "a%06d", keys-1-i), Value: []byte("v")})
+	}
+	apply(ops...)
+	before := (*s.memtables.Load())[0]
+	size := before.bytes.Load()
+	apply(kv.Op{Kind: kv.DeleteRange, Key: []byte("a"), Value: []byte("b")}, kv.Op{Kind: kv.Set, Key: []byte("a000007"), Value: []byte("new")})
+	if before.bytes.Load() != size {
+		t.Error("the elements were removed one by one")
+	}
+	for _, when := range []string{"at once", "after a start", "after a checkpoint"} {
+		var found []string
+		if err := s.Scan([]byte("a"), []byte("b"), func(k, v []byte) bool {
+			found = append(found, string(k)+string(v))
+			return true
+		}); err != nil || len(found) != 1 || found[0] != "a000007new" {
+			t.Errorf("%s: %v, %.3q", when, err, found)
+		}
+		if _, err := s.Get([]byte("a000008")); !errors.Is(err, kv.ErrNotFound) {
+			t.Errorf("%s: a deleted key is found: %v", when, err)
+		}
+		if when == "at once" {
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if s, err = Open(Config{Dir: dir}); err != nil {
+				t.Fatal(err)
+			}
+		} else if err := s.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// Short elements take five times as much memory as space in the journal. A client that writes millions of them must not use
+// up the memory of the node before a checkpoint begins.
+func TestMemoryTriggersCheckpoints(t *testing.T) {
+	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), CheckpointBytes: 64 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close() //nolint:errcheck // nothing has to be durable
+	var w kv.Write
+	for i := range 3000 {
+		w.State = append(w.State, setOp(fmt.Sprintf("%04d", i), ""))
+	}
+	if _, err := s.Apply(&w, false); err != nil {
+		t.Fatal(err)
+	}
+	if s.backlog.Load() >= s.cfg.CheckpointBytes || !s.checkpointDue(1) {
+		t.Fatalf("%d bytes in memory and %d in the journal trigger no checkpoint", s.memtables.Load().bytes(), s.backlog.Load())
+	}
+	s.throttle()
+	k := &s.checkpointer
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for s.checkpointDue(1) {
+		k.ended.Wait()
+	}
+}

@@ -1,0 +1,54 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// recover opens the journal and replays the Writes that Pebble does not have. It takes checkpoints during the replay,
+// so that it needs little memory however long the journal is. This matters for a node that was killed because it used
+// too much memory. A crash during the replay is harmless: each checkpoint records where the next replay starts, and the
+// journal is released only after the whole replay.
+func (s *Store) recover() error {
+	after, err := s.checkpointed()
+	if err != nil {
+		return err
+	}
+	secret, err := s.secret()
+	if err != nil {
+		return err
+	}
+	moved := after
+	s.journal, err = s.openJournal(after, secret, func(number uint64, payload []byte) error {
+		if err := s.replay(number, payload); err != nil || !s.checkpointDue(1) {
+			return err
+		}
+		c := s.capture(func() uint64 { return number })
+		moved = number
+		return s.flushCapture(&c)
+	})
+	if err != nil {
+		return err
+	}
+	s.version.Store(s.journal.Last())
+	if moved == after {
+		return nil
+	}
+	return s.journal.Release(moved)
+}
+
+// replay applies a Write from the journal.
+func (s *Store) replay(number uint64, payload []byte) error {
+	w, err := decodeWrite(payload)
+	if err != nil {
+		return err
+	}
+	defer s.unstage()
+	if err := s.stage(w.Log); err != nil {
+		return fmt.Errorf("%w: %w", kv.ErrCorrupt, err)
+	}
+	s.absorb(w, number)
+	s.backlog.Add(int64(len(payload)))
+	return nil
+}

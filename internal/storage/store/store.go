@@ -1,0 +1,477 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/journal"
+)
+
+// Store is the disk of one node. Open returns one.
+type Store struct {
+	cfg         Config
+	db          *pebble.DB
+	blocks      *pebble.Cache
+	lock        *pebble.Lock
+	valueCache  *valueCache
+	minRun      int // defaultMinRun; tests lower it
+	lookup      lookup
+	reads       activeReads
+	firstBytes  firstBytes
+	bareFS      vfs.FS // cfg.FS before it was wrapped
+	ballast     ballast
+	dirIdentity dirIdentity
+	damage      damage
+	// longReads is a semaphore for reads of long values from tables.
+	longReads chan struct{}
+
+	journal      *journal.Journal
+	checkpointer checkpointer
+	// memtables holds the state changes that are not yet in Pebble, newest first. Apply changes the first memtable. The
+	// list is replaced under applyMu.
+	memtables atomic.Pointer[memtables]
+	// backlog is the size of the journal records that are not yet in Pebble, in bytes.
+	backlog atomic.Int64
+
+	failure  atomic.Pointer[failure]
+	failOnce sync.Once
+	// wedged is closed, once, when Pebble panicked. Pebble may hold its locks forever, so even its Close must not be
+	// called.
+	wedged    chan struct{}
+	wedgeOnce sync.Once
+	stuck     chan error    // capacity 1: the error that ended a goroutine of Pebble; other calls may wait for it forever
+	failed    chan struct{} // closed, once, when failure is set
+	closing   chan struct{} // closed, once, before Pebble is closed
+	closeOnce sync.Once
+	// opened is set when Open succeeds. Before that, Open itself returns the errors.
+	opened atomic.Bool
+	counts counts
+
+	applyMu sync.Mutex
+	// closed and the scratch slices are guarded by applyMu.
+	closed  bool
+	staged  []*group
+	effects []kv.Effect
+
+	groupMu sync.RWMutex
+	// groups is guarded by groupMu. The staged fields of a group are guarded by applyMu.
+	groups map[uint32]*group
+
+	// version is the number of the last Write that is completely visible.
+	version atomic.Uint64
+	// pebbleVersion is the number of the last Write that Pebble may contain.
+	pebbleVersion atomic.Uint64
+	pins          pins
+
+	snapMu    sync.Mutex
+	snapshots map[*snapshot]struct{}
+}
+
+var _ kv.Store = (*Store)(nil)
+
+// maxScratch is the maximum length of a scratch slice that is kept for the next Write.
+const maxScratch = 8192
+
+// Get implements kv.Reader.
+func (s *Store) Get(key []byte) ([]byte, error) {
+	if s.reads.closed() {
+		return nil, kv.ErrClosed
+	}
+	if value, ok := s.memtables.Load().get(key, now); ok {
+		if value == nil {
+			return nil, kv.ErrNotFound
+		}
+		return value, nil
+	}
+	return s.getFlushed(key)
+}
+
+// Version implements kv.Store.
+func (s *Store) Version() uint64 { return s.version.Load() }
+
+// GetAt implements kv.Store. Pebble and its cache contain no Write later than pebbleVersion, so GetAt reads
+// pebbleVersion after them.
+func (s *Store) GetAt(version uint64, key []byte) ([]byte, error) {
+	if s.reads.closed() {
+		return nil, kv.ErrClosed
+	}
+	value, ok, err := s.memtables.Load().getAt(version, key)
+	if err != nil {
+		return nil, err
+	}
+	if ok {
+		if value == nil {
+			return nil, kv.ErrNotFound
+		}
+		return value, nil
+	}
+	value, err = s.getFlushed(key)
+	if s.pebbleVersion.Load() > version {
+		return nil, kv.ErrStaleVersion
+	}
+	return value, err
+}
+
+// getFlushed returns the value of a key from the cache or from Pebble.
+func (s *Store) getFlushed(key []byte) ([]byte, error) {
+	value, t, ok := s.valueCache.get(key)
+	if ok {
+		return value, nil
+	}
+	if !s.reads.enter() {
+		return nil, kv.ErrClosed
+	}
+	defer s.reads.leave()
+	if s.valueCache.maybeLong(t.hash) {
+		// Limit parallel reads of long values. Each needs memory for a block of the table and for the value, before the
+		// server can account for it. After waiting, look into the cache again: another read may have loaded the same
+		// value.
+		s.longReads <- struct{}{}
+		defer func() { <-s.longReads }()
+		if value, t, ok = s.valueCache.get(key); ok {
+			return value, nil
+		}
+	}
+	value, err := s.lookup.get(s.db, key)
+	if err == nil {
+		s.valueCache.insert(t, key, value)
+	}
+	return value, err
+}
+
+// Scan implements kv.Reader. fn may read the store and apply Writes, but must not close it.
+func (s *Store) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(nil, ascending, lower, upper, fn)
+}
+
+// Descend implements kv.Reader.
+func (s *Store) Descend(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(nil, descending, lower, upper, fn)
+}
+
+// ScanAt implements kv.Store.
+func (s *Store) ScanAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(&version, ascending, lower, upper, fn)
+}
+
+// DescendAt implements kv.Store.
+func (s *Store) DescendAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(&version, descending, lower, upper, fn)
+}
+
+// scan reads the state after the last Write. If version is not nil and there is a later Write, it returns
+// kv.ErrStaleVersion.
+func (s *Store) scan(version *uint64, d direction, lower, upper []byte, fn func(key, value []byte) bool) error {
+	if !s.reads.enter() {
+		return kv.ErrClosed
+	}
+	defer s.reads.leave()
+	if !s.firstBytes.mayContain(lower, upper) {
+		return nil
+	}
+	s.applyMu.Lock()
+	number := s.journal.Last()
+	if version != nil && number != *version {
+		s.applyMu.Unlock()
+		return kv.ErrStaleVersion
+	}
+	s.pins.add(number)
+	defer s.pins.remove(number)
+	above := s.memtables.Load().between(d, lower, upper, number)
+	it, err := newIter(s.db, lower, upper)
+	s.applyMu.Unlock()
+	if err != nil {
+		return err
+	}
+	return scan(d, above, it, fn)
+}
+
+// Snapshot implements kv.Store. An open snapshot keeps overwritten values alive, so close it soon.
+func (s *Store) Snapshot() (kv.Snapshot, error) {
+	if !s.reads.enter() {
+		return nil, kv.ErrClosed
+	}
+	defer s.reads.leave()
+	if s.isWedged() {
+		return nil, s.Err()
+	}
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	// Read the memtables before taking Pebble's snapshot. If a checkpoint ends in between, its changes are in both. In the
+	// opposite order they could be in neither.
+	snap := &snapshot{store: s, above: *s.memtables.Load(), number: s.journal.Last()}
+	snap.snap = s.db.NewSnapshot()
+	s.pins.add(snap.number)
+	s.snapMu.Lock()
+	s.snapshots[snap] = struct{}{}
+	s.snapMu.Unlock()
+	return snap, nil
+}
+
+// Close implements kv.Store. It waits for running reads and makes all applied Writes durable. It takes no checkpoint:
+// the next Open replays the journal. If the store has failed, Close returns the cause. Further calls do nothing.
+func (s *Store) Close() error {
+	s.reads.close()
+	s.applyMu.Lock()
+	closed := s.closed
+	s.closed = true
+	s.applyMu.Unlock()
+	if closed {
+		return nil
+	}
+	s.closeOnce.Do(func() { close(s.closing) })
+	s.checkpointer.close(s.wedged)
+	if s.isWedged() {
+		return s.Err()
+	}
+	var errs []error
+	if err := s.journal.Close(); err != nil && s.Err() == nil {
+		errs = append(errs, err)
+	}
+	errs = append(errs, s.closeSnapshots())
+	if err := guard(s.db.Close); err != nil && s.Err() == nil {
+		errs = append(errs, fmt.Errorf("close store %s: %w", s.cfg.Dir, err))
+	}
+	if s.isWedged() { // Pebble failed during Close: the directory stays locked
+		return s.Err()
+	}
+	s.blocks.Unref()
+	errs = append(errs, s.dirIdentity.close())
+	if err := s.lock.Close(); err != nil {
+		errs = append(errs, fmt.Errorf("unlock store %s: %w", s.cfg.Dir, err))
+	}
+	if err := s.Err(); err != nil {
+		return err
+	}
+	return errors.Join(errs...)
+}
+
+func (s *Store) closeSnapshots() error {
+	s.snapMu.Lock()
+	defer s.snapMu.Unlock()
+	var errs []error
+	for snap := range s.snapshots {
+		errs = append(errs, snap.snap.Close())
+		delete(s.snapshots, snap)
+	}
+	return errors.Join(errs...)
+}
+
+// snapshot is a kv.Snapshot. It bypasses the cache of values, which holds only the latest ones.
+type snapshot struct {
+	store  *Store
+	above  memtables
+	number uint64 // number of the last Write that it shows
+	snap   *pebble.Snapshot
+}
+
+func (r *snapshot) Get(key []byte) ([]byte, error) {
+	if !r.enter() {
+		return nil, kv.ErrClosed
+	}
+	defer r.store.reads.leave()
+	if value, ok := r.above.get(key, r.number); ok {
+		if value == nil {
+			return nil, kv.ErrNotFound
+		}
+		return value, nil
+	}
+	return get(r.snap, key)
+}
+
+func (r *snapshot) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return r.scan(ascending, lower, upper, fn)
+}
+
+func (r *snapshot) Descend(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return r.scan(descending, lower, upper, fn)
+}
+
+func (r *snapshot) scan(d direction, lower, upper []byte, fn func(key, value []byte) bool) error {
+	if !r.enter() {
+		return kv.ErrClosed
+	}
+	defer r.store.reads.leave()
+	if !r.store.firstBytes.mayContain(lower, upper) {
+		return nil
+	}
+	it, err := newIter(r.snap, lower, upper)
+	if err != nil {
+		return err
+	}
+	return scan(d, r.above.between(d, lower, upper, r.number), it, fn)
+}
+
+// enter registers a read. It returns false if the store or the snapshot is closed.
+func (r *snapshot) enter() bool {
+	if !r.store.reads.enter() {
+		return false
+	}
+	r.store.snapMu.Lock()
+	_, open := r.store.snapshots[r]
+	r.store.snapMu.Unlock()
+	if !open {
+		r.store.reads.leave()
+	}
+	return open
+}
+
+// Close implements kv.Snapshot. It must not be called during a read of the snapshot. Further calls do nothing.
+func (r *snapshot) Close() error {
+	r.store.snapMu.Lock()
+	defer r.store.snapMu.Unlock()
+	if _, open := r.store.snapshots[r]; !open {
+		return nil
+	}
+	delete(r.store.snapshots, r)
+	r.store.pins.remove(r.number)
+	if r.store.isWedged() {
+		return nil // released when the process ends
+	}
+	return r.snap.Close()
+}
+
+// keyBuffers holds buffers for keys with their prefix.
+var keyBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func get(r pebble.Reader, key []byte) ([]byte, error) {
+	buf := keyBuffers.Get().(*[]byte)
+	*buf = append(append((*buf)[:0], statePrefix), key...)
+	stored, closer, err := r.Get(*buf)
+	keyBuffers.Put(buf)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, kv.ErrNotFound
+	}
+	if err != nil {
+		return nil, readError("get", err)
+	}
+	value := make([]byte, len(stored))
+	copy(value, stored)
+	return value, closer.Close()
+}
+
+// newIter returns an iterator over the state in [lower, upper), or nil if the range is empty.
+func newIter(r pebble.Reader, lower, upper []byte) (*pebble.Iterator, error) {
+	if len(upper) > 0 && bytes.Compare(lower, upper) >= 0 {
+		return nil, nil
+	}
+	end := []byte{stateEnd}
+	if len(upper) > 0 {
+		end = stateKey(upper)
+	}
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: stateKey(lower), UpperBound: end})
+	if err != nil {
+		return nil, readError("scan", err)
+	}
+	return it, nil
+}
+
+// direction is the order of a scan.
+type direction bool
+
+const (
+	ascending  direction = false
+	descending direction = true
+)
+
+// before reports whether a scan in this direction reads a before b.
+func (d direction) before(a, b string) bool {
+	if d == descending {
+		return a > b
+	}
+	return a < b
+}
+
+// maxHidden is the number of deleted keys after which a scan looks for the end of the deleted range. That takes longer than a few
+// steps, but the range of a deleted collection may have millions of keys.
+const maxHidden = 16
+
+// scan merges the keys of it with the changes above it, calls fn for each in order, and closes it.
+func scan(d direction, above *changes, it *pebble.Iterator, fn func(key, value []byte) bool) (err error) {
+	if it == nil {
+		return nil
+	}
+	defer func() {
+		if closeErr := it.Close(); closeErr != nil && err == nil {
+			err = readError("scan", closeErr)
+		}
+	}()
+	changed, value, there := above.next()
+	first, next := it.First, it.Next
+	if d == descending {
+		first, next = it.Last, it.Prev
+	}
+	hidden := 0 // keys of Pebble in a row that a deleted range hides
+	for ok := first(); ok; ok = next() {
+		if hidden >= maxHidden && d == ascending {
+			if end, hides := above.hiddenUntil(it.Key()[1:]); hides && !it.SeekGE(stateKey([]byte(end))) {
+				break
+			}
+			hidden = 0
+		}
+		key := it.Key()[1:]
+		for ; there && d.before(changed, string(key)); changed, value, there = above.next() {
+			if value != nil && !fn(bytesOf(changed), value) {
+				return nil
+			}
+		}
+		if there && changed == string(key) {
+			continue
+		}
+		if above.hides(key) {
+			hidden++
+			continue
+		}
+		hidden = 0
+		stored, err := it.ValueAndErr()
+		if err != nil {
+			return readError("scan", err)
+		}
+		if !fn(key, stored) {
+			return nil
+		}
+	}
+	if it.Error() != nil {
+		return nil // Close returns the error of the iterator
+	}
+	for ; there; changed, value, there = above.next() {
+		if value != nil && !fn(bytesOf(changed), value) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// bytesOf returns the bytes of a string, which must not be modified.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+func stateKey(key []byte) []byte {
+	return append(append(make([]byte, 0, 1+len(key)), statePrefix), key...)
+}
+
+// readError wraps an error of a read from Pebble. It adds kv.ErrCorrupt if the error means damage.
+func readError(action string, err error) error {
+	if pebble.IsCorruptionError(err) {
+		return fmt.Errorf("store: %s: %w: %w", action, kv.ErrCorrupt, firstLine{err})
+	}
+	return fmt.Errorf("store: %s: %w", action, err)
+}
+
+// firstLine is an error without the additional lines that Pebble appends, because clients get it in a reply of one
+// line.
+type firstLine struct{ error }
+
+func (e firstLine) Error() string {
+	text, _, _ := strings.Cut(e.error.Error(), "\n")
+	return text
+}
+
+func (e firstLine) Unwrap() error { return e.error }
