@@ -98,7 +98,8 @@ var layout = map[string]struct {
 		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime wire`,
 	},
 
-	"internal/front/server":  {shell, "admin command jointoken policy pubsub record request resp script slot"},
+	"internal/front/budget":  {shell, ""},
+	"internal/front/server":  {shell, "admin budget command jointoken policy pubsub record request resp script slot"},
 	"internal/front/console": {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},

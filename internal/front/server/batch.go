@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -31,8 +32,8 @@ type batch struct {
 	slots    *slot.Map       // for the whole plan
 	policies policy.Policies // for the whole plan
 	srv      *Server
-	replies  *budget
-	claim    *claim // of the session
+	replies  *budget.Budget
+	claim    *budget.Claim // of the session
 	stopping <-chan struct{}
 
 	calls []call
@@ -56,15 +57,15 @@ type batch struct {
 	inline, merged []byte
 	mark           int // start of the current call's reply in inline
 	out            []byte
-	largest        int         // longest reply of the batch
-	held           int         // bytes of replies in memory, with the values that they refer to
-	limit          int         // no new requests while held is above it, except for the reply that is due
-	reserved       int         // bytes reserved for held; see replies.go
-	prepaid        int         // part of reserved that is for one particular reply
-	missing        int         // size of the reply that found no memory; 0 if there is none
-	missingValue   wantedValue // value of that reply, if it refers to one
-	caching        *caching    // of a session that is not told of its own changes, or nil
-	requests       int         // submitted
+	largest        int           // longest reply of the batch
+	held           int           // bytes of replies in memory, with the values that they refer to
+	limit          int           // no new requests while held is above it, except for the reply that is due
+	reserved       int           // bytes reserved for held; see replies.go
+	prepaid        int           // part of reserved that is for one particular reply
+	missing        int           // size of the reply that found no memory; 0 if there is none
+	missingValue   budget.Wanted // value of that reply, if it refers to one
+	caching        *caching      // of a session that is not told of its own changes, or nil
+	requests       int           // submitted
 	reads          readCount
 	failed         bool // a request ended without replies
 

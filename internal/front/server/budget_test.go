@@ -243,7 +243,7 @@ func TestAPipelineDoesNotWaitForLargerParts(t *testing.T) {
 		}
 		slow := newSession(s, &scriptConn{}, 1)
 		slow.reserve(1 << 20)
-		slow.receiving.passive.Store(true)
+		slow.receiving.StayPassive()
 		conn := &scriptConn{script: []byte(strings.Repeat("PING\r\n", 50_000)), left: 1}
 		c := newSession(s, conn, 2)
 		c.rd.Waiting = func() int { return len(conn.script) - conn.at }
@@ -263,12 +263,12 @@ func TestAClosedConnectionDoesNotWaitForMemory(t *testing.T) {
 			s.patient().send([]byte(fmt.Sprintf("GET long:%d\r\n", i)))
 		}
 		synctest.Wait()
-		s.replies.mu.Lock()
-		waiting := len(s.replies.queue)
-		for _, w := range s.replies.queue {
-			go w.claim.drop(0)
+		waiting := s.Metrics().Waiting
+		for _, c := range s.all() {
+			if !c.writing { // the others hold the memory
+				c.sending.Drop(0)
+			}
 		}
-		s.replies.mu.Unlock()
 		synctest.Wait()
 		if m := s.Metrics(); waiting == 0 || m.Waiting != 0 {
 			t.Errorf("%d of %d connections wait", m.Waiting, waiting)

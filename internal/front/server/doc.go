@@ -69,7 +69,7 @@
 //
 // Serve runs on the goroutine of its caller. Each session has one goroutine, and Close waits for it. The session waits
 // for the goroutine that sends its messages. At most one more goroutine counts the keys for INFO. Lock order:
-// keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, budget.mu,
+// keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, Budget.mu,
 // loginThrottle.mu, slowlog.mu, spikes.mu and password.checking are leaves: no other lock is taken under them. No lock is
 // held during a call of Backend, except for topologyCache.mu.
 package server

@@ -54,10 +54,10 @@ func FuzzSession(f *testing.F) {
 				t.Fatalf("%q was answered %q: %v", in, conn.out.Bytes(), err)
 			}
 		}
-		if n, _ := s.input.usage(); n != 0 {
+		if n, _ := s.input.Usage(); n != 0 {
 			t.Fatalf("%d bytes of input were never given back", n)
 		}
-		if n, _ := s.replies.usage(); n != 0 {
+		if n, _ := s.replies.Usage(); n != 0 {
 			t.Fatalf("%d bytes of replies were never given back", n)
 		}
 	})

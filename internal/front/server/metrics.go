@@ -133,8 +133,8 @@ func (s *Server) Metrics() Metrics {
 	s.mu.Lock()
 	connections, strangers := len(s.sessions), s.unauthenticated.Len()
 	s.mu.Unlock()
-	input, inputWaits := s.input.usage()
-	replies, repliesWait := s.replies.usage()
+	input, inputWaits := s.input.Usage()
+	replies, repliesWait := s.replies.Usage()
 	c := &s.counted
 	m := Metrics{
 		Connections: connections, MaxConnections: s.cfg.MaxClients,

@@ -3,6 +3,8 @@ package server
 import (
 	"sync"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/budget"
 )
 
 // outbox holds the messages that a client has not requested, such as those of a channel, until they are sent. Any
@@ -13,7 +15,7 @@ import (
 // meanwhile are sent afterwards, so no message lies within a reply. While the session does not write, the couriers send
 // the messages.
 type outbox struct {
-	claim claim // share of Server.replies, for the messages beyond freeReplies
+	claim budget.Claim // share of Server.replies, for the messages beyond freeReplies
 
 	mu     sync.Mutex
 	queue  []queuedMessage // guarded by mu
@@ -68,15 +70,15 @@ func (c *session) enqueue(m *message) (idle, crowded bool) {
 
 // add appends a message to the queue, or returns false if the client is too far behind. If at most one message is on
 // its way to the client, it gets the next one in any case. o.mu is held.
-func (o *outbox) add(m *message, replies *budget, limit int) bool {
+func (o *outbox) add(m *message, replies *budget.Budget, limit int) bool {
 	size := len(m.encoded)
 	lent := o.bytes+size > freeReplies
 	switch {
 	case !lent:
 	case len(o.queue) == 0:
-		replies.force(&o.claim, int64(size))
-		replies.lend(&o.claim, m.encoded, true)
-	case o.bytes+size > limit || !replies.lend(&o.claim, m.encoded, false):
+		replies.Force(&o.claim, int64(size))
+		replies.Lend(&o.claim, m.encoded, true)
+	case o.bytes+size > limit || !replies.Lend(&o.claim, m.encoded, false):
 		return false
 	}
 	o.queue = append(o.queue, queuedMessage{m, lent})
@@ -108,10 +110,10 @@ func (o *outbox) keep(some []queuedMessage) {
 }
 
 // release frees the memory of messages that were taken.
-func (o *outbox) release(some []queuedMessage, replies *budget) {
+func (o *outbox) release(some []queuedMessage, replies *budget.Budget) {
 	for _, m := range some {
 		if m.lent {
-			replies.giveValue(&o.claim, m.encoded)
+			replies.GiveValue(&o.claim, m.encoded)
 		}
 	}
 	clear(some)
@@ -153,7 +155,7 @@ func (c *session) finishSending(some []queuedMessage, parts ...[]byte) {
 }
 
 // close drops all messages, now and in the future.
-func (o *outbox) close(replies *budget) {
+func (o *outbox) close(replies *budget.Budget) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.closed = true
@@ -247,8 +249,8 @@ func (c *session) write(p []byte) error {
 	if len(p) == 0 {
 		return nil
 	}
-	c.sending.setPassive(true)
-	defer c.sending.setPassive(false)
+	c.sending.SetPassive(true)
+	defer c.sending.SetPassive(false)
 	c.beginWriting()
 	return c.send(p)
 }

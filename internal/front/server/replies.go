@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -20,8 +21,8 @@ func (b *batch) reserve(reply int, value []byte, forced bool) bool {
 	if value != nil {
 		size := len(value)
 		paid := b.prepaid == size
-		if !b.replies.lend(b.claim, value, paid) {
-			b.missing, b.missingValue = size, wanted(value)
+		if !b.replies.Lend(b.claim, value, paid) {
+			b.missing, b.missingValue = size, budget.Want(value)
 			return false
 		}
 		if paid {
@@ -34,9 +35,9 @@ func (b *batch) reserve(reply int, value []byte, forced bool) bool {
 	if missing := b.held + reply - b.reserved; missing > 0 {
 		n := int64(max(missing, freeReplies))
 		if forced || value != nil || b.prepaid >= reply { // the reserved size, or little more
-			b.replies.force(b.claim, n)
-		} else if !b.replies.take(b.claim, n) {
-			b.missing, b.missingValue = reply, wantedValue{}
+			b.replies.Force(b.claim, n)
+		} else if !b.replies.Take(b.claim, n) {
+			b.missing, b.missingValue = reply, budget.Wanted{}
 			return false
 		}
 		b.reserved += int(n)
@@ -51,17 +52,17 @@ func (b *batch) reserve(reply int, value []byte, forced bool) bool {
 // awaitMemory waits for memory for the reply that found none. If that fails, the run fails with TRYAGAIN.
 func (b *batch) awaitMemory(r *run) {
 	if b.prepaid > 0 {
-		b.replies.give(b.claim, int64(b.prepaid)) // the value has changed its length since
+		b.replies.Give(b.claim, int64(b.prepaid)) // the value has changed its length since
 		b.reserved -= b.prepaid
 		b.prepaid = 0
 	}
 	n := b.missing
 	b.missing = 0
-	granted, ok := b.replies.wait(b.claim, int64(n), b.missingValue, b.stopping)
-	b.missingValue = wantedValue{}
+	granted, ok := b.replies.Wait(b.claim, int64(n), b.missingValue, b.stopping)
+	b.missingValue = budget.Wanted{}
 	if !ok {
 		r.Failure = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf(
-			"no memory for a reply of %d bytes: others take up the %d bytes that there are for replies", n, b.replies.limit)}
+			"no memory for a reply of %d bytes: others take up the %d bytes that there are for replies", n, b.replies.Limit())}
 		b.failed = true
 		return
 	}
@@ -73,12 +74,12 @@ func (b *batch) awaitMemory(r *run) {
 func (b *batch) release(reply int, value []byte) {
 	b.held -= reply
 	if value != nil {
-		b.replies.giveValue(b.claim, value)
+		b.replies.GiveValue(b.claim, value)
 		b.held -= len(value)
 		b.reserved -= len(value)
 	}
 	if spare := b.reserved - max(b.held, 0) - freeReplies; spare >= chunk/4 {
-		b.replies.give(b.claim, int64(spare))
+		b.replies.Give(b.claim, int64(spare))
 		b.reserved -= spare
 		b.prepaid = 0
 	}
@@ -88,7 +89,7 @@ func (b *batch) release(reply int, value []byte) {
 func (b *batch) releaseValues(r *run) {
 	for _, value := range r.values {
 		if value != nil {
-			b.replies.giveValue(b.claim, value)
+			b.replies.GiveValue(b.claim, value)
 			b.reserved -= len(value)
 		}
 	}
@@ -98,7 +99,7 @@ func (b *batch) releaseValues(r *run) {
 // releaseRest frees all remaining memory of the batch. releaseValues must have been called for each run.
 func (b *batch) releaseRest() {
 	if spare := b.reserved - freeReplies; spare > 0 {
-		b.replies.give(b.claim, int64(spare))
+		b.replies.Give(b.claim, int64(spare))
 	}
 	b.reserved, b.held, b.prepaid, b.missing = freeReplies, 0, 0, 0
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -37,8 +38,8 @@ type Server struct {
 	stop     context.CancelFunc
 
 	nextID        atomic.Int64
-	input         *budget // memory of input buffers, without the free part of each connection
-	replies       *budget // memory of unsent replies, without the free part of each connection
+	input         *budget.Budget // memory of input buffers, without the free part of each connection
+	replies       *budget.Budget // memory of unsent replies, without the free part of each connection
 	counted       counters
 	errors        errorCounts
 	keys          keyCountCache
@@ -77,7 +78,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, backend: backend, started: cfg.Now(),
-		own: ownPassword(cfg.Password), input: newBudget(cfg.MaxInput), replies: newBudget(cfg.MaxReplies),
+		own: ownPassword(cfg.Password), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
 	}

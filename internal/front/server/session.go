@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -71,8 +72,8 @@ type session struct {
 	last                    atomic.Pointer[entry]
 	queued                  atomic.Int64 // number of commands since MULTI; -1 without a transaction
 	monitoring, killed      atomic.Bool
-	renewDeadline           atomic.Bool // the next timeout of a read only renews the deadline
-	receiving, sending      claim       // shares of Server.input and Server.replies
+	renewDeadline           atomic.Bool  // the next timeout of a read only renews the deadline
+	receiving, sending      budget.Claim // shares of Server.input and Server.replies
 
 	blocked atomic.Pointer[blocked] // not nil while the session waits for data or replicas
 
@@ -99,21 +100,21 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 	c.rd = resp.NewReader(conn, s.cfg.limits(c.authenticated))
 	c.rd.Reserve = c.reserve
 	c.rd.Spare = func(n int) bool {
-		ok := s.input.take(&c.receiving, int64(n))
-		c.receiving.setPassive(true)
+		ok := s.input.Take(&c.receiving, int64(n))
+		c.receiving.SetPassive(true)
 		return ok
 	}
 	c.rd.Waiting = func() int { return readableBytes(conn) }
-	c.receiving = claim{from: c.from, gone: c.disconnected, transferred: &c.in, drop: func(held int64) {
+	c.receiving = budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.in, Drop: func(held int64) {
 		c.dropSlow(&s.counted.slowCommands, "its command", held, s.input)
 	}}
-	c.sending = claim{from: c.from, gone: c.disconnected, transferred: &c.out, drop: func(held int64) {
+	c.sending = budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.out, Drop: func(held int64) {
 		c.dropSlow(&s.counted.slow, "its replies", held, s.replies)
 	}}
-	c.outbox.claim = claim{from: c.from, gone: c.disconnected, transferred: &c.out, drop: func(held int64) {
+	c.outbox.claim = budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.out, Drop: func(held int64) {
 		c.dropSlow(&s.counted.slow, "its messages", held, s.replies)
 	}}
-	c.outbox.claim.passive.Store(true) // messages wait for nothing but the client
+	c.outbox.claim.StayPassive() // messages wait for nothing but the client
 	return c
 }
 
@@ -121,22 +122,22 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 // false if there is no memory.
 func (c *session) reserve(n int) bool {
 	if n > 0 {
-		_, ok := c.srv.input.wait(&c.receiving, int64(n), wantedValue{}, c.srv.stopping.Done())
-		c.receiving.setPassive(true) // Fill goes on to wait for the client
+		_, ok := c.srv.input.Wait(&c.receiving, int64(n), budget.Wanted{}, c.srv.stopping.Done())
+		c.receiving.SetPassive(true) // Fill goes on to wait for the client
 		return ok
 	}
-	c.srv.input.give(&c.receiving, int64(-n))
+	c.srv.input.Give(&c.receiving, int64(-n))
 	return true
 }
 
 // dropSlow closes the connection because its client is slow and other connections wait for its memory.
-func (c *session) dropSlow(count *atomic.Uint64, what string, held int64, b *budget) {
+func (c *session) dropSlow(count *atomic.Uint64, what string, held int64, b *budget.Budget) {
 	if c.killed.Swap(true) {
 		return
 	}
 	count.Add(1)
 	c.srv.cfg.Log.Warn("closed a connection whose client is too slow, because others wait for memory", "client", c.addr,
-		"slow_with", what, "held_bytes", held, "limit_bytes", b.limit)
+		"slow_with", what, "held_bytes", held, "limit_bytes", b.Limit())
 	c.disconnect()
 }
 
@@ -169,9 +170,9 @@ func (c *session) serve() {
 			failure = resp.ErrMemory
 			break
 		}
-		c.receiving.setPassive(true)
+		c.receiving.SetPassive(true)
 		failure = c.rd.Fill()
-		c.receiving.setPassive(false)
+		c.receiving.SetPassive(false)
 		if failure != nil && c.dropObsoleteDeadline(failure) {
 			failure = nil
 			continue

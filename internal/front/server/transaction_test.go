@@ -155,20 +155,20 @@ func TestQueuedCommandsAreBounded(t *testing.T) {
 		c.want(`"QUEUED"`, "SET", "a", value)
 	}
 	c.want(`"QUEUED"`, "GET", "a") // the session has waited for this command, and has taken the memory before
-	if used, _ := s.input.usage(); used < 160_000 {
+	if used, _ := s.input.Usage(); used < 160_000 {
 		t.Errorf("180,000 bytes are queued, and %d count", used)
 	}
 	c.want("(error) ERR the transaction takes more than 196608 bytes", "SET", "a", value)
 	c.want(`"QUEUED"`, "SET", "a", value)
 	c.want("(error) EXECABORT Transaction discarded because of previous errors.", "EXEC")
 	c.do("PING") // the session has waited for this command, and has returned the memory before
-	if used, _ := s.input.usage(); used != 0 {
+	if used, _ := s.input.Usage(); used != 0 {
 		t.Errorf("%d bytes are still in use after the transaction", used)
 	}
 	c.want(`"OK"`, append([]string{"WATCH"}, slices.Repeat([]string{"a"}, 1000)...)...)
 	c.do("UNWATCH")
 	c.do("PING")
-	if used, _ := s.input.usage(); used != 0 {
+	if used, _ := s.input.Usage(); used != 0 {
 		t.Errorf("%d bytes are still in use after UNWATCH", used)
 	}
 }

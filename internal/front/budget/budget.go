@@ -1,4 +1,16 @@
-package server
+// Package budget limits the memory that all connections together use, for incoming commands or for replies not yet sent.
+//
+// A connection waits while there is not enough memory. The client address that holds the least memory is served first,
+// so that one address with many connections cannot starve others; among equals, the first to arrive is served first.
+// Meanwhile, clients slower than minRate are disconnected until there is enough memory, the slowest first, and among
+// equally slow ones the one that holds the most.
+//
+// If all connections that hold memory wait for more, the next in line gets it beyond the limit, which prevents a
+// deadlock. Until this connection has released its memory, no other one gets any beyond the limit. So the bound is the
+// limit plus one command or reply.
+//
+// Any goroutine may use a Budget. Its lock is a leaf: Claim.Drop is called without it.
+package budget
 
 import (
 	"cmp"
@@ -20,50 +32,41 @@ const (
 	memoryTimeout = 30 * time.Second
 )
 
-// budget limits the memory that all connections together use, for incoming commands or for replies not yet sent.
-//
-// A connection waits while there is not enough memory. The client address that holds the least memory is served first,
-// so that one address with many connections cannot starve others; among equals, the first to arrive is served first.
-// Meanwhile, clients slower than minRate are disconnected until there is enough memory, the slowest first, and among
-// equally slow ones the one that holds the most.
-//
-// If all connections that hold memory wait for more, the next in line gets it beyond the limit, which prevents a
-// deadlock. Until this connection has released its memory, no other one gets any beyond the limit. So the bound is the
-// limit plus one command or reply.
-type budget struct {
+// Budget is an amount of memory that connections share.
+type Budget struct {
 	limit int64
 
 	mu     sync.Mutex
 	used   int64                  // guarded by mu
-	claims map[*claim]struct{}    // guarded by mu: the connections that hold memory
+	claims map[*Claim]struct{}    // guarded by mu: the connections that hold memory
 	queue  []*waiter              // guarded by mu
 	values map[valueID]int        // guarded by mu: connections that refer to a value, which counts once
 	holds  map[netip.Prefix]int64 // guarded by mu: bytes held, by client address
-	beyond *claim                 // guarded by mu: the connection that may exceed the limit, if any
+	beyond *Claim                 // guarded by mu: the connection that may exceed the limit, if any
 }
 
-// claim is the share of a budget that one connection holds.
-type claim struct {
-	from netip.Prefix    // the client's address
-	gone <-chan struct{} // closed when the connection is
-	// transferred counts the bytes that the client has sent or received.
-	transferred *atomic.Int64
-	// drop closes the connection because its client is too slow. It must not block.
-	drop func(held int64)
+// Claim is the share of a budget that one connection holds.
+type Claim struct {
+	From netip.Prefix    // the client's address
+	Gone <-chan struct{} // closed when the connection is
+	// Transferred counts the bytes that the client has sent or received.
+	Transferred *atomic.Int64
+	// Drop closes the connection because its client is too slow. It must not block.
+	Drop func(held int64)
 	// passive is set while the connection waits for its client. It may have any value while held is 0.
 	passive atomic.Bool
 
-	// Guarded by budget.mu. Other goroutines change held only while the session waits in budget.wait, so the session
+	// Guarded by Budget.mu. Other goroutines change held only while the session waits in Budget.Wait, so the session
 	// may read it without the lock.
 	held             int64
 	waiting, dropped bool
-	seen             int64 // value of transferred at seenAt
+	seen             int64 // value of Transferred at seenAt
 	seenAt           time.Time
 }
 
 type waiter struct {
-	claim *claim
-	value wantedValue // value that the reply refers to, if any; it needs no memory if another connection holds it
+	claim *Claim
+	value Wanted // value that the reply refers to, if any; it needs no memory if another connection holds it
 	n     int64
 	ready chan struct{} // closed when n bytes are granted
 }
@@ -74,27 +77,35 @@ type valueID struct {
 	size  int
 }
 
-// wantedValue identifies a value without keeping it in memory.
-type wantedValue struct {
+// Wanted identifies a value without keeping it in memory.
+type Wanted struct {
 	first weak.Pointer[byte]
 	size  int
 }
 
-func wanted(value []byte) wantedValue { return wantedValue{weak.Make(&value[0]), len(value)} }
+// Want returns the identity of a value, which must not be empty.
+func Want(value []byte) Wanted { return Wanted{weak.Make(&value[0]), len(value)} }
 
-func newBudget(limit int64) *budget {
-	return &budget{limit: limit, claims: map[*claim]struct{}{}, values: map[valueID]int{}, holds: map[netip.Prefix]int64{}}
+// New returns a Budget of limit bytes.
+func New(limit int64) *Budget {
+	return &Budget{limit: limit, claims: map[*Claim]struct{}{}, values: map[valueID]int{}, holds: map[netip.Prefix]int64{}}
 }
 
-// setPassive sets passive if the claim holds memory. Only the session calls it, and it is cheap otherwise.
-func (c *claim) setPassive(yes bool) {
+// SetPassive sets passive if the claim holds memory. Only the session calls it, and it is cheap otherwise.
+func (c *Claim) SetPassive(yes bool) {
 	if c.held > 0 {
 		c.passive.Store(yes)
 	}
 }
 
-// take grants n bytes if they are available and no connection waits. Otherwise it returns false.
-func (b *budget) take(c *claim, n int64) bool {
+// StayPassive marks a claim whose memory waits for nothing but the client.
+func (c *Claim) StayPassive() { c.passive.Store(true) }
+
+// Limit returns the size of the budget in bytes.
+func (b *Budget) Limit() int64 { return b.limit }
+
+// Take grants n bytes if they are available and no connection waits. Otherwise it returns false.
+func (b *Budget) Take(c *Claim, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.queue) > 0 || b.used+n > b.limit {
@@ -104,16 +115,16 @@ func (b *budget) take(c *claim, n int64) bool {
 	return true
 }
 
-// force grants n bytes even beyond the limit, for data that is already in memory.
-func (b *budget) force(c *claim, n int64) {
+// Force grants n bytes even beyond the limit, for data that is already in memory.
+func (b *Budget) Force(c *Claim, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.grant(c, n)
 }
 
-// lend is like take for a value of the store. The value counts once, however many connections refer to it. If paid is
-// true, the memory was granted before, and lend returns it if another connection already holds the value.
-func (b *budget) lend(c *claim, value []byte, paid bool) bool {
+// Lend is like Take for a value of the store. The value counts once, however many connections refer to it. If paid is
+// true, the memory was granted before, and Lend returns it if another connection already holds the value.
+func (b *Budget) Lend(c *Claim, value []byte, paid bool) bool {
 	id, n := valueID{&value[0], len(value)}, int64(len(value))
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -137,8 +148,8 @@ func (b *budget) lend(c *claim, value []byte, paid bool) bool {
 	return true
 }
 
-// giveValue releases a value taken by lend.
-func (b *budget) giveValue(c *claim, value []byte) {
+// GiveValue releases a value taken by Lend.
+func (b *Budget) GiveValue(c *Claim, value []byte) {
 	id, n := valueID{&value[0], len(value)}, int64(len(value))
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -151,8 +162,8 @@ func (b *budget) giveValue(c *claim, value []byte) {
 	b.admit()
 }
 
-// give returns n bytes.
-func (b *budget) give(c *claim, n int64) {
+// Give returns n bytes.
+func (b *Budget) Give(c *Claim, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used -= n
@@ -160,15 +171,15 @@ func (b *budget) give(c *claim, n int64) {
 	b.admit()
 }
 
-func (b *budget) grant(c *claim, n int64) {
+func (b *Budget) grant(c *Claim, n int64) {
 	b.used += n
 	b.hold(c, n)
 }
 
-func (b *budget) hold(c *claim, n int64) {
-	b.holds[c.from] += n
-	if b.holds[c.from] == 0 {
-		delete(b.holds, c.from)
+func (b *Budget) hold(c *Claim, n int64) {
+	b.holds[c.From] += n
+	if b.holds[c.From] == 0 {
+		delete(b.holds, c.From)
 	}
 	c.held += n
 	if c.held > 0 {
@@ -182,11 +193,11 @@ func (b *budget) hold(c *claim, n int64) {
 	}
 }
 
-// wait grants n bytes as soon as they are available. It returns false after memoryTimeout or when the connection or
-// stop is closed. If another connection holds value, it returns immediately and grants nothing, because lend will need
+// Wait grants n bytes as soon as they are available. It returns false after memoryTimeout or when the connection or
+// stop is closed. If another connection holds value, it returns immediately and grants nothing, because Lend will need
 // no memory.
-func (b *budget) wait(c *claim, n int64, value wantedValue, stop <-chan struct{}) (granted int64, ok bool) {
-	if b.take(c, n) {
+func (b *Budget) Wait(c *Claim, n int64, value Wanted, stop <-chan struct{}) (granted int64, ok bool) {
+	if b.Take(c, n) {
 		return n, true
 	}
 	w := &waiter{claim: c, n: n, value: value, ready: make(chan struct{})}
@@ -207,7 +218,7 @@ func (b *budget) wait(c *claim, n int64, value wantedValue, stop <-chan struct{}
 		case <-look.C:
 			continue
 		case <-end.C:
-		case <-c.gone:
+		case <-c.Gone:
 		case <-stop:
 		}
 		ok = b.leave(w)
@@ -216,7 +227,7 @@ func (b *budget) wait(c *claim, n int64, value wantedValue, stop <-chan struct{}
 }
 
 // leave removes w from the queue after a timeout. It returns true if the memory was granted in the meantime.
-func (b *budget) leave(w *waiter) (granted bool) {
+func (b *Budget) leave(w *waiter) (granted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.Index(b.queue, w)
@@ -229,8 +240,8 @@ func (b *budget) leave(w *waiter) (granted bool) {
 	return false
 }
 
-// admit grants memory to waiting connections, in the order described at budget. b.mu is held.
-func (b *budget) admit() {
+// admit grants memory to waiting connections, in the order that the package comment describes. b.mu is held.
+func (b *Budget) admit() {
 	b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {
 		shared := w.value.size > 0 && b.values[valueID{w.value.first.Value(), w.value.size}] > 0
 		if shared {
@@ -242,7 +253,7 @@ func (b *budget) admit() {
 	for len(b.queue) > 0 {
 		next := 0
 		for i, w := range b.queue {
-			if b.holds[w.claim.from] < b.holds[b.queue[next].claim.from] {
+			if b.holds[w.claim.From] < b.holds[b.queue[next].claim.From] {
 				next = i
 			}
 		}
@@ -264,7 +275,7 @@ func (b *budget) admit() {
 }
 
 // deadlocked reports whether all connections that hold memory wait for more. b.mu is held.
-func (b *budget) deadlocked() bool {
+func (b *Budget) deadlocked() bool {
 	for c := range b.claims {
 		if !c.waiting {
 			return false
@@ -274,9 +285,9 @@ func (b *budget) deadlocked() bool {
 }
 
 // dropSlowClients disconnects slow clients. Only the first waiter of the queue does this.
-func (b *budget) dropSlowClients(w *waiter) {
+func (b *Budget) dropSlowClients(w *waiter) {
 	type slow struct {
-		*claim
+		*Claim
 		pace float64
 		held int64
 	}
@@ -292,7 +303,7 @@ func (b *budget) dropSlowClients(w *waiter) {
 		over += w.n
 	}
 	for c := range b.claims {
-		switch moved := c.transferred.Load(); {
+		switch moved := c.Transferred.Load(); {
 		case c.dropped:
 			over -= c.held // will be freed when it closes
 		case c.waiting || !c.passive.Load():
@@ -314,12 +325,12 @@ func (b *budget) dropSlowClients(w *waiter) {
 	}
 	b.mu.Unlock()
 	for _, c := range found[:n] {
-		c.drop(c.held)
+		c.Drop(c.held)
 	}
 }
 
-// usage returns the bytes in use and the number of waiting connections.
-func (b *budget) usage() (used int64, waiting int) {
+// Usage returns the bytes in use and the number of waiting connections.
+func (b *Budget) Usage() (used int64, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.used, len(b.queue)
