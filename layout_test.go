@@ -99,7 +99,8 @@ var layout = map[string]struct {
 	},
 
 	"internal/front/budget":  {shell, ""},
-	"internal/front/server":  {shell, "admin budget command jointoken policy pubsub record request resp script slot"},
+	"internal/front/socket":  {shell, ""},
+	"internal/front/server":  {shell, "admin budget command jointoken policy pubsub record request resp script slot socket"},
 	"internal/front/console": {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},

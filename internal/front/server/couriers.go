@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"runtime"
 	"sync"
+
+	"github.com/quorddb/quord/internal/front/socket"
 )
 
 // roundSize is the number of sessions that a courier takes at a time.
@@ -70,7 +72,7 @@ func (k *couriers) catchUp() {
 
 func (k *couriers) run() {
 	round := make([]*session, roundSize)
-	var w directWriter
+	var w socket.Writer
 	for some := k.take(round); len(some) > 0; some = k.take(round) {
 		for _, c := range some {
 			c.deliver(&w)
@@ -80,7 +82,7 @@ func (k *couriers) run() {
 }
 
 // deliver sends the messages that wait for the client now, without waiting for it.
-func (c *session) deliver(w *directWriter) {
+func (c *session) deliver(w *socket.Writer) {
 	o := &c.outbox
 	o.mu.Lock()
 	if !o.ready { // the session has sent them itself
@@ -92,15 +94,15 @@ func (c *session) deliver(w *directWriter) {
 		some := o.take()
 		o.mu.Unlock()
 		left -= len(some)
-		first, rest := c.textOf(w.buffer[:0], some)
+		first, rest := c.textOf(w.Buffer[:0], some)
 		if rest == nil {
-			w.buffer = first
+			w.Buffer = first
 		}
 		sent := 0
 		if c.raw != nil && c.broken == nil {
-			sent = w.write(c.raw, first)
+			sent = w.Write(c.raw, first)
 			if sent == len(first) {
-				sent += w.write(c.raw, rest)
+				sent += w.Write(c.raw, rest)
 			}
 			c.out.Add(int64(sent))
 			c.srv.counted.bytesOut.Add(uint64(sent))

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -90,7 +91,7 @@ type session struct {
 
 func newSession(s *Server, conn net.Conn, id int64) *session {
 	c := &session{
-		srv: s, conn: conn, raw: rawConn(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.open,
+		srv: s, conn: conn, raw: socket.Raw(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.open,
 		addr: addrOf(conn.RemoteAddr()), laddr: addrOf(conn.LocalAddr()),
 		expect: s.leastReply(), disconnected: make(chan struct{}), from: prefixOf(conn.RemoteAddr()),
 	}
@@ -104,7 +105,7 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 		c.receiving.SetPassive(true)
 		return ok
 	}
-	c.rd.Waiting = func() int { return readableBytes(conn) }
+	c.rd.Waiting = func() int { return socket.Readable(conn) }
 	c.receiving = budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.in, Drop: func(held int64) {
 		c.dropSlow(&s.counted.slowCommands, "its command", held, s.input)
 	}}
@@ -556,7 +557,7 @@ func (c *session) isDraining() bool { return c.draining.Load() }
 
 // abandoned reports whether the client has disconnected or the server is closing. Long commands check it between their
 // steps.
-func (c *session) abandoned() bool { return c.killed.Load() || c.isDraining() || clientClosed(c.conn) }
+func (c *session) abandoned() bool { return c.killed.Load() || c.isDraining() || socket.Closed(c.conn) }
 
 // kill closes the session from another goroutine. It counts immediately, so that the metrics are right when CLIENT KILL
 // replies.

@@ -1,4 +1,4 @@
-package server
+package socket
 
 import (
 	"net"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readableBytes returns the number of bytes that can be read from a connection without blocking; 0 means unknown.
-func readableBytes(conn net.Conn) (n int) {
+// Readable returns the number of bytes that can be read from a connection without blocking; 0 means unknown.
+func Readable(conn net.Conn) (n int) {
 	control(conn, func(fd int) {
 		if ready, err := unix.IoctlGetInt(fd, unix.TIOCINQ); err == nil {
 			n = ready
@@ -17,8 +17,8 @@ func readableBytes(conn net.Conn) (n int) {
 	return n
 }
 
-// clientClosed reports whether the client has closed its connection, also if there is unread input before the end.
-func clientClosed(conn net.Conn) (ended bool) {
+// Closed reports whether the client has closed its connection, also if there is unread input before the end.
+func Closed(conn net.Conn) (ended bool) {
 	control(conn, func(fd int) {
 		state := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 		n, err := unix.Poll(state, 0)
@@ -40,8 +40,8 @@ func control(conn net.Conn, fn func(fd int)) {
 	_ = raw.Control(func(fd uintptr) { fn(int(fd)) }) // fails only on a closed connection; then the result is unknown
 }
 
-// rawConn returns the access to the socket of a connection, or nil if it has none.
-func rawConn(conn net.Conn) syscall.RawConn {
+// Raw returns the access to the socket of a connection, or nil if it has none.
+func Raw(conn net.Conn) syscall.RawConn {
 	s, ok := conn.(syscall.Conn)
 	if !ok {
 		return nil
@@ -53,17 +53,17 @@ func rawConn(conn net.Conn) syscall.RawConn {
 	return raw
 }
 
-// directWriter writes to sockets without waiting for their receivers.
-type directWriter struct {
-	buffer  []byte // for the caller
+// Writer writes to sockets without waiting for their receivers.
+type Writer struct {
+	Buffer  []byte // for the caller
 	text    []byte
 	sent    int
 	control func(fd uintptr)
 }
 
-// write writes as much of text as the socket takes, and returns the number of bytes. It reports no error: the next write
+// Write writes as much of text as the socket takes, and returns the number of bytes. It reports no error: the next write
 // to the connection does.
-func (w *directWriter) write(to syscall.RawConn, text []byte) int {
+func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 	if len(text) == 0 {
 		return 0
 	}
