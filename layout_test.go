@@ -98,9 +98,10 @@ var layout = map[string]struct {
 		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime wire`,
 	},
 
+	"internal/front/auth":    {shell, ""},
 	"internal/front/budget":  {shell, ""},
 	"internal/front/socket":  {shell, ""},
-	"internal/front/server":  {shell, "admin budget command jointoken policy pubsub record request resp script slot socket"},
+	"internal/front/server":  {shell, "admin auth budget command jointoken policy pubsub record request resp script slot socket"},
 	"internal/front/console": {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},

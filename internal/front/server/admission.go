@@ -3,6 +3,8 @@ package server
 import (
 	"net"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/auth"
 )
 
 // Half of the MaxClients connections are reserved for authenticated clients. If unauthenticated connections use up the
@@ -20,7 +22,7 @@ func (c *Config) maxUnauthenticated() int {
 // unauthenticated session, it returns that one as evicted, and the caller closes it after releasing s.mu. s.mu is held.
 func (s *Server) addSession(conn net.Conn) (c, evicted *session) {
 	full := len(s.sessions) >= s.cfg.MaxClients
-	if full || !s.params.Load().password.open && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
+	if full || !s.params.Load().password.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
 		oldest := s.unauthenticated.Front()
 		if oldest == nil {
 			return nil, nil
@@ -67,7 +69,7 @@ func (c *session) evict() {
 	c.disconnect()
 	s.mu.Lock()
 	now := time.Now()
-	due := now.Sub(s.evictionLogged) >= throttleLogEvery
+	due := now.Sub(s.evictionLogged) >= auth.LogEvery
 	if due {
 		s.evictionLogged = now
 	}

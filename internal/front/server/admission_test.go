@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/auth"
 )
 
 // from is a connection with a chosen remote address.
@@ -71,13 +73,13 @@ func TestWrongPasswordsAreDelayed(t *testing.T) {
 			t.Errorf("a client elsewhere waited %v", took)
 		}
 		s.dialFrom(t, "2001:db8::2").want(`"OK"`, "AUTH", "right")
-		if took := time.Since(begun); took != lastDelay {
+		if took := time.Since(begun); took != auth.LastDelay {
 			t.Errorf("a client with the right password behind the attacker's address waited %v", took)
 		}
 		if n := log.count("wrong passwords"); n != 1 {
 			t.Errorf("%d log lines in %v", n, time.Since(begun))
 		}
-		time.Sleep(throttleMemory)
+		time.Sleep(auth.ThrottleMemory)
 		begun = time.Now()
 		attacker.want(wrong, "AUTH", "guess")
 		if took := time.Since(begun); took != 0 {
@@ -87,19 +89,6 @@ func TestWrongPasswordsAreDelayed(t *testing.T) {
 			t.Errorf("%d log lines after a minute: %s", n, log.text.String())
 		}
 	})
-}
-
-// The table of addresses is bounded: an attacker with many addresses replaces the oldest ones.
-func TestGuessesAreBounded(t *testing.T) {
-	var g loginThrottle
-	now := time.Now()
-	for i := range 2 * maxThrottled {
-		a := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
-		g.wrong(netip.PrefixFrom(a, 32), now)
-	}
-	if g.addresses() != maxThrottled || len(g.byAddr) != maxThrottled {
-		t.Errorf("%d addresses in the list, %d in the map", g.addresses(), len(g.byAddr))
-	}
 }
 
 // Unauthenticated connections do not use up the connections of clients that have the password.

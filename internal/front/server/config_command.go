@@ -27,7 +27,7 @@ func (c *session) configParams() map[string]string {
 		"replicaof": "", "slaveof": "",
 	}
 	maps.Copy(all, c.srv.params.Load().values)
-	if all["requirepass"] != "" || !c.srv.params.Load().password.open {
+	if all["requirepass"] != "" || !c.srv.params.Load().password.Open() {
 		all["requirepass"] = "(not shown)"
 	}
 	return all

@@ -51,7 +51,7 @@ func (c *session) reset(_ [][]byte, out []byte) []byte {
 	c.stopCaching()
 	c.endTransaction()
 	c.setProto(2)
-	c.setAuthenticated(c.srv.params.Load().password.open)
+	c.setAuthenticated(c.srv.params.Load().password.Open())
 	c.mu.Lock()
 	c.name = ""
 	c.mu.Unlock()
@@ -85,13 +85,13 @@ func (c *session) setAuthenticated(yes bool) {
 // login checks a password. After wrong passwords from the same address it waits first, even if this password is right;
 // otherwise the delay would tell an attacker which one is right.
 func (c *session) login(user, password []byte) bool {
-	if d := c.srv.loginThrottle.delay(c.from, time.Now()); d > 0 && !c.sleep(d) {
+	if d := c.srv.loginThrottle.Delay(c.from, time.Now()); d > 0 && !c.sleep(d) {
 		c.quit = true
 		return false
 	}
-	if !c.srv.params.Load().password.check(user, password) {
+	if !c.srv.params.Load().password.Check(user, password) {
 		c.srv.counted.authFailed.Add(1)
-		if n := c.srv.loginThrottle.wrong(c.from, time.Now()); n > 0 {
+		if n := c.srv.loginThrottle.Wrong(c.from, time.Now()); n > 0 {
 			c.srv.cfg.Log.Warn("wrong passwords from a client", "client", c.addr, "count", n)
 		}
 		return false
@@ -107,7 +107,7 @@ func (c *session) auth(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errSyntax)
 	case len(args) == 3:
 		user, password = args[1], args[2]
-	case c.srv.params.Load().password.open:
+	case c.srv.params.Load().password.Open():
 		return resp.AppendError(out, "ERR AUTH <password> called without any password configured for the default user. "+
 			"Are you sure your configuration is correct?")
 	}

@@ -63,13 +63,13 @@
 //   - A connection can block only itself. It has one goroutine, and a second one while messages are sent. The memory for
 //     commands, replies and messages of all connections is bounded (budget). A connection waits while there is no memory, and slow clients are disconnected.
 //   - A client with the password can always connect, even if attackers without it use up connections or guess
-//     passwords (admission.go, login_throttle.go).
+//     passwords (admission.go, auth.Throttle).
 //
 // # Concurrency
 //
 // Serve runs on the goroutine of its caller. Each session has one goroutine, and Close waits for it. The session waits
 // for the goroutine that sends its messages. At most one more goroutine counts the keys for INFO. Lock order:
 // keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, Budget.mu,
-// loginThrottle.mu, slowlog.mu, spikes.mu and password.checking are leaves: no other lock is taken under them. No lock is
+// Throttle.mu, slowlog.mu, spikes.mu and Password.checking are leaves: no other lock is taken under them. No lock is
 // held during a call of Backend, except for topologyCache.mu.
 package server

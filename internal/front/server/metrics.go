@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/auth"
 )
 
 // counters count events since the start of the server or the last CONFIG RESETSTAT.
@@ -139,7 +141,7 @@ func (s *Server) Metrics() Metrics {
 	m := Metrics{
 		Connections: connections, MaxConnections: s.cfg.MaxClients,
 		Unauthenticated: strangers, MaxUnauthenticated: s.cfg.maxUnauthenticated(),
-		ThrottledAddrs: s.loginThrottle.addresses(), MaxThrottledAddrs: maxThrottled,
+		ThrottledAddrs: s.loginThrottle.Addresses(), MaxThrottledAddrs: auth.MaxThrottled,
 		InputBytes: input, MaxInputBytes: s.cfg.MaxInput, ReplyBytes: replies, MaxReplyBytes: s.cfg.MaxReplies,
 		SubscriptionBytes: s.subscribed.Load(), MaxSubscriptionBytes: s.cfg.MaxSubscribed,
 		Waiting:  inputWaits + repliesWait,

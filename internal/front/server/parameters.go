@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -25,7 +26,7 @@ type parameters struct {
 	percentiles      []float64
 	// idleTimeout closes a connection that has sent nothing for this time; 0 means never.
 	idleTimeout time.Duration
-	password    *password
+	password    *auth.Password
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
 	maxMemory uint64
 	policy    string
@@ -86,7 +87,7 @@ var runtimeParameters = []parameter{
 		classes, _ := command.ParseEvents(v)
 		return classes.String()
 	}},
-	{"requirepass", always(""), func(p *parameters, v string) string { p.password = &password{hash: v}; return "" }, hashPassword},
+	{"requirepass", always(""), func(p *parameters, v string) string { p.password = auth.Hashed(v); return "" }, auth.Hash},
 }
 
 // policies are the values of maxmemory-policy.
@@ -162,10 +163,10 @@ func (s *Server) Configure(changed map[string]string) {
 		r.apply(p, p.values[r.name])
 	}
 	before := s.params.Load()
-	switch hash := p.password.hash; {
+	switch hash := p.password.Hash(); {
 	case hash == "":
 		p.password = s.own
-	case before != nil && before.password.hash == hash:
+	case before != nil && before.password.Hash() == hash:
 		p.password = before.password // it may know the right one by now
 	}
 	s.params.Store(p)

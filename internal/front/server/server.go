@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/command"
 )
@@ -26,7 +27,7 @@ type Server struct {
 	started time.Time
 	runID   string // random for each start, so that monitoring notices a restart
 
-	own    *password // of cfg.Password
+	own    *auth.Password // of cfg.Password
 	params atomic.Pointer[parameters]
 	pause  atomic.Pointer[pause] // nil without one
 
@@ -46,7 +47,7 @@ type Server struct {
 	topologyCache topologyCache
 	readers       readers
 	leaving       leaveState
-	loginThrottle loginThrottle
+	loginThrottle auth.Throttle
 	monitors      monitors
 	purges        purges
 	scripts       sentScripts
@@ -78,7 +79,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, backend: backend, started: cfg.Now(),
-		own: ownPassword(cfg.Password), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
+		own: auth.Plain(cfg.Password), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
 	}

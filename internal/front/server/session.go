@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -91,9 +92,9 @@ type session struct {
 
 func newSession(s *Server, conn net.Conn, id int64) *session {
 	c := &session{
-		srv: s, conn: conn, raw: socket.Raw(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.open,
+		srv: s, conn: conn, raw: socket.Raw(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.Open(),
 		addr: addrOf(conn.RemoteAddr()), laddr: addrOf(conn.LocalAddr()),
-		expect: s.leastReply(), disconnected: make(chan struct{}), from: prefixOf(conn.RemoteAddr()),
+		expect: s.leastReply(), disconnected: make(chan struct{}), from: auth.PrefixOf(conn.RemoteAddr()),
 	}
 	c.resp.Store(2)
 	c.queued.Store(-1)

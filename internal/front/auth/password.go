@@ -1,4 +1,4 @@
-package server
+package auth
 
 import (
 	"crypto/pbkdf2"
@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 )
 
-// password decides about the passwords in AUTH. It is that of --password, or the one that CONFIG SET requirepass has
+// Password decides about the passwords in AUTH. It is that of --password, or the one that CONFIG SET requirepass has
 // given to all nodes. Of the latter, the registry holds only a slow salted hash.
-type password struct {
+type Password struct {
 	// open is set if clients need no password.
 	open bool
 	// right is the SHA-256 of the right password; nil as long as only the hash is known.
@@ -25,13 +25,22 @@ type password struct {
 	checking sync.Mutex // one slow comparison at a time
 }
 
-// ownPassword returns the password of --password.
-func ownPassword(plain string) *password {
-	p := &password{open: plain == ""}
+// Plain returns the password of --password.
+func Plain(plain string) *Password {
+	p := &Password{open: plain == ""}
 	sum := sha256.Sum256([]byte(plain))
 	p.right.Store(&sum)
 	return p
 }
+
+// Hashed returns the password of which Hash has returned hash.
+func Hashed(hash string) *Password { return &Password{hash: hash} }
+
+// Open reports whether clients need no password.
+func (p *Password) Open() bool { return p.open }
+
+// Hash returns the argument of Hashed, or "" for a plain password.
+func (p *Password) Hash() string { return p.hash }
 
 // The hash has the form "pbkdf2-sha256:ITERATIONS:SALT:KEY", the last two in hexadecimal digits. It is made from the SHA-256
 // of the password.
@@ -41,8 +50,8 @@ const (
 	saltSize       = 16
 )
 
-// hashPassword returns the hash of a password for the registry; "" stays "".
-func hashPassword(plain string) string {
+// Hash returns the hash of a password for the registry; "" stays "".
+func Hash(plain string) string {
 	if plain == "" {
 		return ""
 	}
@@ -74,13 +83,13 @@ func matches(hash string, sum [sha256.Size]byte) bool {
 	return subtle.ConstantTimeCompare([]byte(formatHash(sum, iterations, salt)), []byte(hash)) == 1
 }
 
-// check reports whether a client may log in. Its duration reveals nothing about the right password.
-func (p *password) check(user, plain []byte) bool {
+// Check reports whether a client may log in. Its duration reveals nothing about the right password.
+func (p *Password) Check(user, plain []byte) bool {
 	sum := sha256.Sum256(plain)
 	return string(user) == "default" && (p.open || p.compare(sum))
 }
 
-func (p *password) compare(sum [sha256.Size]byte) bool {
+func (p *Password) compare(sum [sha256.Size]byte) bool {
 	right := p.right.Load()
 	if right == nil {
 		p.checking.Lock()
