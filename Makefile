@@ -57,7 +57,7 @@ unit: ## unit tests, quickly
 
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
-CONCURRENT := ./cmd/... ./internal/cli/bench ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
+CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
 	./internal/storage/store/...
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.

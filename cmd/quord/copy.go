@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
@@ -29,39 +30,39 @@ const (
 
 // server is the Redis server from which keys are copied. It has a client for each database.
 type server struct {
-	login
-	databases map[int]*client
+	client.Login
+	databases map[int]*client.Client
 }
 
 func (t *target) server() *server {
-	return &server{login: login{addr: t.addr, password: t.password, protocol: 2}, databases: map[int]*client{}}
+	return &server{Login: client.Login{Addr: t.addr, Password: t.password, Protocol: 2}, databases: map[int]*client.Client{}}
 }
 
 // in returns the client for a database. It uses RESP2, which all servers know.
-func (s *server) in(database int) *client {
+func (s *server) in(database int) *client.Client {
 	if s.databases[database] == nil {
-		l := s.login
-		l.database = database
-		s.databases[database] = &client{login: l, within: replyTimeout}
+		l := s.Login
+		l.Database = database
+		s.databases[database] = client.New(l, client.ReplyTimeout)
 	}
 	return s.databases[database]
 }
 
 func (s *server) ask(ctx context.Context, database int, commands [][]any) ([]any, error) {
-	return s.in(database).exchange(ctx, commands)
+	return s.in(database).Exchange(ctx, commands)
 }
 
 func (s *server) close() {
 	for _, c := range s.databases {
-		c.close()
+		c.Close()
 	}
 }
 
 // keyspace returns the databases that may have keys, and about how many keys there are. The numbers in INFO may be some seconds old, so
 // a database without keys there may have some by now.
 func (s *server) keyspace(ctx context.Context) (databases []int, keys int64, err error) {
-	c := s.in(s.database)
-	reply, err := c.do(ctx, "INFO", "keyspace")
+	c := s.in(s.Database)
+	reply, err := c.Do(ctx, "INFO", "keyspace")
 	if err != nil {
 		return nil, 0, err
 	}
@@ -84,7 +85,7 @@ func (s *server) keyspace(ctx context.Context) (databases []int, keys int64, err
 
 // countDatabases returns the number of databases, or 0 if it is unknown, because some providers refuse CONFIG.
 func (s *server) countDatabases(ctx context.Context) (int, error) {
-	replies, err := s.in(s.database).exchange(ctx, [][]any{{"CONFIG", "GET", "databases"}})
+	replies, err := s.in(s.Database).Exchange(ctx, [][]any{{"CONFIG", "GET", "databases"}})
 	if err != nil {
 		return 0, err
 	}
@@ -109,7 +110,7 @@ func (s *server) each(ctx context.Context, database int, match string, p *copyin
 		p.total = keys
 	}
 	for _, db := range databases {
-		r := keycopy.Reader{Ask: s.in(db).exchange, Database: db, Match: match}
+		r := keycopy.Reader{Ask: s.in(db).Exchange, Database: db, Match: match}
 		var refused error // by yield
 		err := r.Each(ctx, func(k *keycopy.Key) error {
 			p.count(k)
@@ -117,7 +118,7 @@ func (s *server) each(ctx context.Context, database int, match string, p *copyin
 			return refused
 		})
 		if err != nil && !errors.Is(err, refused) {
-			return fmt.Errorf("read %s: %w", s.addr, err)
+			return fmt.Errorf("read %s: %w", s.Addr, err)
 		}
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -54,15 +55,15 @@ func (a *app) get() *cobra.Command {
 		if err := checkLevel(*level); err != nil {
 			return err
 		}
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		if *level != "" {
-			if _, err := c.do(cmd.Context(), "QUORD.LEVEL", *level); err != nil {
+			if _, err := c.Do(cmd.Context(), "QUORD.LEVEL", *level); err != nil {
 				return err
 			}
 		}
-		reply, err := c.do(cmd.Context(), "GET", args[0])
-		if errors.Is(err, errAbsent) {
+		reply, err := c.Do(cmd.Context(), "GET", args[0])
+		if errors.Is(err, client.ErrAbsent) {
 			return fmt.Errorf("no such key: %s", printable(args[0]))
 		}
 		if err != nil {
@@ -119,13 +120,13 @@ func (a *app) put() *cobra.Command {
 			}
 			value, size = b, len(b)
 		}
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		command := []any{"SET", args[0], value}
 		if *replicas > 0 {
 			command = []any{"QUORD.PUT", args[0], value, "W", *replicas}
 		}
-		reply, err := c.do(cmd.Context(), command...)
+		reply, err := c.Do(cmd.Context(), command...)
 		if err != nil {
 			return err
 		}
@@ -165,8 +166,8 @@ func (a *app) del() *cobra.Command {
 	replicas := replicasFlag(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show how many keys would be deleted")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		name, said := "DEL", "deleted"
 		if dryRun {
 			name, said = "EXISTS", "would delete"
@@ -186,7 +187,7 @@ func (a *app) del() *cobra.Command {
 			if name == "QUORD.DEL" {
 				command = append(command, "W", *replicas)
 			}
-			reply, err := c.do(cmd.Context(), command...)
+			reply, err := c.Do(cmd.Context(), command...)
 			if err != nil {
 				if total > 0 {
 					return fmt.Errorf("%s %s, then: %w", said, plural(total, "key"), err)
@@ -244,8 +245,8 @@ func (a *app) scan() *cobra.Command {
 		if count < 0 {
 			return usagef("--count %d: want 0 or more", count)
 		}
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		printed := 0
 		for cursor := "0"; ; {
 			page := scanPage
@@ -256,7 +257,7 @@ func (a *app) scan() *cobra.Command {
 			if match != "" {
 				command = append(command, "MATCH", match)
 			}
-			reply, err := c.do(cmd.Context(), command...)
+			reply, err := c.Do(cmd.Context(), command...)
 			if err != nil {
 				return err
 			}

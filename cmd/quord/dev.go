@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -253,8 +254,8 @@ func devEnviron(environ []string) []string {
 // returns, because the ring may already be usable.
 func awaitRing(ctx context.Context, family *supervisor, nodes []devNode, p *progress) error {
 	t := target{addr: nodes[0].Addr}
-	c := t.dial(dialTimeout)
-	defer c.close()
+	c := t.dial(client.DialTimeout)
+	defer c.Close()
 	defer p.show("")
 	patience := time.NewTimer(devWarnAfter)
 	defer patience.Stop()
@@ -262,7 +263,7 @@ func awaitRing(ctx context.Context, family *supervisor, nodes []devNode, p *prog
 	defer poll.Stop()
 	for {
 		var s admin.Status
-		err := c.ask(ctx, &s, "QUORD.STATUS")
+		err := c.Ask(ctx, &s, "QUORD.STATUS")
 		if err == nil && s.Healthy && s.Nodes.Up >= len(nodes) {
 			return nil
 		}

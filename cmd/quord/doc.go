@@ -1,7 +1,7 @@
 // Command quord is the only binary of Quord. It runs a node, and it is the client for administering a cluster.
 //
 // Each file contains one subcommand, or a few similar ones. main.go contains the common parts: exit codes (0 done, 1
-// failed, 2 wrong usage) and the output of errors. Subcommands talk to a node as Redis clients (client.go), so a script
+// failed, 2 wrong usage) and the output of errors. Subcommands talk to a node as Redis clients (package client), so a script
 // with redis-cli can do the same. Results go to standard output, everything else to standard error. --json prints the
 // types of package admin, or those defined next to the subcommand.
 //

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 const (
@@ -38,7 +40,7 @@ func (a *app) follow(ctx context.Context, m *migration) error {
 	if err := m.p.missing(); err != nil {
 		fmt.Fprintln(m.p, err)
 	}
-	fmt.Fprintf(m.p, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.addr)
+	fmt.Fprintf(m.p, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Addr)
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	pause := renewEvery
 	for ended := false; !ended; {
@@ -58,7 +60,7 @@ func (a *app) follow(ctx context.Context, m *migration) error {
 		return err
 	}
 	if w.written() {
-		return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", m.from.addr)
+		return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", m.from.Addr)
 	}
 	return nil
 }
@@ -88,42 +90,42 @@ func (m *migration) renewKeys(ctx context.Context, keys map[int][]string) error 
 		}
 		m.followed += int64(len(names))
 	}
-	m.p.show(fmt.Sprintf("following %s: %s copied", m.from.addr, plural(m.followed, "change")))
+	m.p.show(fmt.Sprintf("following %s: %s copied", m.from.Addr, plural(m.followed, "change")))
 	return nil
 }
 
 // notifyChanges makes the server publish all changes of its keys. restore restores the setting.
 func (s *server) notifyChanges(ctx context.Context, a *app) (restore func()) {
-	c := s.in(s.database)
-	reply, err := c.do(ctx, "CONFIG", "GET", notifySetting)
+	c := s.in(s.Database)
+	reply, err := c.Do(ctx, "CONFIG", "GET", notifySetting)
 	pair, _ := reply.([]any)
 	if err == nil && len(pair) == 2 {
 		before, _ := pair[1].(string)
 		if strings.Contains(before, "E") && strings.Contains(before, "A") {
 			return func() {}
 		}
-		if _, err = c.do(ctx, "CONFIG", "SET", notifySetting, before+"EA"); err == nil {
+		if _, err = c.Do(ctx, "CONFIG", "SET", notifySetting, before+"EA"); err == nil {
 			return func() {
-				again := &client{login: s.login, within: replyTimeout} // the other client is closed if the command was interrupted
-				defer again.close()
-				if _, err := again.do(context.WithoutCancel(ctx), "CONFIG", "SET", notifySetting, before); err != nil {
-					fmt.Fprintf(a.err, "quord: %s has %s still set to %q, before it was %q: %v\n", s.addr, notifySetting, before+"EA", before, err)
+				again := client.New(s.Login, client.ReplyTimeout) // the other client is closed if the command was interrupted
+				defer again.Close()
+				if _, err := again.Do(context.WithoutCancel(ctx), "CONFIG", "SET", notifySetting, before); err != nil {
+					fmt.Fprintf(a.err, "quord: %s has %s still set to %q, before it was %q: %v\n", s.Addr, notifySetting, before+"EA", before, err)
 				}
 			}
 		}
 	}
-	fmt.Fprintf(a.err, "quord: cannot set %s at %s; changes are followed only if it contains E and A: %v\n", notifySetting, s.addr, err)
+	fmt.Fprintf(a.err, "quord: cannot set %s at %s; changes are followed only if it contains E and A: %v\n", notifySetting, s.Addr, err)
 	return func() {}
 }
 
 // watcher collects the keys that change on a server.
 type watcher struct {
-	server  login
+	server  client.Login
 	pattern string
 	done    chan struct{}
 
 	mu    sync.Mutex
-	conn  *connection             // guarded by mu; only run receives from it
+	conn  *client.Connection      // guarded by mu; only run receives from it
 	keys  map[changedKey]struct{} // guarded by mu
 	all   bool                    // guarded by mu: any key may have changed
 	wrote bool                    // guarded by mu: not all keys have only expired
@@ -140,12 +142,12 @@ type changedKey struct {
 
 // watch subscribes to the changes of a database, or of all if it is negative.
 func (s *server) watch(ctx context.Context, database int) (*watcher, error) {
-	w := &watcher{server: s.login, pattern: "__keyevent@*__:*", done: make(chan struct{}), keys: map[changedKey]struct{}{}}
+	w := &watcher{server: s.Login, pattern: "__keyevent@*__:*", done: make(chan struct{}), keys: map[changedKey]struct{}{}}
 	if database >= 0 {
 		w.pattern = fmt.Sprintf("__keyevent@%d__:*", database)
 	}
 	if err := w.subscribe(ctx); err != nil {
-		return nil, s.in(s.database).explain(ctx, err)
+		return nil, s.in(s.Database).Explain(ctx, err)
 	}
 	go w.run()
 	return w, nil
@@ -153,13 +155,13 @@ func (s *server) watch(ctx context.Context, database int) (*watcher, error) {
 
 // subscribe connects to the server and subscribes.
 func (w *watcher) subscribe(ctx context.Context) error {
-	c, err := w.server.connect(ctx)
+	c, err := w.server.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	replies, err := c.exchange([][]any{{"PSUBSCRIBE", w.pattern}}, replyTimeout)
+	replies, err := c.Exchange([][]any{{"PSUBSCRIBE", w.pattern}}, client.ReplyTimeout)
 	if err == nil {
-		if refusal, ok := replies[0].(replyError); ok {
+		if refusal, ok := replies[0].(client.ReplyError); ok {
 			err = refusal
 		}
 	}
@@ -175,7 +177,7 @@ func (w *watcher) subscribe(ctx context.Context) error {
 func (w *watcher) run() {
 	defer close(w.done)
 	for {
-		message, err := w.conn.receive(0)
+		message, err := w.conn.Receive(0)
 		w.mu.Lock()
 		if w.ended {
 			w.mu.Unlock()
@@ -204,7 +206,7 @@ func (w *watcher) catchUp() {
 	pong := make(chan struct{})
 	w.mu.Lock()
 	w.pong = pong
-	err := w.conn.SetWriteDeadline(time.Now().Add(replyTimeout))
+	err := w.conn.SetWriteDeadline(time.Now().Add(client.ReplyTimeout))
 	if err == nil {
 		_, err = w.conn.Write([]byte("*1\r\n$4\r\nPING\r\n"))
 	}
@@ -214,7 +216,7 @@ func (w *watcher) catchUp() {
 	}
 	select {
 	case <-pong:
-	case <-time.After(replyTimeout):
+	case <-time.After(client.ReplyTimeout):
 	}
 }
 

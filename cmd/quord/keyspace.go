@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -38,10 +39,10 @@ func (a *app) keyspaceList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "The keyspaces with policies of their own", Args: args(cobra.NoArgs)}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		var all admin.Keyspaces
-		if err := c.ask(cmd.Context(), &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+		if err := c.Ask(cmd.Context(), &all, "QUORD.KEYSPACE", "LIST"); err != nil {
 			return err
 		}
 		if t.asJSON {
@@ -158,8 +159,8 @@ func (a *app) changeKeyspace(cmd *cobra.Command, verb string, policies func() ([
 			request = append(request, "DRYRUN")
 		}
 		c := t.dial(0)
-		defer c.close()
-		reply, err := c.do(cmd.Context(), request...)
+		defer c.Close()
+		reply, err := c.Do(cmd.Context(), request...)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 func (a *app) lookup() *cobra.Command {
@@ -32,15 +33,15 @@ func (a *app) lookup() *cobra.Command {
 		if mode != "iterative" && mode != "recursive" {
 			return usagef("--mode %q: want iterative or recursive", mode)
 		}
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		if database != 0 {
-			if _, err := c.do(cmd.Context(), "SELECT", database); err != nil {
+			if _, err := c.Do(cmd.Context(), "SELECT", database); err != nil {
 				return err
 			}
 		}
 		var l admin.Lookup
-		if err := c.ask(cmd.Context(), &l, "QUORD.LOOKUP", args[0], strings.ToUpper(mode)); err != nil {
+		if err := c.Ask(cmd.Context(), &l, "QUORD.LOOKUP", args[0], strings.ToUpper(mode)); err != nil {
 			return err
 		}
 		if t.asJSON {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // progressEvery is the interval at which a waiting subcommand queries the progress.
@@ -38,19 +39,19 @@ func (a *app) leave() *cobra.Command {
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be moved")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c := t.dial(0)
-		defer c.close()
+		defer c.Close()
 		ctx := cmd.Context()
 		var r admin.Ring
-		if err := c.ask(ctx, &r, "QUORD.RING"); err != nil {
+		if err := c.Ask(ctx, &r, "QUORD.RING"); err != nil {
 			return err
 		}
-		self, err := c.self(ctx, r)
+		self, err := ownEntry(ctx, c, r)
 		if err != nil {
 			return err
 		}
 		result := memberChange{Node: self.ID, DryRun: dryRun}
 		if dryRun {
-			reply, err := c.do(ctx, "QUORD.LEAVE", "DRYRUN")
+			reply, err := c.Do(ctx, "QUORD.LEAVE", "DRYRUN")
 			if err != nil {
 				return err
 			}
@@ -66,9 +67,9 @@ func (a *app) leave() *cobra.Command {
 	return cmd
 }
 
-// self returns the entry of the node that c talks to. It reads the id of the node from INFO.
-func (c *client) self(ctx context.Context, r admin.Ring) (admin.Node, error) {
-	reply, err := c.do(ctx, "INFO", "quord")
+// ownEntry returns the entry of the node that c talks to. It reads the id of the node from INFO.
+func ownEntry(ctx context.Context, c *client.Client, r admin.Ring) (admin.Node, error) {
+	reply, err := c.Do(ctx, "INFO", "quord")
 	if err != nil {
 		return admin.Node{}, err
 	}
@@ -83,25 +84,25 @@ func (c *client) self(ctx context.Context, r admin.Ring) (admin.Node, error) {
 				return n, nil
 			}
 		}
-		return admin.Node{}, fmt.Errorf("the node at %s (%s) is not a member of the ring", c.addr, value)
+		return admin.Node{}, fmt.Errorf("the node at %s (%s) is not a member of the ring", c.Addr, value)
 	}
-	return admin.Node{}, fmt.Errorf("%s does not tell its node id (no %s in INFO quord)", c.addr, infoNodeID)
+	return admin.Node{}, fmt.Errorf("%s does not tell its node id (no %s in INFO quord)", c.Addr, infoNodeID)
 }
 
 // infoNodeID is the name of the line in INFO with the id of the node.
 const infoNodeID = "node_id"
 
 // leaveNow sends QUORD.LEAVE and shows the progress until the node has left.
-func (a *app) leaveNow(ctx context.Context, t *target, c *client, self admin.Node) (string, error) {
-	watch := t.dial(dialTimeout)
-	defer watch.close()
+func (a *app) leaveNow(ctx context.Context, t *target, c *client.Client, self admin.Node) (string, error) {
+	watch := t.dial(client.DialTimeout)
+	defer watch.Close()
 	type outcome struct {
 		reply any
 		err   error
 	}
 	done := make(chan outcome, 1)
 	go func() {
-		reply, err := c.do(ctx, "QUORD.LEAVE")
+		reply, err := c.Do(ctx, "QUORD.LEAVE")
 		done <- outcome{reply, err}
 	}()
 	p := newProgress(a.err)
@@ -113,7 +114,7 @@ func (a *app) leaveNow(ctx context.Context, t *target, c *client, self admin.Nod
 		case o := <-done:
 			p.show("")
 			switch {
-			case errors.Is(o.err, errClosed):
+			case errors.Is(o.err, client.ErrClosed):
 				return "", fmt.Errorf("%w; `quord ring --addr` with another node shows whether it has left", o.err)
 			case o.err != nil:
 				return "", o.err
@@ -121,17 +122,17 @@ func (a *app) leaveNow(ctx context.Context, t *target, c *client, self admin.Nod
 			return fmt.Sprintf("node %s has left", short(self.ID)), nil
 		case <-tick.C:
 			if p.live {
-				p.show(watch.leaving(ctx, self, time.Since(began)))
+				p.show(leaving(ctx, watch, self, time.Since(began)))
 			}
 		}
 	}
 }
 
 // leaving describes the progress of leaving. It omits information that it cannot query.
-func (c *client) leaving(ctx context.Context, self admin.Node, took time.Duration) string {
+func leaving(ctx context.Context, c *client.Client, self admin.Node, took time.Duration) string {
 	line := "leaving"
 	var r admin.Ring
-	if c.ask(ctx, &r, "QUORD.RING") == nil {
+	if c.Ask(ctx, &r, "QUORD.RING") == nil {
 		for _, n := range r.Nodes {
 			if n.ID == self.ID {
 				line += ": " + handedOver(max(self.Holds-n.Holds, 0), self.Holds, took)
@@ -139,7 +140,7 @@ func (c *client) leaving(ctx context.Context, self admin.Node, took time.Duratio
 		}
 	}
 	var s admin.Status
-	if c.ask(ctx, &s, "QUORD.STATUS") == nil {
+	if c.Ask(ctx, &s, "QUORD.STATUS") == nil {
 		if what := busy(s); what != "" {
 			line += "; " + what
 		}
@@ -192,11 +193,11 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would happen")
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if tablets lose their majority; shows the losses")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		ctx := cmd.Context()
 		var r admin.Ring
-		if err := c.ask(ctx, &r, "QUORD.RING"); err != nil {
+		if err := c.Ask(ctx, &r, "QUORD.RING"); err != nil {
 			return err
 		}
 		id, err := resolve(r, args[0])
@@ -209,7 +210,7 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 		}
 		if force && !dryRun {
 			// Print the losses before causing them.
-			reply, err := c.do(ctx, append(slices.Clone(request), "DRYRUN")...)
+			reply, err := c.Do(ctx, append(slices.Clone(request), "DRYRUN")...)
 			if err != nil {
 				return err
 			}
@@ -218,7 +219,7 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 		if dryRun {
 			request = append(request, "DRYRUN")
 		}
-		reply, err := c.do(ctx, request...)
+		reply, err := c.Do(ctx, request...)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
@@ -24,13 +25,13 @@ type migration struct {
 
 // newMigration returns the migration from the server at a URL.
 func newMigration(url string) (*migration, error) {
-	l, named, err := parseURL(url)
+	l, named, err := client.ParseURL(url)
 	if err != nil {
 		return nil, usagef("--from: %w", err)
 	}
-	m := &migration{from: &server{login: l, databases: map[int]*client{}}, database: -1}
+	m := &migration{from: &server{Login: l, databases: map[int]*client.Client{}}, database: -1}
 	if named {
-		m.database = l.database
+		m.database = l.Database
 	}
 	return m, nil
 }
@@ -44,8 +45,8 @@ func (m *migration) remember(ctx context.Context) error {
 	}
 	last := max(n-1, 0)
 	m.copied = &keycopy.Copied{
-		Name:  "quord:imported:" + m.from.addr,
-		Read:  m.to.in(last).exchange,
+		Name:  "quord:imported:" + m.from.Addr,
+		Read:  m.to.in(last).Exchange,
 		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return m.writer.Ask(ctx, last, commands) },
 	}
 	m.writer.Before = m.copied.Add
@@ -89,12 +90,12 @@ func (m *migration) pause(ctx context.Context, err error) error {
 
 // isTemporary reports whether an error may be caused by a server that fails or starts. A write may have been applied nevertheless.
 func isTemporary(err error) bool {
-	var answer replyError
+	var answer client.ReplyError
 	if errors.As(err, &answer) {
 		code, _, _ := strings.Cut(answer.Error(), " ")
 		return slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING"}, code)
 	}
-	return errors.Is(err, errUnreachable) || errors.Is(err, errClosed)
+	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed)
 }
 
 // run copies the keys that differ, and deletes the copied keys that the source does not have any more.
@@ -120,7 +121,7 @@ func (m *migration) run(ctx context.Context) error {
 			return nil
 		}
 		if m.p.keys == 0 {
-			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.addr)
+			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.Addr)
 		}
 		n, err := m.differ(database).RemoveGone(ctx, names)
 		m.p.deleted += int64(n)
@@ -131,8 +132,8 @@ func (m *migration) run(ctx context.Context) error {
 // differ returns the comparison of a database.
 func (m *migration) differ(database int) *keycopy.Differ {
 	return &keycopy.Differ{
-		From:   &keycopy.Reader{Ask: m.from.in(database).exchange, Database: database},
-		To:     &keycopy.Reader{Ask: m.to.in(database).exchange, Database: database},
+		From:   &keycopy.Reader{Ask: m.from.in(database).Exchange, Database: database},
+		To:     &keycopy.Reader{Ask: m.to.in(database).Exchange, Database: database},
 		Writer: m.writer,
 		Copied: m.copied,
 		Same:   func() { m.p.same++ },

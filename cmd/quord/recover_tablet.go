@@ -8,19 +8,20 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // recoverTablet restarts one tablet of a running cluster from the replica of the node at --addr. It returns an error if
 // another running node has a longer log.
 func (a *app) recoverTablet(ctx context.Context, t *target, number int, yes, force bool) error {
-	c := t.dial(replyTimeout)
-	defer c.close()
+	c := t.dial(client.ReplyTimeout)
+	defer c.Close()
 	var r admin.Restart
-	if err := c.ask(ctx, &r, "QUORD.RECOVER", number, "DRYRUN"); err != nil {
+	if err := c.Ask(ctx, &r, "QUORD.RECOVER", number, "DRYRUN"); err != nil {
 		return err
 	}
 	var ring admin.Ring
-	if err := c.ask(ctx, &ring, "QUORD.RING"); err != nil {
+	if err := c.Ask(ctx, &ring, "QUORD.RING"); err != nil {
 		return err
 	}
 	for _, n := range ring.Nodes {
@@ -38,7 +39,7 @@ func (a *app) recoverTablet(ctx context.Context, t *target, number int, yes, for
 		}
 	}
 	if yes {
-		if err := c.ask(ctx, &r, "QUORD.RECOVER", number); err != nil {
+		if err := c.Ask(ctx, &r, "QUORD.RECOVER", number); err != nil {
 			return err
 		}
 	} else {
@@ -64,10 +65,10 @@ func (t *target) at(addr string) *target {
 // copyOf returns the position of a node's replica of a tablet. ok is false if the node has none. If the node does not
 // answer, copyOf returns an error, because its log may be the longest.
 func (t *target) copyOf(ctx context.Context, number int) (r admin.Restart, ok bool, err error) {
-	c := t.dial(dialTimeout)
-	defer c.close()
-	err = c.ask(ctx, &r, "QUORD.RECOVER", number, "DRYRUN")
-	if errors.Is(err, errRefused) {
+	c := t.dial(client.DialTimeout)
+	defer c.Close()
+	err = c.Ask(ctx, &r, "QUORD.RECOVER", number, "DRYRUN")
+	if errors.Is(err, client.ErrRefused) {
 		return r, false, nil
 	}
 	return r, err == nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 func (a *app) ring() *cobra.Command {
@@ -21,10 +22,10 @@ func (a *app) ring() *cobra.Command {
 	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		var r admin.Ring
-		if err := c.ask(cmd.Context(), &r, "QUORD.RING", "TABLETS"); err != nil {
+		if err := c.Ask(cmd.Context(), &r, "QUORD.RING", "TABLETS"); err != nil {
 			return err
 		}
 		if t.asJSON {

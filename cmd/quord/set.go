@@ -80,8 +80,8 @@ func (a *app) set() *cobra.Command {
 			request = append(request, "DRYRUN")
 		}
 		c := t.dial(0)
-		defer c.close()
-		reply, err := c.do(cmd.Context(), request...)
+		defer c.Close()
+		reply, err := c.Do(cmd.Context(), request...)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 func (a *app) split() *cobra.Command {
@@ -29,10 +30,10 @@ func (a *app) split() *cobra.Command {
 			return usagef("tablet %q: want the number of a tablet, 0 to 16383, as `quord lookup KEY` shows it", args[0])
 		}
 		c := t.dial(0)
-		defer c.close()
+		defer c.Close()
 		var s admin.Split
 		if dryRun {
-			err = c.ask(cmd.Context(), &s, "QUORD.SPLIT", number, "DRYRUN")
+			err = c.Ask(cmd.Context(), &s, "QUORD.SPLIT", number, "DRYRUN")
 		} else {
 			s, err = a.splitNow(cmd.Context(), t, c, number)
 		}
@@ -49,14 +50,14 @@ func (a *app) split() *cobra.Command {
 }
 
 // splitNow sends QUORD.SPLIT and shows the progress until the tablet is split.
-func (a *app) splitNow(ctx context.Context, t *target, c *client, number uint64) (s admin.Split, err error) {
+func (a *app) splitNow(ctx context.Context, t *target, c *client.Client, number uint64) (s admin.Split, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		err = c.ask(ctx, &s, "QUORD.SPLIT", number)
+		err = c.Ask(ctx, &s, "QUORD.SPLIT", number)
 	}()
-	watch := t.dial(dialTimeout)
-	defer watch.close()
+	watch := t.dial(client.DialTimeout)
+	defer watch.Close()
 	p := newProgress(a.err)
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
@@ -67,7 +68,7 @@ func (a *app) splitNow(ctx context.Context, t *target, c *client, number uint64)
 			return s, err
 		case <-tick.C:
 			var now admin.Status
-			if p.live && watch.ask(ctx, &now, "QUORD.STATUS") == nil {
+			if p.live && watch.Ask(ctx, &now, "QUORD.STATUS") == nil {
 				p.show(fmt.Sprintf("splitting tablet %d: %s", number, busy(now)))
 			}
 		}

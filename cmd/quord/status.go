@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 func (a *app) status() *cobra.Command {
@@ -32,16 +33,16 @@ func (a *app) status() *cobra.Command {
 		case timeout < 0 || timeout > 0 && wait == "":
 			return usagef("--timeout %v: want 0 or more, together with --wait healthy", timeout)
 		}
-		within := replyTimeout
+		within := client.ReplyTimeout
 		if timeout > 0 {
 			within = min(within, timeout)
 		}
 		c := t.dial(within)
-		defer c.close()
+		defer c.Close()
 		var s admin.Status
 		var err error
 		if wait == "" {
-			err = c.ask(cmd.Context(), &s, "QUORD.STATUS")
+			err = c.Ask(cmd.Context(), &s, "QUORD.STATUS")
 		} else {
 			s, err = a.awaitHealthy(cmd.Context(), c, timeout)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 )
 
@@ -55,10 +56,10 @@ func (a *app) tokenNew() *cobra.Command {
 		var token jointoken.Token
 		rand.Read(token[:]) //nolint:errcheck // never fails
 		v := token.Verifier()
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		var all admin.JoinTokens
-		if err := c.ask(cmd.Context(), &all, "QUORD.TOKEN", "ADD", v.Text(), ttl.Milliseconds(), uses); err != nil {
+		if err := c.Ask(cmd.Context(), &all, "QUORD.TOKEN", "ADD", v.Text(), ttl.Milliseconds(), uses); err != nil {
 			return err
 		}
 		made := newToken{Token: token.Text(), JoinToken: admin.JoinToken{ID: v.ID(), UsesLeft: uses}}
@@ -80,10 +81,10 @@ func (a *app) tokenList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "The tokens that are valid", Args: args(cobra.NoArgs)}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c := t.dial(replyTimeout)
-		defer c.close()
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
 		var all admin.JoinTokens
-		if err := c.ask(cmd.Context(), &all, "QUORD.TOKEN", "LIST"); err != nil {
+		if err := c.Ask(cmd.Context(), &all, "QUORD.TOKEN", "LIST"); err != nil {
 			return err
 		}
 		if t.asJSON {
@@ -119,9 +120,9 @@ func (a *app) tokenRevoke() *cobra.Command {
 		if token, err := jointoken.Parse(id); err == nil {
 			id = token.String()
 		}
-		c := t.dial(replyTimeout)
-		defer c.close()
-		reply, err := c.do(cmd.Context(), "QUORD.TOKEN", "REVOKE", id)
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
+		reply, err := c.Do(cmd.Context(), "QUORD.TOKEN", "REVOKE", id)
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // waitEvery is the interval at which --wait queries the status.
@@ -16,7 +17,7 @@ const waitEvery = 250 * time.Millisecond
 
 // awaitHealthy queries the status until the cluster is healthy. It prints the reason for waiting whenever the reason
 // changes. It retries if the node is unreachable, because it may be starting, but not if the node returns an error.
-func (a *app) awaitHealthy(ctx context.Context, c *client, timeout time.Duration) (admin.Status, error) {
+func (a *app) awaitHealthy(ctx context.Context, c *client.Client, timeout time.Duration) (admin.Status, error) {
 	limited := ctx
 	if timeout > 0 {
 		var cancel context.CancelFunc
@@ -27,15 +28,15 @@ func (a *app) awaitHealthy(ctx context.Context, c *client, timeout time.Duration
 	defer p.show("")
 	told := ""
 	for {
-		// do closes the client when its context ends, so use ctx here and not limited.
+		// Do closes the client when its context ends, so use ctx here and not limited.
 		var s admin.Status
-		err := c.ask(ctx, &s, "QUORD.STATUS")
+		err := c.Ask(ctx, &s, "QUORD.STATUS")
 		switch {
 		case ctx.Err() != nil:
 			return s, err
 		case err == nil && s.Healthy:
 			return s, nil
-		case err != nil && !errors.Is(err, errUnreachable) && !errors.Is(err, errClosed):
+		case err != nil && !errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrClosed):
 			return s, err
 		}
 		why := strings.Join(s.Why, "; ")

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"cmp"
@@ -15,29 +15,29 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// login names a Redis server, and how to log in there.
-type login struct {
-	addr           string // host:port, or the path of a Unix socket
-	user, password string
-	database       int
-	protocol       int         // 2 or 3
-	tls            *tls.Config // nil without TLS
+// Login names a Redis server, and how to log in there.
+type Login struct {
+	Addr           string // host:port, or the path of a Unix socket
+	User, Password string
+	Database       int
+	Protocol       int         // 2 or 3
+	TLS            *tls.Config // nil without TLS
 }
 
 // errURL is returned for a text that is no URL. It does not contain the text, because that may contain a password.
 var errURL = errors.New("not a URL: want redis://user:password@host:port/database, with special characters as %XX")
 
-// parseURL parses redis://user:password@host:port/database, and the same with rediss:// for TLS, where ?skip_verify=true accepts any
+// ParseURL parses redis://user:password@host:port/database, and the same with rediss:// for TLS, where ?skip_verify=true accepts any
 // certificate. unix://user:password@/path?db=3 names a Unix socket. named is true if the URL names a database.
-func parseURL(text string) (l login, named bool, err error) {
+func ParseURL(text string) (l Login, named bool, err error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Fragment != "" || u.Scheme != "unix" && strings.Contains(u.Path+u.RawQuery, "@") { // an unescaped password
-		return login{}, false, errURL
+		return Login{}, false, errURL
 	}
-	l.protocol = 2
+	l.Protocol = 2
 	if u.User != nil {
-		l.user = u.User.Username()
-		l.password, _ = u.User.Password() // empty if there is none
+		l.User = u.User.Username()
+		l.Password, _ = u.User.Password() // empty if there is none
 	}
 	database := strings.Trim(u.Path, "/")
 	switch u.Scheme {
@@ -49,30 +49,30 @@ func parseURL(text string) (l login, named bool, err error) {
 		if port == "" {
 			port = "6379"
 		}
-		l.addr = net.JoinHostPort(host, port)
+		l.Addr = net.JoinHostPort(host, port)
 		if u.Scheme == "rediss" {
-			l.tls = &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+			l.TLS = &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
 		}
 	case "unix":
-		if l.addr, database = u.Path, ""; l.addr == "" || u.Host != "" {
-			return login{}, false, errors.New("want unix://user:password@/path/of/the/socket, with special characters as %XX")
+		if l.Addr, database = u.Path, ""; l.Addr == "" || u.Host != "" {
+			return Login{}, false, errors.New("want unix://user:password@/path/of/the/socket, with special characters as %XX")
 		}
 	default:
-		return login{}, false, fmt.Errorf("unknown scheme %q: want redis, rediss or unix", u.Scheme)
+		return Login{}, false, fmt.Errorf("unknown scheme %q: want redis, rediss or unix", u.Scheme)
 	}
 	for name, values := range u.Query() {
 		switch {
 		case name == "db":
 			database = values[0]
-		case name == "skip_verify" && l.tls != nil:
-			l.tls.InsecureSkipVerify = values[0] == "true" || values[0] == "1"
+		case name == "skip_verify" && l.TLS != nil:
+			l.TLS.InsecureSkipVerify = values[0] == "true" || values[0] == "1"
 		default:
-			return login{}, false, fmt.Errorf("unknown option %q: want db, or with rediss skip_verify", name)
+			return Login{}, false, fmt.Errorf("unknown option %q: want db, or with rediss skip_verify", name)
 		}
 	}
 	if database != "" {
-		if l.database, err = strconv.Atoi(database); err != nil || l.database < 0 {
-			return login{}, false, fmt.Errorf("%q is no number of a database", database)
+		if l.Database, err = strconv.Atoi(database); err != nil || l.Database < 0 {
+			return Login{}, false, fmt.Errorf("%q is no number of a database", database)
 		}
 	}
 	return l, database != "", nil
@@ -81,32 +81,32 @@ func parseURL(text string) (l login, named bool, err error) {
 // maxReply bounds the size of a reply. A value of Redis has at most 512 MiB.
 const maxReply = 1 << 30
 
-// connection is a connection to a Redis server. Only one goroutine may use it.
-type connection struct {
+// Connection is a connection to a Redis server. Only one goroutine may use it.
+type Connection struct {
 	net.Conn
 	replies *resp.ReplyReader
 }
 
-// replyError is an error with which a server has answered a command.
-type replyError string
+// ReplyError is an error with which a server has answered a command.
+type ReplyError string
 
-func (e replyError) Error() string { return string(e) }
+func (e ReplyError) Error() string { return string(e) }
 
-// connect connects to the server and logs in.
-func (l *login) connect(ctx context.Context) (*connection, error) {
+// Connect connects to the server and logs in.
+func (l *Login) Connect(ctx context.Context) (*Connection, error) {
 	network := "tcp"
-	if strings.HasPrefix(l.addr, "/") {
+	if strings.HasPrefix(l.Addr, "/") {
 		network = "unix"
 	}
-	d := net.Dialer{Timeout: dialTimeout}
-	nc, err := d.DialContext(ctx, network, l.addr)
+	d := net.Dialer{Timeout: DialTimeout}
+	nc, err := d.DialContext(ctx, network, l.Addr)
 	if err != nil {
 		return nil, err
 	}
-	if l.tls != nil {
-		nc = tls.Client(nc, l.tls)
+	if l.TLS != nil {
+		nc = tls.Client(nc, l.TLS)
 	}
-	c := &connection{Conn: nc, replies: resp.NewReplyReader(nc, maxReply)}
+	c := &Connection{Conn: nc, replies: resp.NewReplyReader(nc, maxReply)}
 	if err := c.logIn(l); err != nil {
 		_ = c.Close() // returns the first error
 		return nil, err
@@ -114,36 +114,36 @@ func (l *login) connect(ctx context.Context) (*connection, error) {
 	return c, nil
 }
 
-func (c *connection) logIn(l *login) error {
+func (c *Connection) logIn(l *Login) error {
 	var commands [][]any
 	auth := []any{"AUTH"}
-	if l.user != "" || l.protocol == 3 {
-		auth = append(auth, cmp.Or(l.user, "default"))
+	if l.User != "" || l.Protocol == 3 {
+		auth = append(auth, cmp.Or(l.User, "default"))
 	}
-	auth = append(auth, l.password)
+	auth = append(auth, l.Password)
 	switch {
-	case l.protocol == 3 && l.password != "":
+	case l.Protocol == 3 && l.Password != "":
 		commands = append(commands, append([]any{"HELLO", "3"}, auth...))
-	case l.protocol == 3:
+	case l.Protocol == 3:
 		commands = append(commands, []any{"HELLO", "3"})
-	case l.password != "":
+	case l.Password != "":
 		commands = append(commands, auth)
 	}
-	if l.database != 0 {
-		commands = append(commands, []any{"SELECT", l.database})
+	if l.Database != 0 {
+		commands = append(commands, []any{"SELECT", l.Database})
 	}
-	replies, err := c.exchange(commands, dialTimeout)
+	replies, err := c.Exchange(commands, DialTimeout)
 	for _, reply := range replies {
-		if refusal, ok := reply.(replyError); ok && err == nil {
+		if refusal, ok := reply.(ReplyError); ok && err == nil {
 			err = refusal
 		}
 	}
 	return err
 }
 
-// exchange sends commands at once and returns their replies: nil, string, int64, float64, bool, []any, map[any]any or replyError.
+// Exchange sends commands at once and returns their replies: nil, string, int64, float64, bool, []any, map[any]any or ReplyError.
 // within is the time for each reply; 0 means that there is no limit. After an error the connection is unusable.
-func (c *connection) exchange(commands [][]any, within time.Duration) ([]any, error) {
+func (c *Connection) Exchange(commands [][]any, within time.Duration) ([]any, error) {
 	var sent []byte
 	for _, command := range commands {
 		sent = resp.AppendArray(sent, len(command))
@@ -158,7 +158,7 @@ func (c *connection) exchange(commands [][]any, within time.Duration) ([]any, er
 	// The server may stop reading until its replies are read.
 	written := make(chan error, 1)
 	go func() {
-		err := c.SetWriteDeadline(time.Now().Add(replyTimeout))
+		err := c.SetWriteDeadline(time.Now().Add(ReplyTimeout))
 		if err == nil {
 			_, err = c.Write(sent)
 		}
@@ -167,7 +167,7 @@ func (c *connection) exchange(commands [][]any, within time.Duration) ([]any, er
 	replies := make([]any, len(commands))
 	for i := range replies {
 		var err error
-		if replies[i], err = c.receive(within); err != nil {
+		if replies[i], err = c.Receive(within); err != nil {
 			_ = c.Close() // ends the write
 			if failure := <-written; failure != nil && !errors.Is(failure, net.ErrClosed) {
 				err = failure
@@ -178,8 +178,8 @@ func (c *connection) exchange(commands [][]any, within time.Duration) ([]any, er
 	return replies, <-written
 }
 
-// receive returns the next reply.
-func (c *connection) receive(within time.Duration) (any, error) {
+// Receive returns the next reply.
+func (c *Connection) Receive(within time.Duration) (any, error) {
 	var deadline time.Time
 	if within > 0 {
 		deadline = time.Now().Add(within)
@@ -201,7 +201,7 @@ func valueOf(v resp.Value) any {
 	case '_':
 		return nil
 	case '-', '!':
-		return replyError(text)
+		return ReplyError(text)
 	case ':':
 		n, _ := v.Int()
 		return n

@@ -1,0 +1,244 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// The default timeouts.
+const (
+	DialTimeout  = 5 * time.Second
+	ReplyTimeout = 30 * time.Second
+)
+
+// Client sends commands to a Redis server. It connects at the first command, and again after an error. Only one goroutine may send
+// commands; Close may be called from others.
+type Client struct {
+	Login
+	within time.Duration // for each reply; 0 means that there is no limit
+
+	mu     sync.Mutex
+	conn   *Connection // guarded by mu
+	usedAt time.Time   // guarded by mu
+	closed bool        // guarded by mu
+}
+
+// maxIdle is the time after which an unused connection is replaced, because the server may have closed it.
+const maxIdle = 10 * time.Second
+
+// New returns a client that is not connected yet. within is the timeout for a reply; 0 means none.
+func New(l Login, within time.Duration) *Client { return &Client{Login: l, within: within} }
+
+// Close closes the connection, and ends a command that waits for its reply.
+func (c *Client) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.disconnect()
+}
+
+// disconnect closes the connection. c.mu is held.
+func (c *Client) disconnect() {
+	if c.conn != nil {
+		_ = c.conn.Close() // all replies have arrived, or are not needed
+		c.conn = nil
+	}
+}
+
+// connected returns the connection, and connects if there is none.
+func (c *Client) connected(ctx context.Context) (*Connection, error) {
+	c.mu.Lock()
+	if time.Since(c.usedAt) > maxIdle {
+		c.disconnect()
+	}
+	conn := c.conn
+	c.mu.Unlock()
+	if conn != nil {
+		return conn, nil
+	}
+	conn, err := c.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.conn = conn; c.closed {
+		c.disconnect()
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+// Exchange sends commands at once and returns their replies. An error reply is a reply. When ctx ends, it closes the client.
+func (c *Client) Exchange(ctx context.Context, commands [][]any) ([]any, error) {
+	stop := context.AfterFunc(ctx, c.Close)
+	defer stop()
+	conn, err := c.connected(ctx)
+	if err != nil {
+		return nil, c.Explain(ctx, err)
+	}
+	replies, err := conn.Exchange(commands, c.within)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.usedAt = time.Now()
+	if err != nil {
+		c.disconnect()
+		return nil, c.Explain(ctx, err)
+	}
+	return replies, nil
+}
+
+// ErrAbsent is returned by Do for a null reply.
+var ErrAbsent = errors.New("no such key")
+
+// Do sends one command and returns its reply. Its errors are readable for users.
+func (c *Client) Do(ctx context.Context, command ...any) (any, error) {
+	replies, err := c.Exchange(ctx, [][]any{command})
+	if err != nil {
+		return nil, err
+	}
+	if refusal, ok := replies[0].(ReplyError); ok {
+		return nil, c.Explain(ctx, refusal)
+	}
+	if replies[0] == nil {
+		return nil, ErrAbsent
+	}
+	return replies[0], nil
+}
+
+// Ask sends one command and decodes its reply, which is a map, into into.
+func (c *Client) Ask(ctx context.Context, into any, command ...any) error {
+	reply, err := c.Do(ctx, command...)
+	if err != nil {
+		return err
+	}
+	if err := decode(reply, into); err != nil {
+		return fmt.Errorf("%s answered %v with something else than expected: %w", c.Addr, command[0], err)
+	}
+	return nil
+}
+
+// Explain converts an error to one that an operator understands.
+func (c *Client) Explain(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	var answer ReplyError
+	if errors.As(err, &answer) {
+		text := answer.Error()
+		switch {
+		case strings.HasPrefix(text, "NOAUTH"):
+			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%s)", c.Addr, text)
+		case strings.HasPrefix(text, "WRONGPASS"):
+			return fmt.Errorf("%s refuses the password (%s)", c.Addr, text)
+		case strings.HasPrefix(text, "TRYAGAIN"):
+			return unreachable{fmt.Sprintf("%s answered: %s", c.Addr, text)}
+		case strings.HasPrefix(text, "ERR unknown command") && strings.Contains(strings.ToUpper(text), "QUORD."):
+			return fmt.Errorf("%s is not a Quord node, or one too old for this (%s)", c.Addr, text)
+		}
+		return refused{fmt.Sprintf("%s answered: %s", c.Addr, text)}
+	}
+	var op *net.OpError
+	var dns *net.DNSError
+	switch {
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return fmt.Errorf("cannot reach %s: no such host", c.Addr)
+	case errors.As(err, &dns):
+		return fmt.Errorf("cannot reach %s: the name of its host is not resolved: %s", c.Addr, dns.Err)
+	case errors.As(err, &op) && op.Op == "dial":
+		return unreachable{fmt.Sprintf("cannot reach %s: %s; is a node running there? `quord serve` starts one", c.Addr, cause(op))}
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
+		return unreachable{fmt.Sprintf("%s did not answer in time", c.Addr)}
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return fmt.Errorf("%s closed the connection before it had answered: %w", c.Addr, ErrClosed)
+	}
+	return fmt.Errorf("talk to %s: %w; is that a Quord node?", c.Addr, err)
+}
+
+// ErrClosed is wrapped by the error if the node closed the connection before its reply.
+var ErrClosed = errors.New("connection closed")
+
+// ErrUnreachable matches errors that may be caused by a node that is starting or stopping.
+var ErrUnreachable = errors.New("unreachable")
+
+// unreachable is an error with a fixed text that matches ErrUnreachable.
+type unreachable struct{ text string }
+
+func (e unreachable) Error() string        { return e.text }
+func (e unreachable) Is(target error) bool { return target == ErrUnreachable }
+
+// ErrRefused matches errors with which a node has answered a command, other than those that ask for another try.
+var ErrRefused = errors.New("refused")
+
+// refused is an error with a fixed text that matches ErrRefused.
+type refused struct{ text string }
+
+func (e refused) Error() string        { return e.text }
+func (e refused) Is(target error) bool { return target == ErrRefused }
+
+// cause returns the innermost cause of a failed dial, without the addresses, which the message already contains.
+func cause(op *net.OpError) string {
+	if op.Timeout() {
+		return "no answer within " + DialTimeout.String()
+	}
+	var errno syscall.Errno
+	if errors.As(op.Err, &errno) {
+		return errno.Error()
+	}
+	return op.Err.Error()
+}
+
+// decode decodes a RESP3 reply into into, by the JSON names of its fields.
+func decode(reply, into any) error {
+	plain, err := plain(reply)
+	if err != nil {
+		return err
+	}
+	b, err := json.Marshal(plain)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, into)
+}
+
+// plain converts the maps in a reply to maps that JSON can encode.
+func plain(v any) (any, error) {
+	switch v := v.(type) {
+	case map[any]any:
+		m := make(map[string]any, len(v))
+		for key, value := range v {
+			name, ok := key.(string)
+			if !ok {
+				return nil, fmt.Errorf("a map with the key %v", key)
+			}
+			inner, err := plain(value)
+			if err != nil {
+				return nil, err
+			}
+			m[name] = inner
+		}
+		return m, nil
+	case []any:
+		list := make([]any, len(v))
+		for i := range v {
+			inner, err := plain(v[i])
+			if err != nil {
+				return nil, err
+			}
+			list[i] = inner
+		}
+		return list, nil
+	case error:
+		return nil, v
+	}
+	return v, nil
+}
