@@ -120,6 +120,7 @@ var layout = map[string]struct {
 	"internal/cli/keycopy": {pure, "rdb"},
 	"internal/cli/bench":   {shell, "resp"},
 	"internal/cli/client":  {shell, "resp"},
+	"internal/cli/migrate": {shell, "client keycopy"},
 }
 
 // commands may import any package of the module except those for tests.

@@ -8,191 +8,21 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/migrate"
 )
 
 const (
 	// maxImportLine is the maximum length of a line of import. A value in base64 takes a third more than its own size.
 	maxImportLine = 2 * int(maxInput)
-	// maxDatabases bounds the databases without keys in INFO that are read all the same.
-	maxDatabases = 64
-	// copyProgressEvery is the interval at which export and import update their progress.
-	copyProgressEvery = 200 * time.Millisecond
 )
 
-// server is the Redis server from which keys are copied. It has a client for each database.
-type server struct {
-	client.Login
-	databases map[int]*client.Client
-}
-
-func (t *target) server() *server {
-	return &server{Login: client.Login{Addr: t.addr, Password: t.password, Protocol: 2}, databases: map[int]*client.Client{}}
-}
-
-// in returns the client for a database. It uses RESP2, which all servers know.
-func (s *server) in(database int) *client.Client {
-	if s.databases[database] == nil {
-		l := s.Login
-		l.Database = database
-		s.databases[database] = client.New(l, client.ReplyTimeout)
-	}
-	return s.databases[database]
-}
-
-func (s *server) ask(ctx context.Context, database int, commands [][]any) ([]any, error) {
-	return s.in(database).Exchange(ctx, commands)
-}
-
-func (s *server) close() {
-	for _, c := range s.databases {
-		c.Close()
-	}
-}
-
-// keyspace returns the databases that may have keys, and about how many keys there are. The numbers in INFO may be some seconds old, so
-// a database without keys there may have some by now.
-func (s *server) keyspace(ctx context.Context) (databases []int, keys int64, err error) {
-	c := s.in(s.Database)
-	reply, err := c.Do(ctx, "INFO", "keyspace")
-	if err != nil {
-		return nil, 0, err
-	}
-	text, _ := reply.(string)
-	for l := range strings.Lines(text) {
-		var database int
-		var n int64
-		if _, err := fmt.Sscanf(l, "db%d:keys=%d,", &database, &n); err == nil {
-			databases, keys = append(databases, database), keys+n
-		}
-	}
-	n, err := s.countDatabases(ctx)
-	for database := range min(n, maxDatabases) {
-		if !slices.Contains(databases, database) {
-			databases = append(databases, database)
-		}
-	}
-	return databases, keys, err
-}
-
-// countDatabases returns the number of databases, or 0 if it is unknown, because some providers refuse CONFIG.
-func (s *server) countDatabases(ctx context.Context) (int, error) {
-	replies, err := s.in(s.Database).Exchange(ctx, [][]any{{"CONFIG", "GET", "databases"}})
-	if err != nil {
-		return 0, err
-	}
-	pair, ok := replies[0].([]any)
-	if !ok || len(pair) != 2 {
-		return 0, nil
-	}
-	n, _ := strconv.Atoi(fmt.Sprint(pair[1]))
-	return n, nil
-}
-
-// each calls yield for all keys of the database, or of all databases if it is negative.
-func (s *server) each(ctx context.Context, database int, match string, p *copying, yield func(*keycopy.Key) error) error {
-	databases, keys, err := s.keyspace(ctx)
-	if err != nil {
-		return err
-	}
-	if database >= 0 {
-		databases, keys = []int{database}, 0
-	}
-	if match == "" {
-		p.total = keys
-	}
-	for _, db := range databases {
-		r := keycopy.Reader{Ask: s.in(db).Exchange, Database: db, Match: match}
-		var refused error // by yield
-		err := r.Each(ctx, func(k *keycopy.Key) error {
-			p.count(k)
-			refused = yield(k)
-			return refused
-		})
-		if err != nil && !errors.Is(err, refused) {
-			return fmt.Errorf("read %s: %w", s.Addr, err)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// copying counts keys and shows the progress.
-type copying struct {
-	*progress
-	keys, total   int64    // keys that were read, and all keys of the source; total is 0 if it is unknown
-	same, deleted int64    // those that the target had already, and those that the source has no more
-	refused       int64    // those that cannot be copied
-	refusals      []string // the first of them, with the reasons
-	start, shown  time.Time
-}
-
-func (a *app) newCopying() *copying {
-	p := &copying{progress: newProgress(a.err)}
-	p.reset()
-	return p
-}
-
-// reset begins to count again.
-func (p *copying) reset() {
-	now := time.Now()
-	*p = copying{progress: p.progress, start: now, shown: now}
-}
-
-const (
-	// maxRefusals bounds the keys that are listed because they cannot be copied, and maxShownName the bytes of their names.
-	maxRefusals  = 100
-	maxShownName = 100
-)
-
-// refuse counts a key that cannot be copied.
-func (p *copying) refuse(_ context.Context, database int, name string, reason error) error {
-	if p.refused++; p.refused <= maxRefusals {
-		if len(name) > maxShownName {
-			name = name[:maxShownName] + "..."
-		}
-		p.refusals = append(p.refusals, fmt.Sprintf("\n  %q in database %d: %v", name, database, reason))
-	}
-	return nil
-}
-
-// missing returns an error that lists the keys that could not be copied, or nil if there are none.
-func (p *copying) missing() error {
-	if p.refused == 0 {
-		return nil
-	}
-	more := ""
-	if n := p.refused - int64(len(p.refusals)); n > 0 {
-		more = fmt.Sprintf("\n  and %d more", n)
-	}
-	return fmt.Errorf("%s cannot be copied; all others are copied:%s%s", plural(p.refused, "key"), strings.Join(p.refusals, ""), more)
-}
-
-func (p *copying) count(k *keycopy.Key) {
-	if !k.More {
-		p.keys++
-	}
-	now := time.Now()
-	if !p.live || now.Sub(p.shown) < copyProgressEvery {
-		return
-	}
-	p.shown = now
-	rate := float64(p.keys) / now.Sub(p.start).Seconds()
-	line := fmt.Sprintf("%s, %.0f/s", plural(p.keys, "key"), rate)
-	if p.total > p.keys {
-		line = fmt.Sprintf("%d of about %s, %.0f/s, %s left", p.keys, plural(p.total, "key"), rate, seconds(int64(float64(p.total-p.keys)/rate)))
-	}
-	p.show(line)
+func (t *target) server() *migrate.Server {
+	return migrate.NewServer(client.Login{Addr: t.addr, Password: t.password, Protocol: 2})
 }
 
 func (a *app) export() *cobra.Command {
@@ -210,15 +40,16 @@ func (a *app) export() *cobra.Command {
 	cmd.Flags().StringVar(&match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
 	cmd.Flags().IntVar(&database, "db", -1, "only the keys of this database, a `number` (-1: all)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		s, p := t.server(), a.newCopying()
-		defer s.close()
-		defer p.show("")
+		status := newProgress(a.err)
+		s, p := t.server(), migrate.NewProgress(status, status.show)
+		defer s.Close()
+		defer status.show("")
 		write := func(out io.Writer) error {
 			w := bufio.NewWriter(out)
 			var line []byte
-			err := s.each(cmd.Context(), database, match, p, func(k *keycopy.Key) (err error) {
+			err := s.Each(cmd.Context(), database, match, p, func(k *keycopy.Key) (err error) {
 				if k.Refused != nil {
-					return p.refuse(cmd.Context(), k.Database, k.Name, k.Refused)
+					return p.Refuse(cmd.Context(), k.Database, k.Name, k.Refused)
 				}
 				if line, err = keycopy.AppendLine(line[:0], k); err == nil {
 					_, err = w.Write(line)
@@ -231,12 +62,12 @@ func (a *app) export() *cobra.Command {
 			if err := write(a.out); err != nil {
 				return err
 			}
-			return p.missing()
+			return p.Missing()
 		}
 		if err := writeFile(args[0], write); err != nil {
 			return err
 		}
-		p.show("")
+		status.show("")
 		return a.copied(t, "exported", p, false)
 	}
 	return cmd
@@ -261,8 +92,8 @@ func writeFile(path string, write func(io.Writer) error) error {
 }
 
 // copied prints the result of export and import. It returns an error if keys are missing.
-func (a *app) copied(t *target, what string, p *copying, dryRun bool) error {
-	copied := p.keys - p.same - p.refused
+func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) error {
+	copied := p.Keys - p.Same - p.Refused
 	if t.asJSON {
 		err := printJSON(a.out, struct {
 			Keys    int64 `json:"keys"`
@@ -270,22 +101,22 @@ func (a *app) copied(t *target, what string, p *copying, dryRun bool) error {
 			Deleted int64 `json:"deleted"`
 			Refused int64 `json:"refused"`
 			DryRun  bool  `json:"dry_run"`
-		}{copied, p.same, p.deleted, p.refused, dryRun})
-		return errors.Join(err, p.missing())
+		}{copied, p.Same, p.Deleted, p.Refused, dryRun})
+		return errors.Join(err, p.Missing())
 	}
 	would := ""
 	if dryRun {
 		would = "would have "
 	}
 	line := would + what + " " + plural(copied, "key")
-	if p.same > 0 {
-		line += fmt.Sprintf("; %s had the same value already", plural(p.same, "key"))
+	if p.Same > 0 {
+		line += fmt.Sprintf("; %s had the same value already", plural(p.Same, "key"))
 	}
-	if p.deleted > 0 {
-		line += fmt.Sprintf("; %sdeleted %s", would, plural(p.deleted, "key"))
+	if p.Deleted > 0 {
+		line += fmt.Sprintf("; %sdeleted %s", would, plural(p.Deleted, "key"))
 	}
 	_, err := fmt.Fprintln(a.out, line)
-	return errors.Join(err, p.missing())
+	return errors.Join(err, p.Missing())
 }
 
 func (a *app) importKeys() *cobra.Command {
@@ -320,32 +151,20 @@ func (a *app) importKeys() *cobra.Command {
 		if follow && (from == "" || dryRun) {
 			return usagef("--follow: want --from too, and no --dry-run")
 		}
-		p, to := a.newCopying(), t.server()
-		defer to.close()
-		defer p.show("")
-		w := &keycopy.Writer{Ask: to.ask, Refused: p.refuse}
+		status := newProgress(a.err)
+		p, to := migrate.NewProgress(status, status.show), t.server()
+		defer to.Close()
+		defer status.show("")
+		w := &keycopy.Writer{Ask: to.Ask, Refused: p.Refuse}
 		if dryRun {
 			w.Ask = func(context.Context, int, [][]any) ([]any, error) { return nil, nil }
 		}
 		if from != "" {
-			var m *migration
-			if m, err = newMigration(from); err != nil {
-				return err
-			}
-			defer m.from.close()
-			m.to, m.p, m.writer = to, p, w
-			if err = m.remember(cmd.Context()); err != nil {
-				return err
-			}
-			if follow {
-				err = a.follow(cmd.Context(), m)
-			} else {
-				err = m.copy(cmd.Context())
-			}
+			err = importServer(cmd.Context(), from, to, follow, p, w)
 		} else {
 			err = a.importFile(cmd.Context(), args[0], skip, p, w)
 		}
-		p.show("")
+		status.show("")
 		if err != nil {
 			return err
 		}
@@ -354,8 +173,29 @@ func (a *app) importKeys() *cobra.Command {
 	return cmd
 }
 
+// importServer copies the keys of the server at a URL.
+func importServer(ctx context.Context, url string, to *migrate.Server, follow bool, p *migrate.Progress, w *keycopy.Writer) error {
+	l, named, err := client.ParseURL(url)
+	if err != nil {
+		return usagef("--from: %w", err)
+	}
+	from, database := migrate.NewServer(l), -1
+	defer from.Close()
+	if named {
+		database = l.Database
+	}
+	m, err := migrate.New(ctx, from, to, database, w, p)
+	if err != nil {
+		return err
+	}
+	if follow {
+		return m.Follow(ctx)
+	}
+	return m.Run(ctx)
+}
+
 // importFile stores the keys in a file. Its error tells with which line the import can continue.
-func (a *app) importFile(ctx context.Context, path string, skip int, p *copying, w *keycopy.Writer) error {
+func (a *app) importFile(ctx context.Context, path string, skip int, p *migrate.Progress, w *keycopy.Writer) error {
 	in := a.in
 	if path != "-" {
 		f, err := os.Open(path)
@@ -394,7 +234,7 @@ func (a *app) importFile(ctx context.Context, path string, skip int, p *copying,
 		if !k.More {
 			first = number
 		}
-		p.count(k)
+		p.Count(k)
 		if err := w.Write(ctx, k); err != nil {
 			return failed(number, err)
 		}

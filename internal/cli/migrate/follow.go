@@ -1,8 +1,9 @@
-package main
+package migrate
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -24,23 +25,23 @@ const (
 	notifySetting = "notify-keyspace-events"
 )
 
-// follow copies all keys, and afterwards those that change, until ctx ends. Then it compares all keys once more, because a server may
+// Follow copies all keys, and afterwards those that change, until ctx ends. Then it compares all keys once more, because a server may
 // lose notifications, and has none for FLUSHALL or XACK. m.p then holds the counts of this last comparison.
-func (a *app) follow(ctx context.Context, m *migration) error {
-	restore := m.from.notifyChanges(ctx, a)
+func (m *Migration) Follow(ctx context.Context) error {
+	restore := m.from.notifyChanges(ctx, m.p.log)
 	defer restore()
 	w, err := m.from.watch(ctx, m.database)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	if err := m.copy(ctx); err != nil {
+	if err := m.Run(ctx); err != nil {
 		return err
 	}
-	if err := m.p.missing(); err != nil {
-		fmt.Fprintln(m.p, err)
+	if err := m.p.Missing(); err != nil {
+		fmt.Fprintln(m.p.log, err)
 	}
-	fmt.Fprintf(m.p, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Addr)
+	fmt.Fprintf(m.p.log, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Addr)
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	pause := renewEvery
 	for ended := false; !ended; {
@@ -56,7 +57,7 @@ func (a *app) follow(ctx context.Context, m *migration) error {
 		}
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
-	if err := m.copy(rest); err != nil {
+	if err := m.Run(rest); err != nil {
 		return err
 	}
 	if w.written() {
@@ -66,7 +67,7 @@ func (a *app) follow(ctx context.Context, m *migration) error {
 }
 
 // renew copies the keys that have changed, or all keys that differ if it does not know or an error has interrupted it.
-func (m *migration) renew(ctx context.Context, w *watcher) error {
+func (m *Migration) renew(ctx context.Context, w *watcher) error {
 	keys, all := w.take()
 	if !all {
 		err := m.renewKeys(ctx, keys)
@@ -77,10 +78,10 @@ func (m *migration) renew(ctx context.Context, w *watcher) error {
 			return err
 		}
 	}
-	return m.copy(ctx)
+	return m.Run(ctx)
 }
 
-func (m *migration) renewKeys(ctx context.Context, keys map[int][]string) error {
+func (m *Migration) renewKeys(ctx context.Context, keys map[int][]string) error {
 	for database, names := range keys {
 		d := m.differ(database)
 		for some := range slices.Chunk(names, renewAtOnce) {
@@ -95,7 +96,7 @@ func (m *migration) renewKeys(ctx context.Context, keys map[int][]string) error 
 }
 
 // notifyChanges makes the server publish all changes of its keys. restore restores the setting.
-func (s *server) notifyChanges(ctx context.Context, a *app) (restore func()) {
+func (s *Server) notifyChanges(ctx context.Context, log io.Writer) (restore func()) {
 	c := s.in(s.Database)
 	reply, err := c.Do(ctx, "CONFIG", "GET", notifySetting)
 	pair, _ := reply.([]any)
@@ -109,12 +110,12 @@ func (s *server) notifyChanges(ctx context.Context, a *app) (restore func()) {
 				again := client.New(s.Login, client.ReplyTimeout) // the other client is closed if the command was interrupted
 				defer again.Close()
 				if _, err := again.Do(context.WithoutCancel(ctx), "CONFIG", "SET", notifySetting, before); err != nil {
-					fmt.Fprintf(a.err, "quord: %s has %s still set to %q, before it was %q: %v\n", s.Addr, notifySetting, before+"EA", before, err)
+					fmt.Fprintf(log, "quord: %s has %s still set to %q, before it was %q: %v\n", s.Addr, notifySetting, before+"EA", before, err)
 				}
 			}
 		}
 	}
-	fmt.Fprintf(a.err, "quord: cannot set %s at %s; changes are followed only if it contains E and A: %v\n", notifySetting, s.Addr, err)
+	fmt.Fprintf(log, "quord: cannot set %s at %s; changes are followed only if it contains E and A: %v\n", notifySetting, s.Addr, err)
 	return func() {}
 }
 
@@ -141,7 +142,7 @@ type changedKey struct {
 }
 
 // watch subscribes to the changes of a database, or of all if it is negative.
-func (s *server) watch(ctx context.Context, database int) (*watcher, error) {
+func (s *Server) watch(ctx context.Context, database int) (*watcher, error) {
 	w := &watcher{server: s.Login, pattern: "__keyevent@*__:*", done: make(chan struct{}), keys: map[changedKey]struct{}{}}
 	if database >= 0 {
 		w.pattern = fmt.Sprintf("__keyevent@%d__:*", database)

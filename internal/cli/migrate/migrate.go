@@ -1,4 +1,4 @@
-package main
+package migrate
 
 import (
 	"context"
@@ -12,33 +12,26 @@ import (
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
-// migration copies the keys of a running server to another one.
-type migration struct {
-	from, to *server
+// Migration copies the keys of a running server to another one.
+type Migration struct {
+	from, to *Server
 	database int // -1: all
-	p        *copying
+	p        *Progress
 	writer   *keycopy.Writer
 	copied   *keycopy.Copied // by this import and earlier ones from the same server
 	reached  bool            // keys of the source were read
-	followed int64           // changed keys that were copied, see follow
+	followed int64           // changed keys that were copied, see Follow
 }
 
-// newMigration returns the migration from the server at a URL.
-func newMigration(url string) (*migration, error) {
-	l, named, err := client.ParseURL(url)
-	if err != nil {
-		return nil, usagef("--from: %w", err)
-	}
-	m := &migration{from: &server{Login: l, databases: map[int]*client.Client{}}, database: -1}
-	if named {
-		m.database = l.Database
-	}
-	return m, nil
+// New returns the migration of a database, or of all databases if it is negative. w writes to the target.
+func New(ctx context.Context, from, to *Server, database int, w *keycopy.Writer, p *Progress) (*Migration, error) {
+	m := &Migration{from: from, to: to, database: database, p: p, writer: w}
+	return m, m.remember(ctx)
 }
 
 // remember finds the keys that earlier imports from the same server have copied. Their names are a set in the last database of the
 // target, where programs hardly see it.
-func (m *migration) remember(ctx context.Context) error {
+func (m *Migration) remember(ctx context.Context) error {
 	n, err := m.to.countDatabases(ctx)
 	if err != nil {
 		return err
@@ -51,7 +44,7 @@ func (m *migration) remember(ctx context.Context) error {
 	}
 	m.writer.Before = m.copied.Add
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
-		return errors.Join(m.p.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
+		return errors.Join(m.p.Refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
 	}
 	return nil
 }
@@ -62,12 +55,12 @@ const (
 	tryAgain = time.Second
 )
 
-// copy calls run, and again after a temporary error. It then only compares the keys that it has copied already.
-func (m *migration) copy(ctx context.Context) error {
+// Run calls run, and again after a temporary error. It then only compares the keys that it has copied already.
+func (m *Migration) Run(ctx context.Context) error {
 	for try := 1; ; try++ {
 		m.p.reset()
 		err := m.run(ctx)
-		m.reached = m.reached || m.p.keys > 0
+		m.reached = m.reached || m.p.Keys > 0
 		if try == maxTries || !m.reached || !isTemporary(err) {
 			return err
 		}
@@ -78,8 +71,8 @@ func (m *migration) copy(ctx context.Context) error {
 }
 
 // pause prints an error and waits before the next attempt.
-func (m *migration) pause(ctx context.Context, err error) error {
-	fmt.Fprintf(m.p, "%v; trying again\n", err)
+func (m *Migration) pause(ctx context.Context, err error) error {
+	fmt.Fprintf(m.p.log, "%v; trying again\n", err)
 	select {
 	case <-ctx.Done():
 		return err
@@ -99,9 +92,9 @@ func isTemporary(err error) bool {
 }
 
 // run copies the keys that differ, and deletes the copied keys that the source does not have any more.
-func (m *migration) run(ctx context.Context) error {
+func (m *Migration) run(ctx context.Context) error {
 	var d *keycopy.Differ
-	err := m.from.each(ctx, m.database, "", m.p, func(k *keycopy.Key) error {
+	err := m.from.Each(ctx, m.database, "", m.p, func(k *keycopy.Key) error {
 		if d == nil || d.From.Database != k.Database {
 			if err := flush(ctx, d); err != nil {
 				return err
@@ -120,23 +113,23 @@ func (m *migration) run(ctx context.Context) error {
 		if m.database >= 0 && database != m.database {
 			return nil
 		}
-		if m.p.keys == 0 {
+		if m.p.Keys == 0 {
 			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.Addr)
 		}
 		n, err := m.differ(database).RemoveGone(ctx, names)
-		m.p.deleted += int64(n)
+		m.p.Deleted += int64(n)
 		return err
 	})
 }
 
 // differ returns the comparison of a database.
-func (m *migration) differ(database int) *keycopy.Differ {
+func (m *Migration) differ(database int) *keycopy.Differ {
 	return &keycopy.Differ{
 		From:   &keycopy.Reader{Ask: m.from.in(database).Exchange, Database: database},
 		To:     &keycopy.Reader{Ask: m.to.in(database).Exchange, Database: database},
 		Writer: m.writer,
 		Copied: m.copied,
-		Same:   func() { m.p.same++ },
+		Same:   func() { m.p.Same++ },
 	}
 }
 

@@ -1,0 +1,94 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+)
+
+// copyProgressEvery is the interval at which export and import update their progress.
+const copyProgressEvery = 200 * time.Millisecond
+
+// Progress counts keys and shows the progress.
+type Progress struct {
+	log  io.Writer
+	show func(line string)
+
+	Keys, total   int64    // keys that were read, and all keys of the source; total is 0 if it is unknown
+	Same, Deleted int64    // those that the target had already, and those that the source has no more
+	Refused       int64    // those that cannot be copied
+	refusals      []string // the first of them, with the reasons
+	start, shown  time.Time
+}
+
+// NewProgress returns a Progress that writes messages to log, and calls show with the status line.
+func NewProgress(log io.Writer, show func(line string)) *Progress {
+	p := &Progress{log: log, show: show}
+	p.reset()
+	return p
+}
+
+// reset begins to count again.
+func (p *Progress) reset() {
+	now := time.Now()
+	*p = Progress{log: p.log, show: p.show, start: now, shown: now}
+}
+
+const (
+	// maxRefusals bounds the keys that are listed because they cannot be copied, and maxShownName the bytes of their names.
+	maxRefusals  = 100
+	maxShownName = 100
+)
+
+// Refuse counts a key that cannot be copied.
+func (p *Progress) Refuse(_ context.Context, database int, name string, reason error) error {
+	if p.Refused++; p.Refused <= maxRefusals {
+		if len(name) > maxShownName {
+			name = name[:maxShownName] + "..."
+		}
+		p.refusals = append(p.refusals, fmt.Sprintf("\n  %q in database %d: %v", name, database, reason))
+	}
+	return nil
+}
+
+// Missing returns an error that lists the keys that could not be copied, or nil if there are none.
+func (p *Progress) Missing() error {
+	if p.Refused == 0 {
+		return nil
+	}
+	more := ""
+	if n := p.Refused - int64(len(p.refusals)); n > 0 {
+		more = fmt.Sprintf("\n  and %d more", n)
+	}
+	return fmt.Errorf("%s cannot be copied; all others are copied:%s%s", plural(p.Refused, "key"), strings.Join(p.refusals, ""), more)
+}
+
+// Count counts a key that was read.
+func (p *Progress) Count(k *keycopy.Key) {
+	if !k.More {
+		p.Keys++
+	}
+	now := time.Now()
+	if now.Sub(p.shown) < copyProgressEvery {
+		return
+	}
+	p.shown = now
+	rate := float64(p.Keys) / now.Sub(p.start).Seconds()
+	line := fmt.Sprintf("%s, %.0f/s", plural(p.Keys, "key"), rate)
+	if p.total > p.Keys {
+		line = fmt.Sprintf("%d of about %s, %.0f/s, %s left", p.Keys, plural(p.total, "key"), rate, time.Duration(float64(p.total-p.Keys)/rate)*time.Second)
+	}
+	p.show(line)
+}
+
+// plural returns "1 key" or "2 keys".
+func plural(n int64, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
