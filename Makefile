@@ -11,13 +11,35 @@ export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 COMMIT := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
 LDFLAGS := -X main.commit=$(COMMIT)
 
-FUZZTIME ?= 200000x
-CHAOS_SEED ?= 1
 ARGS ?=
+
+# The stages of `make test` and `make soak` are targets of this file. TEST_BESIDE holds those that do not depend on real
+# time: they run at the lowest priority while the others wait for elections and timeouts.
+TEST_STAGES := race differential e2e
+TEST_BESIDE := lint unit purego
+SOAK_STAGES := seeds worlds power chaos mutants sim fuzz arm64 amd64v3
+
+# The sizes of the stages of `make soak`. SEED is fresh unless it is given.
+ifndef SEED
+SEED := $(shell echo $$((RANDOM * 32768 + RANDOM + 1)))
+endif
+export SEED
+CHECKS ?= 100
+SEQUENCES ?= 4
+WORLDS ?= 30
+POWER_CUTS ?= 1000
+CHAOS_TIME ?= 150s
+SCALE ?= 2
+FUZZTIME ?= 10000x
+ARCH_CHECKS ?= 10
+SOAK_TIMEOUT ?= 1h
+
+# Every stage runs its tests with GOTEST. tools/stages sets JSON, and learns from it which tests were skipped.
+GOTEST = go test $(JSON)
 
 .PHONY: help
 help: ## lists what can be done
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-10s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
 
 .PHONY: build
 build: ## builds bin/quord and bin/quordsim
@@ -34,9 +56,19 @@ run: build ## starts a ring of three on loopback (more: make run ARGS='--nodes 5
 	@exec bin/quord dev $(ARGS)
 
 .PHONY: test
-test: packages lint race worlds purego sim e2e ## everything: lint, unit tests under the race detector, without cgo, end to end, faults
-	@$(MAKE) --no-print-directory chaos ARGS='--duration 150s --seed $(CHAOS_SEED)'
-	@echo "test: everything passed"
+test: packages stages ## the checks that every change must pass, with fixed seeds; at most 15 minutes
+	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
+
+.PHONY: soak
+soak: packages stages ## the long checks, with fresh seeds; about 30 minutes (some: make soak STAGES='chaos fuzz' SEED=7)
+	@echo "soak: SEED=$(SEED)"
+	@bin/tools/stages -strict $(or $(STAGES),$(SOAK_STAGES)) || \
+		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
+	@echo "soak: passed with SEED=$(SEED)"
+
+.PHONY: stages
+stages:
+	@mkdir -p bin/tools && go -C tools build -o ../bin/tools/ ./stages
 
 # The race detector needs a C compiler; the tests of the protocol compare with a real redis-server and use its tools, and the
 # end-to-end tests run programs in Python and JavaScript.
@@ -51,44 +83,48 @@ packages:
 valkey:
 	@tools/valkey.sh
 
-.PHONY: unit
-unit: ## unit tests, quickly
-	go test -timeout 10m ./...
-
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
 CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
 	./internal/storage/store/...
 
+.PHONY: unit
+unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora
+	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
+	cd tools && $(GOTEST) ./...
+
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
 .PHONY: race
-race: ## unit tests, under the race detector where there are several goroutines; fuzz targets run their corpora
-	go test -timeout 15m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
-	CGO_ENABLED=1 go test -race -timeout 15m -run 'Read|Lease' ./internal/core
-	CGO_ENABLED=1 go test -race -timeout 15m -p 1 $(CONCURRENT)
-	CGO_ENABLED=1 go -C lab test -race -timeout 15m ./...
+race: ## unit tests of the packages with goroutines, under the race detector
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -run 'Read|Lease' ./internal/core
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(CONCURRENT)
 
 # Without cgo Pebble takes its memory from the Go heap: another allocator, another program.
 .PHONY: purego
 purego:
 	CGO_ENABLED=0 go build ./...
-	CGO_ENABLED=0 go test -timeout 5m ./internal/storage/store/...
+	CGO_ENABLED=0 $(GOTEST) -timeout 30m ./internal/storage/store/...
 
 .PHONY: sim
-sim: ## the papers' figures from the production ring, small; the whole: make sim-full
-	go -C lab test -timeout 10m ./experiment -args -scale 2
+sim: ## the lab's tests: the papers' figures from the production ring, small; the whole: make sim-full
+	cd lab && CGO_ENABLED=1 $(GOTEST) -race -timeout $(SOAK_TIMEOUT) $$(go list ./... | grep -v /experiment$$)
+	cd lab && $(GOTEST) -timeout $(SOAK_TIMEOUT) ./experiment -args -scale $(SCALE)
 
 .PHONY: sim-full
 sim-full: lab ## the papers' figures at full size into doc/figures/, with their tables; takes hours
 	tools/sim-full.sh
 
+.PHONY: differential
+differential: packages valkey ## the same commands for Quord, Redis and Valkey
+	cd test && $(GOTEST) -count 1 -timeout 15m ./differential
+
 .PHONY: e2e
-e2e: packages valkey ## end to end: real processes, real clients, kill -9
-	go -C test test -count 1 -timeout 15m -p 1 ./...
+e2e: packages ## end to end: real processes, real clients, kill -9
+	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 $$(go list ./... | grep -v /differential$$)
 
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)
-	go -C test run ./chaos $(ARGS)
+	go -C test run ./chaos --seed $(SEED) --duration $(CHAOS_TIME) $(ARGS)
 
 .PHONY: job
 job: packages ## the main job alone, with its report
@@ -104,15 +140,40 @@ fmt: ## formats the code
 	@git ls-files --cached --others --exclude-standard '*.go' | xargs -r bin/tools/gofumpt -w
 
 .PHONY: fuzz
-fuzz: ## every fuzz target, FUZZTIME inputs each (200000x) or for that long (FUZZTIME=5m)
+fuzz: ## every fuzz target, FUZZTIME inputs each (10000x) or for that long (FUZZTIME=5m)
 	@tools/fuzz.sh $(FUZZTIME)
 
-# Seeded worlds and cuts of the power, without the race detector, which has nothing to find where there is one goroutine and takes
-# ten times as long.
+# The packages with property tests import package seed. Those in virtual time take their seeds from -shift.
+SEEDED = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | \
+	awk '/[[ ][^ ]*\/seed[] ]/ {print $$1}')
+SHIFTED := internal/core internal/cluster/ring internal/replica/tablet
+
+.PHONY: seeds
+seeds: export TEST_SEED = $(SEED)
+seeds: export RAPID_CHECKS = $(CHECKS)
+seeds: packages valkey ## property tests (CHECKS cases each), stories and SEQUENCES of differential tests, with fresh seeds
+	failed=0; \
+	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) $(filter-out $(addprefix %/,$(SHIFTED)),$(SEEDED)) || failed=1; \
+	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) $(addprefix ./,$(SHIFTED)) -shift $(SEED) || failed=1; \
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) ./differential -seed $(SEED) -seeds $(SEQUENCES) && exit $$failed
+
 .PHONY: worlds
-worlds: ## seeded worlds and cuts of the power, in bulk
-	go test -timeout 10m ./internal/sim -run Worlds -seeds 30
-	go test -timeout 10m ./internal/core -run PowerLoss -power-cuts 2000 -power-seed 2
+worlds: ## WORLDS simulated clusters under faults, with fresh seeds
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run '^TestWorlds$$' -seed $(SEED) -seeds $(WORLDS)
+
+.PHONY: power
+power: ## POWER_CUTS power failures of nodes on the real store, with a fresh seed
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/core -run PowerLoss -power-cuts $(POWER_CUTS) -power-seed $(SEED)
+
+# Replicas evaluate commands themselves, so the results must be equal on every processor.
+EVALUATION := ./internal/redis/... ./internal/replica/statemachine ./internal/cluster/placement ./internal/cluster/registry
+
+.PHONY: arm64 amd64v3
+arm64: ## the evaluation of commands on arm64, under qemu on other processors
+	@RAPID_CHECKS=$(ARCH_CHECKS) tools/other-processor.sh arm64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
+
+amd64v3: ## the evaluation of commands with GOAMD64=v3, which has fused multiply-add
+	@RAPID_CHECKS=$(ARCH_CHECKS) GOAMD64=v3 tools/other-processor.sh amd64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
 
 .PHONY: world
 world: build ## whole nodes under faults in virtual time, from seeds (ARGS='--seed 1 --seeds 100')

@@ -14,6 +14,7 @@ built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 
 found=0
+failed=0
 while IFS=: read -r dir names; do
   package=$(go list "./$dir")
   go test -c -fuzz=. -o "$built/tests" "./$dir"
@@ -29,10 +30,12 @@ while IFS=: read -r dir names; do
       if [[ -n $input ]]; then
         head -c 10000 "$dir/$input"
       fi
-      exit 1
+      failed=$((failed + 1))
+      continue
     fi
     echo "fuzz: $name in $dir, $((SECONDS - begun)) s: $(grep -o 'execs: [0-9]*.*' "$built/output" | tail -1)"
   done
 done < <(git ls-files '*_test.go' | grep -v '^test/' | xargs grep -oE '^func Fuzz[A-Za-z0-9_]+' |
   sed -E 's|/[^/]*:func |:|' | awk -F: '{of[$1] = of[$1] " " $2} END {for (d in of) print d ":" of[d]}' | sort)
-echo "fuzz: $found targets ran $each each, no failure"
+echo "fuzz: $found targets ran $each each, $failed failed"
+[ "$failed" = 0 ]

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs valkey-server from conda-forge into bin/tools/valkey, for the comparison of commands that Debian's redis-server lacks.
-# Without micromamba, or without the package, it says so and succeeds: the tests then skip that comparison.
+# Without micromamba, or without the package, it prints a SKIP line for tools/stages and succeeds: `make test` then lists the
+# comparison as skipped, and `make soak` fails.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -9,7 +10,7 @@ dir=$PWD/bin/tools/valkey
 [[ $("$dir/bin/valkey-server" --version 2>/dev/null) != *v="$version".* ]] || exit 0
 
 skip() {
-  echo "valkey: $1; the comparison with Valkey is skipped"
+  echo "SKIP the comparison with Valkey: $1"
   rm -rf "$dir"
   exit 0
 }

@@ -1,5 +1,5 @@
 // Command chaos starts a cluster of real processes, runs several clients, injects faults, and checks the results that
-// the clients saw. `make chaos ARGS='--duration 10m --seed 7'` runs it; `make test` runs it for two and a half minutes.
+// the clients saw. `make chaos ARGS='--duration 10m --seed 7'` runs it; `make soak` runs it for two and a half minutes.
 //
 // A run is a sequence of rounds. Each round has its own seed, which determines all decisions of the driver: the size
 // and the settings of the cluster, the order of the faults, their victims and their durations. Processes, kernels and

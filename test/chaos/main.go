@@ -40,7 +40,7 @@ func main() {
 	}
 	if slices.ContainsFunc(o.faults, func(f *fault) bool { return strings.Contains(f.name, "disk") }) {
 		if err := ownMounts(); err != nil {
-			fmt.Printf("no full disks in this run: a small file system cannot be mounted here: %v\n", err)
+			fmt.Printf("SKIP the faults with full disks: a small file system cannot be mounted here: %v\n", err)
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

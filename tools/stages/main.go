@@ -1,0 +1,85 @@
+// Command stages runs the stages of `make test` and `make soak`, and ends with a summary: the time of each stage, the
+// slowest tests, and everything that was skipped.
+//
+//	stages [-strict] [-beside 'STAGE...'] STAGE...
+//
+// A stage is a target of the Makefile. The stages run one after the other, and a failure does not stop the later ones.
+// The stages of -beside run meanwhile at the lowest priority, so they use the processor while the others wait.
+//
+// A stage reports a skipped check as an event of `go test -json`, or as a line "SKIP what: why". With -strict, a skipped
+// check fails its stage.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// stage is the result of one target of the Makefile.
+type stage struct {
+	name      string
+	wall, cpu time.Duration
+	failures  []string // the failed tests, or the exit status
+	skips     []string // each "what: why"
+	tests     []timing
+}
+
+// timing is the duration of one top-level test.
+type timing struct {
+	name    string
+	seconds float64
+}
+
+func main() {
+	strict := flag.Bool("strict", false, "fail a stage that skips a check")
+	beside := flag.String("beside", "", "stages that run beside the others at the lowest priority")
+	flag.Parse()
+
+	begun := time.Now()
+	var front, back []*stage
+	var wg sync.WaitGroup
+	wg.Go(func() { back = runAll(os.Stdout, strings.Fields(*beside), 19) })
+	front = runAll(os.Stdout, flag.Args(), 0)
+	wg.Wait()
+	passed := summarize(os.Stdout, slices.Concat(back, front), time.Since(begun), *strict)
+	if !passed {
+		os.Exit(1)
+	}
+}
+
+// runAll runs targets one after the other, with the given niceness.
+func runAll(out io.Writer, targets []string, niceness int) (stages []*stage) {
+	for _, target := range targets {
+		cmd := exec.Command("nice", "-n", fmt.Sprint(niceness), "make", "--no-print-directory", target, "JSON=-json")
+		stages = append(stages, run(out, target, cmd))
+	}
+	return stages
+}
+
+// run runs the command of one stage, and prints its output as a plain `go test` would.
+func run(out io.Writer, name string, cmd *exec.Cmd) *stage {
+	fmt.Fprintf(out, "=== %s\n", name)
+	s := &stage{name: name}
+	output := newTranscript(out, s)
+	cmd.Stdout, cmd.Stderr = output, output
+	cmd.WaitDelay = 10 * time.Second // a process that the stage leaves behind fails it, instead of blocking the run
+	begun := time.Now()
+	err := cmd.Run()
+	output.flush()
+	s.wall = time.Since(begun)
+	if cmd.ProcessState != nil {
+		s.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	}
+	if err != nil && len(s.failures) == 0 {
+		s.failures = []string{err.Error()}
+	}
+	fmt.Fprintf(out, "=== %s took %s\n", name, s.wall.Round(time.Second))
+	return s
+}
