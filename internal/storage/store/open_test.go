@@ -125,14 +125,11 @@ func TestRefusedDirectories(t *testing.T) {
 		wantRefused(t, filepath.Join(dir, "file"), nil, "is a file")
 	})
 	t.Run("not permitted", func(t *testing.T) {
-		if os.Geteuid() == 0 {
-			t.Skip("waits for a run as another user than root, whom permissions do not stop")
-		}
 		dir := t.TempDir()
-		if err := os.Chmod(dir, 0o500); err != nil {
+		if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil {
 			t.Fatal(err)
 		}
-		wantRefused(t, dir, os.ErrPermission)
+		withoutRoot(t, func() { wantRefused(t, dir, os.ErrPermission) })
 	})
 	t.Run("no directory", func(t *testing.T) {
 		wantRefused(t, "", nil, "Dir is empty")
