@@ -48,6 +48,7 @@ var layout = map[string]struct {
 	"internal/base/admin":    {pure, ""},
 	"internal/base/eventlog": {pure, ""},
 	"internal/base/freeport": {support, ""},
+	"internal/base/seed":     {support, ""},
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},

@@ -1,11 +1,11 @@
 package e2e
 
 import (
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
@@ -42,12 +42,12 @@ func TestClientSideCaches(t *testing.T) {
 		if round == writes/2 {
 			must(t, c.Nodes[2].Kill()) // leads about a third of the tablets
 		}
-		i, v := rand.IntN(keys), strconv.Itoa(round)
+		i, v := seed.Rand.IntN(keys), strconv.Itoa(round)
 		write := func() error { return writers[round%2].Set(ctx, k(i), v, 0).Err() }
 		until(ctx, t, func() bool { return write() == nil }, func() string { return write().Error() })
 		values[i] = v
 		for _, r := range readers {
-			read(r, rand.IntN(keys))
+			read(r, seed.Rand.IntN(keys))
 			read(r, i)
 			until(ctx, t, func() bool { return read(r, i) == v }, func() string { return "a cache keeps " + read(r, i) + " instead of " + v })
 		}

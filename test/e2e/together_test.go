@@ -1,13 +1,13 @@
 package e2e
 
 import (
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -17,7 +17,7 @@ func TestOneCommandLine(t *testing.T) {
 	c := idleCluster(t, cluster.Config{Nodes: 3, Flags: []string{"--tablets", "32"}})
 	c.Share()
 	ctx := within(t, 4*time.Minute, "nodes that start together")
-	order := rand.Perm(len(c.Nodes))
+	order := seed.Rand.Perm(len(c.Nodes))
 	t.Logf("they start in the order %v", order)
 	for _, i := range order {
 		must(t, c.Nodes[i].Start())

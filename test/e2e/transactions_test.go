@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 	"github.com/redis/go-redis/v9"
@@ -101,11 +101,11 @@ func (r *transfers) run(ctx context.Context, c *cluster.Cluster) {
 		defer clients[i].Close()
 	}
 	for end := time.Now().Add(transferTime); time.Now().Before(end); {
-		client := clients[rand.IntN(len(clients))]
-		source := rand.IntN(accounts)
-		target := (source + 1 + rand.IntN(accounts-1)) % accounts
+		client := clients[seed.Rand.IntN(len(clients))]
+		source := seed.Rand.IntN(accounts)
+		target := (source + 1 + seed.Rand.IntN(accounts-1)) % accounts
 		var err error
-		switch rand.IntN(3) {
+		switch seed.Rand.IntN(3) {
 		case 0:
 			_, err = client.TxPipelined(ctx, func(p redis.Pipeliner) error {
 				p.DecrBy(ctx, account(source), 1)

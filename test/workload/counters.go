@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/seed"
 )
 
 // backoff is the pause after a command that was not applied, so that a worker does not spin on a dead node.
@@ -91,9 +92,9 @@ func (c *Counters) step(ctx context.Context) {
 	// A command that has been sent is completed even if ctx ends, because a cancelled command would have an unknown
 	// outcome.
 	client, sent := c.nodes.Random(), context.WithoutCancel(ctx)
-	one := c.counters[rand.IntN(len(c.counters))]
+	one := c.counters[seed.Rand.IntN(len(c.counters))]
 	floor := one.known()
-	if rand.IntN(readShare) == 0 {
+	if seed.Rand.IntN(readShare) == 0 {
 		err := c.read(sent, client, one)
 		switch OutcomeOf(err) {
 		case Done:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -152,11 +152,11 @@ func (h *History) once(ctx context.Context, client int, conn *redis.Client, in i
 
 func (h *History) choose(via string) input {
 	h.mu.Lock()
-	key := h.keys[rand.IntN(len(h.keys))]
+	key := h.keys[seed.Rand.IntN(len(h.keys))]
 	h.mu.Unlock()
 	some := verbs[key.kind]
-	in := input{key: key.name, verb: some[rand.IntN(len(some))], value: strconv.FormatInt(h.unique.Add(1), 10), via: via}
-	in.lives = in.verb == set && rand.IntN(2) == 0
+	in := input{key: key.name, verb: some[seed.Rand.IntN(len(some))], value: strconv.FormatInt(h.unique.Add(1), 10), via: via}
+	in.lives = in.verb == set && seed.Rand.IntN(2) == 0
 	return in
 }
 

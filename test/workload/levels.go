@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -71,7 +71,7 @@ func (p *promises) least(level, node string, floor int64) (least int64) {
 func (c *Counters) read(ctx context.Context, client *redis.Client, one *counter) error {
 	level, node := leaderLevel, client.Options().Addr
 	if len(c.Levels) > 0 {
-		level = c.Levels[rand.IntN(len(c.Levels))]
+		level = c.Levels[seed.Rand.IntN(len(c.Levels))]
 	}
 	one.mu.Lock()
 	least := one.promises.least(level, node, one.floor)

@@ -2,10 +2,10 @@ package workload
 
 import (
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -79,7 +79,7 @@ func (n *Nodes) Remove(addr string) error {
 func (n *Nodes) Random() *redis.Client {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	return n.clients[n.addrs[rand.IntN(len(n.addrs))]]
+	return n.clients[n.addrs[seed.Rand.IntN(len(n.addrs))]]
 }
 
 // At returns the client and the address of node number place, modulo the number of nodes.
