@@ -15,7 +15,7 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// Programs move from a running Redis to a cluster by the steps in doc/operating.md. They write during the whole copy, and find all their
+// Programs move from a running Redis to a cluster by the steps in doc/migrating.md. They write during the whole copy, and find all their
 // data afterwards. Neither keys that expire at the end of the copy nor the failure of a leader matter.
 func TestProgramsMoveWhileTheyWrite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

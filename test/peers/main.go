@@ -51,7 +51,7 @@ func main() {
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "measure scripts and collections on one node, instead of the other loads")
-	flag.BoolVar(&o.doc, "doc", false, "put the figures into doc/performance.md too")
+	flag.BoolVar(&o.doc, "doc", false, "put the figures into doc/performance.md too, or with -collections into doc/performance-collections.md")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -99,9 +99,9 @@ func run(ctx context.Context, o options) error {
 	}
 	var figures strings.Builder
 	write(&figures, o, results, limits)
-	name := "peers.md"
+	name, page := "peers.md", "performance.md"
 	if o.collections {
-		name = "collections.md"
+		name, page = "collections.md", "performance-collections.md"
 	}
 	path := filepath.Join(o.out, name)
 	if err := os.WriteFile(path, []byte(figures.String()), 0o644); err != nil {
@@ -109,7 +109,7 @@ func run(ctx context.Context, o options) error {
 	}
 	fmt.Printf("\n%s\nwritten to %s\n", figures.String(), path)
 	if o.doc {
-		if err := update(filepath.Join(root, "doc", "performance.md"), strings.TrimSuffix(name, ".md"), figures.String()); err != nil {
+		if err := update(filepath.Join(root, "doc", page), strings.TrimSuffix(name, ".md"), figures.String()); err != nil {
 			return err
 		}
 	}

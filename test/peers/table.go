@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 )
 
 // results collects the measurements of all rounds.
@@ -113,8 +112,8 @@ func collectionGoals() (all []goal) {
 
 // write writes the results as Markdown.
 func write(out io.Writer, o options, r *results, limits []limit) {
-	fmt.Fprintf(out, "%s, %s. Values of %d B, %d keys, %d connections over all nodes, %s a measurement, median of %d.\n\n",
-		time.Now().UTC().Format("2006-01-02"), machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
+	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections over all nodes, %s a measurement, median of %d.\n\n",
+		machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
 	fmt.Fprintln(out, "| system | work | requests/s | p50 | p99 | p99.9 | server CPU us/op |")
 	fmt.Fprintln(out, "|---|---|--:|--:|--:|--:|--:|")
 	for _, s := range systems("", o.collections) {

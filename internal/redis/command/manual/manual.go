@@ -15,14 +15,12 @@ const introduction = `# Commands
 Quord follows the commands, options and error texts of Redis 7.2. This page is generated from the command table; COMMAND DOCS and
 COMMAND INFO return the same at run time, for tools.
 
-The keys of a command, a transaction or a script have to lie in one tablet, otherwise the reply is CROSSSLOT. A new cluster has few
-tablets, and keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `, always lie together. So do all
+The keys of a command, a transaction or a script have to lie in one tablet, otherwise the reply is CROSSSLOT. A new cluster has one
+tablet. After splits, keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `, still lie together. So do all
 keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `. DEL, EXISTS, MGET, MSET, TOUCH and UNLINK
 accept any keys; each tablet executes its part atomically.
 
-A write may read and change up to 256 MiB each, with 128 bytes for each element. So COPY, LREM, SDIFFSTORE and the like refuse
-collections of more than about 1.7 million short elements, and COPY sorted sets of more than 800,000. They have no effect then, and the
-error names the limit. A read may read up to 2 GiB, which is about 14 million short elements.
+[limits.md](limits.md#commands) has the bounds of commands, for example of COPY and LREM on millions of elements.
 
 When several clients wait for elements of the same key, the one that has waited longest gets the next element, unless a command that
 does not wait, such as LPOP, takes it first. After the failure of a client's node, the next client may get the element a second later.
