@@ -43,6 +43,7 @@ var layout = map[string]struct {
 	may  string
 }{
 	"internal/base/codec":    {pure, ""},
+	"internal/base/format":   {pure, ""},
 	"internal/base/ident":    {pure, ""},
 	"internal/base/slot":     {pure, "codec"},
 	"internal/base/admin":    {pure, ""},
@@ -57,7 +58,7 @@ var layout = map[string]struct {
 	"internal/storage/store/storetest": {support, "kv"},
 	"internal/storage/store/badsector": {support, ""},
 
-	"internal/redis/record":          {pure, "codec kv slot"},
+	"internal/redis/record":          {pure, "codec format kv slot"},
 	"internal/redis/resp":            {pure, ""},
 	"internal/redis/lua/elementary":  {pure, ""},
 	"internal/redis/lua":             {pure, "lua/elementary"},
@@ -66,8 +67,8 @@ var layout = map[string]struct {
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "codec collection geo hyperloglog rdb record resp script slot"},
-	"internal/redis/command/memview": {pure, "collection command record script slot"},
+	"internal/redis/command":         {pure, "codec collection format geo hyperloglog rdb record resp script slot"},
+	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
 	"internal/redis/request":         {pure, "command"},
@@ -76,16 +77,17 @@ var layout = map[string]struct {
 	"internal/cluster/ring":       {pure, "codec ident"},
 	"internal/cluster/placement":  {pure, "ident ring slot"},
 	"internal/cluster/bootstrap":  {pure, "codec ident"},
-	"internal/cluster/registry":   {pure, "ident jointoken kv placement policy ring slot"},
+	"internal/cluster/registry":   {pure, "format ident jointoken kv placement policy ring slot"},
 	"internal/cluster/policy":     {pure, "request slot"},
 	"internal/cluster/pubsub":     {pure, "codec ident"},
-	"internal/cluster/wire":       {pure, "bootstrap codec ident request ring slot"},
+	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
+	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
 	"internal/cluster/membership": {pure, "bootstrap eventlog ident jointoken kv registry ring wire"},
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/statemachine": {pure, "codec collection command ident kv record request resp script slot"},
-	"internal/replica/tablet":       {pure, "codec ident kv request slot statemachine tabletime"},
+	"internal/replica/statemachine": {pure, "codec collection command format ident kv record request resp script slot"},
+	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime"},
 	"internal/replica/recovery":     {pure, "ident registry slot tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -95,8 +97,9 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command eventlog ident kv membership placement policy pubsub quorum record recovery
-		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime wire`,
+		`admin collection command eventlog format ident kv membership placement policy pubsub quorum record
+		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
+		upgrade wire`,
 	},
 
 	"internal/front/auth":    {shell, ""},

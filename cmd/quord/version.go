@@ -26,7 +26,7 @@ type build struct {
 }
 
 func thisBuild() build {
-	b := build{Version: release, Commit: commit, Go: runtime.Version(), Format: registry.Format}
+	b := build{Version: release, Commit: commit, Go: runtime.Version(), Format: int(registry.Format)}
 	info, ok := debug.ReadBuildInfo()
 	if ok {
 		if b.Version == "" && info.Main.Version != "(devel)" {

@@ -34,6 +34,8 @@ type Now struct {
 type Config struct {
 	membership.Config
 	Store kv.Store
+	// Version is the version of the binary, for the status.
+	Version string
 	// MaxValue bounds the size of a value, in bytes.
 	MaxValue int
 	// RequestTimeout is how long a request is retried before it fails.
@@ -107,6 +109,7 @@ type Core struct {
 	events     events                     // keyspace notifications
 	leaseReads atomic.Pointer[leaseReads] // read leases for client goroutines; nil once the node has failed
 	policies   atomic.Pointer[policy.Policies]
+	format     atomic.Uint32     // see Format
 	replicas   atomic.Int32      // of each tablet, in the registry
 	traces     map[uint64]*trace // ring lookups for operators, by ticket
 

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -50,6 +51,7 @@ func (c *Core) handleMembership() {
 		c.adoptLimit(r)
 		c.adoptEvents(r)
 		c.adoptPolicies(r)
+		c.adoptFormat(format.Number(r.Settings().Format))
 	}
 }
 

@@ -246,6 +246,9 @@ func (c *Core) checkCommands(t uint32, write bool, commands []request.Command) e
 			if string(cmd.Args[0]) != systemCommand || len(cmd.Args) != 2 {
 				return fmt.Errorf("the system group takes %s and one argument, not '%.32s' and %d", systemCommand, cmd.Args[0], len(cmd.Args)-1)
 			}
+			if _, err := registry.DecodeCommand(cmd.Args[1]); err != nil {
+				return err
+			}
 			continue
 		}
 		spec := cmd.Spec

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -26,6 +27,7 @@ func (c *Core) RingInfo() admin.Ring {
 	}
 	s := c.members.Registry().Settings()
 	out := admin.Ring{Cluster: c.members.Cluster().String(), Replicas: s.Replicas, Tablets: len(c.tablets), Nodes: []admin.Node{}, TabletList: []admin.Tablet{}}
+	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)
 	c.updatePlacement()
 	members := c.members.Registry().Members()
 	first := make(map[ident.NodeID]ring.ID, len(members))
@@ -44,6 +46,7 @@ func (c *Core) RingInfo() admin.Ring {
 		}
 		p := c.statusOf(m.ID)
 		n.Leads, n.Holds = int(p.Leads), int(p.Holds)
+		n.Version, n.Format = upgrade.Version(m, &p), int(m.Format)
 		out.Nodes = append(out.Nodes, n)
 	}
 	return out
@@ -83,7 +86,7 @@ func (c *Core) broadcastStatus() {
 func (c *Core) ownStatus() wire.NodeStatus {
 	p := wire.NodeStatus{
 		Wall: c.now.Wall, ClockSynced: c.trust.Synced, ClockSteady: uint64(c.trust.Steady.Seconds()),
-		Revision: c.members.Registry().Revision(), Closing: c.closing,
+		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
 		DiskLow: c.disk.low, DiskFull: c.disk.full, Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
 	slow := c.heavy.long.Scripts.Slowest(c.now.Wall)
@@ -115,6 +118,9 @@ func (c *Core) ownStatus() wire.NodeStatus {
 			p.Oversized++
 		}
 		p.Leads++
+		if g.Format() >= c.Format() {
+			p.Raised++
+		}
 		s := g.Sizes()
 		for _, k := range g.KeptSlots() {
 			if size := k.Bytes.Total(); size > int64(p.Kept.Bytes) && k.Keys.Total() > 0 {
@@ -253,6 +259,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	c.explainTime(&out)
 	out.Healthy = len(out.Why) == 0
+	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)
 	out.Workers = c.workers()
 	if oversized > 0 {
 		out.Workers = append(out.Workers, admin.Worker{Name: "keep keys together", State: "waiting", Why: plural(oversized, "tablet is", "tablets are") +

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -33,10 +34,17 @@ func (s *registryMachine) Apply(m *statemachine.ApplyContext, commands []request
 			res.Refusal = &registry.Error{Kind: registry.ErrInvalid, Text: "a command of the system group has one argument"}
 		} else if cmd, err := registry.DecodeCommand(c.Args[1]); err != nil {
 			res.Refusal = &registry.Error{Kind: registry.ErrInvalid, Text: err.Error()}
+			if format.Number(next.Settings().Format) > format.One { // a newer leader has understood it
+				m.Stop(format.Unknown(fmt.Sprintf("a change of the registry (%v)", err)))
+			}
 		} else {
 			res = next.Apply(cmd, m.Time)
 		}
 		replies[i], _ = json.Marshal(res) // cannot fail: Result consists of plain structs
+	}
+	if err := format.Number(next.Settings().Format).Check(); err != nil {
+		m.Stop(err)
+		return replies
 	}
 	if next.Revision() != s.current.Revision() {
 		s.current = next
@@ -162,7 +170,7 @@ func (cfg *Config) NewCluster(init registry.Init, wall int64) (*kv.Write, error)
 	}
 	w := &kv.Write{State: []kv.Op{registry.Stored(registry.GroupKey, reg.Encode()), registry.Stored(registry.CopyKey, reg.Encode())}}
 	birth := func(t uint32, slots slot.Range) {
-		b := tablet.Bootstrap(t, slots, ident.NodeOf(cfg.Key), wall)
+		b := tablet.Bootstrap(t, slots, ident.NodeOf(cfg.Key), wall, format.Number(reg.Settings().Format))
 		w.Log, w.State = append(w.Log, b.Log...), append(w.State, b.State...)
 	}
 	birth(System, slot.Range{})

@@ -247,6 +247,9 @@ func (c *Core) checkGroup(p *tabletState) {
 		return
 	}
 	c.noteCorruption(p)
+	if err := g.TakeFailure(); err != nil {
+		c.log.Warn("a command failed with an internal error", "tablet", p.id, "error", err)
+	}
 	if led := g.Leading(); led != p.led {
 		p.led = led
 		if led {
@@ -269,6 +272,9 @@ func (c *Core) checkGroup(p *tabletState) {
 	c.router.Observe(p.id)
 	if p.led {
 		c.updateLayout(p)
+		if g.RaiseFormat(c.now.Mono, c.Format()) {
+			c.touch(p)
+		}
 		c.startTransfers(p)
 	}
 }

@@ -205,7 +205,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind,
-		Growth: growth,
+		Growth: growth, Version: n.build.Version,
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)

@@ -7,10 +7,11 @@ import "strconv"
 
 // Ring lists the nodes in ring order.
 type Ring struct {
-	Cluster  string `json:"cluster"`
-	Replicas int    `json:"replicas"`
-	Tablets  int    `json:"tablets"`
-	Nodes    []Node `json:"nodes"`
+	Cluster  string  `json:"cluster"`
+	Replicas int     `json:"replicas"`
+	Tablets  int     `json:"tablets"`
+	Nodes    []Node  `json:"nodes"`
+	Upgrade  Upgrade `json:"upgrade"`
 	// TabletList describes all tablets, if the request asks for them: tablets that are being split first, then the
 	// largest and the busiest ones.
 	TabletList []Tablet `json:"tablet_list"`
@@ -55,6 +56,9 @@ type Node struct {
 	Share       float64 `json:"share"`
 	Leads       int     `json:"leads"`
 	Holds       int     `json:"holds"`
+	// Version and Format are those of NodeVersion.
+	Version string `json:"version"`
+	Format  int    `json:"format"`
 }
 
 // NodeAddr is a node and its address for clients.
@@ -107,6 +111,7 @@ type Status struct {
 	// LargestSlot is the largest slot in which keys are kept together. It cannot be divided between nodes. It is nil if there are
 	// no such keys.
 	LargestSlot *KeptSlot `json:"largest_slot"`
+	Upgrade     Upgrade   `json:"upgrade"`
 }
 
 // KeptSlot is a slot in which the keys of keyspaces are kept together. Keys and Bytes do not count the keys that were in the slot

@@ -74,6 +74,10 @@ func (m *Membership) handleRegistry(b []byte) {
 		return
 	}
 	reg, err := registry.Decode(b)
+	if errors.Is(err, registry.ErrFormat) {
+		m.fail(err)
+		return
+	}
 	if err != nil {
 		m.log.Warn("another node sent a damaged registry", "error", err)
 		return

@@ -20,7 +20,7 @@ func TestChooseFillsTheRingEvenly(t *testing.T) {
 		}
 		if n == 1 {
 			j.Tokens = early
-			must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: j}})
+			must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: j}})
 			continue
 		}
 		must(t, r, admit(100))

@@ -83,7 +83,7 @@ func TestApplicationsAreSigned(t *testing.T) {
 func TestJoinTokensAreKept(t *testing.T) {
 	r := &Registry{}
 	first := testToken.Verifier()
-	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: joiner(1, 1), JoinToken: &first}})
+	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: joiner(1, 1), JoinToken: &first}})
 	must(t, r, addToken(jointoken.Token{8}, time.Hour, 3))
 	read, err := Decode(r.Encode())
 	if err != nil || !read.Equal(r) || len(read.JoinTokens()) != 2 {

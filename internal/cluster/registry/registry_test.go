@@ -45,7 +45,7 @@ func remove(n int) Command { return Command{Remove: &Remove{ID: joiner(n, 1).ID}
 func newTestRegistry(t rapid.TB, n int) *Registry {
 	t.Helper()
 	r := &Registry{}
-	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: joiner(1, 1)}})
+	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: joiner(1, 1)}})
 	for i := 2; i <= n; i++ {
 		must(t, r, admit(i))
 		must(t, r, state(i, Up))
@@ -80,9 +80,9 @@ func TestInitOnce(t *testing.T) {
 	refused(t, r, admit(2), ErrNotInitialised, "initialised first")
 	refused(t, r, Command{}, ErrInvalid, "exactly one")
 	refused(t, r, Command{Init: &Init{Cluster: testCluster, First: joiner(1, 1)}}, ErrInvalid, "replicas 0: want 1 to 7")
-	refused(t, r, Command{Init: &Init{Settings: DefaultSettings(), First: joiner(1, 1)}}, ErrInvalid, "cluster id")
+	refused(t, r, Command{Init: &Init{Settings: firstSettings(), First: joiner(1, 1)}}, ErrInvalid, "cluster id")
 	r = newTestRegistry(t, 1)
-	refused(t, r, Command{Init: &Init{Cluster: ident.ClusterID{9}, Settings: DefaultSettings(), First: joiner(1, 1)}}, ErrInitialised, testCluster.String())
+	refused(t, r, Command{Init: &Init{Cluster: ident.ClusterID{9}, Settings: firstSettings(), First: joiner(1, 1)}}, ErrInitialised, testCluster.String())
 	if m, ok := r.Member(joiner(1, 1).ID); !ok || m.State != Up || r.Revision() != 1 || r.Ring() != 1 {
 		t.Errorf("after Init: %+v, %v, revision %d, ring %d", m, ok, r.Revision(), r.Ring())
 	}
@@ -384,7 +384,7 @@ func newTestCommand(t *rapid.T) Command {
 	j.Format = rapid.Uint32Range(0, Format).Draw(t, "format")
 	switch rapid.IntRange(0, 8).Draw(t, "kind") {
 	case 0:
-		return Command{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: j}}
+		return Command{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: j}}
 	case 1, 2:
 		return Command{Admit: &Admit{Joiner: j, Ring: rapid.Uint64Range(0, 9).Draw(t, "ring")}}
 	case 3:
@@ -465,7 +465,7 @@ func TestFormatStays(t *testing.T) {
 func TestSlotsStay(t *testing.T) {
 	unequal := slot.Uniform(4).Split(4096).Split(6144)
 	r := &Registry{}
-	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: joiner(1, 1), Slots: unequal}})
+	must(t, r, Command{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: joiner(1, 1), Slots: unequal}})
 	restored, err := Decode(r.Encode())
 	if err != nil || !restored.Slots().Equal(unequal) || !restored.Equal(r) {
 		t.Fatalf("%v, %v", restored, err)
@@ -503,7 +503,7 @@ func TestAddTablets(t *testing.T) {
 func TestDecodeRefuses(t *testing.T) {
 	good := string(newTestRegistry(t, 2).Encode())
 	for _, c := range []struct{ from, to, words string }{
-		{`,"format":1},"members"`, `,"format":2},"members"`, "start a newer version"},
+		{`,"format":1},"members"`, `,"format":3},"members"`, "start a newer version"},
 		{`"revision"`, `"surprise":1,"revision"`, "unknown field"},
 		{`"removed":[]}`, `"removed":[]}{}`, ""},
 		{`"state":"up"`, `"state":"asleep"`, "want one of joining"},
@@ -554,7 +554,7 @@ func FuzzDecodeCommand(f *testing.F) {
 	five := 5
 	u := UpdateOf(joiner(2, 2))
 	for _, c := range []Command{
-		{Init: &Init{Cluster: testCluster, Settings: DefaultSettings(), First: joiner(1, 1)}},
+		{Init: &Init{Cluster: testCluster, Settings: firstSettings(), First: joiner(1, 1)}},
 		admit(2), remove(2), state(2, Leaving),
 		{Update: &u},
 		{ChangeSettings: &ChangeSettings{Replicas: &five}},
@@ -590,4 +590,11 @@ func (r *Registry) Equal(o *Registry) bool {
 
 func (t JoinToken) equal(o JoinToken) bool {
 	return bytes.Equal(t.Key, o.Key) && bytes.Equal(t.ClusterKey, o.ClusterKey) && t.Expires == o.Expires && t.Left == o.Left
+}
+
+// firstSettings returns the default settings with format 1, which the members in these tests know.
+func firstSettings() Settings {
+	s := DefaultSettings()
+	s.Format = 1
+	return s
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/placement"
 )
@@ -16,7 +17,7 @@ const (
 
 // Format is the newest format that this version knows. A format covers everything that nodes store and send, so that a
 // cluster can be upgraded node by node: see Settings.Format.
-const Format = 1
+const Format = uint32(format.Newest)
 
 // Settings are the settings of the whole cluster.
 type Settings struct {

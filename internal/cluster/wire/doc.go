@@ -25,7 +25,8 @@
 //	                    of tablets being split, number of members that the node is not connected to, and their identifiers
 //	                    (16 bytes each), microseconds of the slowest script of the last hour, its name with its length,
 //	                    number of goroutines that apply entries, idle processors in percent of one, the largest collection (database, kind, elements, bytes, key with its length), some of the tablets
-//	                    it leads (package survey) with their length
+//	                    it leads (package survey) with their length; unless the node knows only format 1: its version with its
+//	                    length, the format of the cluster, the number of tablets it leads that have this format
 //	RegistryRequest     empty
 //	Registry            a registry (package registry)
 //	DescriptorRequest   tablet

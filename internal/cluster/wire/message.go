@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/bootstrap"
@@ -75,6 +76,7 @@ const (
 	flagQuorum
 	flagCopies
 	flagYields
+	knownRequestFlags = 1<<iota - 1
 )
 
 // Response answers a Request. Leader is the leader that the answering node knows; with request.Done, zero means that
@@ -140,6 +142,13 @@ type NodeStatus struct {
 	Lanes, Idle uint64
 	// Tablets lists those of the tablets it leads that are being split, the largest and the busiest ones (package survey).
 	Tablets []byte
+
+	// Nodes of format 1 send none of the following fields.
+
+	// Version is the version of the node's binary. Format is the format of the cluster as the node knows it, and Raised counts
+	// the tablets that it leads and that have this format.
+	Version        string
+	Format, Raised uint64
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -328,7 +337,9 @@ func (m *NodeStatus) append(b []byte) []byte {
 	for _, v := range [...]uint64{m.Kept.Slot, m.Kept.Keys, m.Kept.Bytes, m.Lanes, m.Idle, m.Collection.Database, m.Collection.Kind, m.Collection.Elements, m.Collection.Bytes} {
 		b = binary.AppendUvarint(b, v)
 	}
-	return codec.AppendBlob(codec.AppendBlob(b, []byte(m.Collection.Key)), m.Tablets)
+	b = codec.AppendBlob(codec.AppendBlob(b, []byte(m.Collection.Key)), m.Tablets)
+	b = codec.AppendBlob(b, []byte(m.Version))
+	return binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 }
 
 func (RegistryRequest) append(b []byte) []byte { return b }
@@ -427,6 +438,9 @@ func decode(kind Kind, body []byte) (any, error) {
 	case KindRequest:
 		q := &Request{ID: r.Uvarint(), Tablet: r.Uvarint32(), Known: request.Known{End: decodeEnd(&r), Layout: r.Uvarint() - 1}}
 		flags := r.Byte()
+		if flags&^knownRequestFlags != 0 {
+			return nil, fmt.Errorf("%w: %w", ErrDamaged, format.Unknown(fmt.Sprintf("a request with the flags %#x", flags)))
+		}
 		q.Write, q.Forward, q.Yields = flags&flagWrite != 0, flags&flagForward != 0, flags&flagYields != 0
 		if flags&flagForwarded != 0 {
 			q.ForwardedFor = decodeNode(&r)
@@ -493,6 +507,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		p.Lanes, p.Idle = r.Uvarint(), r.Uvarint()
 		p.Collection = Collection{Database: r.Uvarint(), Kind: r.Uvarint(), Elements: r.Uvarint(), Bytes: r.Uvarint(), Key: string(r.Blob())}
 		p.Tablets = append([]byte(nil), r.Blob()...) // the status is kept longer than the frame
+		if len(r.Rest()) > 0 {
+			p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
+		}
 		m = p
 	case KindRegistryRequest:
 		m = RegistryRequest{}

@@ -53,6 +53,7 @@ func index(groups []group) *hashTable {
 			for _, sub := range s.Subcommands {
 				sub.Group, sub.container = g.name, s
 				sub.Categories |= g.categories
+				sub.Format = max(sub.Format, s.Format)
 				if sub.Eval != nil {
 					sub.Where = Tablet
 				}
@@ -145,7 +146,7 @@ func CheckQueued(args [][]byte, out []byte) (*Spec, []byte) {
 // Evaluate executes a Tablet command, internal or not, and appends the reply to out. s is the result of Resolve for
 // args. Any other command, or a wrong number of arguments, gives an error reply and changes nothing.
 func Evaluate(v View, s *Spec, args [][]byte, out []byte) []byte {
-	if s == nil || s.Eval == nil {
+	if s.In(v.Format()) == nil || s.Eval == nil {
 		return appendUnknown(out, args)
 	}
 	if !s.CheckArity(len(args)) {

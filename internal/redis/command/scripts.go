@@ -196,7 +196,7 @@ const stepWork, workPerStep = 8, 4
 
 // Call implements script.Host.
 func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int64, err error) {
-	s := Resolve(c.Args)
+	s := Resolve(c.Args).In(h.view.Format())
 	problem := ""
 	switch {
 	case s == nil || s.Flags&Internal != 0:
@@ -236,7 +236,7 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 
 // Exists implements script.Host.
 func (h *scriptHost) Exists(args [][]byte) bool {
-	s := Resolve(args)
+	s := Resolve(args).In(h.view.Format())
 	return s != nil && s.Flags&Internal == 0
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -20,6 +21,10 @@ type Spec struct {
 	Summary, Since, Group, Complexity string
 	Arguments                         []Argument
 	ReplacedBy, DeprecatedSince       string
+	// Format is the format that introduced the command; 0 means format 1. OptionFormat is set if the command has gained options
+	// since, and returns the format that introduced those in args. See Needs.
+	Format       format.Number
+	OptionFormat func(args [][]byte) format.Number
 	// Arity is the number of arguments including the name; a negative value means at least that many.
 	Arity int
 	Flags Flags

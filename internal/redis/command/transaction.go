@@ -309,7 +309,7 @@ func evalExec(v View, args [][]byte, out []byte) []byte {
 }
 
 func (c *TransactionCommand) evaluate(v View, out []byte) []byte {
-	s := c.spec()
+	s := c.spec().In(v.Format())
 	switch {
 	case s == nil:
 		return appendUnknown(out, c.Args)

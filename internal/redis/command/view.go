@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -58,6 +59,9 @@ type View interface {
 	Clear()
 	// Swap exchanges all keys of two databases in the tablet.
 	Swap(a, b uint8)
+	// Format returns the format whose rules hold. For a log entry it is the tablet's. Other reads have the newest one, because
+	// replicas do not compare their replies.
+	Format() format.Number
 	// Now returns the tablet's time in milliseconds since 1970.
 	Now() int64
 	// Random returns a random number. For a write, it follows from the log entry.

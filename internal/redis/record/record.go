@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -92,6 +93,7 @@ const (
 	flagElements
 	flagParts
 	flagMove
+	knownFlags = 1<<iota - 1
 )
 
 // Overhead is the maximum size of a record in addition to its value.
@@ -150,7 +152,8 @@ func (r *Record) Append(dst, stored []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
 }
 
-// Decode decodes a record encoded by Append with the same stored key. Value aliases b.
+// Decode decodes a record encoded by Append with the same stored key. Value aliases b. The error wraps kv.ErrCorrupt, or
+// format.ErrUnknown for an intact record with an unknown kind or flag.
 func Decode(stored, b []byte) (Record, error) {
 	if len(b) < 14 {
 		return Record{}, fmt.Errorf("%w: %d bytes are too few", ErrChecksum, len(b))
@@ -160,6 +163,9 @@ func Decode(stored, b []byte) (Record, error) {
 		return Record{}, ErrChecksum
 	}
 	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
+	if r.Kind > Stream || body[1]&^knownFlags != 0 {
+		return Record{}, format.Unknown(fmt.Sprintf("a record of the kind %d with the flags %#x", body[0], body[1]))
+	}
 	rest := body[10:]
 	if body[1]&flagExpiry != 0 {
 		if len(rest) < 8 {

@@ -48,6 +48,8 @@ type Result struct {
 	Freed int64
 	// Corrupt counts the damaged records and results that the entry met on the only replica of the tablet.
 	Corrupt uint64
+	// Failure is the cause of an internal error in a reply, for the log of the node.
+	Failure error
 	// Events are the keyspace notifications of the classes in Applier.Notify.
 	Events Events
 }
@@ -68,13 +70,16 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	m, before := &a.context, a.tx.mark()
 	*m = ApplyContext{
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
-		kept: s.kept, keptChanges: m.keptChanges[:0],
+		Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
 		// After damage in an earlier entry, this entry must have no effect either.
 		OnlyReplica: onlyReplica && a.tx.err == nil,
 	}
 	switch e.Kind {
 	case Write, SetTime:
+		if err := checkEntry(s.Format(), e); err != nil {
+			return Result{}, err
+		}
 		if e.Layout != s.layout.Number() && !s.dedup.knows(e.ID) {
 			r.Outcome = request.Busy // the leader finds out what the change means for the write
 			break
@@ -93,6 +98,8 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		a.countSplit(index, e)
 	case SetLayout:
 		err = a.setLayout(e)
+	case SetFormat:
+		err = a.setFormat(e)
 	case MoveElements, Split: // see Applier.Split for the rest
 		a.moveElements()
 	case Dismissal, CrossSlot:
@@ -104,7 +111,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	if !onlyReplica { // it has no other one to be compared with
 		s.Changes = a.tx.checksum(s.Changes, before)
 	}
-	r.Corrupt, r.Events = m.CorruptCount, m.Events
+	r.Corrupt, r.Events, r.Failure = m.CorruptCount, m.Events, m.Failure
 	if errors.Is(err, kv.ErrCorrupt) {
 		a.tx.fail(err)
 		err = nil

@@ -70,11 +70,12 @@ func (v *writeView) evaluate(c *request.Command) (reply []byte) {
 			return
 		}
 		v.undoCommand()
-		problem := fmt.Sprintf("ERR internal error: %.64q failed: %v", c.Args[0], cause)
 		if cause == errTooMuch {
-			problem = "ERR the command has no effect, because it would read or change " + tooMuch(maxCommandBytes)
+			reply = resp.AppendError(nil, "ERR the command has no effect, because it would read or change "+tooMuch(maxCommandBytes))
+			return
 		}
-		reply = resp.AppendError(nil, problem)
+		v.m.Failure = fmt.Errorf("%.64q: %v", c.Args[0], cause)
+		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
 	}()
 	return command.Evaluate(v, c.Spec, c.Args, nil)
 }

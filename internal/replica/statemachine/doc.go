@@ -19,6 +19,8 @@
 //   - An entry takes effect completely or not at all. If it needs damaged data, no entry since the last Flush takes
 //     effect. On the only replica of a tablet, the command is refused instead.
 //   - Expired keys are deleted by entries only. Until then, commands treat them as absent.
+//   - An entry is evaluated by the rules of the format that the tablet has at its position, whichever version applies it.
+//     From format 2 on, a replica stops at an entry that it does not understand (format.go).
 //   - When a tablet is split, each part of its state belongs to a slot and goes to one half, or is copied to both. Part of
 //     the state in the store is declared in storedKinds, and that in memory by the tags of State.
 //
@@ -31,7 +33,7 @@
 // Format of a log entry (numbers are uvarint unless a size is given):
 //
 //	kind (1 byte; 1: commands, 2: expiry, 3: dismissal, 4: set the time, 5: count for a split, 6: split, 7: eviction,
-//	      8: cross-slot read, 9: set the layout, 10: move elements;
+//	      8: cross-slot read, 9: set the layout, 10: move elements, 11: set the format;
 //	      plus 128 if there was no room for more data)
 //	request id: node (16 bytes), boot, number, low
 //	time (8 bytes, milliseconds since 1970)  seed (8 bytes)  maximum size of a value

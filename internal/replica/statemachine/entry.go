@@ -3,8 +3,10 @@ package statemachine
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/zeebo/xxh3"
@@ -39,6 +41,8 @@ const (
 	SetLayout
 	// MoveElements moves elements of renamed collections to the slots of their keys, see strays.go. It has no commands.
 	MoveElements
+	// SetFormat raises the format of the tablet, see format.go.
+	SetFormat
 )
 
 // ErrEntry is wrapped by errors about log entries that cannot be decoded.
@@ -119,7 +123,10 @@ func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
 	e.TimeSets, e.Layout = r.Uvarint(), r.Uvarint()
-	if r.Failed() || e.Kind < Write || e.Kind > MoveElements {
+	if e.Kind > SetFormat {
+		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
+	}
+	if r.Failed() || e.Kind < Write {
 		return Entry{}, ErrEntry
 	}
 	var err error

@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -43,6 +44,8 @@ type ApplyContext struct {
 	Seed uint64
 	// MaxValue is the maximum size of a value in bytes.
 	MaxValue int
+	// Format is that of the State.
+	Format format.Number
 	// Full is that of the entry.
 	Full bool
 	// Databases and Sizes are those of State.
@@ -60,6 +63,8 @@ type ApplyContext struct {
 	// and CorruptCount counts these commands. Otherwise damage is an error of Tx, and the whole entry has no effect.
 	OnlyReplica  bool
 	CorruptCount uint64
+	// Failure is set by Apply if the evaluation of a command has panicked.
+	Failure error
 	// MoreExpired is set by Expire.
 	MoreExpired bool
 	// CrossSlot is set by Apply if a command has used keys of several slots together.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -112,6 +113,9 @@ func (v *readView) Savepoint() func() { return func() {} }
 
 // MaxValue implements command.View.
 func (v *readView) MaxValue() int { return v.r.MaxValue }
+
+// Format implements command.View.
+func (v *readView) Format() format.Number { return format.Newest }
 
 // Full implements command.View.
 func (v *readView) Full() bool { return false }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -36,6 +37,8 @@ type State struct {
 	dedup     dedupTable `split:"copy"`
 	// layout tells the slots of the keys. A SetLayout changes it.
 	layout *slot.Layout `split:"copy"`
+	// raised is the format of the tablet, or 0 for format 1. A SetFormat changes it.
+	raised format.Number `split:"copy"`
 	// slots are the slots of the tablet. They are empty for the system group.
 	slots slot.Range `split:"own"`
 	upper upperCount `split:"own"`
@@ -82,16 +85,21 @@ func (s *State) Layout() *slot.Layout { return s.layout }
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together. Numbers are uvarint.
+// sizes, layout, slots in which keys are kept together, the format unless it is 1. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
 		dst = binary.AppendUvarint(dst, v)
 	}
-	return appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
+	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
+	if s.raised != 0 {
+		dst = binary.AppendUvarint(dst, uint64(s.raised))
+	}
+	return dst
 }
 
-// DecodePartition decodes the output of AppendPartition. The caller checks r for a failure.
+// DecodePartition decodes the output of AppendPartition. r must end there. The caller checks Format, because a later
+// format may add bytes, and then r for a failure.
 func (s *State) DecodePartition(r *codec.Reader) {
 	first, end := r.Uvarint(), r.Uvarint()
 	begun, middle, cleared := r.Uvarint(), r.Uvarint(), r.Uvarint()
@@ -99,6 +107,12 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	sizes.decode(r)
 	s.layout = slot.DecodeLayout(r)
 	s.kept = decodeKept(r)
+	if len(r.Rest()) > 0 {
+		s.raised = format.Number(r.Uvarint32())
+		if s.raised <= format.One {
+			r.Fail()
+		}
+	}
 	if max(first, end, middle) > slot.Count || cleared >= 1<<record.Databases {
 		r.Fail()
 		return

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -238,6 +239,9 @@ func (v *writeView) undo(p savepoint, written, emitted int) {
 
 // MaxValue implements command.View.
 func (v *writeView) MaxValue() int { return v.m.MaxValue }
+
+// Format implements command.View.
+func (v *writeView) Format() format.Number { return max(v.m.Format, format.One) }
 
 // Full implements command.View.
 func (v *writeView) Full() bool { return v.m.Full }

@@ -88,10 +88,13 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	}
 	g.corruptCount += r.Corrupt
 	g.events = append(g.events, r.Events...)
+	if r.Failure != nil {
+		g.failure = r.Failure
+	}
 	switch e.Kind {
 	case statemachine.Dismissal:
 		return g.applyDismissal(&e)
-	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements:
+	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat:
 		return nil
 	case statemachine.SetLayout:
 		g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)

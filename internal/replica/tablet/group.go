@@ -41,11 +41,13 @@ type Group struct {
 	split   split
 	compare comparison
 
-	eviction eviction
+	eviction    eviction
+	formatAgain time.Duration // when the leader may propose a format again
 
 	// Requests that wait for an outcome.
 	waiting map[waitKey]Waiter
 	events  statemachine.Events // see TakeEvents
+	failure error               // see TakeFailure
 	reads   reads
 
 	// Membership.

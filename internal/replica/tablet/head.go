@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -68,6 +69,9 @@ func decodeHead(b []byte) (*head, error) {
 	if len(r.Rest()) > 0 {
 		h.state.DecodePartition(&r)
 	}
+	if err := h.state.Format().Check(); err != nil {
+		return nil, err
+	}
 	if !r.Done() {
 		return nil, errHead
 	}
@@ -76,6 +80,9 @@ func decodeHead(b []byte) (*head, error) {
 
 // Bootstrap returns the Write that creates a tablet with a single replica on node. It must be written only once per
 // tablet. slots are empty for the system group.
-func Bootstrap(tablet uint32, slots slot.Range, node ident.NodeID, time int64) *kv.Write {
-	return Restart{Tablet: tablet, Slots: slots, Node: node, Replica: 1, Epoch: 1, Term: 1}.CreateEmpty(time)
+func Bootstrap(tablet uint32, slots slot.Range, node ident.NodeID, time int64, f format.Number) *kv.Write {
+	state := statemachine.NewState(slots, time)
+	state.RaiseFormat(f)
+	first := Restart{Tablet: tablet, Slots: slots, Node: node, Replica: 1, Epoch: 1, Term: 1}
+	return first.create(1, &state)
 }

@@ -223,7 +223,8 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 // Staged reports whether a staged snapshot (see StagedSnapshot) must be installed before Settle.
 func (c *Copy) Staged() bool { return c.staged }
 
-// CreateEmpty returns the Write that creates an empty replica for a tablet of which all copies are lost.
+// CreateEmpty returns the Write that creates an empty replica for a tablet of which all copies are lost. It has format 1,
+// until its leader raises that.
 func (r Restart) CreateEmpty(time int64) *kv.Write {
 	state := statemachine.NewState(r.Slots, time)
 	return r.create(1, &state)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -20,7 +21,7 @@ func BenchmarkSet(b *testing.B) {
 	const batch = 64
 	store := memstore.New()
 	now := time.Hour
-	if _, err := store.Apply(Bootstrap(theTablet, slot.Uniform(allTablets).Range(theTablet), nodeID(1), worldStart), true); err != nil {
+	if _, err := store.Apply(Bootstrap(theTablet, slot.Uniform(allTablets).Range(theTablet), nodeID(1), worldStart, format.Newest), true); err != nil {
 		b.Fatal(err)
 	}
 	cfg := Config{

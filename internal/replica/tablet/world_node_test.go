@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -168,7 +169,7 @@ func (n *node) write(w *kv.Write) {
 }
 
 func (n *node) birth() {
-	n.write(Bootstrap(n.w.tablet, statemachine.SlotsOf(n.w.machine()), n.id, worldStart))
+	n.write(Bootstrap(n.w.tablet, statemachine.SlotsOf(n.w.machine()), n.id, worldStart, format.Newest))
 	n.must(n.store.Groups(n.open))
 }
 

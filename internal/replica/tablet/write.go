@@ -30,8 +30,8 @@ func (k waitKey) compare(o waitKey) int {
 
 // Write proposes the commands of one write. If it returns request.Accepted, w receives the outcome. Otherwise nothing
 // was proposed: this replica does not lead, or it is busy, because leadership is being transferred, too many requests
-// wait, too many proposals are uncommitted, damaged data blocks the write, or it concerns all slots during a split. Write
-// copies the commands.
+// wait, too many proposals are uncommitted, damaged data blocks the write, or it concerns all slots during a split; or the
+// tablet's format lacks a command (see checkFormat). Write copies the commands.
 func (g *Group) Write(now time.Duration, id statemachine.RequestID, commands []request.Command, w Waiter) request.Outcome {
 	return g.write(now, &statemachine.Entry{Kind: statemachine.Write, ID: id, Time: g.clock.Now(now), Commands: commands}, w)
 }
@@ -43,6 +43,9 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	}
 	if len(g.waiting) >= maxWaiting || g.corruption.stuck || g.Splitting() && statemachine.ConcernsAllSlots(e.Commands) {
 		return request.Busy
+	}
+	if o := g.checkFormat(e.Commands); o != request.Accepted {
+		return o
 	}
 	key := waitKey{e.ID.Node, e.ID.Boot, e.ID.Number}
 	if _, ok := g.waiting[key]; ok {

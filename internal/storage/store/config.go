@@ -96,7 +96,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		FS:                          c.FS,
 		DisableWAL:                  true,
 		Cache:                       s.blocks,
-		FormatMajorVersion:          pebble.FormatNewest,
+		FormatMajorVersion:          pebble.FormatValueSeparation, // that of format 1; a newer one would end the way back
 		Logger:                      pebbleLogger{s},
 		EventListener:               s.listener(),
 		MemTableSize:                uint64(c.MemTableBytes),

@@ -12,6 +12,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -28,6 +29,8 @@ type View struct {
 	Time int64
 	// Max is the result of MaxValue; 0 means DefaultMaxValue.
 	Max int
+	// Rules is the result of Format; 0 means the newest format.
+	Rules format.Number
 	// NoRoom is the result of Full.
 	NoRoom bool
 	// Source is the state of Random.
@@ -344,3 +347,6 @@ func (v *View) Refuse(m command.Missing) { v.Missing = &m }
 
 // ClearScripts implements command.View.
 func (v *View) ClearScripts() { v.Scripts = nil }
+
+// Format implements command.View.
+func (v *View) Format() format.Number { return cmp.Or(v.Rules, format.Newest) }

@@ -1,0 +1,85 @@
+// Package upgrade tells the operator where an upgrade of the cluster stands, and whether its format can be raised. It only
+// explains: the registry decides about a raise, and each tablet follows through its own log (package format).
+//
+// An upgrade has three steps. The nodes are restarted with the new version, one at a time. The operator raises the format,
+// which ends the way back. The leaders of the tablets propose the new format.
+//
+// The package is pure.
+package upgrade
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
+)
+
+// Describe returns the state of the upgrade. statusOf returns the latest status of a member, or an empty one if it is unreachable.
+func Describe(r *registry.Registry, statusOf func(ident.NodeID) wire.NodeStatus) admin.Upgrade {
+	u := admin.Upgrade{Format: int(r.Settings().Format), NewestFormat: int(r.CommonFormat())}
+	newest := u.NewestFormat // of any member
+	for _, m := range r.Members() {
+		s := statusOf(m.ID)
+		u.Nodes = append(u.Nodes, admin.NodeVersion{ID: m.ID.String(), Addr: m.Addresses.RESP, Version: Version(&m, &s), Format: int(m.Format)})
+		newest = max(newest, int(m.Format))
+		switch {
+		case u.Format == int(format.One): // no tablet has an older one
+		case s.Format < uint64(u.Format):
+			u.TabletsBehind += int(s.Leads)
+		default:
+			u.TabletsBehind += int(s.Leads - min(s.Leads, s.Raised))
+		}
+	}
+	switch {
+	case newest > u.NewestFormat:
+		u.NextStep = fmt.Sprintf("restart %s with the new version, then run `quord set format %d`", lacking(&u, newest), newest)
+	case newest > u.Format:
+		u.NextStep = fmt.Sprintf("run `quord set format %d`; until then, the nodes can return to the old version", newest)
+	case u.TabletsBehind > 0:
+		u.NextStep = fmt.Sprintf("wait for the tablets that still have an older format: %d", u.TabletsBehind)
+	}
+	return u
+}
+
+// Version returns the version of a member with the given status, or "" if it is not known.
+func Version(m *registry.Member, s *wire.NodeStatus) string {
+	if s.Version == "" && format.Number(m.Format) == format.One {
+		return format.VersionOfOne
+	}
+	return s.Version
+}
+
+// CheckRaise returns an error that names the cause if the format of the cluster cannot be set to n.
+func CheckRaise(u *admin.Upgrade, n int) error {
+	switch {
+	case n < u.Format:
+		return fmt.Errorf("the cluster uses format %d, and cannot return to format %d", u.Format, n)
+	case n > u.NewestFormat:
+		return fmt.Errorf("format %d is unknown to %s: restart each with a version that knows it, or remove it", n, lacking(u, n))
+	}
+	return nil
+}
+
+// maxNamed is the number of nodes that a sentence names.
+const maxNamed = 5
+
+// lacking names the members that do not know format n.
+func lacking(u *admin.Upgrade, n int) string {
+	var names []string
+	for _, node := range u.Nodes {
+		if node.Format < n {
+			names = append(names, node.Addr)
+		}
+	}
+	switch {
+	case len(names) == 1:
+		return "the node " + names[0]
+	case len(names) > maxNamed:
+		return fmt.Sprintf("the nodes %s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	}
+	return "the nodes " + strings.Join(names, ", ")
+}

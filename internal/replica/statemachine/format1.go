@@ -1,0 +1,26 @@
+package statemachine
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
+
+// This file holds the behaviour of format 1 that later formats have changed. It must stay exactly as it is.
+
+// internalError returns the error text for a command whose evaluation has panicked. Format 1 includes the cause, which may be a
+// text of Go's runtime, and differ between replicas that were built with different versions of Go.
+func internalError(f format.Number, name []byte, cause any) string {
+	if f == format.One {
+		return fmt.Sprintf("ERR internal error: %.64q failed: %v", name, cause)
+	}
+	return fmt.Sprintf("ERR internal error: %.64q failed, and has no effect; the logs of the replicas name the cause", name)
+}
+
+// checkEntry is like CheckKnown for the commands of an entry. Format 1 checks nothing, and answers an unknown command with an error.
+func checkEntry(f format.Number, e *Entry) error {
+	if f == format.One {
+		return nil
+	}
+	return CheckKnown(e.Commands)
+}

@@ -1,0 +1,137 @@
+package statemachine
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memstore"
+)
+
+// formatTablet is a tablet that begins with format 1.
+type formatTablet struct {
+	store   *memstore.Store
+	state   State
+	applier *Applier
+	index   uint64
+}
+
+func newFormatTablet() *formatTablet {
+	f := &formatTablet{store: memstore.New(), state: NewState(slot.All, someTime)}
+	f.applier = NewApplier(0, NewData(slot.All), f.store, &f.state, nil, nil)
+	return f
+}
+
+func (f *formatTablet) apply(kind Kind, commands ...request.Command) (Result, error) {
+	f.index++
+	e := Entry{Kind: kind, ID: RequestID{Boot: 1, Number: f.index}, Time: someTime, MaxValue: 1 << 20, Commands: commands}
+	decoded, err := DecodeEntry(e.Encode(), new(CommandBuffer))
+	if err != nil {
+		return Result{}, err
+	}
+	r, err := f.applier.Apply(f.index, &decoded, false)
+	if err != nil {
+		return r, err
+	}
+	ops, err := f.applier.Flush(nil)
+	if err == nil {
+		_, err = f.store.Apply(&kv.Write{State: ops}, false)
+	}
+	return r, err
+}
+
+func (f *formatTablet) raise(t *testing.T, to format.Number) {
+	t.Helper()
+	if _, err := f.apply(SetFormat, FormatCommands(to)...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func commandOf(line string) request.Command {
+	var args [][]byte
+	for _, word := range strings.Fields(line) {
+		args = append(args, []byte(word))
+	}
+	return request.NewCommand(args...)
+}
+
+// The old version calls a head with further bytes corrupt, so there is no way back if format 1 stores one more.
+func TestTheHeadKeepsTheFormat(t *testing.T) {
+	f := newFormatTablet()
+	before := f.state.AppendPartition(nil)
+	f.raise(t, format.One)
+	if after := f.state.AppendPartition(nil); string(after) != string(before) {
+		t.Errorf("format 1 has changed the partition from %x to %x", before, after)
+	}
+	f.raise(t, format.Two)
+	f.raise(t, format.One)
+	var decoded State
+	r := codec.NewReader(f.state.AppendPartition(nil))
+	decoded.DecodePartition(&r)
+	if !r.Done() || decoded.Format() != format.Two {
+		t.Errorf("the decoded state has format %d, want 2, which never decreases", decoded.Format())
+	}
+}
+
+// A replica that skips an entry of a newer version loses an acknowledged write.
+func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
+	transaction := command.Transaction{Commands: []command.TransactionCommand{{Args: commandOf("newset k v").Args}}}
+	for name, apply := range map[string]func(*formatTablet) (Result, error){
+		"format":  func(f *formatTablet) (Result, error) { return f.apply(SetFormat, FormatCommands(format.Newest+1)...) },
+		"kind":    func(f *formatTablet) (Result, error) { return f.apply(SetFormat + 1) },
+		"command": func(f *formatTablet) (Result, error) { return f.apply(Write, commandOf("newset k v")) },
+		"transaction": func(f *formatTablet) (Result, error) {
+			return f.apply(Write, request.NewCommand(transaction.Encode(true)...))
+		},
+		"record": func(f *formatTablet) (Result, error) {
+			key := record.AppendKey(nil, 0, slot.Of([]byte("k")), []byte("k"))
+			r := record.Record{Kind: record.Stream + 1}
+			if _, err := f.store.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: key, Value: r.Append(nil, key)}}}, false); err != nil {
+				t.Fatal(err)
+			}
+			return f.apply(Write, commandOf("append k v"))
+		},
+	} {
+		f := newFormatTablet()
+		f.raise(t, format.Two)
+		_, err := apply(f)
+		if !errors.Is(err, format.ErrUnknown) || errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), "format 3") {
+			t.Errorf("an unknown %s: %v; want an error that asks for a version with format 3", name, err)
+		}
+	}
+}
+
+// No client may stop the replicas.
+func TestAnUnknownCommandInAScriptGetsAnError(t *testing.T) {
+	f := newFormatTablet()
+	f.raise(t, format.Two)
+	r, err := f.apply(Write, commandOf("eval return(redis.call('newset')) 0"))
+	if err != nil || !strings.Contains(string(r.Replies[0]), "Unknown Redis command") {
+		t.Errorf("replies %q, error %v", r.Replies, err)
+	}
+}
+
+// Replicas compare their replies, and the texts of Go's runtime change between its versions.
+func TestAnInternalErrorNamesItsCauseOnlyInFormat1(t *testing.T) {
+	panics := request.Command{Args: [][]byte{[]byte("boom")}, Spec: &command.Spec{
+		Name: "boom", Arity: 1, Eval: func(_ command.View, args [][]byte, _ []byte) []byte { return args[len(args)] },
+	}}
+	for _, n := range []format.Number{format.One, format.Two} {
+		f := newFormatTablet()
+		f.raise(t, n)
+		r, err := f.applier.Apply(2, &Entry{Kind: Write, ID: RequestID{Boot: 1, Number: 2}, Commands: []request.Command{panics}}, false)
+		if err != nil || r.Failure == nil || !strings.Contains(r.Failure.Error(), "index out of range") {
+			t.Fatalf("format %d: failure %v, error %v", n, r.Failure, err)
+		}
+		if named := strings.Contains(string(r.Replies[0]), "runtime error"); named != (n == format.One) {
+			t.Errorf("format %d: %q", n, r.Replies[0])
+		}
+	}
+}
