@@ -105,7 +105,8 @@ var layout = map[string]struct {
 	"internal/front/auth":    {shell, ""},
 	"internal/front/budget":  {shell, ""},
 	"internal/front/socket":  {shell, ""},
-	"internal/front/server":  {shell, "admin auth budget command jointoken policy pubsub record request resp script slot socket"},
+	"internal/front/fanout":  {shell, "request slot"},
+	"internal/front/server":  {shell, "admin auth budget command fanout jointoken policy pubsub record request resp script slot socket"},
 	"internal/front/console": {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},

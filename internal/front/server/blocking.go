@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -85,21 +87,19 @@ const soon = 2 * time.Millisecond
 // inOneTablet executes a command on the tablet of its keys, and returns the reply or the text of an error. yields is that of the
 // request.Request.
 func (c *session) inOneTablet(cmd request.Command, yields bool) (reply []byte, problem string) {
-	for until := time.Duration(0); ; {
-		slots := c.srv.backend.Slots()
+	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request {
 		tablet, ok := tabletOf(slots, cmd)
 		if !ok {
-			return nil, errCrossSlot
+			return nil
 		}
-		r := aboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
-		r.Yields = yields
-		r.Deadline, r.Copies = until, c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
-		c.srv.ask([]*request.Request{r})
-		if c.srv.divided(r) == nil { // otherwise nothing was executed, and the key is in another tablet now
-			return answer(r)
-		}
-		until = r.Deadline
+		r := fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
+		r.Yields, r.Copies = yields, c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
+		return r
+	})
+	if r == nil {
+		return nil, errCrossSlot
 	}
+	return fanout.Answer(r)
 }
 
 // appendUnblocked appends the reply to a command that has found no data.
@@ -221,7 +221,7 @@ func (c *session) askCondition(args [][]byte) *condition {
 		close(q.done) // the command itself reports the error
 		return q
 	}
-	q.Request = *aboutKeys(slots, tablet, false, cmd)
+	q.Request = *fanout.AboutKeys(slots, tablet, false, cmd)
 	q.Owner = q
 	c.srv.backend.Submit([]*request.Request{&q.Request})
 	return q

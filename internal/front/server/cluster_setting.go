@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -120,9 +121,9 @@ func (c *session) setReplaceAfter(ctx context.Context, value []byte, dryRun bool
 // fails, it continues with the others until ctx ends.
 func (s *Server) setTime(ctx context.Context) (string, error) {
 	done, farthest, first := 0, int64(0), ""
-	tablets := s.eachTablet(s.allTablets(), true, request.NewCommand([]byte("_settime")), func(ended []*request.Request) bool {
+	tablets := s.fanout.EachTablet(s.fanout.Tablets(), true, request.NewCommand([]byte("_settime")), func(ended []*request.Request) bool {
 		for _, r := range ended {
-			reply, problem := answer(r)
+			reply, problem := fanout.Answer(r)
 			if problem == "" {
 				ahead, _, err := resp.IntAt(reply)
 				if err == nil {

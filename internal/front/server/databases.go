@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -71,10 +72,10 @@ func (k keyCounts) all() (n int64) {
 
 // countKeys counts the keys of all tablets, or returns the text of an error. It updates Server.keys.
 func (s *Server) countKeys() (counts keyCounts, problem string) {
-	s.eachTablet(s.allTablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
+	s.fanout.EachTablet(s.fanout.Tablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
 		for _, r := range ended {
 			var reply []byte
-			reply, problem = answer(r)
+			reply, problem = fanout.Answer(r)
 			if problem != "" {
 				return false
 			}
@@ -146,9 +147,9 @@ func (c *session) changeAll(cmd request.Command, done string, out []byte) []byte
 	now := c.srv.cfg.Now
 	deadline := now().Add(c.srv.cfg.AdminTimeout)
 	changed, first, uncertain := 0, "", false
-	tablets := c.srv.eachTablet(c.tablets(), true, cmd, func(ended []*request.Request) bool {
+	tablets := c.srv.fanout.EachTablet(c.tablets(), true, cmd, func(ended []*request.Request) bool {
 		for _, r := range ended {
-			_, problem := answer(r)
+			_, problem := fanout.Answer(r)
 			switch {
 			case problem == "":
 				changed++

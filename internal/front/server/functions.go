@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -35,7 +36,7 @@ func (c *session) askDecider(name string, args [][]byte, out []byte) []byte {
 	}
 	cmd := request.NewCommand(own...)
 	cmd.RESP3 = c.proto == 3
-	reply, problem := answer(c.srv.askSlot(0, cmd))
+	reply, problem := fanout.Answer(c.srv.askSlot(0, cmd))
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

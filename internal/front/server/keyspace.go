@@ -6,17 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 const (
-	// inFlight is the number of tablets that a command on the whole keyspace queries in parallel.
-	inFlight = 64
 	// scanWidth is the number of tablets that one SCAN queries in parallel, and scanTabletBound the number that it
 	// queries in total. If SCAN has looked at scanLookBound keys without finding enough, it returns the keys found so
 	// far.
@@ -26,119 +24,6 @@ const (
 	// keysBound is the maximum size of a reply to KEYS, in bytes.
 	keysBound = 64 << 20
 )
-
-// requestGroup waits for several requests.
-type requestGroup struct {
-	pending atomic.Int32
-	done    chan struct{}
-}
-
-func (q *requestGroup) Ended(*request.Request) {
-	if q.pending.Add(-1) == 0 {
-		close(q.done)
-	}
-}
-
-// ask executes requests on different tablets and returns when all have ended.
-func (s *Server) ask(reqs []*request.Request) {
-	var submit []*request.Request
-	at := s.backend.Now()
-	for _, r := range reqs {
-		if r.Write || !s.backend.TryRead(at, r) {
-			r.Replies = nil
-			submit = append(submit, r)
-		}
-	}
-	s.askLeaders(submit)
-}
-
-// askLeaders is like ask, but never answers a read from this node's store without its worker.
-func (s *Server) askLeaders(reqs []*request.Request) {
-	if len(reqs) == 0 {
-		return
-	}
-	q := &requestGroup{done: make(chan struct{})}
-	q.pending.Store(int32(len(reqs)))
-	for _, r := range reqs {
-		r.Owner = q
-	}
-	s.backend.Submit(reqs)
-	<-q.done
-}
-
-// answer returns the only reply of an ended request, or the text of an error.
-func answer(r *request.Request) (reply []byte, problem string) {
-	switch {
-	case r.Failure != nil:
-		return nil, r.Failure.Error()
-	case len(r.Replies) != 1:
-		return nil, "ERR internal error: a tablet gave no reply"
-	case isError(r.Replies[0]):
-		return nil, string(r.Replies[0][1:max(1, len(r.Replies[0])-2)])
-	}
-	return r.Replies[0], ""
-}
-
-// about returns a request with one command without keys for a tablet.
-func about(tablet slot.Range, write bool, cmd request.Command) *request.Request {
-	return &request.Request{
-		Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Write: write, Commands: []request.Command{cmd},
-	}
-}
-
-// aboutKeys returns a request with one command for the tablet that has its keys according to slots.
-func aboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) *request.Request {
-	r := about(slots.Range(tablet), write, cmd)
-	r.Layout = slots.Layout().Number()
-	return r
-}
-
-// outdated reports whether the tablet of a request was split since, or the layout of its keys has changed.
-func outdated(slots *slot.Map, r *request.Request) bool {
-	return slots.Range(r.Tablet).End < r.TabletEnd || slots.Layout().Number() > r.Layout
-}
-
-// divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a
-// split or of a newer layout. Otherwise it returns nil.
-func (s *Server) divided(r *request.Request) (now []slot.Range) {
-	if r.Failure == nil || r.Failure.Outcome != request.Moved {
-		return nil
-	}
-	slots := s.backend.Slots()
-	if !outdated(slots, r) {
-		return nil // this node does not know the change
-	}
-	for i, _ := slots.Index(r.Tablet); i < slots.Len() && slots.At(i).First < r.TabletEnd; i++ {
-		now = append(now, slots.At(i))
-	}
-	return now
-}
-
-// eachTablet sends the same command to each of the tablets in next, inFlight at a time. It calls fn with each group of ended
-// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile.
-func (s *Server) eachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
-	tablets = len(next)
-	for len(next) > 0 {
-		var reqs, ended []*request.Request
-		for _, t := range next[:min(inFlight, len(next))] {
-			reqs = append(reqs, about(t, write, cmd))
-		}
-		next = next[len(reqs):]
-		s.ask(reqs)
-		for _, r := range reqs {
-			if now := s.divided(r); now != nil {
-				next = append(next, now...)
-				tablets += len(now) - 1
-			} else {
-				ended = append(ended, r)
-			}
-		}
-		if !fn(ended) {
-			break
-		}
-	}
-	return tablets
-}
 
 // scan queries tablets until it has found COUNT keys, has queried scanTabletBound tablets, or has looked at
 // scanLookBound keys without finding enough. If the last tablets had few keys, it queries several in parallel. It
@@ -167,18 +52,18 @@ scanning:
 			if next != t {
 				o.Cursor = startOf(tablets, next)
 			}
-			reqs = append(reqs, about(tablets[next], false, c.command(o.Command()...)))
+			reqs = append(reqs, fanout.About(tablets[next], false, c.command(o.Command()...)))
 		}
-		c.srv.ask(reqs)
+		c.srv.fanout.Ask(reqs)
 		before := found
 		for _, r := range reqs {
-			if c.srv.divided(r) != nil { // the cursor is valid in the new tablets, too
+			if c.srv.fanout.Divided(r) != nil { // the cursor is valid in the new tablets, too
 				tablets = c.tablets()
 				t, cursor = resumeScan(tablets, cursor)
 				width = 1
 				continue scanning
 			}
-			reply, problem := answer(r)
+			reply, problem := fanout.Answer(r)
 			if problem != "" {
 				if asked == 0 {
 					return resp.AppendError(out, problem)
@@ -282,17 +167,17 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 			reqs := make([]*request.Request, len(open))
 			for i, p := range open {
 				o := command.ScanOptions{Cursor: p.cursor, Count: command.ScanBound, Match: pattern}
-				reqs[i] = about(p.tablet, false, c.command(o.Command()...))
+				reqs[i] = fanout.About(p.tablet, false, c.command(o.Command()...))
 			}
-			c.srv.ask(reqs)
+			c.srv.fanout.Ask(reqs)
 			asked := open
 			open = nil
 			for i, r := range reqs {
-				if now := c.srv.divided(r); now != nil {
+				if now := c.srv.fanout.Divided(r); now != nil {
 					open = append(open, asked[i].in(now)...)
 					continue
 				}
-				reply, problem := answer(r)
+				reply, problem := fanout.Answer(r)
 				if problem != "" {
 					return resp.AppendError(out, problem)
 				}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -24,7 +25,7 @@ type redirection struct {
 // know what has changed, the failure stays.
 func (b *batch) redirect(r *run) {
 	d := redirection{b: b, old: r, slots: b.backend.Slots(), runs: map[uint32]*run{}}
-	if !outdated(d.slots, &r.Request) {
+	if !fanout.Outdated(d.slots, &r.Request) {
 		return
 	}
 	for i := range b.calls {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -393,7 +394,7 @@ func TestFlushAllEndsInTime(t *testing.T) {
 		node.requests = 0
 		node.fail = func(r *request.Request) *request.Failure {
 			i, _ := node.slots.Index(r.Tablet)
-			if i%inFlight == 0 {
+			if i%fanout.InFlight == 0 {
 				passed.Add(int64(6 * time.Second)) // for each group of tablets
 			}
 			if failing(i) {
@@ -410,8 +411,8 @@ func TestFlushAllEndsInTime(t *testing.T) {
 
 	slow(func(i int) bool { return i%2 == 1 })
 	c.want("(error) UNCERTAIN 64 of 256 tablets have been emptied; the first of the others answered: TRYAGAIN no leader", "FLUSHALL")
-	if n := asked(); n != 2*inFlight {
-		t.Errorf("%d tablets were asked, want the two lots that begin within the deadline, %d", n, 2*inFlight)
+	if n := asked(); n != 2*fanout.InFlight {
+		t.Errorf("%d tablets were asked, want the two lots that begin within the deadline, %d", n, 2*fanout.InFlight)
 	}
 	slow(func(int) bool { return true })
 	c.want("(error) TRYAGAIN no leader", "FLUSHALL")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -37,12 +38,12 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 		s := t.slots.First + uint16(rand.IntN(int(t.slots.End-t.slots.First)))
 		args := command.RandomKey(command.Cursor(s, rand.Uint64()), rand.IntN(command.RandomSpread))
 		slots := c.srv.backend.Slots() // the tablet may have been split since its keys were counted
-		r := about(slots.Range(slots.Tablet(s)), false, c.command(args...))
-		c.srv.ask([]*request.Request{r})
-		if c.srv.divided(r) != nil {
+		r := fanout.About(slots.Range(slots.Tablet(s)), false, c.command(args...))
+		c.srv.fanout.Ask([]*request.Request{r})
+		if c.srv.fanout.Divided(r) != nil {
 			continue
 		}
-		reply, problem := answer(r)
+		reply, problem := fanout.Answer(r)
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}

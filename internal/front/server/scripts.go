@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -141,12 +142,12 @@ func (s *Server) supply(tablet uint32, cmd request.Command, d script.Digest, tex
 		s.askHome(d, loadScript(text)) // the command does not depend on the result
 	default:
 		r := s.askHome(d, request.NewCommand([]byte("_script"), []byte(d.String())))
-		if reply, problem := answer(r); problem == "" { // clients send the text after NOSCRIPT, so it is also right after an error
+		if reply, problem := fanout.Answer(r); problem == "" { // clients send the text after NOSCRIPT, so it is also right after an error
 			text, _, _ = resp.BulkAt(reply)
 		}
 	}
 	if text != nil && !cmd.Spec.IsWrite() { // a read stores nothing
-		s.ask([]*request.Request{about(s.backend.Slots().Range(tablet), true, loadScript(text))})
+		s.fanout.Ask([]*request.Request{fanout.About(s.backend.Slots().Range(tablet), true, loadScript(text))})
 	}
 	next := request.NewCommand(command.WithText(cmd.Args, d, text)...)
 	next.Database, next.RESP3 = cmd.Database, cmd.RESP3
@@ -162,9 +163,9 @@ func (s *Server) askHome(d script.Digest, cmd request.Command) *request.Request 
 func (s *Server) askSlot(at uint16, cmd request.Command) *request.Request {
 	for {
 		slots := s.backend.Slots()
-		r := about(slots.Range(slots.Tablet(at)), cmd.Spec.IsWrite(), cmd)
-		s.ask([]*request.Request{r})
-		if s.divided(r) == nil {
+		r := fanout.About(slots.Range(slots.Tablet(at)), cmd.Spec.IsWrite(), cmd)
+		s.fanout.Ask([]*request.Request{r})
+		if s.fanout.Divided(r) == nil {
 			return r
 		}
 	}
@@ -179,23 +180,23 @@ func (b *batch) call(cmd request.Command, copies uint8, where func(*slot.Map) (t
 		if !ok {
 			return nil, nil, errCrossSlot
 		}
-		r := aboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
+		r := fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
 		r.Deadline, r.Copies = until, copies
-		b.srv.ask([]*request.Request{r})
-		if b.srv.divided(r) != nil {
+		b.srv.fanout.Ask([]*request.Request{r})
+		if b.srv.fanout.Divided(r) != nil {
 			until = r.Deadline
 			continue
 		}
 		until = 0
 		if r.Failure != nil || len(r.Replies) != 1 {
 			b.failed = true // the node may still read the command, see session.done
-			_, problem = answer(r)
+			_, problem = fanout.Answer(r)
 			return nil, nil, problem
 		}
 		r.Replies[0] = b.act(r.Replies[0])
 		m, refused := command.ParseMissing(r.Replies[0])
 		if !refused || m.Key != nil {
-			reply, problem = answer(r)
+			reply, problem = fanout.Answer(r)
 			return reply, m.Key, problem
 		}
 		cmd = b.srv.supply(tablet, cmd, m.Script, nil)
@@ -239,7 +240,7 @@ func (b *batch) callElsewhere(cmd request.Command, copies uint8, key, out []byte
 // scriptLoad implements SCRIPT LOAD.
 func (c *session) scriptLoad(args [][]byte, out []byte) []byte {
 	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
-	reply, problem := answer(c.srv.askHome(script.DigestOf(args[2]), loadScript(bytes.Clone(args[2]))))
+	reply, problem := fanout.Answer(c.srv.askHome(script.DigestOf(args[2]), loadScript(bytes.Clone(args[2]))))
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -275,15 +276,15 @@ func (s *Server) knownScripts(names [][]byte) (known map[script.Digest]int64, pr
 		for _, d := range digests {
 			cmd.Args = append(cmd.Args, []byte(d.String()))
 		}
-		reqs = append(reqs, about(slots.Range(home), false, cmd))
+		reqs = append(reqs, fanout.About(slots.Range(home), false, cmd))
 	}
-	s.ask(reqs)
+	s.fanout.Ask(reqs)
 	known = map[script.Digest]int64{}
 	for _, r := range reqs {
-		if s.divided(r) != nil {
+		if s.fanout.Divided(r) != nil {
 			return s.knownScripts(names)
 		}
-		reply, problem := answer(r)
+		reply, problem := fanout.Answer(r)
 		if problem != "" {
 			return nil, problem
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -21,6 +22,7 @@ import (
 type Server struct {
 	cfg     Config
 	backend Backend
+	fanout  fanout.Fanout
 	table   map[*command.Spec]*entry
 	unknown *entry // counts commands that are not in the table
 	batches sync.Pool
@@ -78,7 +80,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	}
 	cfg = cfg.withDefaults()
 	s := &Server{
-		cfg: cfg, backend: backend, started: cfg.Now(),
+		cfg: cfg, backend: backend, fanout: fanout.New(backend), started: cfg.Now(),
 		own: auth.Plain(cfg.Password), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),

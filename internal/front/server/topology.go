@@ -80,21 +80,12 @@ func (s *Server) topology() *Topology {
 // tablets returns the tablets that a command on the whole keyspace covers: all, or those that this node owns for a cluster-aware
 // client, which asks every node and adds up the replies.
 func (c *session) tablets() []slot.Range {
-	all := c.srv.allTablets()
+	all := c.srv.fanout.Tablets()
 	if !c.clusterAware {
 		return all
 	}
 	t := c.srv.topology()
 	return slices.DeleteFunc(all, func(r slot.Range) bool { return t.owner(r.First) != 0 })
-}
-
-func (s *Server) allTablets() []slot.Range {
-	slots := s.backend.Slots()
-	all := make([]slot.Range, slots.Len())
-	for i := range all {
-		all[i] = slots.At(i)
-	}
-	return all
 }
 
 const (

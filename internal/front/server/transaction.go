@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -174,7 +175,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 		tablet := slots.TabletOf(database, key)
 		r := of[tablet]
 		if r == nil {
-			r = aboutKeys(slots, tablet, false, c.command([]byte("_versions")))
+			r = fanout.AboutKeys(slots, tablet, false, c.command([]byte("_versions")))
 			of[tablet], reqs = r, append(reqs, r)
 		}
 		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
@@ -182,12 +183,12 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 	if limit := c.srv.cfg.limits(true).MaxCommand; t.size+size > limit {
 		return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
 	}
-	c.srv.ask(reqs)
+	c.srv.fanout.Ask(reqs)
 	for _, r := range reqs {
-		if c.srv.divided(r) != nil {
+		if c.srv.fanout.Divided(r) != nil {
 			return c.watch(args, out) // the tablet was split, or the layout has changed
 		}
-		reply, problem := answer(r)
+		reply, problem := fanout.Answer(r)
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}

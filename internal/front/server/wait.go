@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -75,20 +76,20 @@ func (s *Server) storedBy(positions map[uint32]int64) (least int64, problem stri
 		next[i] = slots.At(i)
 	}
 	for len(next) > 0 && problem == "" {
-		reqs := make([]*request.Request, min(inFlight, len(next)))
+		reqs := make([]*request.Request, min(fanout.InFlight, len(next)))
 		for i, t := range next[:len(reqs)] {
 			at := strconv.FormatInt(positions[t.Tablet()], 10)
-			reqs[i] = about(t, false, request.NewCommand([]byte("_stored"), []byte(at)))
+			reqs[i] = fanout.About(t, false, request.NewCommand([]byte("_stored"), []byte(at)))
 		}
 		next = next[len(reqs):]
-		s.askLeaders(reqs)
+		s.fanout.AskLeaders(reqs)
 		for _, r := range reqs {
-			if now := s.divided(r); now != nil {
+			if now := s.fanout.Divided(r); now != nil {
 				next = append(next, now...)
 				continue
 			}
 			var reply []byte
-			reply, problem = answer(r)
+			reply, problem = fanout.Answer(r)
 			if problem != "" {
 				break
 			}

@@ -1,0 +1,172 @@
+// Package fanout sends requests to tablets outside of a connection's pipeline, and waits for them: to one tablet, to
+// several at once, or to all. It follows tablets that are split meanwhile.
+//
+// Commands on the whole keyspace and the commands of operators use it. It does not interpret replies. Any goroutine may
+// use a Fanout, and each call blocks until its requests have ended.
+package fanout
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// InFlight is the number of tablets that a command on the whole keyspace queries in parallel.
+const InFlight = 64
+
+// Node is the part of server.Backend that executes requests.
+type Node interface {
+	Submit(reqs []*request.Request)
+	Now() time.Duration
+	TryRead(at time.Duration, r *request.Request) bool
+	Slots() *slot.Map
+}
+
+// Fanout sends requests through a node.
+type Fanout struct{ node Node }
+
+// New returns the Fanout of a node.
+func New(node Node) Fanout { return Fanout{node} }
+
+// requestGroup waits for several requests.
+type requestGroup struct {
+	pending atomic.Int32
+	done    chan struct{}
+}
+
+func (q *requestGroup) Ended(*request.Request) {
+	if q.pending.Add(-1) == 0 {
+		close(q.done)
+	}
+}
+
+// Ask executes requests on different tablets and returns when all have ended.
+func (f Fanout) Ask(reqs []*request.Request) {
+	var submit []*request.Request
+	at := f.node.Now()
+	for _, r := range reqs {
+		if r.Write || !f.node.TryRead(at, r) {
+			r.Replies = nil
+			submit = append(submit, r)
+		}
+	}
+	f.AskLeaders(submit)
+}
+
+// AskOne executes the request that build returns for the present tablets. If its tablet was split meanwhile, nothing was
+// executed, and AskOne builds another one, with the deadline of the first. It returns the ended request, or nil if build
+// returns nil.
+func (f Fanout) AskOne(build func(*slot.Map) *request.Request) *request.Request {
+	for until := time.Duration(0); ; {
+		r := build(f.node.Slots())
+		if r == nil {
+			return nil
+		}
+		r.Deadline = until
+		f.Ask([]*request.Request{r})
+		if f.Divided(r) == nil {
+			return r
+		}
+		until = r.Deadline
+	}
+}
+
+// AskLeaders is like Ask, but never answers a read from this node's store without its worker.
+func (f Fanout) AskLeaders(reqs []*request.Request) {
+	if len(reqs) == 0 {
+		return
+	}
+	q := &requestGroup{done: make(chan struct{})}
+	q.pending.Store(int32(len(reqs)))
+	for _, r := range reqs {
+		r.Owner = q
+	}
+	f.node.Submit(reqs)
+	<-q.done
+}
+
+// Answer returns the only reply of an ended request, or the text of an error.
+func Answer(r *request.Request) (reply []byte, problem string) {
+	switch {
+	case r.Failure != nil:
+		return nil, r.Failure.Error()
+	case len(r.Replies) != 1:
+		return nil, "ERR internal error: a tablet gave no reply"
+	case len(r.Replies[0]) > 0 && (r.Replies[0][0] == '-' || r.Replies[0][0] == '!'):
+		return nil, string(r.Replies[0][1:max(1, len(r.Replies[0])-2)])
+	}
+	return r.Replies[0], ""
+}
+
+// About returns a request with one command without keys for a tablet.
+func About(tablet slot.Range, write bool, cmd request.Command) *request.Request {
+	return &request.Request{
+		Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Write: write, Commands: []request.Command{cmd},
+	}
+}
+
+// AboutKeys returns a request with one command for the tablet that has its keys according to slots.
+func AboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) *request.Request {
+	r := About(slots.Range(tablet), write, cmd)
+	r.Layout = slots.Layout().Number()
+	return r
+}
+
+// Outdated reports whether the tablet of a request was split since, or the layout of its keys has changed.
+func Outdated(slots *slot.Map, r *request.Request) bool {
+	return slots.Range(r.Tablet).End < r.TabletEnd || slots.Layout().Number() > r.Layout
+}
+
+// Divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a
+// split or of a newer layout. Otherwise it returns nil.
+func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
+	if r.Failure == nil || r.Failure.Outcome != request.Moved {
+		return nil
+	}
+	slots := f.node.Slots()
+	if !Outdated(slots, r) {
+		return nil // this node does not know the change
+	}
+	for i, _ := slots.Index(r.Tablet); i < slots.Len() && slots.At(i).First < r.TabletEnd; i++ {
+		now = append(now, slots.At(i))
+	}
+	return now
+}
+
+// EachTablet sends the same command to each of the tablets in next, InFlight at a time. It calls fn with each group of ended
+// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile.
+func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
+	tablets = len(next)
+	for len(next) > 0 {
+		var reqs, ended []*request.Request
+		for _, t := range next[:min(InFlight, len(next))] {
+			reqs = append(reqs, About(t, write, cmd))
+		}
+		next = next[len(reqs):]
+		f.Ask(reqs)
+		for _, r := range reqs {
+			if now := f.Divided(r); now != nil {
+				next = append(next, now...)
+				tablets += len(now) - 1
+			} else {
+				ended = append(ended, r)
+			}
+		}
+		if !fn(ended) {
+			break
+		}
+	}
+	return tablets
+}
+
+// Tablets returns all tablets, in the order of their slots.
+func (f Fanout) Tablets() []slot.Range {
+	slots := f.node.Slots()
+	all := make([]slot.Range, slots.Len())
+	for i := range all {
+		all[i] = slots.At(i)
+	}
+	return all
+}
