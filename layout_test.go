@@ -102,18 +102,19 @@ var layout = map[string]struct {
 		upgrade wire`,
 	},
 
-	"internal/front/auth":    {shell, ""},
-	"internal/front/budget":  {shell, ""},
-	"internal/front/socket":  {shell, ""},
-	"internal/front/fanout":  {shell, "request slot"},
-	"internal/front/server":  {shell, "admin auth budget command fanout jointoken policy pubsub record request resp script slot socket"},
-	"internal/front/console": {shell, ""},
+	"internal/front/auth":     {shell, ""},
+	"internal/front/budget":   {shell, ""},
+	"internal/front/socket":   {shell, ""},
+	"internal/front/fanout":   {shell, "request slot"},
+	"internal/front/operator": {shell, "admin command fanout jointoken policy request resp slot"},
+	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket"},
+	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},
 	"internal/node": {
 		shell,
-		`admin command config console core ident jointoken kv membership peer policy pubsub recovery registry
-		request resp ring server slot store`,
+		`admin command config console core ident jointoken kv membership operator peer policy pubsub recovery
+		registry request resp ring server slot store`,
 	},
 
 	"internal/sim": {

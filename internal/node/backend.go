@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -128,7 +129,7 @@ func (b *backend) change(ctx context.Context, change registry.Command, shown fun
 }
 
 // ChangeSettings implements server.Backend.
-func (b *backend) ChangeSettings(ctx context.Context, s server.Settings) error {
+func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error {
 	var change registry.ChangeSettings
 	if s.Replicas != 0 {
 		change.Replicas = &s.Replicas
@@ -212,7 +213,7 @@ func (b *backend) Leave(ctx context.Context, progress func(done, total int64)) e
 }
 
 // Remove implements server.Backend.
-func (b *backend) Remove(ctx context.Context, wish server.Removal) (string, error) {
+func (b *backend) Remove(ctx context.Context, wish operator.Removal) (string, error) {
 	return ask(ctx, b.node.worker, func(c *core.Core, done func(string, error)) { c.Remove(core.Removal(wish), done) })
 }
 

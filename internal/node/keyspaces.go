@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/front/operator"
 )
 
 // Keyspaces implements server.Backend.
@@ -51,7 +51,7 @@ func (b *backend) awaitLayout(ctx context.Context, version uint64) (l *slot.Layo
 }
 
 // ChangeKeyspace implements server.Backend. The layout is changed first, because keys may be in the way; then nothing has changed.
-func (b *backend) ChangeKeyspace(ctx context.Context, change server.KeyspaceChange) (string, error) {
+func (b *backend) ChangeKeyspace(ctx context.Context, change operator.KeyspaceChange) (string, error) {
 	promise, err := b.checkPolicy(ctx, change.Change)
 	if err != nil {
 		return "", err
@@ -84,7 +84,7 @@ func (b *backend) ChangeKeyspace(ctx context.Context, change server.KeyspaceChan
 }
 
 // changeTogether keeps the keys of a keyspace together, or ends that. It returns a sentence about the effect, or "" if there is none.
-func (b *backend) changeTogether(ctx context.Context, change server.KeyspaceChange) (string, error) {
+func (b *backend) changeTogether(ctx context.Context, change operator.KeyspaceChange) (string, error) {
 	l, _, err := b.awaitLayout(ctx, 0)
 	if err != nil {
 		return "", err
@@ -101,7 +101,7 @@ func (b *backend) changeTogether(ctx context.Context, change server.KeyspaceChan
 
 // changeLayout changes the layout, which has the given version, if no keys are in the way. It returns a sentence about the effect. It
 // counts the keys first, so that those that exist are not disturbed by a change that would be withdrawn.
-func (b *backend) changeLayout(ctx context.Context, change server.KeyspaceChange, version uint64, next []slot.Keyspace) (string, error) {
+func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChange, version uint64, next []slot.Keyspace) (string, error) {
 	if err := slot.CheckKept(next); err != nil {
 		return "", err
 	}
@@ -164,7 +164,7 @@ func (b *backend) awaitMembers(ctx context.Context) {
 }
 
 // inTheWay returns the error for keys whose slot would change.
-func inTheWay(change server.KeyspaceChange, keys int64) error {
+func inTheWay(change operator.KeyspaceChange, keys int64) error {
 	is := fmt.Sprintf("%d keys of %s exist, and would", keys, change.Keyspace)
 	if keys == 1 {
 		is = fmt.Sprintf("a key of %s exists, and would", change.Keyspace)

@@ -4,16 +4,16 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/cluster/jointoken"
-	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // Backend is the node, as seen by the sessions. All methods are safe for concurrent use.
 type Backend interface {
+	operator.Node
+
 	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout;
 	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call belong to different
 	// tablets.
@@ -36,8 +36,6 @@ type Backend interface {
 	TryRead(at time.Duration, r *request.Request) bool
 	// Slots returns the current tablets of the cluster and their slots. It only loads a pointer.
 	Slots() *slot.Map
-	// Policies returns the policies of the keyspaces. It only loads a pointer.
-	Policies() policy.Policies
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
 	// SessionToken returns a token for the state that this node's clients may have seen. AdoptSession makes the reads of this node at
@@ -58,34 +56,6 @@ type Backend interface {
 	// AskAll asks all other nodes a question, which their Server.Answer answers. It returns the answers that come in time.
 	AskAll(question []byte) (answers [][]byte)
 
-	// Lookup finds the replicas of key. mode is "iterative" or "recursive".
-	Lookup(ctx context.Context, database uint8, key []byte, mode string) (admin.Lookup, error)
-	Ring(ctx context.Context) (admin.Ring, error)
-	// Tablets describes all tablets for operators. It asks the other nodes, which takes up to two seconds if one is silent.
-	Tablets(ctx context.Context) ([]admin.Tablet, error)
-	Status(ctx context.Context) (admin.Status, error)
-	// Leave moves all replicas of this node to other nodes and returns when that is done. The node must not stop
-	// before. Any goroutine may call progress.
-	Leave(ctx context.Context, progress func(done, total int64)) error
-	// Remove removes a dead node from the cluster for good. It returns a sentence about the effect.
-	Remove(ctx context.Context, wish Removal) (string, error)
-	// Split splits a tablet in two, and returns when that is done or refused, however long it takes.
-	Split(ctx context.Context, tablet uint32, dryRun bool) (admin.Split, error)
-	// Recover restarts a tablet that has lost its majority from this node's replica alone.
-	Recover(ctx context.Context, tablet uint32, dryRun bool) (admin.Restart, error)
-	Keyspaces(ctx context.Context) (admin.Keyspaces, error)
-	// ChangeKeyspace changes the policies of a keyspace, and returns when all nodes know them. To keep the keys together, or no
-	// longer, all tablets have to be asked, however long it takes. It returns sentences about the effect, or an error if keys are
-	// in the way.
-	ChangeKeyspace(ctx context.Context, change KeyspaceChange) (string, error)
-	JoinTokens(ctx context.Context) (admin.JoinTokens, error)
-	// AddJoinToken makes the cluster accept a join token, for a time and a number of nodes; 0 means no limit.
-	AddJoinToken(ctx context.Context, v jointoken.Verifier, ttl time.Duration, uses int) error
-	// RevokeJoinToken ends a join token, which is given by its id or a prefix of it. It returns the id.
-	RevokeJoinToken(ctx context.Context, id string) (string, error)
-
-	// ChangeSettings changes settings of the cluster, and returns when this node has adopted them.
-	ChangeSettings(ctx context.Context, s Settings) error
 	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node;
 	// the other nodes follow within a second.
 	SetParameters(ctx context.Context, values map[string]string) error
@@ -94,24 +64,6 @@ type Backend interface {
 	Identity() Identity
 	// Metrics returns the node's metrics for INFO. It must be quick and must not wait for other nodes.
 	Metrics() NodeMetrics
-}
-
-// Settings are the settings of the cluster that can change while it runs. Zero means no change.
-type Settings struct {
-	Replicas     int           // of each tablet
-	ReplaceAfter time.Duration // after which the replicas of an unreachable node are copied to other nodes
-}
-
-// Removal describes how to remove a dead node.
-type Removal struct {
-	// Node is the identifier of the dead node, or a prefix of it.
-	Node string
-	// Replace gives the tokens of the dead node to the node that executes the command.
-	Replace bool
-	// Force removes the node even if tablets have no leader or lose their majority by it.
-	Force bool
-	// DryRun only reports the effect.
-	DryRun bool
 }
 
 // Identity describes a node.

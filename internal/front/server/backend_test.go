@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -36,7 +37,7 @@ type fakeNode struct {
 	parameters map[string]string
 	configure  func(map[string]string)
 	tokens     []admin.JoinToken
-	settings   []Settings // arguments of ChangeSettings
+	settings   []operator.Settings // arguments of ChangeSettings
 	// remote selects the tablets whose reads TryRead refuses.
 	remote func(tablet uint32) bool
 	// async ends requests on other goroutines.
@@ -439,7 +440,7 @@ func (n *fakeNode) Leave(ctx context.Context, progress func(done, total int64)) 
 	return nil
 }
 
-func (n *fakeNode) Remove(_ context.Context, wish Removal) (string, error) {
+func (n *fakeNode) Remove(_ context.Context, wish operator.Removal) (string, error) {
 	switch {
 	case wish.Replace:
 		return "", &request.Failure{Outcome: request.Busy, Message: "later"}
@@ -464,7 +465,7 @@ func (n *fakeNode) Keyspaces(context.Context) (admin.Keyspaces, error) {
 	return admin.Keyspaces{Keyspaces: []admin.Keyspace{{Prefix: "bull:", DB: -1, Together: true, State: "in force"}}}, nil
 }
 
-func (n *fakeNode) ChangeKeyspace(_ context.Context, change KeyspaceChange) (string, error) {
+func (n *fakeNode) ChangeKeyspace(_ context.Context, change operator.KeyspaceChange) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var err error
@@ -489,7 +490,7 @@ func (n *fakeNode) RevokeJoinToken(_ context.Context, id string) (string, error)
 	return id, nil
 }
 
-func (n *fakeNode) ChangeSettings(_ context.Context, s Settings) error {
+func (n *fakeNode) ChangeSettings(_ context.Context, s operator.Settings) error {
 	n.settings = append(n.settings, s)
 	return nil
 }

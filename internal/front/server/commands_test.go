@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -324,7 +324,7 @@ func TestQuordCommands(t *testing.T) {
 	c.wantPrefix(`"each tablet would get 5 instead of 3 replicas when the cluster has so many nodes; it has `, "QUORD.SETTING", "replicas", "5", "DRYRUN")
 	c.want(`"each tablet gets 1 instead of 3 replicas"`, "QUORD.SETTING", "replicas", "1")
 	c.want(`"the replicas of an unreachable node are copied to other nodes after 1m0s"`, "QUORD.SETTING", "replace-after", "1m")
-	if want := []Settings{{Replicas: 1}, {ReplaceAfter: time.Minute}}; !slices.Equal(node.settings, want) {
+	if want := []operator.Settings{{Replicas: 1}, {ReplaceAfter: time.Minute}}; !slices.Equal(node.settings, want) {
 		t.Errorf("settings were changed to %v, want %v", node.settings, want)
 	}
 	token := jointoken.Token{1}.Verifier()
@@ -401,29 +401,5 @@ func TestInfoMeasures(t *testing.T) {
 	ratio, err := strconv.ParseFloat(with["mem_fragmentation_ratio"], 64)
 	if want := float64(rss) / float64(number(with, "used_memory")); err != nil || math.Abs(ratio-want) > 0.01 {
 		t.Errorf("mem_fragmentation_ratio is %s, want %.2f", with["mem_fragmentation_ratio"], want)
-	}
-}
-
-// An operator is warned before QUORD.LEAVE leaves the data with fewer replicas than configured.
-func TestAfterLeaving(t *testing.T) {
-	ring := func(others ...string) admin.Ring {
-		r := admin.Ring{Replicas: 3, Nodes: []admin.Node{{ID: "self", State: "up"}}}
-		for _, state := range others {
-			r.Nodes = append(r.Nodes, admin.Node{ID: "other", State: state})
-		}
-		return r
-	}
-	for _, c := range []struct {
-		ring admin.Ring
-		want string
-	}{
-		{ring("up", "suspect", "joining"), ""},
-		{ring("up", "up", "down", "leaving"), "; 2 nodes would remain, and each tablet have 2 copies instead of 3"},
-		{ring("up", "down"), "; 1 node would remain, and each tablet have 1 copy instead of 3"},
-		{ring(), "; but no other node is up, so it would be refused"},
-	} {
-		if got := afterLeaving(c.ring, "self"); got != c.want {
-			t.Errorf("%+v: %q, want %q", c.ring.Nodes, got, c.want)
-		}
 	}
 }

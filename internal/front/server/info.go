@@ -257,10 +257,7 @@ func (c *session) infoQuord(p *infoText) {
 	if f.Fault != "" {
 		p.line("fault", strings.NewReplacer("\r", " ", "\n", " ").Replace(f.Fault))
 	}
-	l := &c.srv.leaving
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.active {
-		p.lines("leaving", 1, "leave_done", l.done, "leave_total", l.total)
+	if done, total, leaving := c.srv.operator.Leaving(); leaving {
+		p.lines("leaving", 1, "leave_done", done, "leave_total", total)
 	}
 }

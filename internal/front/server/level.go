@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -57,9 +58,6 @@ func (c *session) readWrite(_ [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-// defaultLevel is the name for the level of the keyspaces in QUORD.LEVEL and QUORD.KEYSPACE.
-const defaultLevel = "default"
-
 // quordLevel implements QUORD.LEVEL [level].
 func (c *session) quordLevel(args [][]byte, out []byte) []byte {
 	if len(args) > 2 {
@@ -69,14 +67,14 @@ func (c *session) quordLevel(args [][]byte, out []byte) []byte {
 		if l := c.level.Load(); l != nil {
 			return resp.AppendBulk(out, l.String())
 		}
-		return resp.AppendBulk(out, defaultLevel)
+		return resp.AppendBulk(out, operator.DefaultLevel)
 	}
-	if is(args[1], defaultLevel) {
+	if is(args[1], operator.DefaultLevel) {
 		return c.readWrite(args, out)
 	}
 	l, err := request.ParseLevel(string(args[1]))
 	if err != nil {
-		return resp.AppendError(out, fmt.Sprintf("ERR %v; or %s, that of the keyspace", err, defaultLevel))
+		return resp.AppendError(out, fmt.Sprintf("ERR %v; or %s, that of the keyspace", err, operator.DefaultLevel))
 	}
 	if problem := impossibleAnswers(l.Replicas, c.srv.backend.Replicas()); problem != "" {
 		return resp.AppendError(out, problem)
@@ -92,12 +90,12 @@ func (c *session) quordSession(args [][]byte, out []byte) []byte {
 	case 1:
 		token, err := c.srv.backend.SessionToken()
 		if err != nil {
-			return c.appendFailure(out, err)
+			return c.srv.operator.AppendFailure(out, err)
 		}
 		return resp.AppendBulk(out, token)
 	case 2:
 		if err := c.srv.backend.AdoptSession(args[1]); err != nil {
-			return c.appendFailure(out, err)
+			return c.srv.operator.AppendFailure(out, err)
 		}
 		return resp.AppendOK(out)
 	}

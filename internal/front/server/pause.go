@@ -126,7 +126,7 @@ func (c *session) setParameters(values map[string]string, out []byte) []byte {
 	ctx, cancel := context.WithTimeout(c.srv.ctx, c.srv.cfg.AdminTimeout)
 	defer cancel()
 	if err := c.srv.backend.SetParameters(ctx, values); err != nil {
-		return c.appendFailure(out, err)
+		return c.srv.operator.AppendFailure(out, err)
 	}
 	return resp.AppendOK(out)
 }

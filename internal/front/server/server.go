@@ -15,19 +15,21 @@ import (
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // Server serves clients on any number of listeners.
 type Server struct {
-	cfg     Config
-	backend Backend
-	fanout  fanout.Fanout
-	table   map[*command.Spec]*entry
-	unknown *entry // counts commands that are not in the table
-	batches sync.Pool
-	started time.Time
-	runID   string // random for each start, so that monitoring notices a restart
+	cfg      Config
+	backend  Backend
+	fanout   fanout.Fanout
+	operator *operator.Operator
+	table    map[*command.Spec]*entry
+	unknown  *entry // counts commands that are not in the table
+	batches  sync.Pool
+	started  time.Time
+	runID    string // random for each start, so that monitoring notices a restart
 
 	own    *auth.Password // of cfg.Password
 	params atomic.Pointer[parameters]
@@ -48,7 +50,6 @@ type Server struct {
 	keys          keyCountCache
 	topologyCache topologyCache
 	readers       readers
-	leaving       leaveState
 	loginThrottle auth.Throttle
 	monitors      monitors
 	purges        purges
@@ -96,6 +97,10 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	s.batches.New = func() any { return newBatch(s) }
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.ctx)
+	s.operator = operator.New(operator.Config{
+		Node: backend, Fanout: s.fanout, NodeID: func() string { return backend.Identity().NodeID },
+		Timeout: cfg.AdminTimeout, Stopping: s.stopping,
+	})
 	return s, nil
 }
 

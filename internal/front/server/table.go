@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -81,13 +82,6 @@ var handlers = map[string]handler{
 	"pubsub|channels": topicNames("channels"), "pubsub|shardchannels": topicNames("shardchannels"),
 	"pubsub|numsub": countClients("numsub"), "pubsub|shardnumsub": countClients("shardnumsub"),
 	"pubsub|numpat": (*session).countPatterns,
-
-	"quord.lookup": (*session).quordLookup, "quord.ring": (*session).quordRing,
-	"quord.status": (*session).quordStatus, "quord.leave": (*session).quordLeave,
-	"quord.setting": (*session).quordSetting,
-	"quord.remove":  (*session).quordRemove, "quord.replace": (*session).quordReplace,
-	"quord.split": (*session).quordSplit, "quord.recover": (*session).quordRecover, "quord.token": (*session).quordToken,
-	"quord.keyspace": (*session).quordKeyspace,
 }
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
@@ -119,6 +113,8 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 			e.handle = handlers[e.name]
 			switch {
 			case e.handle != nil, e.publishes, e.name == "exec": // see session.decide
+			case operator.Handles(e.name):
+				e.handle = operate
 			case parent != nil && parent.Name == "command":
 				e.handle = describeCommands
 			case parent != nil && spec.Name == "help":
@@ -143,6 +139,10 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 		}
 	}
 	return table, &entry{spec: &command.Spec{Name: "unknown"}, name: "unknown"}, nil
+}
+
+func operate(c *session, args [][]byte, out []byte) []byte {
+	return c.srv.operator.Handle(c.srv.ctx, uint8(c.database.Load()), args, out)
 }
 
 func describeCommands(_ *session, args [][]byte, out []byte) []byte {

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 
 // quordToken implements QUORD.TOKEN LIST, QUORD.TOKEN ADD verifier milliseconds nodes, and QUORD.TOKEN REVOKE id. The
 // client makes the token and sends only the cluster's part of it, so the token itself never travels.
-func (c *session) quordToken(args [][]byte, out []byte) []byte {
+func (c call) quordToken(args [][]byte, out []byte) []byte {
 	switch {
 	case len(args) == 2 && is(args[1], "list"):
-		return withAdminTimeout(c, out, c.srv.backend.JoinTokens)
+		return withAdminTimeout(c, out, c.cfg.Node.JoinTokens)
 	case len(args) == 5 && is(args[1], "add"):
 		v, err := jointoken.ParseVerifier(string(args[2]))
 		if err != nil {
@@ -28,14 +28,14 @@ func (c *session) quordToken(args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errNotInteger)
 		}
 		return withAdminTimeout(c, out, func(ctx context.Context) (admin.JoinTokens, error) {
-			if err := c.srv.backend.AddJoinToken(ctx, v, time.Duration(ttl)*time.Millisecond, int(uses)); err != nil {
+			if err := c.cfg.Node.AddJoinToken(ctx, v, time.Duration(ttl)*time.Millisecond, int(uses)); err != nil {
 				return admin.JoinTokens{}, err
 			}
-			return c.srv.backend.JoinTokens(ctx)
+			return c.cfg.Node.JoinTokens(ctx)
 		})
 	case len(args) == 3 && is(args[1], "revoke"):
 		return withAdminTimeout(c, out, func(ctx context.Context) (string, error) {
-			id, err := c.srv.backend.RevokeJoinToken(ctx, string(args[2]))
+			id, err := c.cfg.Node.RevokeJoinToken(ctx, string(args[2]))
 			if err != nil {
 				return "", err
 			}

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"context"
@@ -19,7 +19,7 @@ type clusterSetting struct {
 	allowed string
 	valid   func(value []byte) bool
 	// change applies the setting and returns a sentence about its effect.
-	change func(c *session, ctx context.Context, value []byte, dryRun bool) (string, error)
+	change func(c call, ctx context.Context, value []byte, dryRun bool) (string, error)
 }
 
 // The limits are those of the flags of `quord serve`.
@@ -32,11 +32,11 @@ const (
 var clusterSettings = []clusterSetting{
 	{
 		name: "time", allowed: "now", valid: func(value []byte) bool { return is(value, "now") },
-		change: func(c *session, ctx context.Context, _ []byte, dryRun bool) (string, error) {
+		change: func(c call, ctx context.Context, _ []byte, dryRun bool) (string, error) {
 			if dryRun {
 				return c.setTimeDryRun(ctx)
 			}
-			return c.srv.setTime(ctx)
+			return c.setTime(ctx)
 		},
 	},
 	{
@@ -45,7 +45,7 @@ var clusterSettings = []clusterSetting{
 			n, err := strconv.Atoi(string(value))
 			return err == nil && n >= 1 && n <= maxReplicas
 		},
-		change: (*session).setReplicas,
+		change: call.setReplicas,
 	},
 	{
 		name: "replace-after", allowed: "a duration from 1s to 720h, such as 5m",
@@ -53,12 +53,12 @@ var clusterSettings = []clusterSetting{
 			d, err := time.ParseDuration(string(value))
 			return err == nil && d >= minReplaceAfter && d <= maxReplaceAfter
 		},
-		change: (*session).setReplaceAfter,
+		change: call.setReplaceAfter,
 	},
 }
 
 // quordSetting implements QUORD.SETTING name value [DRYRUN].
-func (c *session) quordSetting(args [][]byte, out []byte) []byte {
+func (c call) quordSetting(args [][]byte, out []byte) []byte {
 	if len(args) > 4 || len(args) == 4 && !is(args[3], "dryrun") {
 		return resp.AppendError(out, errSyntax+": QUORD.SETTING name value [DRYRUN]")
 	}
@@ -77,22 +77,22 @@ func (c *session) quordSetting(args [][]byte, out []byte) []byte {
 }
 
 // setReplicas changes the number of replicas of each tablet. The copies are made afterwards.
-func (c *session) setReplicas(ctx context.Context, value []byte, dryRun bool) (string, error) {
+func (c call) setReplicas(ctx context.Context, value []byte, dryRun bool) (string, error) {
 	n, err := strconv.Atoi(string(value))
 	if err != nil {
 		return "", err
 	}
-	ring, err := c.srv.backend.Ring(ctx)
+	ring, err := c.cfg.Node.Ring(ctx)
 	if err != nil {
 		return "", err
 	}
-	if err := c.srv.backend.Policies().CheckReplicas(n); err != nil {
+	if err := c.cfg.Node.Policies().CheckReplicas(n); err != nil {
 		return "", err
 	}
 	gets := "gets"
 	if dryRun {
 		gets = "would get"
-	} else if err := c.srv.backend.ChangeSettings(ctx, Settings{Replicas: n}); err != nil {
+	} else if err := c.cfg.Node.ChangeSettings(ctx, Settings{Replicas: n}); err != nil {
 		return "", err
 	}
 	answer := fmt.Sprintf("each tablet %s %d instead of %d replicas", gets, n, ring.Replicas)
@@ -103,7 +103,7 @@ func (c *session) setReplicas(ctx context.Context, value []byte, dryRun bool) (s
 }
 
 // setReplaceAfter changes the time after which the replicas of an unreachable node are copied to other nodes.
-func (c *session) setReplaceAfter(ctx context.Context, value []byte, dryRun bool) (string, error) {
+func (c call) setReplaceAfter(ctx context.Context, value []byte, dryRun bool) (string, error) {
 	d, err := time.ParseDuration(string(value))
 	if err != nil {
 		return "", err
@@ -111,7 +111,7 @@ func (c *session) setReplaceAfter(ctx context.Context, value []byte, dryRun bool
 	are := "are"
 	if dryRun {
 		are = "would be"
-	} else if err := c.srv.backend.ChangeSettings(ctx, Settings{ReplaceAfter: d}); err != nil {
+	} else if err := c.cfg.Node.ChangeSettings(ctx, Settings{ReplaceAfter: d}); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("the replicas of an unreachable node %s copied to other nodes after %v", are, d), nil
@@ -119,9 +119,9 @@ func (c *session) setReplaceAfter(ctx context.Context, value []byte, dryRun bool
 
 // setTime sets the time of all tablets to the clocks of their replicas, a group of tablets at a time. If a tablet
 // fails, it continues with the others until ctx ends.
-func (s *Server) setTime(ctx context.Context) (string, error) {
+func (c call) setTime(ctx context.Context) (string, error) {
 	done, farthest, first := 0, int64(0), ""
-	tablets := s.fanout.EachTablet(s.fanout.Tablets(), true, request.NewCommand([]byte("_settime")), func(ended []*request.Request) bool {
+	tablets := c.cfg.Fanout.EachTablet(c.cfg.Fanout.Tablets(), true, request.NewCommand([]byte("_settime")), func(ended []*request.Request) bool {
 		for _, r := range ended {
 			reply, problem := fanout.Answer(r)
 			if problem == "" {
@@ -147,10 +147,10 @@ func (s *Server) setTime(ctx context.Context) (string, error) {
 	return fmt.Sprintf("the time of %d tablets was set; it was up to %s", done, admin.FormatAhead(farthest)), nil
 }
 
-func (c *session) setTimeDryRun(ctx context.Context) (string, error) {
-	status, err := c.srv.backend.Status(ctx)
+func (c call) setTimeDryRun(ctx context.Context) (string, error) {
+	status, err := c.cfg.Node.Status(ctx)
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("would set the time of %d tablets anew; it is up to %s", c.srv.backend.Slots().Len(), admin.FormatAhead(status.Time.AheadMillis)), nil
+	return fmt.Sprintf("would set the time of %d tablets anew; it is up to %s", len(c.cfg.Fanout.Tablets()), admin.FormatAhead(status.Time.AheadMillis)), nil
 }

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"fmt"
@@ -44,5 +44,5 @@ func appendValue(out []byte, v reflect.Value) []byte {
 	case reflect.Float64:
 		return resp.AppendDouble(out, v.Float())
 	}
-	panic(fmt.Sprintf("server: %s has no form in RESP", v.Type()))
+	panic(fmt.Sprintf("operator: %s has no form in RESP", v.Type()))
 }

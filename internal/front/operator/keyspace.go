@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"fmt"
@@ -10,22 +10,25 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
+// DefaultLevel is the name for the level of the keyspaces in QUORD.LEVEL and QUORD.KEYSPACE.
+const DefaultLevel = "default"
+
 const usageKeyspace = errSyntax + ": QUORD.KEYSPACE LIST | SET <PREFIX prefix | DB number> [TOGETHER | APART] [READ <level | DEFAULT>] " +
 	"[W replicas] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
 
 // quordKeyspace implements QUORD.KEYSPACE.
-func (c *session) quordKeyspace(args [][]byte, out []byte) []byte {
+func (c call) quordKeyspace(args [][]byte, out []byte) []byte {
 	if len(args) == 2 && is(args[1], "list") {
-		return withAdminTimeout(c, out, c.srv.backend.Keyspaces)
+		return withAdminTimeout(c, out, c.cfg.Node.Keyspaces)
 	}
 	change, problem := parseKeyspaceChange(args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
 	// It takes as long as the keys are counted, and continues if the client disconnects.
-	answer, err := c.srv.backend.ChangeKeyspace(c.srv.stopping, change)
+	answer, err := c.cfg.Node.ChangeKeyspace(c.cfg.Stopping, change)
 	if err != nil {
-		return c.appendFailure(out, err)
+		return c.AppendFailure(out, err)
 	}
 	return resp.AppendBulk(out, []byte(answer))
 }
@@ -87,12 +90,12 @@ func (k *KeyspaceChange) parse(words [][]byte) (rest [][]byte, problem string) {
 		return words[1:], ""
 	case len(words) == 1:
 		return nil, usageKeyspace
-	case is(words[0], "read") && is(words[1], defaultLevel):
+	case is(words[0], "read") && is(words[1], DefaultLevel):
 		k.Read, k.EndRead = nil, true
 	case is(words[0], "read"):
 		level, err := request.ParseLevel(string(words[1]))
 		if err != nil {
-			return nil, fmt.Sprintf("ERR %v; or %s, which ends the policy", err, defaultLevel)
+			return nil, fmt.Sprintf("ERR %v; or %s, which ends the policy", err, DefaultLevel)
 		}
 		k.Read, k.EndRead = &level, false
 	case is(words[0], "w"):

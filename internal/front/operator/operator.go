@@ -1,0 +1,102 @@
+// Package operator executes the commands that inspect and change the cluster: QUORD.STATUS, QUORD.SPLIT and their
+// relatives. The verbs of `quord` send them.
+//
+// It parses their arguments, calls the Node, and turns the result into a reply in RESP3. It knows nothing of
+// connections: the caller has checked the password and the number of arguments. Any goroutine may use an Operator, and
+// each call blocks until its command has ended.
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Config is what an Operator needs of its host.
+type Config struct {
+	Node   Node
+	Fanout fanout.Fanout
+	// NodeID returns the identifier of this node.
+	NodeID func() string
+	// Timeout bounds a command, unless it may take hours. Stopping ends those.
+	Timeout  time.Duration
+	Stopping context.Context
+}
+
+// Operator executes the commands of operators on one node.
+type Operator struct {
+	cfg     Config
+	leaving leaveState
+}
+
+// New returns an Operator. It starts no goroutine.
+func New(cfg Config) *Operator { return &Operator{cfg: cfg} }
+
+// call is the execution of one command.
+type call struct {
+	*Operator
+	ctx      context.Context
+	database uint8 // that the client has selected
+}
+
+// commands are the commands of operators, by their names in the command table.
+var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
+	"quord.lookup":   call.quordLookup,
+	"quord.ring":     call.quordRing,
+	"quord.status":   call.quordStatus,
+	"quord.leave":    call.quordLeave,
+	"quord.remove":   call.quordRemove,
+	"quord.replace":  call.quordReplace,
+	"quord.split":    call.quordSplit,
+	"quord.recover":  call.quordRecover,
+	"quord.setting":  call.quordSetting,
+	"quord.token":    call.quordToken,
+	"quord.keyspace": call.quordKeyspace,
+}
+
+// Handles reports whether a name of the command table is that of a command of operators.
+func Handles(name string) bool { return commands[name] != nil }
+
+// Handle executes a command for which Handles is true, and appends its reply.
+func (o *Operator) Handle(ctx context.Context, database uint8, args [][]byte, out []byte) []byte {
+	return commands[strings.ToLower(string(args[0]))](call{o, ctx, database}, args, out)
+}
+
+const (
+	errSyntax     = "ERR syntax error"
+	errNotInteger = "ERR value is not an integer or out of range"
+)
+
+// is reports whether b equals word, ignoring case.
+func is(b []byte, word string) bool { return len(b) == len(word) && strings.EqualFold(string(b), word) }
+
+// withAdminTimeout calls fn with a timeout of Config.Timeout and appends its result or error.
+func withAdminTimeout[T any](c call, out []byte, fn func(ctx context.Context) (T, error)) []byte {
+	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Timeout)
+	defer cancel()
+	v, err := fn(ctx)
+	if err != nil {
+		return c.AppendFailure(out, err)
+	}
+	return appendTree(out, v)
+}
+
+// AppendFailure appends an error of the node.
+func (o *Operator) AppendFailure(out []byte, err error) []byte {
+	var f *request.Failure
+	switch {
+	case errors.As(err, &f):
+		return resp.AppendError(out, f.Error())
+	case errors.Is(err, context.DeadlineExceeded):
+		return resp.AppendError(out, fmt.Sprintf("%s no answer within %s: %v", request.Busy.Word(), o.cfg.Timeout, err))
+	case errors.Is(err, context.Canceled):
+		return resp.AppendError(out, request.Busy.Word()+" this node is stopping")
+	}
+	return resp.AppendError(out, "ERR "+err.Error())
+}
