@@ -107,14 +107,15 @@ var layout = map[string]struct {
 	"internal/front/socket":   {shell, ""},
 	"internal/front/fanout":   {shell, "request slot"},
 	"internal/front/operator": {shell, "admin command fanout jointoken policy request resp slot"},
-	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket"},
+	"internal/front/topology": {pure, "resp slot"},
+	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket topology"},
 	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "jointoken slot"},
 	"internal/node": {
 		shell,
 		`admin command config console core ident jointoken kv membership operator peer policy pubsub recovery
-		registry request resp ring server slot store`,
+		registry request resp ring server slot store topology`,
 	},
 
 	"internal/sim": {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -44,8 +45,8 @@ func (b *backend) TryRead(at time.Duration, r *request.Request) bool {
 func (b *backend) Slots() *slot.Map { return b.node.worker.core.Slots() }
 
 // Topology implements server.Backend.
-func (b *backend) Topology() (t server.Topology) {
-	t.Nodes = []server.ClusterNode{{ID: b.node.self.String()}}
+func (b *backend) Topology() (t topology.Topology) {
+	t.Nodes = []topology.Node{{ID: b.node.self.String()}}
 	b.node.worker.do(b.node.ctx, func(c *core.Core) {
 		at := map[ident.NodeID]int{b.node.self: 0}
 		for _, m := range c.Membership().Registry().Members() {
@@ -56,14 +57,14 @@ func (b *backend) Topology() (t server.Topology) {
 			if !known {
 				i = len(t.Nodes)
 				at[m.ID] = i
-				t.Nodes = append(t.Nodes, server.ClusterNode{})
+				t.Nodes = append(t.Nodes, topology.Node{})
 			}
 			host, port := hostAndPort(m.Addresses.Cluster)
 			_, peerPort := hostAndPort(m.Addresses.Peer)
-			t.Nodes[i] = server.ClusterNode{ID: m.ID.String(), Host: host, Port: port, PeerPort: peerPort, Up: c.Membership().Live(m.ID)}
+			t.Nodes[i] = topology.Node{ID: m.ID.String(), Host: host, Port: port, PeerPort: peerPort, Up: c.Membership().Live(m.ID)}
 		}
 		for _, o := range c.SlotOwners() {
-			t.Slots = append(t.Slots, server.OwnedSlots{Range: o.Slots, Node: at[o.Node]})
+			t.Slots = append(t.Slots, topology.OwnedSlots{Range: o.Slots, Node: at[o.Node]})
 		}
 	})
 	return t

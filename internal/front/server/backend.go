@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -43,7 +44,7 @@ type Backend interface {
 	SessionToken() (string, error)
 	AdoptSession(token []byte) error
 	// Topology returns the nodes to which cluster-aware clients send the commands on each slot.
-	Topology() Topology
+	Topology() topology.Topology
 
 	// Subscribe tells the other nodes of subscriptions, and returns when they know them, or after pubsub.Patience. It
 	// returns an error if there are too many for the node.

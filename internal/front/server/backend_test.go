@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -66,7 +67,7 @@ type fakeNode struct {
 	inSubmit  map[uint32]bool             // tablets with a request in flight
 	parked    []*request.Request          // conditions that do not hold yet
 	hub       *pubsub.Hub                 // of a node without others
-	topology  *Topology                   // nil: this node owns all slots
+	topology  *topology.Topology          // nil: this node owns all slots
 	violation func(msg string)            // called if the server breaks the contract of Backend
 	active    sync.WaitGroup
 }
@@ -105,11 +106,11 @@ func (n *fakeNode) AdoptSession(token []byte) error {
 	return nil
 }
 
-func (n *fakeNode) Topology() Topology {
+func (n *fakeNode) Topology() topology.Topology {
 	if n.topology != nil {
 		return *n.topology
 	}
-	return Topology{Nodes: []ClusterNode{{ID: "self", Up: true}}, Slots: []OwnedSlots{{Range: slot.All}}}
+	return topology.Topology{Nodes: []topology.Node{{ID: "self", Up: true}}, Slots: []topology.OwnedSlots{{Range: slot.All}}}
 }
 
 // split splits the tablet of a slot. n.mu is held.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -32,13 +33,13 @@ func newClusterServer(t *testing.T, node *fakeNode) *clusterServer {
 }
 
 // shared returns a topology in which this node and another one own random tablets, and the one that the other node has.
-func (n *fakeNode) shared(random *rand.Rand) (own, others *Topology) {
-	nodes := []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, Up: true}}
-	own, others = &Topology{Nodes: nodes}, &Topology{Nodes: nodes}
+func (n *fakeNode) shared(random *rand.Rand) (own, others *topology.Topology) {
+	nodes := []topology.Node{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, Up: true}}
+	own, others = &topology.Topology{Nodes: nodes}, &topology.Topology{Nodes: nodes}
 	for i := range n.slots.Len() {
 		owner := random.IntN(2)
-		own.Slots = append(own.Slots, OwnedSlots{n.slots.At(i), owner})
-		others.Slots = append(others.Slots, OwnedSlots{n.slots.At(i), 1 - owner})
+		own.Slots = append(own.Slots, topology.OwnedSlots{Range: n.slots.At(i), Node: owner})
+		others.Slots = append(others.Slots, topology.OwnedSlots{Range: n.slots.At(i), Node: 1 - owner})
 	}
 	return own, others
 }
@@ -75,7 +76,7 @@ func TestMastersShareTheKeyspace(t *testing.T) {
 	for _, count := range []string{"1", "7", "1000"} {
 		own, others := node.shared(random)
 		found, size, listed := map[string]int{}, 0, 0
-		for _, t := range []*Topology{own, others} {
+		for _, t := range []*topology.Topology{own, others} {
 			node.topology = t
 			s.passed.Add(int64(2 * topologyAge))
 			for key, n := range c.scanAll(count) {
@@ -121,9 +122,9 @@ func mustDial(t *testing.T, addr string) net.Conn {
 // keep their order. All others are served here.
 func TestRedirectionIsRare(t *testing.T) {
 	node := newFakeNode(t, 2)
-	node.topology = &Topology{
-		Nodes: []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "::1", Port: 6, Up: true}},
-		Slots: []OwnedSlots{{node.slots.At(0), 0}, {node.slots.At(1), 1}},
+	node.topology = &topology.Topology{
+		Nodes: []topology.Node{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "::1", Port: 6, Up: true}},
+		Slots: []topology.OwnedSlots{{Range: node.slots.At(0), Node: 0}, {Range: node.slots.At(1), Node: 1}},
 	}
 	s := newClusterServer(t, node)
 	c := s.dial()
@@ -146,9 +147,9 @@ func TestRedirectionIsRare(t *testing.T) {
 
 func TestClusterCommands(t *testing.T) {
 	node := newFakeNode(t, 4)
-	node.topology = &Topology{
-		Nodes: []ClusterNode{{ID: "self", Host: "10.0.0.1", Port: 1, PeerPort: 11, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, PeerPort: 12}},
-		Slots: []OwnedSlots{{node.slots.At(0), 0}, {node.slots.At(1), 1}, {node.slots.At(2), 0}, {node.slots.At(3), 0}},
+	node.topology = &topology.Topology{
+		Nodes: []topology.Node{{ID: "self", Host: "10.0.0.1", Port: 1, PeerPort: 11, Up: true}, {ID: "other", Host: "10.0.0.2", Port: 2, PeerPort: 12}},
+		Slots: []topology.OwnedSlots{{Range: node.slots.At(0), Node: 0}, {Range: node.slots.At(1), Node: 1}, {Range: node.slots.At(2), Node: 0}, {Range: node.slots.At(3), Node: 0}},
 	}
 	s := newClusterServer(t, node)
 	c := s.dial()

@@ -26,7 +26,7 @@
 //
 // # Cluster-aware clients
 //
-// A session of ServeCluster shows the node as a master of Redis Cluster (Topology). Its commands on the whole keyspace cover the
+// A session of ServeCluster shows the node as a master of Redis Cluster (topology.Topology). Its commands on the whole keyspace cover the
 // tablets that this node leads. It serves every key, but answers MOVED now and then (replyMoved).
 //
 // # Transactions

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -61,9 +62,9 @@ var handlers = map[string]handler{
 	"function|flush": (*session).functionWrite, "function|restore": (*session).functionWrite,
 	"function|list": (*session).functionRead, "function|dump": (*session).functionRead, "function|stats": (*session).functionRead,
 	"function|kill":   (*session).scriptKill,
-	"cluster|keyslot": (*session).clusterKeySlot, "cluster|myid": clusterOnly((*Topology).appendID),
-	"cluster|info": clusterOnly((*Topology).appendInfo), "cluster|nodes": clusterOnly((*Topology).appendNodes),
-	"cluster|slots": clusterOnly((*Topology).appendSlots), "cluster|shards": clusterOnly((*Topology).appendShards),
+	"cluster|keyslot": (*session).clusterKeySlot, "cluster|myid": clusterOnly((*topology.Topology).AppendID),
+	"cluster|info": clusterOnly((*topology.Topology).AppendInfo), "cluster|nodes": clusterOnly((*topology.Topology).AppendNodes),
+	"cluster|slots": clusterOnly((*topology.Topology).AppendSlots), "cluster|shards": clusterOnly((*topology.Topology).AppendShards),
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
 	"quord.session": (*session).quordSession,
 	"asking":        clusterOnly(acceptMode),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -15,58 +16,18 @@ import (
 // tablet of a key, and send each command there. On that address the node plays the part of a master of Redis Cluster, with one
 // difference: it also serves the keys of other nodes.
 
-// Topology tells cluster-aware clients which node serves which slots.
-type Topology struct {
-	// Nodes are the nodes of the cluster, beginning with the one that answers.
-	Nodes []ClusterNode
-	// Slots covers all slots, in ascending order.
-	Slots []OwnedSlots
-}
-
-// ClusterNode is a node as cluster-aware clients see it. ID has 40 hexadecimal digits.
-type ClusterNode struct {
-	ID       string
-	Host     string // "" if the node has no address for such clients
-	Port     int
-	PeerPort int
-	Up       bool
-}
-
-// OwnedSlots is a range of slots and the node to which clients send the commands on them, by its position in Topology.Nodes.
-type OwnedSlots struct {
-	slot.Range
-	Node int
-}
-
-// owner returns the position of the node that owns a slot.
-func (t *Topology) owner(s uint16) int {
-	i, _ := slices.BinarySearchFunc(t.Slots, s, func(o OwnedSlots, s uint16) int {
-		switch {
-		case o.End <= s:
-			return -1
-		case o.First > s:
-			return 1
-		}
-		return 0
-	})
-	if i == len(t.Slots) {
-		return 0
-	}
-	return t.Slots[i].Node
-}
-
 // topologyAge is the maximum age of the topology that clients see.
 const topologyAge = time.Second
 
 // topologyCache holds the latest topology, because any number of clients may ask for it.
 type topologyCache struct {
 	mu   sync.Mutex // held while the node is asked, so that one session asks for all
-	last *Topology
+	last *topology.Topology
 	at   time.Time
 }
 
 // topology returns which node serves which slots, at most topologyAge old.
-func (s *Server) topology() *Topology {
+func (s *Server) topology() *topology.Topology {
 	c := &s.topologyCache
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,7 +46,7 @@ func (c *session) tablets() []slot.Range {
 		return all
 	}
 	t := c.srv.topology()
-	return slices.DeleteFunc(all, func(r slot.Range) bool { return t.owner(r.First) != 0 })
+	return slices.DeleteFunc(all, func(r slot.Range) bool { return t.Owner(r.First) != 0 })
 }
 
 const (
@@ -118,13 +79,13 @@ func (c *session) replyMoved(b *batch, spec *command.Spec, args [][]byte) bool {
 		return false
 	}
 	t := c.srv.topology()
-	owner := t.owner(s)
+	owner := t.Owner(s)
 	if owner == 0 || t.Nodes[owner].Host == "" {
 		return false
 	}
 	if since >= redirectEvery {
 		c.lastMoved = lastMoved{s, now}
 	}
-	b.inline = resp.AppendError(b.inline, "MOVED "+strconv.Itoa(int(s))+" "+t.Nodes[owner].addr())
+	b.inline = resp.AppendError(b.inline, "MOVED "+strconv.Itoa(int(s))+" "+t.Nodes[owner].Addr())
 	return true
 }
