@@ -109,7 +109,7 @@ func (c *session) dbSize(_ [][]byte, out []byte) []byte {
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	return resp.AppendInt(out, counts.in(c.tablets()).total(int(c.database.Load())).keys)
+	return resp.AppendInt(out, counts.in(c.srv.tablets(c.clusterAware)).total(int(c.database.Load())).keys)
 }
 
 func (c *session) flushAll(args [][]byte, out []byte) []byte {
@@ -147,7 +147,7 @@ func (c *session) changeAll(cmd request.Command, done string, out []byte) []byte
 	now := c.srv.cfg.Now
 	deadline := now().Add(c.srv.cfg.AdminTimeout)
 	changed, first, uncertain := 0, "", false
-	tablets := c.srv.fanout.EachTablet(c.tablets(), true, cmd, func(ended []*request.Request) bool {
+	tablets := c.srv.fanout.EachTablet(c.srv.tablets(c.clusterAware), true, cmd, func(ended []*request.Request) bool {
 		for _, r := range ended {
 			_, problem := fanout.Answer(r)
 			switch {

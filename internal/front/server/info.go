@@ -18,27 +18,32 @@ import (
 type section struct {
 	name      string
 	byDefault bool
-	write     func(c *session, p *infoText)
+	write     func(p *infoText)
 }
 
 var sections = []section{
-	{"Server", true, (*session).infoServer},
-	{"Clients", true, (*session).infoClients},
-	{"Memory", true, (*session).infoMemory},
-	{"Persistence", true, (*session).infoPersistence},
-	{"Stats", true, (*session).infoStats},
-	{"Replication", true, (*session).infoReplication},
-	{"CPU", true, (*session).infoCPU},
-	{"Commandstats", false, (*session).infoCommands},
-	{"Errorstats", true, (*session).infoErrors},
-	{"Latencystats", false, (*session).infoLatency},
-	{"Cluster", true, (*session).infoCluster},
-	{"Keyspace", true, (*session).infoKeyspace},
-	{"Quord", true, (*session).infoQuord},
+	{"Server", true, (*infoText).writeServer},
+	{"Clients", true, (*infoText).writeClients},
+	{"Memory", true, (*infoText).writeMemory},
+	{"Persistence", true, (*infoText).writePersistence},
+	{"Stats", true, (*infoText).writeStats},
+	{"Replication", true, (*infoText).writeReplication},
+	{"CPU", true, (*infoText).writeCPU},
+	{"Commandstats", false, (*infoText).writeCommands},
+	{"Errorstats", true, (*infoText).writeErrors},
+	{"Latencystats", false, (*infoText).writeLatency},
+	{"Cluster", true, (*infoText).writeCluster},
+	{"Keyspace", true, (*infoText).writeKeyspace},
+	{"Quord", true, (*infoText).writeQuord},
 }
 
 // infoText builds the text of INFO. Lines end with CR LF.
-type infoText struct{ strings.Builder }
+type infoText struct {
+	strings.Builder
+	srv          *Server
+	clusterAware bool   // of the client
+	port         string // to which the client is connected
+}
 
 func (p *infoText) line(key string, value any) { fmt.Fprintf(p, "%s:%v\r\n", key, value) }
 
@@ -59,7 +64,7 @@ func (c *session) info(args [][]byte, out []byte) []byte {
 		}
 		return len(args) == 1 && s.byDefault
 	}
-	var p infoText
+	p := infoText{srv: c.srv, clusterAware: c.clusterAware, port: portOf(c.laddr)}
 	for _, s := range sections {
 		if !want(s) {
 			continue
@@ -68,18 +73,18 @@ func (c *session) info(args [][]byte, out []byte) []byte {
 			p.WriteString("\r\n")
 		}
 		p.WriteString("# " + s.name + "\r\n")
-		s.write(c, &p)
+		s.write(&p)
 	}
 	return resp.AppendVerbatim(out, p.String())
 }
 
-func (c *session) infoServer(p *infoText) {
-	id, now := c.srv.backend.Identity(), c.srv.cfg.Now()
+func (p *infoText) writeServer() {
+	id, now := p.srv.backend.Identity(), p.srv.cfg.Now()
 	up := max(0, now.Sub(id.Started))
 	p.lines(
-		"redis_version", resp.RedisVersion, "redis_git_sha1", "00000000", "redis_git_dirty", 0, "quord_version", id.Version, "redis_mode", mode(c.clusterAware),
+		"redis_version", resp.RedisVersion, "redis_git_sha1", "00000000", "redis_git_dirty", 0, "quord_version", id.Version, "redis_mode", mode(p.clusterAware),
 		"os", runtime.GOOS+" "+runtime.GOARCH, "arch_bits", 64, "go_version", runtime.Version(),
-		"process_id", os.Getpid(), "run_id", c.srv.runID, "tcp_port", portOf(c.laddr),
+		"process_id", os.Getpid(), "run_id", p.srv.runID, "tcp_port", p.port,
 		"server_time_usec", now.UnixMicro(), "uptime_in_seconds", int64(up.Seconds()),
 		"uptime_in_days", int64(up.Hours()/24), "hz", 0, "executable", "quord", "config_file", "",
 	)
@@ -87,22 +92,22 @@ func (c *session) infoServer(p *infoText) {
 
 func portOf(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 
-func (c *session) infoClients(p *infoText) {
-	m := c.srv.Metrics()
-	p.lines("connected_clients", m.Connections, "maxclients", m.MaxConnections, "blocked_clients", c.srv.blocked.Load(),
-		"watching_clients", c.srv.watching.Load(),
-		"tracking_clients", c.srv.readers.clients.Load(), "pubsub_clients", c.srv.subscribers.Load(), "client_input_bytes", m.InputBytes, "max_client_input_bytes", m.MaxInputBytes,
+func (p *infoText) writeClients() {
+	m := p.srv.Metrics()
+	p.lines("connected_clients", m.Connections, "maxclients", m.MaxConnections, "blocked_clients", p.srv.blocked.Load(),
+		"watching_clients", p.srv.watching.Load(),
+		"tracking_clients", p.srv.readers.clients.Load(), "pubsub_clients", p.srv.subscribers.Load(), "client_input_bytes", m.InputBytes, "max_client_input_bytes", m.MaxInputBytes,
 		"client_reply_bytes", m.ReplyBytes, "max_client_reply_bytes", m.MaxReplyBytes, "clients_waiting_for_memory", m.Waiting)
 }
 
-// infoMemory shows the live objects of Go's heap as used_memory; the store's block cache may lie outside of it.
+// writeMemory shows the live objects of Go's heap as used_memory; the store's block cache may lie outside of it.
 // used_memory_rss and used_memory_peak are the process's resident set size and its peak. used_memory_dataset is the size
 // of the data of the cluster, to which maxmemory refers.
-func (c *session) infoMemory(p *infoText) {
+func (p *infoText) writeMemory() {
 	heap := goMemory("/memory/classes/heap/objects:bytes")
 	rss, peak := resident()
-	f := c.srv.backend.Metrics()
-	m := c.srv.Metrics()
+	f := p.srv.backend.Metrics()
+	m := p.srv.Metrics()
 	p.lines("mem_clients_normal", m.InputBytes+m.ReplyBytes, "mem_clients_slaves", 0, "mem_replication_backlog", 0, "mem_aof_buffer", 0)
 	p.lines("used_memory", heap, "used_memory_human", human(heap), "used_memory_rss", rss,
 		"used_memory_rss_human", human(rss))
@@ -113,7 +118,7 @@ func (c *session) infoMemory(p *infoText) {
 		p.lines("total_system_memory", total, "total_system_memory_human", human(total))
 	}
 	p.lines("allocator_allocated", heap, "allocator_active", heapMapped(), "allocator_resident", rss)
-	limit := c.srv.params.Load()
+	limit := p.srv.params.Load()
 	p.lines("used_memory_dataset", f.DataBytes, "cache_and_queue_limit", f.MaxMemory)
 	p.lines("maxmemory", limit.maxMemory, "maxmemory_human", human(limit.maxMemory), "maxmemory_policy", limit.policy,
 		"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(rss)/float64(max(1, heap))), "mem_allocator", "go",
@@ -146,57 +151,57 @@ func human(n uint64) string {
 	return fmt.Sprintf("%.2f%c", f, units[i])
 }
 
-// infoPersistence answers what monitoring asks about backups of memory: every acknowledged write is saved already.
-func (c *session) infoPersistence(p *infoText) {
-	f := c.srv.backend.Metrics()
+// writePersistence answers what monitoring asks about backups of memory: every acknowledged write is saved already.
+func (p *infoText) writePersistence() {
+	f := p.srv.backend.Metrics()
 	status := "ok"
 	if f.Fault != "" {
 		status = "err"
 	}
 	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", 0, "rdb_bgsave_in_progress", 0,
-		"rdb_last_save_time", c.srv.cfg.Now().Unix(), "rdb_last_bgsave_status", "ok", "rdb_last_bgsave_time_sec", -1,
+		"rdb_last_save_time", p.srv.cfg.Now().Unix(), "rdb_last_bgsave_status", "ok", "rdb_last_bgsave_time_sec", -1,
 		"rdb_current_bgsave_time_sec", -1, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
 		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",
 		"aof_last_write_status", status, "aof_current_size", f.StoreBytes)
 }
 
-func (c *session) infoStats(p *infoText) {
-	m, f := c.srv.Metrics(), c.srv.backend.Metrics()
+func (p *infoText) writeStats() {
+	m, f := p.srv.Metrics(), p.srv.backend.Metrics()
 	var errors uint64
 	for _, n := range m.Errors {
 		errors += n
 	}
-	commands, in, out := c.srv.rates.update(c.srv.cfg.Now(), &m)
-	trackedKeys, trackedItems, trackedPrefixes := c.srv.readers.totals()
+	commands, in, out := p.srv.rates.update(p.srv.cfg.Now(), &m)
+	trackedKeys, trackedItems, trackedPrefixes := p.srv.readers.totals()
 	p.lines("instantaneous_ops_per_sec", int64(commands), "instantaneous_input_kbps", fmt.Sprintf("%.2f", in/1024),
 		"instantaneous_output_kbps", fmt.Sprintf("%.2f", out/1024))
 	p.lines("total_connections_received", m.Accepted, "total_commands_processed", m.Commands,
 		"total_net_input_bytes", m.BytesIn, "total_net_output_bytes", m.BytesOut,
 		"rejected_connections", m.Rejected, "expired_keys", f.ExpiredKeys, "evicted_keys", f.EvictedKeys,
 		"keyspace_hits", f.KeysFound, "keyspace_misses", f.KeysMissed, "evicted_clients", 0,
-		"pubsub_channels", c.srv.topics.len(pubsub.Channel), "pubsub_patterns", c.srv.topics.len(pubsub.Pattern),
-		"pubsubshard_channels", c.srv.topics.len(pubsub.Shard),
+		"pubsub_channels", p.srv.topics.len(pubsub.Channel), "pubsub_patterns", p.srv.topics.len(pubsub.Pattern),
+		"pubsubshard_channels", p.srv.topics.len(pubsub.Shard),
 		"tracking_total_keys", trackedKeys, "tracking_total_items", trackedItems, "tracking_total_prefixes", trackedPrefixes,
 		"total_error_replies", errors, "acl_access_denied_auth", m.AuthFailed,
 		"client_query_buffer_limit_disconnections", m.Dropped["no_memory"]+m.Dropped["slow_command"],
 		"client_output_buffer_limit_disconnections", m.Dropped["slow"])
 }
 
-func (c *session) infoReplication(p *infoText) {
-	id, f := c.srv.backend.Identity(), c.srv.backend.Metrics()
+func (p *infoText) writeReplication() {
+	id, f := p.srv.backend.Identity(), p.srv.backend.Metrics()
 	p.lines("role", "master", "connected_slaves", 0, "master_failover_state", "no-failover",
 		"master_replid", id.ClusterID, "master_repl_offset", 0, "second_repl_offset", -1, "repl_backlog_active", 0, "quord_replicas", id.Replicas, "quord_fewest_voters", f.Voters)
 }
 
-func (c *session) infoCPU(p *infoText) {
+func (p *infoText) writeCPU() {
 	user, system := cpuTime()
 	p.lines("used_cpu_sys", seconds(system), "used_cpu_user", seconds(user))
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.6f", d.Seconds()) }
 
-func (c *session) infoCommands(p *infoText) {
-	for _, m := range c.srv.Metrics().ByCommand {
+func (p *infoText) writeCommands() {
+	for _, m := range p.srv.Metrics().ByCommand {
 		if m.Name == "unknown" {
 			continue
 		}
@@ -211,8 +216,8 @@ func (c *session) infoCommands(p *infoText) {
 	}
 }
 
-func (c *session) infoErrors(p *infoText) {
-	counts := c.srv.Metrics().Errors
+func (p *infoText) writeErrors() {
+	counts := p.srv.Metrics().Errors
 	codes := make([]string, 0, len(counts))
 	for code := range counts {
 		codes = append(codes, code)
@@ -223,18 +228,18 @@ func (c *session) infoErrors(p *infoText) {
 	}
 }
 
-func (c *session) infoCluster(p *infoText) {
+func (p *infoText) writeCluster() {
 	enabled := 0
-	if c.clusterAware {
+	if p.clusterAware {
 		enabled = 1
 	}
 	p.line("cluster_enabled", enabled)
 }
 
-// infoKeyspace shows the number of keys of each database that has any. Their average expiry is unknown, which Redis shows
+// writeKeyspace shows the number of keys of each database that has any. Their average expiry is unknown, which Redis shows
 // as 0.
-func (c *session) infoKeyspace(p *infoText) {
-	counts := c.srv.recentKeys().in(c.tablets())
+func (p *infoText) writeKeyspace() {
+	counts := p.srv.recentKeys().in(p.srv.tablets(p.clusterAware))
 	for db := range record.Databases {
 		if n := counts.total(db); n.keys > 0 {
 			p.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.keys, n.expiring))
@@ -242,22 +247,22 @@ func (c *session) infoKeyspace(p *infoText) {
 	}
 }
 
-func (c *session) infoQuord(p *infoText) {
+func (p *infoText) writeQuord() {
 	exceptions := ""
-	if c.srv.backend.Policies() != nil {
+	if p.srv.backend.Policies() != nil {
 		exceptions = " except where QUORD.KEYSPACE LIST says otherwise"
 	}
-	id, f := c.srv.backend.Identity(), c.srv.backend.Metrics()
+	id, f := p.srv.backend.Identity(), p.srv.backend.Metrics()
 	p.lines("node_id", id.NodeID, "cluster_id", id.ClusterID, "version", id.Version, "addr", id.Addr, "cluster_addr", id.ClusterAddr,
 		"peer_addr", id.PeerAddr, "http_addr", id.HTTPAddr, "zone", id.Zone, "members_up", f.Members,
-		"replicas", id.Replicas, "tablets", c.srv.backend.Slots().Len(), "tablets_led", f.Leads, "tablets_held", f.Holds,
+		"replicas", id.Replicas, "tablets", p.srv.backend.Slots().Len(), "tablets_led", f.Leads, "tablets_held", f.Holds,
 		"store_bytes", f.StoreBytes, "disk_free_bytes", f.DiskFree,
 		"durability", "an acknowledged write is on the disks (fsync) of a majority of the replicas of its tablet",
 		"consistency", "linearizable"+exceptions+"; commands and transactions on several keys of one tablet are atomic")
 	if f.Fault != "" {
 		p.line("fault", strings.NewReplacer("\r", " ", "\n", " ").Replace(f.Fault))
 	}
-	if done, total, leaving := c.srv.operator.Leaving(); leaving {
+	if done, total, leaving := p.srv.operator.Leaving(); leaving {
 		p.lines("leaving", 1, "leave_done", done, "leave_total", total)
 	}
 }

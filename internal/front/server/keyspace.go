@@ -36,7 +36,7 @@ func (c *session) scan(args [][]byte, out []byte) []byte {
 	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
 	o.Match, o.Type = bytes.Clone(o.Match), bytes.Clone(o.Type)
 	want, cursor := o.Count, o.Cursor
-	tablets := c.tablets()
+	tablets := c.srv.tablets(c.clusterAware)
 	t, cursor := resumeScan(tablets, cursor) // the next tablet, by its position in tablets
 	var found, looked int64
 	var keys []byte
@@ -58,7 +58,7 @@ scanning:
 		before := found
 		for _, r := range reqs {
 			if c.srv.fanout.Divided(r) != nil { // the cursor is valid in the new tablets, too
-				tablets = c.tablets()
+				tablets = c.srv.tablets(c.clusterAware)
 				t, cursor = resumeScan(tablets, cursor)
 				width = 1
 				continue scanning
@@ -154,7 +154,7 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 	var keys []byte
 	found := 0
 	pattern := bytes.Clone(args[1]) // see scan
-	tablets := c.tablets()
+	tablets := c.srv.tablets(c.clusterAware)
 	for from := 0; from < len(tablets); from += scanWidth {
 		var open []position
 		for i := from; i < min(from+scanWidth, len(tablets)); i++ {

@@ -223,10 +223,10 @@ func (t *Tally) percentile(percent float64) time.Duration {
 	return BucketBound(Buckets - 1)
 }
 
-// infoLatency shows the percentiles of the durations of each command.
-func (c *session) infoLatency(p *infoText) {
-	percentiles := c.srv.params.Load().percentiles
-	for _, m := range c.srv.trackedCommands(nil) {
+// writeLatency shows the percentiles of the durations of each command.
+func (p *infoText) writeLatency() {
+	percentiles := p.srv.params.Load().percentiles
+	for _, m := range p.srv.trackedCommands(nil) {
 		total := m.total()
 		var parts []string
 		for _, percent := range percentiles {

@@ -32,7 +32,7 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 			if problem != "" {
 				return resp.AppendError(out, problem)
 			}
-			sizes, fresh = counts.in(c.tablets()).sizes(db), true
+			sizes, fresh = counts.in(c.srv.tablets(c.clusterAware)).sizes(db), true
 			continue
 		}
 		s := t.slots.First + uint16(rand.IntN(int(t.slots.End-t.slots.First)))

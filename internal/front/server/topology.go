@@ -40,12 +40,12 @@ func (s *Server) topology() *topology.Topology {
 
 // tablets returns the tablets that a command on the whole keyspace covers: all, or those that this node owns for a cluster-aware
 // client, which asks every node and adds up the replies.
-func (c *session) tablets() []slot.Range {
-	all := c.srv.fanout.Tablets()
-	if !c.clusterAware {
+func (s *Server) tablets(clusterAware bool) []slot.Range {
+	all := s.fanout.Tablets()
+	if !clusterAware {
 		return all
 	}
-	t := c.srv.topology()
+	t := s.topology()
 	return slices.DeleteFunc(all, func(r slot.Range) bool { return t.Owner(r.First) != 0 })
 }
 
