@@ -129,7 +129,14 @@ func TestRefusedDirectories(t *testing.T) {
 		if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil {
 			t.Fatal(err)
 		}
-		withoutRoot(t, func() { wantRefused(t, dir, os.ErrPermission) })
+		if os.Geteuid() == 0 { // permissions do not stop root
+			const nobody = 65534
+			if err := syscall.Seteuid(nobody); err != nil {
+				t.Skipf("root cannot become an ordinary user here: %v", err)
+			}
+			defer func() { _ = syscall.Seteuid(0) }() // the real user is still root
+		}
+		wantRefused(t, dir, os.ErrPermission)
 	})
 	t.Run("no directory", func(t *testing.T) {
 		wantRefused(t, "", nil, "Dir is empty")
