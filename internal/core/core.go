@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/router"
+	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -103,7 +104,7 @@ type Core struct {
 	deferred   deferredReads              // deferred reads of other nodes
 	long       longReads                  // see long_reads.go
 	quorums    quorumReads                // reads that several replicas answer
-	waits      waits                      // clients that wait for data
+	waits      waits.Waits                // clients that wait for data
 	copies     copies                     // writes that wait for replicas
 	caches     caches                     // changed keys, for clients with a cache
 	events     events                     // keyspace notifications
@@ -160,7 +161,9 @@ func New(cfg Config, now Now) (*Core, error) {
 		return nil, err
 	}
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
+	c.waits = waits.New(host{c})
 	c.router.At(now.Mono)
+	c.waits.At(now.Mono)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
 	c.handleMembership()
@@ -196,6 +199,7 @@ func (c *Core) At(now Now) {
 	c.trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
 	c.members.At(now.Mono)
 	c.router.At(now.Mono)
+	c.waits.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.

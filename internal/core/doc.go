@@ -29,6 +29,8 @@
 //
 //	serve             requests of clients and of other nodes; those on tablets that this node leads
 //	router            the connection to package router, which brings all others to their leaders
+//	hosts             the connection to the other packages in serving/
+//	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
 //	lease_read        reads on the client's goroutine, under a read lease; replica_read permits others for session and stale reads
 //	quorum_read       reads that several replicas answer

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/waits"
 )
 
 // Footprint returns the size and limit of each queue and map outside of the replicas, which have a Footprint of their
@@ -33,7 +34,7 @@ func (c *Core) Footprint() []tablet.Usage {
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
 		{Name: "long reads", Size: len(c.long.all), Limit: maxWaitingReads},
 		{Name: "quorum reads under way", Size: len(c.quorums.order), Limit: maxQuorumReads},
-		{Name: "clients that wait for data", Size: len(c.waits.ends), Limit: maxWaits},
+		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},
 		{Name: "writes that wait for replicas", Size: held, Limit: maxHeld},
 		{Name: "events that wait to be logged", Size: c.log.Len(), Limit: eventlog.Limit},
 		{Name: "snapshots being sent", Size: len(c.transfers.out), Limit: maxOutgoing},

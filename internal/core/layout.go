@@ -81,7 +81,7 @@ func (c *Core) publishLayout(p *tabletState) {
 	}
 	c.publishSlots(p)
 	p.layoutAt = 0
-	c.endWaits(request.Moved, func(q *wait) bool { return q.tablet == p })
+	c.waits.EndTablet(p.id, request.Moved)
 }
 
 // checkLayout compares the layout of a tablet led here with the version that the sender of a request knows. It returns

@@ -6,7 +6,6 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
@@ -26,8 +25,8 @@ func (c *Core) handleMembership() {
 			c.nodeLost(e.ID)
 			c.router.NodeDown(e.ID)
 			c.loseQuorumNode(e.ID)
-			c.endWaits(request.Unknown, func(q *wait) bool {
-				w, remote := q.waiter.(*remoteWaiter)
+			c.waits.EndWaiters(func(waiter tablet.Waiter) bool {
+				w, remote := waiter.(*remoteWaiter)
 				return remote && w.node == e.ID
 			})
 			c.interruptTransfers(e.ID)

@@ -159,7 +159,7 @@ func (c *Core) Tick() {
 	c.tickGrowth()
 	c.tickSplits()
 	c.tickLayout()
-	c.tickWaits()
+	c.waits.Tick()
 	c.tickCopies()
 	if c.members.StatusDue() {
 		c.measureUsage()
@@ -190,7 +190,7 @@ func (c *Core) Next() time.Duration {
 	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+len(c.quorums.order) > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.nextWait(), c.nextCopies(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.nextCopies(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	if len(c.transfers.ready) > 0 {
 		next = min(next, c.transfers.resumeAt)
 	}

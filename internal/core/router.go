@@ -29,7 +29,7 @@ func (v routerView) Replica(t uint32) router.Replica {
 }
 
 func (v routerView) MustYield(t uint32, commands []request.Command) bool {
-	return v.core.mustYield(v.core.tablet(t), commands)
+	return v.core.waits.MustYield(t, commands)
 }
 
 func (v routerView) Serve(t uint32, known request.Known, write bool, copies uint8, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {

@@ -59,7 +59,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		w = countStored(p, commands, w)
 	}
 	if wait, waited, ok := commands[0].Spec.ConditionTimes(commands[0].Args); ok {
-		return c.await(p, commands, wait, waited, w)
+		return c.waits.Await(p.id, commands, wait, waited, w)
 	}
 	leased := false
 	if !write {
@@ -80,7 +80,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		w = &copiesWaiter{w, c, p, g, copies, commands}
 	}
 	if write {
-		w = c.noteAttempt(p, commands, w)
+		w = c.waits.NoteAttempt(p.id, commands, w)
 	}
 	if g.Quiescent() || !p.led {
 		c.observeClocks(p) // the tablet's time may be outdated after a quiescent period or an election
@@ -199,7 +199,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	}
 	id := statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}
 	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p}
-	if m.Yields && c.mustYield(p, commands) {
+	if m.Yields && c.waits.MustYield(p.id, commands) {
 		c.out.Add(from, false, c.refusal(p, m.ID, request.Busy))
 		return
 	}

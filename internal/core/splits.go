@@ -261,7 +261,7 @@ func (c *Core) divide(s *tablet.Split) {
 	}
 	c.nextGeneration(p) // reads that have begun may see the state of the new tablet, which may leave this node
 	c.publishSlots(p)
-	c.recheckWaits(p)
+	c.waits.Recheck(p.id)
 	p.usage.busySince, p.splitProblem = 0, ""
 	c.tablet(s.Tablet).opening = s
 	c.log.Debug("tablet split", "tablet", p.id, "new", s.Tablet)

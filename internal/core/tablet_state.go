@@ -261,7 +261,7 @@ func (c *Core) checkGroup(p *tabletState) {
 			c.caches.forget()
 		}
 		if !led {
-			c.endWaits(request.NotLeader, func(q *wait) bool { return q.tablet == p })
+			c.waits.EndTablet(p.id, request.NotLeader)
 			c.abandonHeld(p)
 		}
 		c.members.StatusSoon()

@@ -120,7 +120,7 @@ func (c *Core) Applied() {
 	for _, g := range c.groups.Groups {
 		c.publishEvents(g.TakeEvents())
 	}
-	c.wakeWaits()
+	c.waits.Wake()
 	c.publishChanges()
 }
 

@@ -1,4 +1,4 @@
-package core
+package waits
 
 import (
 	"bytes"
@@ -58,12 +58,12 @@ func conditionOf(commands []request.Command) (condition request.Command, ok bool
 }
 
 // promised returns the number of elements that are promised to rivals.
-func (c *Core) promised(cl claim) (n int) {
+func (w *Waits) promised(cl claim) (n int) {
 	if cl.rivals == "" {
 		return 0
 	}
 	for _, k := range cl.keys {
-		if queue := c.waits.keys[k]; queue != nil {
+		if queue := w.keys[k]; queue != nil {
 			n += len(queue.promises[cl.rivals])
 		}
 	}
@@ -71,18 +71,18 @@ func (c *Core) promised(cl claim) (n int) {
 }
 
 // promise notes that a client is about to take an element.
-func (c *Core) promise(p *tabletState, condition *request.Command, cl claim) {
-	if cl.rivals == "" || len(cl.keys) == 0 || len(c.waits.told) >= maxWaits {
+func (w *Waits) promise(t uint32, condition *request.Command, cl claim) {
+	if cl.rivals == "" || len(cl.keys) == 0 || len(w.told) >= Limit {
 		return
 	}
-	queue := c.waits.queue(c.source(p, condition, cl))
+	queue := w.queue(w.source(t, condition, cl))
 	if queue.promises == nil {
 		queue.promises = map[string][]promise{}
 	}
-	end := c.now.Mono + promiseLasts
+	end := w.now + promiseLasts
 	queue.promises[cl.rivals] = append(queue.promises[cl.rivals], promise{end, cl.text})
 	if queue.lookAt == 0 {
-		c.waits.lookLater(queue, end)
+		w.lookLater(queue, end)
 	}
 }
 
@@ -90,12 +90,12 @@ func (c *Core) promise(p *tabletState, condition *request.Command, cl claim) {
 const maxSources = 16
 
 // source returns the key of which a client will take an element: the first one with an element that is not promised.
-func (c *Core) source(p *tabletState, condition *request.Command, cl claim) waitKey {
+func (w *Waits) source(t uint32, condition *request.Command, cl claim) waitKey {
 	for _, k := range cl.keys[:min(len(cl.keys)-1, maxSources)] {
 		one := request.NewCommand(command.ConditionOn(condition.Args, k.key)...)
 		one.Database = condition.Database
-		ready, o := c.check(&wait{tablet: p, commands: []request.Command{one}})
-		if o == request.Done && ready > c.promised(claim{keys: []waitKey{k}, rivals: cl.rivals}) {
+		ready, o := w.check(&wait{tablet: t, commands: []request.Command{one}})
+		if o == request.Done && ready > w.promised(claim{keys: []waitKey{k}, rivals: cl.rivals}) {
 			return k
 		}
 	}
@@ -104,9 +104,9 @@ func (c *Core) source(p *tabletState, condition *request.Command, cl claim) wait
 
 // endPromise ends the promise of a client that has tried to take an element, and tells others of those that it has left, or has put
 // back. The last promise to equal clients ends first: an older one may be that of a client that has gone.
-func (c *Core) endPromise(cl claim) {
+func (w *Waits) endPromise(cl claim) {
 	for _, k := range cl.keys {
-		queue := c.waits.keys[k]
+		queue := w.keys[k]
 		if queue == nil {
 			continue
 		}
@@ -117,8 +117,8 @@ func (c *Core) endPromise(cl claim) {
 		}
 	}
 	for _, k := range cl.keys {
-		if queue := c.waits.keys[k]; queue != nil {
-			c.wake(queue)
+		if queue := w.keys[k]; queue != nil {
+			w.wake(queue)
 		}
 	}
 }
@@ -147,33 +147,33 @@ func (queue *waitQueue) expirePromises(now time.Duration) (next time.Duration) {
 	return next
 }
 
-// mustYield reports whether the elements that a command would find are for clients that have waited longer, and perhaps come just
+// MustYield reports whether the elements that a command would find are for clients that have waited longer, and perhaps come just
 // before it in the log. Otherwise its client may take one, and has a promise from now on.
-func (c *Core) mustYield(p *tabletState, commands []request.Command) bool {
-	if len(c.waits.keys) == 0 {
+func (w *Waits) MustYield(t uint32, commands []request.Command) bool {
+	if len(w.keys) == 0 {
 		return false
 	}
 	condition, ok := conditionOf(commands)
 	if !ok {
 		return false
 	}
-	cl := claimOf(p.id, &condition)
-	if c.awaited(cl) {
+	cl := claimOf(t, &condition)
+	if w.awaited(cl) {
 		return true
 	}
-	if promised := c.promised(cl); promised > 0 {
-		if ready, o := c.check(&wait{tablet: p, commands: []request.Command{condition}}); o == request.Done && ready <= promised {
+	if promised := w.promised(cl); promised > 0 {
+		if ready, o := w.check(&wait{tablet: t, commands: []request.Command{condition}}); o == request.Done && ready <= promised {
 			return true
 		}
-		c.promise(p, &condition, cl)
+		w.promise(t, &condition, cl)
 	}
 	return false
 }
 
 // awaited reports whether rivals wait.
-func (c *Core) awaited(cl claim) bool {
+func (w *Waits) awaited(cl claim) bool {
 	return cl.rivals != "" && slices.ContainsFunc(cl.keys, func(k waitKey) bool {
-		queue := c.waits.keys[k]
+		queue := w.keys[k]
 		return queue != nil && queue.rivals[cl.rivals] > 0
 	})
 }
@@ -181,28 +181,28 @@ func (c *Core) awaited(cl claim) bool {
 // attemptWaiter is the tablet.Waiter of an attempt to take an element.
 type attemptWaiter struct {
 	tablet.Waiter
-	core  *Core
+	waits *Waits
 	claim claim
 }
 
 // Ended implements tablet.Waiter.
 func (w *attemptWaiter) Ended(o request.Outcome, replies [][]byte) {
-	w.core.waits.tried = append(w.core.waits.tried, w.claim)
+	w.waits.tried = append(w.waits.tried, w.claim)
 	w.Waiter.Ended(o, replies)
 }
 
-// noteAttempt returns the waiter for a write. If that is an attempt to take an element, the promise ends with it.
-func (c *Core) noteAttempt(p *tabletState, commands []request.Command, w tablet.Waiter) tablet.Waiter {
-	if len(c.waits.told) == 0 {
-		return w
+// NoteAttempt returns the waiter for a write. If that is an attempt to take an element, the promise ends with it.
+func (w *Waits) NoteAttempt(t uint32, commands []request.Command, waiter tablet.Waiter) tablet.Waiter {
+	if len(w.told) == 0 {
+		return waiter
 	}
 	condition, ok := conditionOf(commands)
 	if !ok {
-		return w
+		return waiter
 	}
-	cl := claimOf(p.id, &condition)
-	if c.promised(cl) == 0 {
-		return w
+	cl := claimOf(t, &condition)
+	if w.promised(cl) == 0 {
+		return waiter
 	}
-	return &attemptWaiter{w, c, cl}
+	return &attemptWaiter{waiter, w, cl}
 }
