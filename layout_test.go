@@ -94,11 +94,12 @@ var layout = map[string]struct {
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/router":       {pure, "ident request slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
+	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/quorum":       {pure, "ident tablet"},
 
 	"internal/core": {
 		pure,
-		`admin collection command eventlog format ident kv membership placement policy pubsub quorum record recovery
+		`admin collection command copies eventlog format ident kv membership placement policy pubsub quorum record recovery
 		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 

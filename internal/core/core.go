@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
+	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -105,7 +106,7 @@ type Core struct {
 	long       longReads                  // see long_reads.go
 	quorums    quorumReads                // reads that several replicas answer
 	waits      waits.Waits                // clients that wait for data
-	copies     copies                     // writes that wait for replicas
+	copies     copies.Writes              // writes that wait for replicas
 	caches     caches                     // changed keys, for clients with a cache
 	events     events                     // keyspace notifications
 	leaseReads atomic.Pointer[leaseReads] // read leases for client goroutines; nil once the node has failed
@@ -162,8 +163,10 @@ func New(cfg Config, now Now) (*Core, error) {
 	}
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
+	c.copies = copies.New(c.members, cfg.RequestTimeout)
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
+	c.copies.At(now.Mono)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
 	c.handleMembership()
@@ -200,6 +203,7 @@ func (c *Core) At(now Now) {
 	c.members.At(now.Mono)
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
+	c.copies.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.

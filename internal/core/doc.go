@@ -35,7 +35,6 @@
 //	lease_read        reads on the client's goroutine, under a read lease; replica_read permits others for session and stale reads
 //	quorum_read       reads that several replicas answer
 //	heavy_writes      admission control of heavy writes
-//	copies            writes that wait for more replicas than a majority
 //	deferred          reads from other nodes that were deferred to a later turn
 //	long_reads        reads of large collections, which other goroutines evaluate
 //

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/waits"
 )
 
@@ -24,18 +25,12 @@ func (c *Core) Footprint() []tablet.Usage {
 			single = max(single, len(chunk))
 		}
 	}
-	held := 0
-	for _, p := range c.copies.tablets {
-		for _, q := range p.held.queues {
-			held += len(q.writes)
-		}
-	}
 	return append(c.router.Footprint(), []tablet.Usage{
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
 		{Name: "long reads", Size: len(c.long.all), Limit: maxWaitingReads},
 		{Name: "quorum reads under way", Size: len(c.quorums.order), Limit: maxQuorumReads},
 		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},
-		{Name: "writes that wait for replicas", Size: held, Limit: maxHeld},
+		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: copies.Limit},
 		{Name: "events that wait to be logged", Size: c.log.Len(), Limit: eventlog.Limit},
 		{Name: "snapshots being sent", Size: len(c.transfers.out), Limit: maxOutgoing},
 		{Name: "bytes of one snapshot on their way", Size: flying, Limit: windowBytes},

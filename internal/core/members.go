@@ -62,7 +62,7 @@ func (c *Core) Membership() *membership.Membership { return c.members }
 func (c *Core) nodeLost(id ident.NodeID) {
 	for _, p := range c.all() {
 		if p.group != nil {
-			c.endUnreachable(p)
+			c.copies.EndUnreachable(&p.held, p.group)
 		}
 		switch g := p.group; {
 		case g == nil:

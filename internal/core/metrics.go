@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
@@ -52,7 +53,7 @@ func (c *Core) Metrics() Metrics {
 		Sequence: c.out.SyncedWrites, Expired: c.expired,
 		Pending: c.router.Pending(), PendingLimit: router.MaxPending,
 		Sending: len(c.transfers.out), SendingLimit: maxOutgoing,
-		HeldWrites: c.copies.writes, HeldWritesLimit: maxHeld, ShortWrites: c.copies.short,
+		HeldWrites: c.copies.Len(), HeldWritesLimit: copies.Limit, ShortWrites: c.copies.Short(),
 		Receiving: len(c.transfers.in), ReceivingLimit: maxIncoming,
 		MinFree: c.cfg.MinFree, DiskLow: c.disk.low, DiskFull: c.disk.full, Refused: c.disk.refused, Dropped: c.disk.dropped,
 		Corrupt: len(c.repairs.active), CorruptFound: c.repairs.corruptFound, Diverged: c.repairs.diverged, Repaired: c.repairs.repaired, Scrubs: c.scrub.rounds,

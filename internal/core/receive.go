@@ -131,7 +131,7 @@ func (c *Core) handleRaft(from ident.NodeID, m wire.Raft) {
 	}
 	if p.led {
 		c.startTransfers(p) // the message may have shown that a replica needs a snapshot
-		c.releaseHeld(p)
+		c.copies.Release(&p.held, p.group)
 	}
 	c.tickHandover(p)
 	c.touch(p)
@@ -160,7 +160,7 @@ func (c *Core) Tick() {
 	c.tickSplits()
 	c.tickLayout()
 	c.waits.Tick()
-	c.tickCopies()
+	c.copies.Tick()
 	if c.members.StatusDue() {
 		c.measureUsage()
 		c.broadcastStatus()
@@ -190,7 +190,7 @@ func (c *Core) Next() time.Duration {
 	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+len(c.quorums.order) > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.nextCopies(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	if len(c.transfers.ready) > 0 {
 		next = min(next, c.transfers.resumeAt)
 	}

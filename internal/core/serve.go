@@ -77,7 +77,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		g.Full = full
 	}
 	if copies > 0 && write {
-		w = &copiesWaiter{w, c, p, g, copies, commands}
+		w = c.copies.Wrap(&p.held, g, copies, commands, w)
 	}
 	if write {
 		w = c.waits.NoteAttempt(p.id, commands, w)

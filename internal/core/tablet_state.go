@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -57,7 +58,7 @@ type tabletState struct {
 
 	data    tabletData // its size, if this node leads and there is a limit
 	changes changes    // of its keys, since the last call of takeChanges
-	held    heldWrites // those that wait for replicas, if this node leads
+	held    copies.Tablet // those that wait for replicas, if this node leads
 	usage   usage      // by clients, if this node leads
 
 	// Damage and its repair.
@@ -179,7 +180,7 @@ func (c *Core) stopReplica(p *tabletState) {
 		return
 	}
 	p.group.Abandon()
-	c.abandonHeld(p)
+	c.copies.Abandon(&p.held)
 	p.group, p.led = nil, false
 	c.measure(p)
 	c.ticks.set(p, tablet.Never)
@@ -262,7 +263,7 @@ func (c *Core) checkGroup(p *tabletState) {
 		}
 		if !led {
 			c.waits.EndTablet(p.id, request.NotLeader)
-			c.abandonHeld(p)
+			c.copies.Abandon(&p.held)
 		}
 		c.members.StatusSoon()
 	}

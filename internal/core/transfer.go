@@ -262,7 +262,7 @@ func (c *Core) handleSnapshotAck(from ident.NodeID, m *wire.SnapshotAck) {
 			if err := o.group.Acknowledge(o.replica, o.snapshot.Position.Index); err != nil {
 				c.log.Warn("a snapshot could not be acknowledged", "tablet", o.tablet.id, "error", err)
 			}
-			c.releaseHeld(o.tablet)
+			c.copies.Release(&o.tablet.held, o.tablet.group)
 			c.touch(o.tablet)
 		}
 		c.endTransfer(o)

@@ -143,7 +143,7 @@ func (c *Core) Persisted(send func(to ident.NodeID, frame []byte)) {
 	c.groups.Persisted()
 	for _, g := range c.groups.Groups {
 		if p := c.tablet(g.Tablet()); p.group == g {
-			c.releaseHeld(p) // this node's own replica has the entries of the turn, too
+			c.copies.Release(&p.held, g) // this node's own replica has the entries of the turn, too
 			c.checkGroup(p)
 			c.measure(p)
 			c.evict(p)

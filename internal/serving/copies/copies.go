@@ -1,41 +1,73 @@
-package core
+// Package copies holds back the replies to writes that need more replicas than a majority.
+//
+// A client may want a write on more replicas than a majority (request.Request.Copies). The leader proposes and applies such a
+// write like any other, and then holds the replies until enough voters have the log on disk up to that write. Every
+// acknowledgement of a follower can release replies. After copiesTimeout, or when too few voters are connected, or this node stops
+// leading the tablet, the replies say how many replicas have the write. It stands in any case, because a majority has it.
+//
+// Concurrency: One goroutine uses a Writes and its Tablets.
+package copies
 
 import (
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// A client may want a write on more replicas than a majority (request.Request.Copies). The leader proposes and applies such a
-// write like any other, and then holds the replies until enough voters have the log on disk up to that write. Every
-// acknowledgement of a follower can release replies. After copiesTimeout, or when too few voters are connected, or this node stops
-// leading the tablet, the replies say how many replicas have the write. It stands in any case, because a majority has it.
-
 const (
 	// copiesTimeout is how long replies wait for replicas. It is half the time for which another node waits for this one
 	// before it tries the write again, and a tenth of the time that clients wait by default.
 	copiesTimeout = 500 * time.Millisecond
-	// maxHeld bounds the writes whose replies wait, and maxHeldBytes the size of these replies. Beyond them, further replies do
+	// Limit bounds the writes whose replies wait, and maxHeldBytes the size of these replies. Beyond them, further replies do
 	// not wait.
-	maxHeld      = 1 << 16
+	Limit        = 1 << 16
 	maxHeldBytes = 64 << 20
 )
 
-// copies counts the held writes of all tablets.
-type copies struct {
-	tablets       []*tabletState // those with held writes
+// Members tells which nodes are connected.
+type Members interface {
+	Live(ident.NodeID) bool
+}
+
+// Writes counts the held writes of all tablets.
+type Writes struct {
+	members Members
+	timeout time.Duration // how long replies wait
+	now     time.Duration
+
+	tablets       []*Tablet // those with held writes
 	writes, bytes int
 	short         uint64        // writes so far whose replies said that too few replicas have them
 	at            time.Duration // no held write has its timeout before
 }
 
-// heldWrites are the writes to one tablet whose replies wait.
-type heldWrites struct {
+// New returns a Writes that holds no write. Replies wait for half of requestTimeout at most.
+func New(members Members, requestTimeout time.Duration) Writes {
+	return Writes{members: members, timeout: min(copiesTimeout, requestTimeout/2)}
+}
+
+// At sets the time of the calls that follow.
+func (c *Writes) At(now time.Duration) { c.now = now }
+
+// Len returns the number of writes whose replies wait.
+func (c *Writes) Len() int { return c.writes }
+
+// Short returns the number of writes so far whose replies said that too few replicas have them.
+func (c *Writes) Short() uint64 { return c.short }
+
+// Wrap returns the waiter for a write to a tablet that g leads. It passes the replies to w when so many replicas have the write.
+func (c *Writes) Wrap(p *Tablet, g *tablet.Group, copies uint8, commands []request.Command, w tablet.Waiter) tablet.Waiter {
+	return &copiesWaiter{w, c, p, g, copies, commands}
+}
+
+// Tablet holds the writes to one tablet whose replies wait. The zero value holds none.
+type Tablet struct {
 	stored []uint64 // the latest result of Group.Stored as a leader
 	queues []heldQueue
 }
@@ -56,8 +88,8 @@ type heldWrite struct {
 // copiesWaiter is the tablet.Waiter of a write that needs a number of replicas.
 type copiesWaiter struct {
 	tablet.Waiter
-	core     *Core
-	tablet   *tabletState
+	all      *Writes
+	tablet   *Tablet
 	group    *tablet.Group
 	copies   uint8
 	commands []request.Command
@@ -69,7 +101,7 @@ func (w *copiesWaiter) Ended(o request.Outcome, replies [][]byte) {
 		w.Waiter.Ended(o, replies)
 		return
 	}
-	w.core.hold(heldWrite{copiesWaiter: w, replies: replies, index: w.group.Applied()})
+	w.all.hold(heldWrite{copiesWaiter: w, replies: replies, index: w.group.Applied()})
 }
 
 // wroteAny reports whether one of the commands may have written something, according to its reply.
@@ -92,32 +124,32 @@ var quordPut = command.Lookup([]byte("quord.put"))
 func isError(reply []byte) bool { return len(reply) > 0 && reply[0] == '-' }
 
 // hold sends the replies to an applied write if enough replicas have it, or if there are too few. Otherwise it keeps them.
-func (c *Core) hold(w heldWrite) {
-	p, all := w.tablet, &c.copies
-	p.held.observe(w.group)
+func (c *Writes) hold(w heldWrite) {
+	p := w.tablet
+	p.observe(w.group)
 	switch {
 	case w.replicas() >= int(w.copies):
 		w.Waiter.Ended(request.Done, w.replies)
 		return
-	case all.writes >= maxHeld || all.bytes >= maxHeldBytes || c.connectedVoters(w.group) < int(w.copies):
+	case c.writes >= Limit || c.bytes >= maxHeldBytes || c.connectedVoters(w.group) < int(w.copies):
 		w.fallShort()
 		return
 	}
-	w.until = c.now.Mono + min(copiesTimeout, c.cfg.RequestTimeout/2)
-	if len(p.held.queues) == 0 {
-		all.tablets = append(all.tablets, p)
+	w.until = c.now + c.timeout
+	if len(p.queues) == 0 {
+		c.tablets = append(c.tablets, p)
 	}
-	if all.writes == 0 {
-		all.at = w.until
+	if c.writes == 0 {
+		c.at = w.until
 	}
-	i := slices.IndexFunc(p.held.queues, func(q heldQueue) bool { return q.copies == w.copies })
+	i := slices.IndexFunc(p.queues, func(q heldQueue) bool { return q.copies == w.copies })
 	if i < 0 {
-		i = len(p.held.queues)
-		p.held.queues = append(p.held.queues, heldQueue{copies: w.copies})
+		i = len(p.queues)
+		p.queues = append(p.queues, heldQueue{copies: w.copies})
 	}
-	p.held.queues[i].writes = append(p.held.queues[i].writes, w)
-	all.writes++
-	all.bytes += w.size()
+	p.queues[i].writes = append(p.queues[i].writes, w)
+	c.writes++
+	c.bytes += w.size()
 }
 
 // size is the size of the replies.
@@ -130,7 +162,7 @@ func (w *heldWrite) size() (n int) {
 
 // observe asks the leader how far the voters have the log on disk. What is known stays true after the end of the leadership,
 // because all held writes are committed.
-func (h *heldWrites) observe(g *tablet.Group) {
+func (h *Tablet) observe(g *tablet.Group) {
 	if now := g.Stored(h.stored[:0]); len(now) > 0 {
 		h.stored = now
 	}
@@ -138,42 +170,42 @@ func (h *heldWrites) observe(g *tablet.Group) {
 
 // replicas returns how many replicas have the write for certain: at least a majority, because it is committed.
 func (w *heldWrite) replicas() int {
-	stored, n := w.tablet.held.stored, w.group.Descriptor().LeastMajority()
+	stored, n := w.tablet.stored, w.group.Descriptor().LeastMajority()
 	for n < len(stored) && stored[n] >= w.index {
 		n++
 	}
 	return n
 }
 
-// releaseHeld sends the replies to the writes that have reached enough replicas. It is called after each event that may have
+// Release sends the replies to the writes that have reached enough replicas. It is called after each event that may have
 // changed which replicas have the log of a tablet.
-func (c *Core) releaseHeld(p *tabletState) {
-	if len(p.held.queues) == 0 {
+func (c *Writes) Release(p *Tablet, g *tablet.Group) {
+	if len(p.queues) == 0 {
 		return
 	}
-	p.held.observe(p.group)
+	p.observe(g)
 	c.endHeld(p, func(w *heldWrite) bool { return w.replicas() >= int(w.copies) })
 }
 
 // endHeld ends the writes to a tablet from the front of each queue, as long as fn returns true.
-func (c *Core) endHeld(p *tabletState, fn func(*heldWrite) bool) {
+func (c *Writes) endHeld(p *Tablet, fn func(*heldWrite) bool) {
 	var ended []heldWrite
-	for i := range p.held.queues {
-		q := &p.held.queues[i]
+	for i := range p.queues {
+		q := &p.queues[i]
 		for len(q.writes) > 0 && fn(&q.writes[0]) {
 			ended = append(ended, q.writes[0])
 			q.writes[0] = heldWrite{}
 			q.writes = q.writes[1:]
 		}
 	}
-	p.held.queues = slices.DeleteFunc(p.held.queues, func(q heldQueue) bool { return len(q.writes) == 0 })
-	if len(p.held.queues) == 0 {
-		c.copies.tablets = slices.DeleteFunc(c.copies.tablets, func(o *tabletState) bool { return o == p })
+	p.queues = slices.DeleteFunc(p.queues, func(q heldQueue) bool { return len(q.writes) == 0 })
+	if len(p.queues) == 0 {
+		c.tablets = slices.DeleteFunc(c.tablets, func(o *Tablet) bool { return o == p })
 	}
 	for i := range ended {
 		w := &ended[i]
-		c.copies.writes--
-		c.copies.bytes -= w.size()
+		c.writes--
+		c.bytes -= w.size()
 		if w.replicas() >= int(w.copies) {
 			w.Waiter.Ended(request.Done, w.replies)
 		} else {
@@ -183,7 +215,7 @@ func (c *Core) endHeld(p *tabletState, fn func(*heldWrite) bool) {
 }
 
 // connectedVoters returns the number of voters of a group on connected nodes.
-func (c *Core) connectedVoters(g *tablet.Group) (n int) {
+func (c *Writes) connectedVoters(g *tablet.Group) (n int) {
 	for _, r := range g.Descriptor().Replicas {
 		if (r.Role == tablet.Voter || r.Role == tablet.Incoming) && c.members.Live(r.Node) {
 			n++
@@ -192,48 +224,48 @@ func (c *Core) connectedVoters(g *tablet.Group) (n int) {
 	return n
 }
 
-// endUnreachable ends the writes to a tablet that need more voters than are connected.
-func (c *Core) endUnreachable(p *tabletState) {
-	if len(p.held.queues) > 0 {
-		connected := c.connectedVoters(p.group)
+// EndUnreachable ends the writes to a tablet that need more voters than are connected.
+func (c *Writes) EndUnreachable(p *Tablet, g *tablet.Group) {
+	if len(p.queues) > 0 {
+		connected := c.connectedVoters(g)
 		c.endHeld(p, func(w *heldWrite) bool { return int(w.copies) > connected })
 	}
 }
 
-// abandonHeld ends all writes to a tablet that wait, because this node no longer leads it.
-func (c *Core) abandonHeld(p *tabletState) {
+// Abandon ends all writes to a tablet that wait, because this node no longer leads it.
+func (c *Writes) Abandon(p *Tablet) {
 	c.endHeld(p, func(*heldWrite) bool { return true })
-	p.held = heldWrites{} // another leader may replace entries that were not committed
+	*p = Tablet{} // another leader may replace entries that were not committed
 }
 
-// tickCopies ends the writes that have waited long enough.
-func (c *Core) tickCopies() {
-	if c.copies.writes == 0 || c.now.Mono < c.copies.at {
+// Tick ends the writes that have waited long enough.
+func (c *Writes) Tick() {
+	if c.writes == 0 || c.now < c.at {
 		return
 	}
-	for _, p := range slices.Clone(c.copies.tablets) {
-		c.endHeld(p, func(w *heldWrite) bool { return w.until <= c.now.Mono })
+	for _, p := range slices.Clone(c.tablets) {
+		c.endHeld(p, func(w *heldWrite) bool { return w.until <= c.now })
 	}
-	c.copies.at = tablet.Never
-	for _, p := range c.copies.tablets {
-		for _, q := range p.held.queues {
-			c.copies.at = min(c.copies.at, q.writes[0].until)
+	c.at = tablet.Never
+	for _, p := range c.tablets {
+		for _, q := range p.queues {
+			c.at = min(c.at, q.writes[0].until)
 		}
 	}
 }
 
-// nextCopies returns when tickCopies has something to do.
-func (c *Core) nextCopies() time.Duration {
-	if c.copies.writes == 0 {
+// Next returns when Tick has something to do.
+func (c *Writes) Next() time.Duration {
+	if c.writes == 0 {
 		return tablet.Never
 	}
-	return c.copies.at
+	return c.at
 }
 
 // fallShort sends replies which say that too few replicas have the write.
 func (w *heldWrite) fallShort() {
 	have := w.replicas()
-	w.core.copies.short++
+	w.all.short++
 	f := request.Failure{Outcome: request.NoQuorum, Message: fmt.Sprintf("%d of %d replicas have the write; it stands", have, w.copies)}
 	replies := make([][]byte, len(w.replies))
 	for i, whole := range w.replies {
