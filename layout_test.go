@@ -95,12 +95,13 @@ var layout = map[string]struct {
 	"internal/serving/router":       {pure, "ident request slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
+	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident tablet"},
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog format ident kv membership placement policy pubsub quorum record recovery
-		registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
+		`admin collection command copies eventlog format heavy ident kv membership placement policy pubsub quorum record
+		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 
 	"internal/front/auth":     {shell, ""},

@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -101,7 +102,7 @@ type Core struct {
 	scrub      scrub                      // background check of the stored data
 	surveys    surveys                    // questions about all tablets
 	ready      readiness                  // whether clients may use the node
-	heavy      heavyWrites                // admission control of heavy writes
+	heavy      heavy.Writes               // admission control of heavy writes
 	deferred   deferredReads              // deferred reads of other nodes
 	long       longReads                  // see long_reads.go
 	quorums    quorumReads                // reads that several replicas answer
@@ -164,9 +165,11 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
+	c.heavy.Behind = cfg.Behind
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
 	c.copies.At(now.Mono)
+	c.heavy.At(now.Mono)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
 	c.handleMembership()
@@ -204,6 +207,7 @@ func (c *Core) At(now Now) {
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
 	c.copies.At(now.Mono)
+	c.heavy.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.
@@ -215,6 +219,9 @@ func (c *Core) inBackground(read, done func()) {
 	}
 	c.cfg.Background(func(time.Duration) { read() }, done)
 }
+
+// Burdened reports whether a heavy write is under way.
+func (c *Core) Burdened() bool { return c.heavy.Burdened() }
 
 // Log returns the log messages since the last call.
 func (c *Core) Log() []eventlog.Entry { return c.log.Take() }

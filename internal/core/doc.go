@@ -34,7 +34,6 @@
 //	events            keyspace notifications; caches does the same for clients with a cache
 //	lease_read        reads on the client's goroutine, under a read lease; replica_read permits others for session and stale reads
 //	quorum_read       reads that several replicas answer
-//	heavy_writes      admission control of heavy writes
 //	deferred          reads from other nodes that were deferred to a later turn
 //	long_reads        reads of large collections, which other goroutines evaluate
 //

@@ -134,7 +134,7 @@ func (c *Core) elementsRead(p *tabletState, s *command.Spec, database uint8, arg
 	case s.Flags&command.Fast != 0:
 		read := int64(len(args))
 		s.EachKey(database, args, func(_ uint8, key []byte) bool {
-			read += int64(c.heavy.long.Size(key)) / 256
+			read += int64(c.heavy.Long.Size(key)) / 256
 			return true
 		})
 		return read

@@ -89,8 +89,10 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	switch {
 	case write && tablet.IsSetTime(commands):
 		o = g.SetTime(c.now.Mono, id, c.clockOf, w)
+	case write && p.id == System:
+		o = g.Write(c.now.Mono, id, commands, w)
 	case write:
-		o = c.propose(p, id, commands, w)
+		o = c.heavy.Propose(g, id, commands, w)
 	default:
 		o = g.Read(c.now.Mono, commands, w)
 	}

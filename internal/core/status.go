@@ -89,7 +89,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
 		DiskLow: c.disk.low, DiskFull: c.disk.full, Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
-	slow := c.heavy.long.Scripts.Slowest(c.now.Wall)
+	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000

@@ -81,7 +81,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		lookups = reads.lookups
 	}
 	return tablet.Config{
-		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.long,
+		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
 		Timing: c.cfg.Tablet, Lookups: lookups,
 		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.events.wanted,
 	}

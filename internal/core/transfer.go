@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -382,12 +383,12 @@ func (c *Core) stepTransfers() {
 // pauseTransfers determines when the next received chunks are written, after those of this turn with the given size. After more than a
 // little, that is after several times as long as they took, so that clients have most of the time of the worker and the disk. The pause
 // is shorter if no client uses the node, or if the group of a replica misses it, because its state is being replaced. While the store is
-// behind, it gets only behindRate bytes per second, or a chunk in each. Otherwise the store would make the worker wait, and with it all
+// behind, it gets only heavy.BehindRate bytes per second, or a chunk in each. Otherwise the store would make the worker wait, and with it all
 // tablets of the node.
 func (c *Core) pauseTransfers(size int, behind bool, pause time.Duration) {
 	m, begun := &c.transfers, c.now.Mono
 	if behind {
-		m.resumeAt = begun + min(time.Duration(size)*time.Second/behindRate, time.Second)
+		m.resumeAt = begun + min(time.Duration(size)*time.Second/heavy.BehindRate, time.Second)
 		return
 	}
 	if size < stepBytes/4 {

@@ -174,7 +174,7 @@ func describeTablets(list []reportedTablet) []admin.Tablet {
 
 // largestCollection returns the largest collection that this node knows.
 func (c *Core) largestCollection() (out wire.Collection) {
-	stored, r, err := c.heavy.long.Collections.Largest(c.store)
+	stored, r, err := c.heavy.Long.Collections.Largest(c.store)
 	if err != nil {
 		c.fail(err)
 	}

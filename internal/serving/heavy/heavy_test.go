@@ -1,4 +1,4 @@
-package core
+package heavy
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 // A heavy write whose end is never reported must not block others forever.
 func TestABurdenEnds(t *testing.T) {
-	var b heavyWrites
+	var b Writes
 	for i := range uint64(40) {
 		b.begin(writeKey{number: i}, heavyWrite{cost: 1 << 20})
 	}

@@ -1,4 +1,12 @@
-package core
+// Package heavy limits the heavy writes of a node: those that make each replica read or write more than 512 KiB.
+//
+// A command of 50 bytes (an APPEND to a long value) can make every replica write 32 MiB, and all replicas apply entries
+// in log order. So a leader admits only a few such heavy writes at a time and refuses the others as busy. The node that
+// took a refused write from its client retries it until the request times out. A light write waits at most for the
+// heavy writes that are already in the log.
+//
+// Concurrency: One goroutine uses a Writes.
+package heavy
 
 import (
 	"time"
@@ -8,11 +16,6 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
-
-// A command of 50 bytes (an APPEND to a long value) can make every replica write 32 MiB, and all replicas apply entries
-// in log order. So a leader admits only a few such heavy writes at a time and refuses the others as busy. The node that
-// took a refused write from its client retries it until the request times out. A light write waits at most for the
-// heavy writes that are already in the log.
 
 const (
 	// lightWrite is how many bytes a write may cost each replica and still be proposed at once. The cost is an estimate
@@ -29,22 +32,30 @@ const (
 	heavyWriteTimeout = 30 * time.Second
 	// maxPause bounds the pause, so that waiting writes are proposed before they time out.
 	maxPause = time.Second
-	// behindRate is how many bytes of heavy writes per second are proposed while the store is behind. They are not
+	// BehindRate is how many bytes of heavy writes per second are proposed while the store is behind. They are not
 	// refused altogether, because the store may stay behind for as long as others write.
-	behindRate = 8 << 20
+	BehindRate = 8 << 20
 	// longestBehind bounds the time between two heavy writes while the store is behind. It is shorter than the time
 	// after which a request ends.
 	longestBehind = 3 * time.Second
 )
 
-// heavyWrites tracks the heavy writes that this node has proposed and that are not applied yet.
-type heavyWrites struct {
-	long        statemachine.LongValues // sizes of long values, to estimate costs
+// Writes tracks the heavy writes that this node has proposed and that are not applied yet.
+type Writes struct {
+	// Long holds the sizes of long values, to estimate costs. The replicas of the node fill it.
+	Long statemachine.LongValues
+	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
+	Behind func() bool
+
+	now         time.Duration
 	inFlight    map[writeKey]heavyWrite // heavy writes under way
 	bytes       int                     // their total cost
 	pausedUntil time.Duration           // end of the pause; no heavy write is proposed before
 	due         time.Duration           // when the next heavy write may be proposed while the store is behind
 }
+
+// At sets the time of the calls that follow.
+func (b *Writes) At(now time.Duration) { b.now = now }
 
 // writeKey identifies a write by its tablet and origin.
 type writeKey struct {
@@ -62,8 +73,8 @@ type heavyWrite struct {
 // heavyWaiter wraps the waiter of a heavy write and ends its accounting.
 type heavyWaiter struct {
 	tablet.Waiter
-	core *Core
-	key  writeKey
+	all *Writes
+	key writeKey
 }
 
 // Ended implements tablet.Waiter.
@@ -74,33 +85,32 @@ func (w *heavyWaiter) Ended(o request.Outcome, replies [][]byte) {
 
 // end removes the write from the accounting, and starts the pause after a very heavy one.
 func (w *heavyWaiter) end() {
-	b, now := &w.core.heavy, w.core.now.Mono
+	b, now := w.all, w.all.now
 	if h := b.inFlight[w.key]; h.cost >= pausingWrite {
 		b.pausedUntil = now + min(now-h.since, maxPause)
 	}
 	b.end(w.key)
 }
 
-// propose proposes a write to a tablet that this node leads. It returns request.Busy if the write is heavy and the
+// Propose proposes a write to a tablet that this node leads. It returns request.Busy if the write is heavy and the
 // budget of heavy writes is used up.
-func (c *Core) propose(p *tabletState, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
-	b := &c.heavy
-	weight := b.long.Weight(commands)
-	if weight <= lightWrite && len(b.inFlight) == 0 || p.id == System {
-		return p.group.Write(c.now.Mono, id, commands, w)
+func (b *Writes) Propose(g *tablet.Group, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
+	weight := b.Long.Weight(commands)
+	if weight <= lightWrite && len(b.inFlight) == 0 {
+		return g.Write(b.now, id, commands, w)
 	}
-	name := writeKey{p.id, id.Node, id.Boot, id.Number}
+	name := writeKey{g.Tablet(), id.Node, id.Boot, id.Number}
 	_, again := b.inFlight[name]
 	if weight <= lightWrite && !again {
-		return p.group.Write(c.now.Mono, id, commands, w)
+		return g.Write(b.now, id, commands, w)
 	}
-	if !again && (b.full(c.now.Mono) || c.now.Mono < b.due && c.cfg.Behind != nil && c.cfg.Behind()) {
+	if !again && (b.full(b.now) || b.now < b.due && b.Behind != nil && b.Behind()) {
 		return request.Busy
 	}
 	if !again {
-		b.begin(name, heavyWrite{weight, c.now.Mono})
+		b.begin(name, heavyWrite{weight, b.now})
 	}
-	o := p.group.Write(c.now.Mono, id, commands, &heavyWaiter{w, c, name})
+	o := g.Write(b.now, id, commands, &heavyWaiter{w, b, name})
 	if o != request.Accepted && !again {
 		b.end(name)
 	}
@@ -108,10 +118,10 @@ func (c *Core) propose(p *tabletState, id statemachine.RequestID, commands []req
 }
 
 // Burdened reports whether a heavy write is under way.
-func (c *Core) Burdened() bool { return len(c.heavy.inFlight) > 0 }
+func (b *Writes) Burdened() bool { return len(b.inFlight) > 0 }
 
 // full reports whether a further heavy write has to be refused.
-func (b *heavyWrites) full(now time.Duration) bool {
+func (b *Writes) full(now time.Duration) bool {
 	if now < b.pausedUntil {
 		return true
 	}
@@ -126,16 +136,16 @@ func (b *heavyWrites) full(now time.Duration) bool {
 	return b.bytes >= maxHeavyBytes
 }
 
-func (b *heavyWrites) begin(name writeKey, w heavyWrite) {
+func (b *Writes) begin(name writeKey, w heavyWrite) {
 	if b.inFlight == nil {
 		b.inFlight = map[writeKey]heavyWrite{}
 	}
 	b.inFlight[name] = w
-	b.due = w.since + min(time.Duration(w.cost)*time.Second/behindRate, longestBehind)
+	b.due = w.since + min(time.Duration(w.cost)*time.Second/BehindRate, longestBehind)
 	b.bytes += w.cost
 }
 
-func (b *heavyWrites) end(name writeKey) {
+func (b *Writes) end(name writeKey) {
 	b.bytes -= b.inFlight[name].cost
 	delete(b.inFlight, name)
 }
