@@ -96,11 +96,12 @@ var layout = map[string]struct {
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
+	"internal/serving/localread":    {pure, "kv request slot statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident tablet"},
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog format heavy ident kv membership placement policy pubsub quorum record
+		`admin collection command copies eventlog format heavy ident kv localread membership placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 

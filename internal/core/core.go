@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/heavy"
+	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -110,7 +111,7 @@ type Core struct {
 	copies     copies.Writes              // writes that wait for replicas
 	caches     caches                     // changed keys, for clients with a cache
 	events     events                     // keyspace notifications
-	leaseReads atomic.Pointer[leaseReads] // read leases for client goroutines; nil once the node has failed
+	local     localread.Reader  // reads on the goroutines of clients
 	policies   atomic.Pointer[policy.Policies]
 	format     atomic.Uint32     // see Format
 	replicas   atomic.Int32      // of each tablet, in the registry
@@ -151,6 +152,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
 	c.groups.Out, c.groups.Lanes = c.out, cfg.Lanes
 	c.caches.origin = c.rand.Uint64()
+	c.local.Store, c.local.MaxValue = cfg.Store, cfg.MaxValue
 	c.transfers.init()
 	err := refuseRecovering(cfg.Store)
 	if err == nil {
@@ -233,7 +235,7 @@ func (c *Core) Err() error { return c.fatal }
 func (c *Core) fail(err error) {
 	if c.fatal == nil {
 		c.fatal = err
-		c.leaseReads.Store(nil) // the store may hold writes that are not on disk
+		c.local.Stop() // the store may hold writes that are not on disk
 		c.log.Error("the node stops serving", "error", err)
 	}
 }

@@ -72,11 +72,7 @@ func (c *Core) updateLayout(p *tabletState) {
 // publishLayout makes reads use the layout that a replica has now, and tells this node of it. It is called before any request is
 // answered that was executed with this layout.
 func (c *Core) publishLayout(p *tabletState) {
-	if p.reads == nil || !p.group.Initialized() {
-		return
-	}
-	m := p.reads.machine.Load()
-	if m == nil || m.Layout() == p.group.Layout() {
+	if p.reads == nil || !p.group.Initialized() || !p.reads.LayoutDiffers(p.group) {
 		return
 	}
 	c.publishSlots(p)

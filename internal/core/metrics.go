@@ -59,7 +59,7 @@ func (c *Core) Metrics() Metrics {
 		Corrupt: len(c.repairs.active), CorruptFound: c.repairs.corruptFound, Diverged: c.repairs.diverged, Repaired: c.repairs.repaired, Scrubs: c.scrub.rounds,
 	}
 	for _, p := range c.tablets {
-		found, missed := p.reads.lookups.Load()
+		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
 	if c.members.Registry() == nil {
@@ -105,7 +105,7 @@ func (c *Core) handOverAll() (asked int) {
 
 // Stop ends all requests with the given failure. The node takes no more turns afterwards.
 func (c *Core) Stop(f *request.Failure) {
-	c.leaseReads.Store(nil)
+	c.local.Stop()
 	c.router.Stop(f)
 	for _, id := range slices.Sorted(maps.Keys(c.transfers.out)) { // in a fixed order, for reproducible simulations
 		c.endTransfer(c.transfers.out[id])

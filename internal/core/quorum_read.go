@@ -253,7 +253,7 @@ func (q *quorumRead) reply(applied uint64, encoded []byte) {
 		return
 	}
 	if q.tablet.reads != nil {
-		q.tablet.reads.see(applied)
+		q.tablet.reads.See(applied)
 	}
 	if w, remote := q.waiter.(*remoteWaiter); remote {
 		w.applied = applied

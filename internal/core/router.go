@@ -52,13 +52,13 @@ func (v routerView) Moved(t uint32, end uint16, layout *slot.Layout) {
 
 func (v routerView) Acknowledged(t uint32, applied uint64, begun time.Duration) {
 	if l := v.core.tablet(t).reads; l != nil {
-		l.acknowledge(applied, begun)
+		l.Acknowledge(applied, begun)
 	}
 }
 
 func (v routerView) Seen(t uint32, applied uint64) {
 	if l := v.core.tablet(t).reads; l != nil {
-		l.see(applied)
+		l.See(applied)
 	}
 }
 

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -21,6 +22,10 @@ func (c *Core) Submit(reqs []*request.Request) {
 		c.submit(r)
 	}
 }
+
+// TryRead evaluates a read on the calling goroutine if the read lease or the level of the request permits it, and reports whether
+// it did. mono must be a time after the request arrived, on the clock of Now.
+func (c *Core) TryRead(mono time.Duration, r *request.Request) bool { return c.local.TryRead(mono, r) }
 
 func (c *Core) submit(r *request.Request) {
 	switch {

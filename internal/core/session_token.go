@@ -1,8 +1,6 @@
 package core
 
 import (
-	"time"
-
 	"github.com/quorddb/quord/internal/serving/sessiontoken"
 )
 
@@ -15,7 +13,7 @@ import (
 func (c *Core) SessionToken() string {
 	positions := make([]sessiontoken.Position, len(c.tablets))
 	for i, p := range c.tablets {
-		positions[i] = sessiontoken.Position{Tablet: p.id, Index: p.reads.seen()}
+		positions[i] = sessiontoken.Position{Tablet: p.id, Index: p.reads.Seen()}
 	}
 	return sessiontoken.Encode(c.members.Cluster(), positions)
 }
@@ -28,43 +26,16 @@ func (c *Core) AdoptSession(token []byte) error {
 	}
 	for _, q := range t.Positions {
 		if p := c.tablet(q.Tablet); p != nil {
-			p.reads.require(q.Index, c.now.Mono)
+			p.reads.Require(q.Index, c.now.Mono)
 			continue
 		}
 		// This node has not heard of a split. The leader of the tablet that was split tells it.
-		c.tablet(c.Slots().Tablet(uint16(q.Tablet))).reads.require(0, c.now.Mono)
+		c.tablet(c.Slots().Tablet(uint16(q.Tablet))).reads.Require(0, c.now.Mono)
 	}
 	for _, p := range c.tablets {
 		if p.id >= uint32(t.Missing) {
-			p.reads.require(0, c.now.Mono)
+			p.reads.Require(0, c.now.Mono)
 		}
 	}
 	return nil
-}
-
-// seen returns the position up to which this node's clients may have seen the tablet, also at nodes whose tokens they have brought. It
-// returns 0 if that is unknown.
-func (s *replicaRead) seen() uint64 {
-	required, acknowledged := s.required.Load(), s.acknowledged.Load()
-	if acknowledged == unknown || required == unknown {
-		return 0
-	}
-	return uint64(max(required, acknowledged, s.applied.Load()))
-}
-
-// require makes session reads wait for a position in a token, which this node has got now; 0 stands for an unknown one.
-func (s *replicaRead) require(index uint64, now time.Duration) {
-	required := int64(index)
-	if index == 0 {
-		required = unknown
-	}
-	s.required.Store(max(s.required.Load(), required))
-	s.requiredAt = now
-}
-
-// meet ends the wait for a position if the replica has all writes that were acknowledged before the token came.
-func (s *replicaRead) meet() {
-	if s.required.Load() > 0 && time.Duration(s.current.Load()) >= s.requiredAt {
-		s.required.Store(0)
-	}
 }

@@ -152,7 +152,7 @@ func (c *Core) stepSplit(s *splitting) bool {
 	}
 	if !g.Descriptor().Changing() && g.Split(c.now.Mono, s.count) == request.Accepted {
 		s.divides = true
-		c.publishLease(s.tablet) // there is none from now on
+		s.tablet.reads.Publish(s.tablet.group, c.now.Mono) // there is none from now on
 		c.touch(s.tablet)
 	}
 	return true
@@ -259,7 +259,7 @@ func (c *Core) divide(s *tablet.Split) {
 	if p.group != s.Parent {
 		return
 	}
-	c.nextGeneration(p) // reads that have begun may see the state of the new tablet, which may leave this node
+	p.reads.NextGeneration() // reads that have begun may see the state of the new tablet, which may leave this node
 	c.publishSlots(p)
 	c.waits.Recheck(p.id)
 	p.usage.busySince, p.splitProblem = 0, ""

@@ -450,7 +450,7 @@ func (c *Core) endTrace(res *ring.Result) {
 
 // reader returns the node whose replica would answer a read now. A quorum read compares it with others.
 func (c *Core) reader(p *tabletState, l request.Level, leader ident.NodeID) ident.NodeID {
-	if l.Kind != request.Leader && p.reads.permits(l, c.now.Mono) || l.Kind == request.Quorum && p.group != nil {
+	if l.Kind != request.Leader && p.reads.Permits(l, c.now.Mono) || l.Kind == request.Quorum && p.group != nil {
 		return c.self
 	}
 	return leader

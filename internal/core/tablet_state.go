@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -29,7 +30,7 @@ type tabletState struct {
 	id    uint32
 	group *tablet.Group // this node's replica, or nil
 	led   bool          // the group led at the last call of checkGroup
-	reads *leaseRead    // the replica's published read lease; nil for the system group
+	reads *localread.Tablet // the replica's published read lease; nil for the system group
 
 	// The worker's queues.
 	dirty     bool          // it is in Core.dirty
@@ -78,7 +79,7 @@ type tabletState struct {
 func (c *Core) groupConfig(t uint32) tablet.Config {
 	var lookups *statemachine.Lookups
 	if reads := c.tablet(t).reads; reads != nil {
-		lookups = reads.lookups
+		lookups = reads.Lookups()
 	}
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
@@ -162,6 +163,17 @@ func (c *Core) startReplica(p *tabletState, g *tablet.Group) {
 	c.touch(p)
 }
 
+// publishSlots makes reads use the slots that a replica has now, and tells this node of them.
+func (c *Core) publishSlots(p *tabletState) {
+	if p.reads == nil || !p.group.Initialized() {
+		return
+	}
+	p.reads.PublishSlots(p.group)
+	slots := p.group.Slots()
+	c.learnTablets(slots.First, slots.End)
+	c.learnLayout(p.group.Layout())
+}
+
 // touch adds a group to the next turn.
 func (c *Core) touch(p *tabletState) {
 	if p.group == nil {
@@ -184,7 +196,7 @@ func (c *Core) stopReplica(p *tabletState) {
 	p.group, p.led = nil, false
 	c.measure(p)
 	c.ticks.set(p, tablet.Never)
-	c.nextGeneration(p)
+	p.reads.NextGeneration()
 	c.members.StatusSoon()
 }
 

@@ -5,6 +5,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/localread"
 )
 
 // Splits create new tablets while the cluster runs. The log of a tablet alone decides about its split; all that a node
@@ -55,28 +56,25 @@ func (c *Core) setTablets(slots *slot.Map) {
 		return
 	}
 	all := make([]*tabletState, slots.Len())
-	reads := &leaseReads{slots, make([]*leaseRead, slots.Len())}
+	reads := make([]*localread.Tablet, slots.Len())
 	for i := range all {
 		r := slots.At(i)
 		p := c.tablet(r.Tablet())
 		if p == nil {
-			p = &tabletState{id: r.Tablet(), reads: &leaseRead{lookups: new(statemachine.Lookups)}}
+			p = &tabletState{id: r.Tablet()}
 			if old == nil {
-				p.reads.acknowledged.Store(unknown)
+				p.reads = localread.NewTablet()
 				c.router.Add(p.id)
 			} else {
 				parent := old.Tablet(r.First)
-				from := c.tablet(parent).reads
-				p.reads.acknowledged.Store(from.acknowledged.Load())
-				p.reads.required.Store(from.required.Load())
-				p.reads.requiredAt = from.requiredAt
+				p.reads = c.tablet(parent).reads.Split()
 				c.router.Split(parent, p.id)
 			}
 		}
-		all[i], reads.tablets[i] = p, p.reads
+		all[i], reads[i] = p, p.reads
 	}
 	c.tablets = all
-	c.leaseReads.Store(reads)
+	c.local.SetTablets(slots, reads)
 	c.slots.Store(slots)
 }
 

@@ -62,7 +62,7 @@ func (c *Core) Turn() *Turn {
 			c.fail(err)
 			return t
 		}
-		c.publishLease(p)
+		p.reads.Publish(p.group, c.now.Mono)
 	}
 	rest := copy(c.dirty, c.dirty[n:])
 	clear(c.dirty[rest:])
@@ -89,7 +89,7 @@ func (c *Core) Apply() *kv.Write {
 		return nil
 	}
 	for _, g := range c.groups.Swapped {
-		c.nextGeneration(c.tablet(g.Tablet()))
+		c.tablet(g.Tablet()).reads.NextGeneration()
 	}
 	return &c.groups.State
 }
@@ -113,7 +113,7 @@ func (c *Core) Applied() {
 		c.takeChanges(p)
 		if p.group == g {
 			c.publishLayout(p)
-			c.publishLease(p)
+			p.reads.Publish(p.group, c.now.Mono)
 		}
 	}
 	c.groups.Applied()

@@ -58,7 +58,7 @@ func (c *Core) measureUsage() {
 		if p.group != nil {
 			applied = p.group.Applied()
 		}
-		found, missed := p.reads.lookups.Load()
+		found, missed := p.reads.Lookups().Load()
 		u.reads, u.writes, u.work = perSecond(found+missed-u.lastRead), perSecond(u.written-u.lastWritten), u.requests-u.lastRequests
 		if u.lastApplied > 0 && applied > u.lastApplied {
 			u.work += applied - u.lastApplied

@@ -1,4 +1,4 @@
-package core
+package localread
 
 import (
 	"math"
@@ -28,7 +28,7 @@ type replicaRead struct {
 	acknowledged atomic.Int64
 	// current is the latest such moment of a stale read, on the monotonic clock; 0 if there is none.
 	current atomic.Int64
-	// required is the highest position in the tokens of other nodes, and requiredAt the time of the latest token; see AdoptSession. It is 0
+	// required is the highest position in the tokens of other nodes, and requiredAt the time of the latest token; see Require. It is 0
 	// when the replica has all writes up to that time. Only the worker uses requiredAt.
 	required   atomic.Int64
 	requiredAt time.Duration
@@ -39,8 +39,8 @@ type replicaRead struct {
 
 const unknown = math.MaxInt64
 
-// permits reports whether the replica may be read at a level.
-func (s *replicaRead) permits(l request.Level, now time.Duration) bool {
+// Permits reports whether the replica may be read at a level.
+func (s *replicaRead) Permits(l request.Level, now time.Duration) bool {
 	applied := s.applied.Load()
 	switch l.Kind {
 	case request.Session:
@@ -52,9 +52,9 @@ func (s *replicaRead) permits(l request.Level, now time.Duration) bool {
 	return false
 }
 
-// acknowledge records the index in a response of the leader. It is called before the client gets the reply. begun is when the request
+// Acknowledge records the index in a response of the leader. It is called before the client gets the reply. begun is when the request
 // began, or 0 for a write: its result may be an old one, which the leader gives without asking a majority.
-func (s *replicaRead) acknowledge(applied uint64, begun time.Duration) {
+func (s *replicaRead) Acknowledge(applied uint64, begun time.Duration) {
 	if a := s.acknowledged.Load(); a == unknown || a < int64(applied) {
 		s.acknowledged.Store(int64(applied))
 	}
@@ -64,8 +64,8 @@ func (s *replicaRead) acknowledge(applied uint64, begun time.Duration) {
 	}
 }
 
-// see records the index in a response of a replica that does not lead. There may be replies with a higher one, for other keys.
-func (s *replicaRead) see(applied uint64) {
+// See records the index in a response of a replica that does not lead. There may be replies with a higher one, for other keys.
+func (s *replicaRead) See(applied uint64) {
 	if a := s.acknowledged.Load(); a < int64(applied) {
 		s.acknowledged.Store(int64(applied))
 	}
@@ -111,5 +111,32 @@ func (s *replicaRead) withdraw() {
 		s.applied.Store(0)
 		s.current.Store(0)
 		s.nextIndex = 0
+	}
+}
+
+// Seen returns the position up to which this node's clients may have seen the tablet, also at nodes whose tokens they have brought. It
+// returns 0 if that is unknown.
+func (s *replicaRead) Seen() uint64 {
+	required, acknowledged := s.required.Load(), s.acknowledged.Load()
+	if acknowledged == unknown || required == unknown {
+		return 0
+	}
+	return uint64(max(required, acknowledged, s.applied.Load()))
+}
+
+// Require makes session reads wait for a position in a token, which this node has got now; 0 stands for an unknown one.
+func (s *replicaRead) Require(index uint64, now time.Duration) {
+	required := int64(index)
+	if index == 0 {
+		required = unknown
+	}
+	s.required.Store(max(s.required.Load(), required))
+	s.requiredAt = now
+}
+
+// meet ends the wait for a position if the replica has all writes that were acknowledged before the token came.
+func (s *replicaRead) meet() {
+	if s.required.Load() > 0 && time.Duration(s.current.Load()) >= s.requiredAt {
+		s.required.Store(0)
 	}
 }
