@@ -97,12 +97,13 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/localread":    {pure, "kv request slot statemachine tablet"},
+	"internal/serving/longread":     {pure, "collection command ident kv record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident tablet"},
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog format heavy ident kv localread membership placement policy pubsub quorum record
-		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
+		`admin collection command copies eventlog format heavy ident kv localread longread membership placement policy pubsub quorum
+		record recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 
 	"internal/front/auth":     {shell, ""},

@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/localread"
+	"github.com/quorddb/quord/internal/serving/longread"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -105,7 +106,7 @@ type Core struct {
 	ready      readiness                  // whether clients may use the node
 	heavy      heavy.Writes               // admission control of heavy writes
 	deferred   deferredReads              // deferred reads of other nodes
-	long       longReads                  // see long_reads.go
+	long      longread.Reads    // reads that other goroutines evaluate
 	quorums    quorumReads                // reads that several replicas answer
 	waits      waits.Waits                // clients that wait for data
 	copies     copies.Writes              // writes that wait for replicas
@@ -168,10 +169,14 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.waits = waits.New(host{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
 	c.heavy.Behind = cfg.Behind
+	c.long = longread.New(longread.Config{
+		Self: c.self, Store: cfg.Store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background,
+	}, host{c})
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
 	c.copies.At(now.Mono)
 	c.heavy.At(now.Mono)
+	c.long.At(now.Mono)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
 	c.handleMembership()
@@ -210,6 +215,7 @@ func (c *Core) At(now Now) {
 	c.waits.At(now.Mono)
 	c.copies.At(now.Mono)
 	c.heavy.At(now.Mono)
+	c.long.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.

@@ -34,7 +34,6 @@
 //	events            keyspace notifications; caches does the same for clients with a cache
 //	quorum_read       reads that several replicas answer
 //	deferred          reads from other nodes that were deferred to a later turn
-//	long_reads        reads of large collections, which other goroutines evaluate
 //
 // Tablets and replicas:
 //

@@ -4,6 +4,7 @@ import (
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/longread"
 	"github.com/quorddb/quord/internal/serving/waits"
 )
 
@@ -27,7 +28,7 @@ func (c *Core) Footprint() []tablet.Usage {
 	}
 	return append(c.router.Footprint(), []tablet.Usage{
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
-		{Name: "long reads", Size: len(c.long.all), Limit: maxWaitingReads},
+		{Name: "long reads", Size: c.long.Len(), Limit: longread.Limit},
 		{Name: "quorum reads under way", Size: len(c.quorums.order), Limit: maxQuorumReads},
 		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},
 		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: copies.Limit},

@@ -1,7 +1,10 @@
 package core
 
 import (
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // host is the node as the packages in serving/ see it. It implements their interfaces named Host.
@@ -13,4 +16,14 @@ func (h host) Peek(t uint32, commands []request.Command) ([]byte, request.Outcom
 		return nil, request.NotLeader
 	}
 	return g.Peek(h.core.now.Mono, commands)
+}
+
+func (h host) Replica(t uint32) *tablet.Group { return h.core.Replica(t) }
+
+func (h host) Live(node ident.NodeID) bool { return h.core.members.Live(node) }
+
+func (h host) Touch(t uint32) { h.core.touch(h.core.tablet(t)) }
+
+func (h host) Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
+	return h.core.serve(h.core.tablet(t), known, false, 0, statemachine.RequestID{}, commands, w)
 }

@@ -70,9 +70,9 @@ func (c *Core) readQuorum(p *tabletState, known request.Known, replicas uint8, c
 		return request.NotLeader
 	}
 	if c.answersAlone(g, replicas) || !c.executableHere(g, known, commands) {
-		return c.readLocal(p, known, commands, w)
+		return c.read(p, known, c.self, 0, commands, w)
 	}
-	if c.mayTakeLong(p, commands, singleElements) {
+	if c.long.VeryLong(p.group, commands) {
 		return request.NotLeader
 	}
 	if len(open.order) >= maxQuorumReads {
@@ -293,7 +293,7 @@ func (c *Core) handleReplicaRead(from ident.NodeID, m *wire.ReplicaRead) {
 	if err == nil {
 		err = c.checkCommands(m.Tablet, false, commands)
 	}
-	if err != nil || !c.executableHere(p.group, m.Known, commands) || c.mayTakeLong(p, commands, singleElements) || c.deferred.replyBytes > maxReadBytes {
+	if err != nil || !c.executableHere(p.group, m.Known, commands) || c.long.VeryLong(p.group, commands) || c.deferred.replyBytes > maxReadBytes {
 		c.out.Add(from, false, refuse)
 		return
 	}

@@ -34,7 +34,7 @@ func (v routerView) MustYield(t uint32, commands []request.Command) bool {
 
 func (v routerView) Serve(t uint32, known request.Known, write bool, copies uint8, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
 	if !write {
-		return v.core.readLocal(v.core.tablet(t), known, commands, w)
+		return v.core.read(v.core.tablet(t), known, v.core.self, 0, commands, w)
 	}
 	return v.core.serve(v.core.tablet(t), known, write, copies, id, commands, w)
 }

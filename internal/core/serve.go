@@ -111,6 +111,15 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	return o
 }
 
+// read is like serve for reads, but lets another goroutine evaluate those that may take long. from is the node that asks, and id its
+// number for the request; 0 for this node.
+func (c *Core) read(p *tabletState, known request.Known, from ident.NodeID, id uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
+	if p.id != System && p.group != nil && c.long.IsLong(p.group, commands) {
+		return c.long.Start(p.group, known, from, id, commands, w)
+	}
+	return c.serve(p, known, false, 0, statemachine.RequestID{}, commands, w)
+}
+
 // remoteWaiter is the tablet.Waiter for a request from another node. It sends the response.
 type remoteWaiter struct {
 	core   *Core

@@ -1,0 +1,188 @@
+// Package longread takes reads of large collections off the worker.
+//
+// The worker evaluates most reads that other nodes send, because that is fastest, and the reads of this node's clients without a lease.
+// But a read of a large collection may take seconds, in which the worker would send no heartbeat. So another goroutine evaluates it
+// (Config.Background), on a snapshot that the worker takes. The worker only does what precedes and follows the evaluation of every read:
+// it confirms that this replica leads, has expired data deleted, and sends the reply.
+//
+// Concurrency: Only the worker calls a Reads.
+package longread
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+const (
+	// maxLongReads is the number of long reads at the same time, and maxVeryLong that of those which read singleElements. The others wait.
+	maxLongReads = 4
+	maxVeryLong  = 3
+	// Limit bounds the long reads that run or wait. Others are refused as busy.
+	Limit = 1 << 14
+	// longElements is the number of elements from which on a collection is large. The worker visits fewer in a fraction of a millisecond.
+	longElements = 4096
+	// singleElements is the number from which on several replicas do not answer a read (request.Quorum), but the leader alone.
+	singleElements = 1 << 17
+)
+
+// Host is the node whose tablets are read.
+type Host interface {
+	// Replica returns this node's replica of a tablet, or nil.
+	Replica(t uint32) *tablet.Group
+	// Read passes a read to the replica, if it leads. If Read returns request.Accepted, w receives the outcome.
+	Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
+	// Touch adds the replica to the next turn.
+	Touch(t uint32)
+	// Live reports whether a node is connected.
+	Live(ident.NodeID) bool
+}
+
+// Config configures a Reads.
+type Config struct {
+	Self ident.NodeID
+	// Store and Long tell how large the values are.
+	Store kv.Reader
+	Long  *statemachine.LongValues
+	// Timeout is how long a client waits for its reply.
+	Timeout time.Duration
+	// Background reads on another goroutine, and then calls done on the worker. If it is nil, the worker evaluates all reads.
+	Background func(read func(now time.Duration), done func())
+}
+
+// Reads holds the reads that other goroutines evaluate.
+type Reads struct {
+	cfg  Config
+	host Host
+	now  time.Duration
+
+	running  int
+	veryLong int // of running
+	waiting  []*longRead
+	// all holds those that run or wait. A node sends a request again after a second, and wants one answer.
+	all  map[longReadID]struct{}
+	next uint64 // number of the next read of this node's clients
+}
+
+// New returns a Reads without reads.
+func New(cfg Config, host Host) Reads { return Reads{cfg: cfg, host: host} }
+
+// At sets the time of the calls that follow.
+func (l *Reads) At(now time.Duration) { l.now = now }
+
+// Len returns the number of long reads that run or wait.
+func (l *Reads) Len() int { return len(l.all) }
+
+type longReadID struct {
+	from ident.NodeID
+	id   uint64
+}
+
+// longRead is the tablet.LongWaiter of a long read.
+type longRead struct {
+	longReadID
+	reads  *Reads
+	group  *tablet.Group // the replica that reads
+	waiter tablet.Waiter
+	begun  time.Duration
+	due    *tablet.LongRead
+	// veryLong is set if it reads at least singleElements.
+	veryLong bool
+}
+
+// IsLong reports whether reads of a replica may take so long that they belong to Start.
+func (l *Reads) IsLong(g *tablet.Group, commands []request.Command) bool {
+	return l.cfg.Background != nil && l.mayTakeLong(g, commands, longElements)
+}
+
+// Start is like Host.Read, but lets another goroutine evaluate the commands. from is the node that asks, and id its number for the
+// request. The requests of this node's own clients need no number.
+func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, id uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
+	if from == l.cfg.Self {
+		l.next++
+		id = l.next
+	}
+	number := longReadID{from, id}
+	if _, repeated := l.all[number]; repeated {
+		return request.Accepted
+	}
+	if len(l.all) >= Limit {
+		return request.Busy
+	}
+	// If the request ends before the evaluation, its sender may use the memory of the commands again.
+	commands, err := statemachine.DecodeCommands(statemachine.AppendCommands(nil, commands))
+	if err != nil {
+		return request.Busy
+	}
+	if l.all == nil {
+		l.all = map[longReadID]struct{}{}
+	}
+	l.all[number] = struct{}{}
+	r := &longRead{
+		longReadID: number, reads: l, group: g, waiter: w, begun: l.now, veryLong: l.mayTakeLong(g, commands, singleElements),
+	}
+	o := l.host.Read(g.Tablet(), known, commands, r)
+	if o != request.Accepted {
+		delete(l.all, number)
+	}
+	return o
+}
+
+// Due implements tablet.LongWaiter.
+func (r *longRead) Due(due *tablet.LongRead) {
+	r.due = due
+	r.reads.waiting = append(r.reads.waiting, r)
+	r.reads.startLongReads()
+}
+
+// Ended implements tablet.Waiter.
+func (r *longRead) Ended(o request.Outcome, replies [][]byte) {
+	delete(r.reads.all, r.longReadID)
+	r.waiter.Ended(o, replies)
+}
+
+// startLongReads starts waiting reads, as many as may run.
+func (l *Reads) startLongReads() {
+	for l.running < maxLongReads {
+		next := slices.IndexFunc(l.waiting, func(r *longRead) bool { return !r.veryLong || l.veryLong < maxVeryLong })
+		if next < 0 {
+			return
+		}
+		r := l.waiting[next]
+		l.waiting = slices.Delete(l.waiting, next, next+1)
+		switch {
+		case !l.host.Live(r.from) || l.now >= r.begun+l.cfg.Timeout: // its client has gone, or got an error
+			delete(l.all, r.longReadID)
+		case l.host.Replica(r.group.Tablet()) != r.group:
+			r.Ended(request.Unknown, nil)
+		case r.due.Begin(l.now):
+			l.count(r, 1)
+			l.cfg.Background(func(time.Duration) { r.due.Run() }, func() { l.endLongRead(r) })
+		}
+	}
+}
+
+// count adds n to the number of running reads like r.
+func (l *Reads) count(r *longRead, n int) {
+	l.running += n
+	if r.veryLong {
+		l.veryLong += n
+	}
+}
+
+// endLongRead continues a read after its evaluation.
+func (l *Reads) endLongRead(r *longRead) {
+	l.count(r, -1)
+	if l.host.Replica(r.group.Tablet()) == r.group {
+		r.due.End(l.now)
+		l.host.Touch(r.group.Tablet()) // it may have proposed an entry
+	} else {
+		r.Ended(request.Unknown, nil) // the replica was replaced
+	}
+	l.startLongReads()
+}
