@@ -98,7 +98,7 @@ var layout = map[string]struct {
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/localread":    {pure, "kv request slot statemachine tablet"},
 	"internal/serving/longread":     {pure, "collection command ident kv record request statemachine tablet"},
-	"internal/serving/quorum":       {pure, "ident tablet"},
+	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {
 		pure,

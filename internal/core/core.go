@@ -20,6 +20,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
+	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -107,7 +108,7 @@ type Core struct {
 	heavy      heavy.Writes               // admission control of heavy writes
 	deferred   deferredReads              // deferred reads of other nodes
 	long      longread.Reads    // reads that other goroutines evaluate
-	quorums    quorumReads                // reads that several replicas answer
+	quorums   quorum.Reads      // reads that several replicas answer
 	waits      waits.Waits                // clients that wait for data
 	copies     copies.Writes              // writes that wait for replicas
 	caches     caches                     // changed keys, for clients with a cache
@@ -147,10 +148,8 @@ func New(cfg Config, now Now) (*Core, error) {
 	c := &Core{
 		cfg: cfg, self: ident.NodeOf(cfg.Key), store: cfg.Store, now: now, wall: cfg.Wall,
 		rand: rand.New(rand.NewPCG(cfg.Seed, 0x636f7265)), out: wire.NewOutbox(), traces: map[uint64]*trace{}, lookups: map[uint64]uint32{},
-		quorums:   quorumReads{next: cfg.Boot << quorumBootShift, open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{}},
 		turnBytes: maxTurnBytes, ready: readiness{why: errReplicasUnknown},
 	}
-	c.trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
 	c.groups.Out, c.groups.Lanes = c.out, cfg.Lanes
 	c.caches.origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue = cfg.Store, cfg.MaxValue
@@ -172,11 +171,8 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.long = longread.New(longread.Config{
 		Self: c.self, Store: cfg.Store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background,
 	}, host{c})
-	c.router.At(now.Mono)
-	c.waits.At(now.Mono)
-	c.copies.At(now.Mono)
-	c.heavy.At(now.Mono)
-	c.long.At(now.Mono)
+	c.quorums = quorum.New(quorum.Config{Self: c.self, Boot: cfg.Boot, MaxReplies: maxReplies}, host{c}, c.out)
+	c.At(now)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
 	c.handleMembership()
@@ -216,6 +212,7 @@ func (c *Core) At(now Now) {
 	c.copies.At(now.Mono)
 	c.heavy.At(now.Mono)
 	c.long.At(now.Mono)
+	c.quorums.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.

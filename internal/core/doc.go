@@ -32,7 +32,6 @@
 //	hosts             the connection to the other packages in serving/
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
-//	quorum_read       reads that several replicas answer
 //	deferred          reads from other nodes that were deferred to a later turn
 //
 // Tablets and replicas:

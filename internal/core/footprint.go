@@ -5,6 +5,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/longread"
+	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/waits"
 )
 
@@ -29,7 +30,7 @@ func (c *Core) Footprint() []tablet.Usage {
 	return append(c.router.Footprint(), []tablet.Usage{
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
 		{Name: "long reads", Size: c.long.Len(), Limit: longread.Limit},
-		{Name: "quorum reads under way", Size: len(c.quorums.order), Limit: maxQuorumReads},
+		{Name: "quorum reads under way", Size: c.quorums.Len(), Limit: quorum.Limit},
 		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},
 		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: copies.Limit},
 		{Name: "events that wait to be logged", Size: c.log.Len(), Limit: eventlog.Limit},

@@ -27,3 +27,24 @@ func (h host) Touch(t uint32) { h.core.touch(h.core.tablet(t)) }
 func (h host) Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
 	return h.core.serve(h.core.tablet(t), known, false, 0, statemachine.RequestID{}, commands, w)
 }
+
+func (h host) ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
+	return h.core.read(h.core.tablet(t), known, h.core.self, 0, commands, w)
+}
+
+func (h host) VeryLong(g *tablet.Group, commands []request.Command) bool {
+	return h.core.long.VeryLong(g, commands)
+}
+
+func (h host) Seen(t uint32, applied uint64, w tablet.Waiter) {
+	routerView(h).Seen(t, applied)
+	if w, remote := w.(*remoteWaiter); remote {
+		w.applied = applied
+	}
+}
+
+func (h host) Admit(t uint32, commands []request.Command) bool {
+	return t != System && h.core.checkCommands(t, false, commands) == nil && h.core.deferred.replyBytes <= maxReadBytes
+}
+
+func (h host) Sent(bytes int) { h.core.deferred.replyBytes += bytes }

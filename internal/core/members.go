@@ -24,7 +24,7 @@ func (c *Core) handleMembership() {
 		case membership.NodeDown:
 			c.nodeLost(e.ID)
 			c.router.NodeDown(e.ID)
-			c.loseQuorumNode(e.ID)
+			c.quorums.NodeDown(e.ID)
 			c.waits.EndWaiters(func(waiter tablet.Waiter) bool {
 				w, remote := waiter.(*remoteWaiter)
 				return remote && w.node == e.ID

@@ -68,9 +68,10 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 	case *wire.RepairRequest:
 		c.handleRepairRequest(from, m)
 	case *wire.ReplicaRead:
-		c.handleReplicaRead(from, m)
+		c.namedTablet(m.Tablet)
+		c.quorums.HandleRead(from, m)
 	case *wire.ReplicaReply:
-		c.handleReplicaReply(from, m)
+		c.quorums.HandleReply(from, m)
 	case *wire.Survey:
 		c.handleSurvey(from, m)
 	case *wire.Report:
@@ -144,7 +145,7 @@ func (c *Core) Tick() {
 		return
 	}
 	c.router.Tick()
-	c.tickQuorumReads()
+	c.quorums.Tick()
 	if c.members.Leaving() {
 		c.members.TickLeave(c.ReplicaCount() > 0)
 	}
@@ -187,7 +188,7 @@ func (c *Core) Tick() {
 // Next returns when Tick should be called, as far as is known now. It returns the current time while requests or other
 // short-lived work are under way. The caller must ask again after any other event.
 func (c *Core) Next() time.Duration {
-	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+len(c.quorums.order) > 0 {
+	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))

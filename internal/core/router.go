@@ -40,7 +40,7 @@ func (v routerView) Serve(t uint32, known request.Known, write bool, copies uint
 }
 
 func (v routerView) ReadQuorum(t uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	return v.core.readQuorum(v.core.tablet(t), known, replicas, commands, w)
+	return v.core.quorums.Start(t, known, replicas, commands, w)
 }
 
 func (v routerView) Moved(t uint32, end uint16, layout *slot.Layout) {

@@ -186,7 +186,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	if !m.ForwardedFor.IsZero() && c.members.IsMember(from) {
 		asker = m.ForwardedFor
 	}
-	quorum := m.Quorum && !m.Write && p.group != nil && !c.answersAlone(p.group, m.Replicas)
+	quorum := m.Quorum && !m.Write && p.group != nil && !c.quorums.AnswersAlone(p.group, m.Replicas)
 	if !quorum && (p.group == nil || !p.group.Leading()) {
 		c.router.Redirect(from, asker, m)
 		return
@@ -222,7 +222,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	var o request.Outcome
 	switch {
 	case quorum:
-		o = c.readQuorum(p, m.Known, m.Replicas, commands, w)
+		o = c.quorums.Start(p.id, m.Known, m.Replicas, commands, w)
 	case m.Write:
 		o = c.serve(p, m.Known, true, m.Copies, id, commands, w)
 	default:

@@ -13,7 +13,11 @@
 // Sources: Gifford, Weighted Voting for Replicated Data (1979), for reads of R replicas; Charapko et al., Linearizable Quorum Reads
 // in Paxos (2019), for the entries that are not committed yet.
 //
-// A Read is a value. It has no clock and sends nothing: package core does that.
+// Reads at the level request.Quorum need no leader. A node with a replica asks others for their positions, and for the replies if
+// their state is newer than its own. A node without a replica passes the read to one that has one. A read that
+// replicas cannot answer ends with request.NotLeader, and the router sends it to the leader.
+//
+// A Read is a value that decides. It has no clock and sends nothing: Reads does that, on the worker.
 package quorum
 
 import (

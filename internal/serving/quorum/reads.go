@@ -1,4 +1,4 @@
-package core
+package quorum
 
 import (
 	"cmp"
@@ -12,12 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/quorum"
 )
-
-// Reads at the level request.Quorum need no leader. A node with a replica asks others for their positions, and for the replies if
-// their state is newer than its own (package quorum). A node without a replica passes the read to one that has one. A read that
-// replicas cannot answer ends with request.NotLeader, and the router sends it to the leader.
 
 const (
 	// askMoreAfter is how long a quorum read waits for the replicas that it has asked, before it asks the others.
@@ -26,26 +21,74 @@ const (
 	quorumReadTimeout = 200 * time.Millisecond
 	// lateFor is how long a replica that was late is asked only if the others are not enough.
 	lateFor = time.Second
-	// maxQuorumReads bounds the quorum reads under way on this node.
-	maxQuorumReads = 1 << 14
+	// Limit bounds the quorum reads under way on this node.
+	Limit = 1 << 14
 	// quorumBootShift is the number of bits for the ids of one process, so that a late reply to an earlier one is not mistaken.
 	quorumBootShift = 40
 )
 
-// quorumReads holds the quorum reads under way.
-type quorumReads struct {
+// Host is the node that reads, or whose replicas answer.
+type Host interface {
+	// Replica returns this node's replica of a tablet, or nil.
+	Replica(t uint32) *tablet.Group
+	// Touch adds the replica to the next turn.
+	Touch(t uint32)
+	// Live reports whether a node is connected.
+	Live(ident.NodeID) bool
+	// ReadAlone passes a read to the replica, if it leads. If it returns request.Accepted, w receives the outcome.
+	ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
+	// VeryLong reports whether commands take so long that only the leader should evaluate them.
+	VeryLong(g *tablet.Group, commands []request.Command) bool
+	// Seen reports that w is about to get the replies of another node's replica, which had applied the log up to an index.
+	Seen(t uint32, applied uint64, w tablet.Waiter)
+	// Admit reports whether the commands of another node are valid reads, and whether this turn has room for their replies.
+	Admit(t uint32, commands []request.Command) bool
+	// Sent reports the size of the replies that another node is sent.
+	Sent(bytes int)
+}
+
+// Config configures a Reads.
+type Config struct {
+	Self ident.NodeID
+	// Boot is the number of this process among those of the node.
+	Boot uint64
+	// MaxReplies bounds the replies that one message carries, in bytes.
+	MaxReplies int
+}
+
+// Reads holds the quorum reads under way.
+type Reads struct {
+	cfg  Config
+	host Host
+	out  *wire.Outbox
+	now  time.Duration
+
 	next uint64
 	open map[uint64]*quorumRead
-	// order has the reads in the order of their ids. Ended ones are removed by tickQuorumReads.
+	// order has the reads in the order of their ids. Ended ones are removed by Tick.
 	order []*quorumRead
 	late  map[ident.NodeID]time.Duration // when a node was last late
 }
 
+// New returns a Reads without reads. It adds its messages to out.
+func New(cfg Config, host Host, out *wire.Outbox) Reads {
+	return Reads{
+		cfg: cfg, host: host, out: out,
+		next: cfg.Boot << quorumBootShift, open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{},
+	}
+}
+
+// At sets the time of the calls that follow.
+func (c *Reads) At(now time.Duration) { c.now = now }
+
+// Len returns the number of reads that Tick has yet to look at.
+func (c *Reads) Len() int { return len(c.order) }
+
 // quorumRead is one read under way.
 type quorumRead struct {
-	core     *Core
+	all      *Reads
 	id       uint64
-	tablet   *tabletState
+	tablet   uint32
 	known    request.Known
 	commands []request.Command
 	encoded  []byte // the commands
@@ -53,7 +96,7 @@ type quorumRead struct {
 	waiter   tablet.Waiter
 	begun    time.Duration
 
-	read    quorum.Read
+	read    Read
 	asked   []ident.NodeID // nodes that have not refused
 	refused []ident.NodeID
 
@@ -62,42 +105,42 @@ type quorumRead struct {
 	index, epoch uint64
 }
 
-// readQuorum executes reads with the answers of several replicas; 0 stands for a majority. It needs a replica on this node. If it
+// Start executes reads with the answers of several replicas; 0 stands for a majority. It needs a replica on this node. If it
 // returns request.Accepted, w receives the outcome.
-func (c *Core) readQuorum(p *tabletState, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	g, open := p.group, &c.quorums
+func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
+	g := c.host.Replica(t)
 	if g == nil || !g.Initialized() {
 		return request.NotLeader
 	}
-	if c.answersAlone(g, replicas) || !c.executableHere(g, known, commands) {
-		return c.read(p, known, c.self, 0, commands, w)
+	if c.AnswersAlone(g, replicas) || !executableHere(g, known, commands) {
+		return c.host.ReadAlone(t, known, commands, w)
 	}
-	if c.long.VeryLong(p.group, commands) {
+	if c.host.VeryLong(g, commands) {
 		return request.NotLeader
 	}
-	if len(open.order) >= maxQuorumReads {
+	if len(c.order) >= Limit {
 		return request.Busy
 	}
-	open.next++
+	c.next++
 	q := &quorumRead{
-		core: c, id: open.next, tablet: p, known: known, commands: commands, keys: statemachine.NewReadSet(commands), waiter: w, begun: c.now.Mono,
-		read: quorum.Read{Replicas: int(replicas)},
+		all: c, id: c.next, tablet: t, known: known, commands: commands, keys: statemachine.NewReadSet(commands), waiter: w, begun: c.now,
+		read: Read{Replicas: int(replicas)},
 	}
-	open.open[q.id] = q
-	open.order = append(open.order, q)
+	c.open[q.id] = q
+	c.order = append(c.order, q)
 	q.step()
 	return request.Accepted
 }
 
-// answersAlone reports whether this node's replica leads with a lease, which is the answer of a majority.
-func (c *Core) answersAlone(g *tablet.Group, replicas uint8) bool {
-	end, _ := g.Lease(c.now.Mono)
-	return c.now.Mono < end && int(replicas) <= g.Descriptor().LeastMajority()
+// AnswersAlone reports whether this node's replica leads with a lease, which is the answer of a majority.
+func (c *Reads) AnswersAlone(g *tablet.Group, replicas uint8) bool {
+	end, _ := g.Lease(c.now)
+	return c.now < end && int(replicas) <= g.Descriptor().LeastMajority()
 }
 
 // executableHere reports whether any replica can execute these commands: it has to find the keys in the same slots as their sender,
 // and the commands must not need the leader.
-func (c *Core) executableHere(g *tablet.Group, known request.Known, commands []request.Command) bool {
+func executableHere(g *tablet.Group, known request.Known, commands []request.Command) bool {
 	if known.Layout != request.AnyLayout && known.Layout != g.Layout().Number() || known.End != g.Slots().End || g.Layout() != nil && g.Layout().Changing {
 		return false
 	}
@@ -109,9 +152,12 @@ func (c *Core) executableHere(g *tablet.Group, known request.Known, commands []r
 	return true
 }
 
+// group returns this node's replica of the tablet, or nil.
+func (q *quorumRead) group() *tablet.Group { return q.all.host.Replica(q.tablet) }
+
 // step executes the next step.
 func (q *quorumRead) step() {
-	c, g := q.core, q.tablet.group
+	c, g := q.all, q.group()
 	if g == nil {
 		q.end(request.NotLeader, nil)
 		return
@@ -121,19 +167,19 @@ func (q *quorumRead) step() {
 		q.end(request.NotLeader, nil)
 		return
 	}
-	switch d := q.read.Decide(c.self, own, g.Descriptor()); d.Step {
-	case quorum.Ask:
+	switch d := q.read.Decide(c.cfg.Self, own, g.Descriptor()); d.Step {
+	case Ask:
 		q.ask(own.Applied, false)
-	case quorum.GiveUp:
+	case GiveUp:
 		q.end(request.NotLeader, nil)
-	case quorum.Reply:
+	case Reply:
 		q.reply(d.Index, d.Replies)
-	case quorum.Execute:
+	case Execute:
 		q.executing, q.index, q.epoch = d.Node, d.Index, g.Descriptor().Epoch
-		if leader, ok := g.Leader(); ok && c.members.Live(leader) && (d.Node != c.self || own.Applied < d.Index) {
+		if leader, ok := g.Leader(); ok && c.host.Live(leader) && (d.Node != c.cfg.Self || own.Applied < d.Index) {
 			q.executing = leader // it is the first to know that an entry is committed
 		}
-		if q.executing != c.self {
+		if q.executing != c.cfg.Self {
 			c.out.Add(q.executing, false, q.message(own.Applied, d.Index))
 			return
 		}
@@ -146,7 +192,7 @@ func (q *quorumRead) step() {
 				return
 			}
 		}
-		if o := c.readAt(q.tablet, d.Index, commands, q); o != request.Accepted {
+		if o := c.readAt(g, d.Index, commands, q); o != request.Accepted {
 			q.end(o, nil)
 		}
 	}
@@ -155,18 +201,18 @@ func (q *quorumRead) step() {
 // ask asks as many replicas as are needed, or all. The leader comes first, because the others learn only with its next message that an
 // entry is committed. Replicas that were late recently come last.
 func (q *quorumRead) ask(applied uint64, all bool) {
-	c, d := q.core, q.tablet.group.Descriptor()
+	c, d := q.all, q.group().Descriptor()
 	var others []ident.NodeID
 	needed := q.read.Replicas
 	if needed == 0 {
 		needed = d.CountVoters()/2 + 1
 	}
-	if own, _ := d.Find(c.self); own.Role.Votes() {
+	if own, _ := d.Find(c.cfg.Self); own.Role.Votes() {
 		needed--
 	}
 	needed -= len(q.asked)
 	for _, r := range d.Replicas {
-		if r.Node != c.self && r.Role.Votes() && c.members.Live(r.Node) && !slices.Contains(q.asked, r.Node) && !slices.Contains(q.refused, r.Node) {
+		if r.Node != c.cfg.Self && r.Role.Votes() && c.host.Live(r.Node) && !slices.Contains(q.asked, r.Node) && !slices.Contains(q.refused, r.Node) {
 			others = append(others, r.Node)
 		}
 	}
@@ -175,11 +221,11 @@ func (q *quorumRead) ask(applied uint64, all bool) {
 		return
 	}
 	if len(others) > 1 {
-		leader, _ := q.tablet.group.Leader()
+		leader, _ := q.group().Leader()
 		first := int(q.id % uint64(len(others)))
 		others = append(others[first:], others[:first]...)
 		lateAt := func(n ident.NodeID) time.Duration {
-			at, late := c.quorums.late[n]
+			at, late := c.late[n]
 			if !late && n == leader {
 				return -1
 			}
@@ -199,7 +245,7 @@ func (q *quorumRead) ask(applied uint64, all bool) {
 // fallShort ends the read because too few replicas answer. If the client wants more than a majority, it is told their number.
 // Otherwise the outcome is o, and the router tries again.
 func (q *quorumRead) fallShort(answers int, o request.Outcome) {
-	if g := q.tablet.group; g == nil || q.read.Replicas <= g.Descriptor().LeastMajority() {
+	if g := q.group(); g == nil || q.read.Replicas <= g.Descriptor().LeastMajority() {
 		q.end(o, nil)
 		return
 	}
@@ -227,9 +273,9 @@ func (q *quorumRead) expire() {
 }
 
 // readAt executes reads at this node's replica once it has applied the log up to an index.
-func (c *Core) readAt(p *tabletState, index uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
-	o := p.group.ReadAt(c.now.Mono, index, commands, w)
-	c.touch(p) // it may have to delete an expired key first
+func (c *Reads) readAt(g *tablet.Group, index uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
+	o := g.ReadAt(c.now, index, commands, w)
+	c.host.Touch(g.Tablet()) // it may have to delete an expired key first
 	return o
 }
 
@@ -242,7 +288,7 @@ func (q *quorumRead) encode() []byte {
 }
 
 func (q *quorumRead) message(applied, index uint64) *wire.ReplicaRead {
-	return &wire.ReplicaRead{ID: q.id, Tablet: q.tablet.id, Known: q.known, Applied: applied, Index: index, Commands: q.encode()}
+	return &wire.ReplicaRead{ID: q.id, Tablet: q.tablet, Known: q.known, Applied: applied, Index: index, Commands: q.encode()}
 }
 
 // reply ends the read with the replies of another node's replica, which had applied the log up to an index.
@@ -252,99 +298,37 @@ func (q *quorumRead) reply(applied uint64, encoded []byte) {
 		q.end(request.NotLeader, nil)
 		return
 	}
-	if q.tablet.reads != nil {
-		q.tablet.reads.See(applied)
-	}
-	if w, remote := q.waiter.(*remoteWaiter); remote {
-		w.applied = applied
-	}
+	q.all.host.Seen(q.tablet, applied, q.waiter)
 	q.end(request.Done, replies)
 }
 
 // Ended implements tablet.Waiter, for reads that this node's replica executes.
 func (q *quorumRead) Ended(o request.Outcome, replies [][]byte) {
-	if g := q.tablet.group; o == request.Done && (g == nil || g.Descriptor().Epoch != q.epoch) {
+	if g := q.group(); o == request.Done && (g == nil || g.Descriptor().Epoch != q.epoch) {
 		o = request.NotLeader // the members have changed, so others may have been needed
 	}
 	q.end(o, replies)
 }
 
 func (q *quorumRead) end(o request.Outcome, replies [][]byte) {
-	if q.core.quorums.open[q.id] != q {
+	if q.all.open[q.id] != q {
 		return
 	}
-	delete(q.core.quorums.open, q.id)
+	delete(q.all.open, q.id)
 	if o != request.Done {
 		replies = nil
 	}
 	q.waiter.Ended(o, replies)
-	q.commands, q.encoded, q.waiter, q.read = nil, nil, nil, quorum.Read{}
+	q.commands, q.encoded, q.waiter, q.read = nil, nil, nil, Read{}
 }
 
-// handleReplicaRead answers another node's question about this node's replica.
-func (c *Core) handleReplicaRead(from ident.NodeID, m *wire.ReplicaRead) {
-	refuse := &wire.ReplicaReply{ID: m.ID, Outcome: request.NotLeader}
-	p := c.namedTablet(m.Tablet)
-	if p == nil || p.id == System || p.group == nil || !p.group.Initialized() {
-		c.out.Add(from, false, refuse)
-		return
-	}
-	commands, err := statemachine.DecodeCommands(m.Commands)
-	if err == nil {
-		err = c.checkCommands(m.Tablet, false, commands)
-	}
-	if err != nil || !c.executableHere(p.group, m.Known, commands) || c.long.VeryLong(p.group, commands) || c.deferred.replyBytes > maxReadBytes {
-		c.out.Add(from, false, refuse)
-		return
-	}
-	keys := statemachine.NewReadSet(commands)
-	at, ok := p.group.Position(&keys)
-	if !ok {
-		c.out.Add(from, false, refuse)
-		return
-	}
-	if m.Index == 0 && (at.Pending > 0 || at.Applied < m.Applied) {
-		c.out.Add(from, false, replicaReply(m.ID, at, nil))
-		return
-	}
-	w := &replicaWaiter{core: c, node: from, id: m.ID, tablet: p}
-	if o := c.readAt(p, m.Index, commands, w); o != request.Accepted {
-		c.out.Add(from, false, refuse)
-	}
-}
-
-func replicaReply(id uint64, at tablet.Position, replies []byte) *wire.ReplicaReply {
-	return &wire.ReplicaReply{ID: id, Outcome: request.Done, Replica: at.Replica, Epoch: at.Epoch, Applied: at.Applied, Pending: at.Pending, Replies: replies}
-}
-
-// replicaWaiter is the tablet.Waiter of a ReplicaRead. It sends the replies.
-type replicaWaiter struct {
-	core   *Core
-	node   ident.NodeID
-	id     uint64
-	tablet *tabletState
-}
-
-// Ended implements tablet.Waiter.
-func (w *replicaWaiter) Ended(o request.Outcome, replies [][]byte) {
-	m := &wire.ReplicaReply{ID: w.id, Outcome: o}
-	if g := w.tablet.group; o == request.Done && g != nil {
-		m = replicaReply(w.id, tablet.Position{Replica: g.Replica(), Epoch: g.Descriptor().Epoch, Applied: g.Applied()}, statemachine.AppendReplies(nil, replies))
-	}
-	if len(m.Replies) > maxReplies {
-		m = &wire.ReplicaReply{ID: w.id, Outcome: request.NotLeader} // the leader explains the error
-	}
-	w.core.deferred.replyBytes += len(m.Replies)
-	w.core.out.Add(w.node, false, m)
-}
-
-// handleReplicaReply handles the answer of another node's replica.
-func (c *Core) handleReplicaReply(from ident.NodeID, m *wire.ReplicaReply) {
-	q := c.quorums.open[m.ID]
+// HandleReply handles the answer of another node's replica.
+func (c *Reads) HandleReply(from ident.NodeID, m *wire.ReplicaReply) {
+	q := c.open[m.ID]
 	if q == nil {
 		return
 	}
-	delete(c.quorums.late, from)
+	delete(c.late, from)
 	switch {
 	case q.executing == from && m.Outcome == request.Done && (m.Applied < q.index || len(m.Replies) == 0): // a late answer to the first question
 	case q.executing == from && m.Outcome == request.Done && m.Epoch == q.epoch:
@@ -373,40 +357,40 @@ func (q *quorumRead) lose(node ident.NodeID) {
 	}
 }
 
-// loseQuorumNode handles a lost connection.
-func (c *Core) loseQuorumNode(node ident.NodeID) {
-	for _, q := range slices.Clone(c.quorums.order) {
-		if c.quorums.open[q.id] == q {
+// NodeDown handles a lost connection.
+func (c *Reads) NodeDown(node ident.NodeID) {
+	for _, q := range slices.Clone(c.order) {
+		if c.open[q.id] == q {
 			q.lose(node)
 		}
 	}
 }
 
-// tickQuorumReads asks more replicas if some are late, and ends reads that take too long.
-func (c *Core) tickQuorumReads() {
-	all := c.quorums.order
-	c.quorums.order = nil
+// Tick asks more replicas if some are late, and ends reads that take too long.
+func (c *Reads) Tick() {
+	all := c.order
+	c.order = nil
 	for _, q := range all {
-		if c.quorums.open[q.id] != q {
+		if c.open[q.id] != q {
 			continue
 		}
-		switch age := c.now.Mono - q.begun; {
+		switch age := c.now - q.begun; {
 		case age >= quorumReadTimeout:
 			q.expire()
 			continue
-		case age >= askMoreAfter && q.executing.IsZero() && q.tablet.group != nil:
+		case age >= askMoreAfter && q.executing.IsZero() && q.group() != nil:
 			for _, n := range q.asked {
 				if !q.read.Answered(n) {
-					c.quorums.late[n] = c.now.Mono
+					c.late[n] = c.now
 				}
 			}
-			q.ask(q.tablet.group.Applied(), true)
+			q.ask(q.group().Applied(), true)
 		}
-		c.quorums.order = append(c.quorums.order, q)
+		c.order = append(c.order, q)
 	}
-	for n, at := range c.quorums.late {
-		if c.now.Mono >= at+lateFor {
-			delete(c.quorums.late, n)
+	for n, at := range c.late {
+		if c.now >= at+lateFor {
+			delete(c.late, n)
 		}
 	}
 }
