@@ -88,7 +88,7 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/statemachine": {pure, "codec collection command format ident kv record request resp script slot"},
 	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime"},
-	"internal/replica/recovery":     {pure, "ident registry slot tablet"},
+	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/recovery"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
@@ -154,7 +155,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.caches.origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue = cfg.Store, cfg.MaxValue
 	c.transfers.init()
-	err := refuseRecovering(cfg.Store)
+	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {
 		err = c.ready.load(cfg.Store)
 	}

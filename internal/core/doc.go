@@ -53,7 +53,6 @@
 //	members           gives the events of the membership to the tablets, transfers, requests and surveys
 //	system            the registry as a replicated state machine
 //	remove            removal of a dead node, or its replacement by this one
-//	recover           a new cluster from the directories of one that lost its majority
 //
 // For operators: policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
 // node's state, ready tells when it can serve, survey asks all members about their tablets, advice names the next step after an

@@ -26,7 +26,7 @@ func (w *world) planRecovery(cluster byte, survivors ...*sim.Machine) ([]recover
 	w.Forget()
 	var dirs []recovery.Directory
 	for _, n := range survivors {
-		d, err := core.ReadDirectory(n.Name(), n.Node(), n.Disk())
+		d, err := recovery.ReadDirectory(n.Name(), n.Node(), n.Disk(), core.System)
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -37,7 +37,7 @@ func (w *world) planRecovery(cluster byte, survivors ...*sim.Machine) ([]recover
 		w.t.Fatal(err)
 	}
 	for _, n := range survivors {
-		w.write(n, core.BeginRecovery(dirs))
+		w.write(n, recovery.BeginRecovery(dirs))
 	}
 	return dirs, plan
 }
@@ -50,7 +50,7 @@ func (w *world) recover(cluster byte, survivors ...*sim.Machine) *recovery.Plan 
 	for _, n := range survivors {
 		stores = append(stores, n.Disk())
 	}
-	plan, err := core.Recover(plan, dirs, stores, func(int) bool { return true })
+	plan, err := recovery.Recover(plan, dirs, stores, core.SystemMachine(), func(int) bool { return true })
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func (w *world) survivingKeys(calls map[string]*sim.Call, nodes ...*sim.Machine)
 	w.t.Helper()
 	there := map[string]bool{}
 	for _, n := range nodes {
-		d, err := core.ReadDirectory("", n.Node(), n.Disk())
+		d, err := recovery.ReadDirectory("", n.Node(), n.Disk(), core.System)
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -226,7 +226,7 @@ func TestInterruptedRecovery(t *testing.T) {
 		left, finished := cut, 0
 		dirs, plan := w.planRecovery(7, survivors...)
 		stores := []kv.Store{failingStore{survivors[0].Disk(), &left}, failingStore{survivors[1].Disk(), &left}}
-		_, err := core.Recover(plan, dirs, stores, func(int) bool { finished++; return true })
+		_, err := recovery.Recover(plan, dirs, stores, core.SystemMachine(), func(int) bool { finished++; return true })
 		if (err == nil) != (finished == len(survivors)) {
 			t.Fatalf("after %d writes: %d directories finished: %v", cut, finished, err)
 		}

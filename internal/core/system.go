@@ -24,6 +24,10 @@ type registryMachine struct {
 	current *registry.Registry
 }
 
+// SystemMachine returns a state machine of the system group for recovery.Recover. It belongs to no node, and only tells where the
+// state is stored.
+func SystemMachine() statemachine.Machine { return &registryMachine{} }
+
 // Apply implements statemachine.Machine.
 func (s *registryMachine) Apply(m *statemachine.ApplyContext, commands []request.Command) [][]byte {
 	replies := make([][]byte, len(commands))

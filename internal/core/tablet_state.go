@@ -97,7 +97,7 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 		return err
 	}
 	if sink != nil {
-		if stored, err = c.installStaged(sink, stored); err != nil {
+		if stored, err = sink.InstallStaged(stored); err != nil {
 			return err
 		}
 	}
@@ -123,26 +123,6 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 	}
 	c.startReplica(p, g)
 	return nil
-}
-
-// installStaged installs a staged snapshot while the node starts. It returns the replica's new log.
-func (c *Core) installStaged(sink *tablet.IncomingSnapshot, stored kv.Group) (kv.Group, error) {
-	for {
-		w, last, err := sink.Move(stored)
-		if err != nil {
-			return stored, err
-		}
-		pending, err := c.store.Apply(w, last) // one fsync for all steps; after a crash, the lost steps are repeated
-		if err == nil {
-			err = pending.Wait()
-		}
-		if err != nil {
-			return stored, err
-		}
-		if last {
-			return tablet.LogAfter(w, stored)
-		}
-	}
 }
 
 // write applies a Write and waits for the fsync. It is for use outside of a turn, mainly at startup.

@@ -67,7 +67,7 @@ func (s *Survivors) open(dir string) error {
 	}
 	s.stores = append(s.stores, st)
 	pub := key.Public().(ed25519.PublicKey) //nolint:forcetypeassert // guaranteed by package ed25519
-	d, err := core.ReadDirectory(dir, ident.NodeOf(pub), st)
+	d, err := recovery.ReadDirectory(dir, ident.NodeOf(pub), st, core.System)
 	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
@@ -79,7 +79,7 @@ func (s *Survivors) open(dir string) error {
 // each directory.
 func (s *Survivors) Recover(done func(dir string)) error {
 	for i, st := range s.stores {
-		w := core.BeginRecovery(s.Dirs)
+		w := recovery.BeginRecovery(s.Dirs)
 		err := skipBoots(st, recovery.LastBoot(s.Dirs, s.Dirs[i].Node)>>membership.BootBits, w)
 		if err == nil {
 			err = commit(st, w)
@@ -92,7 +92,7 @@ func (s *Survivors) Recover(done func(dir string)) error {
 	for i, st := range s.stores {
 		stores[i] = st
 	}
-	p, err := core.Recover(s.Plan, s.Dirs, stores, func(i int) bool {
+	p, err := recovery.Recover(s.Plan, s.Dirs, stores, core.SystemMachine(), func(i int) bool {
 		done(s.Dirs[i].Name)
 		return true
 	})

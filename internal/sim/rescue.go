@@ -47,7 +47,7 @@ func (r *run) recover(machines []*Machine, again bool, first int) {
 	w := r.w
 	var dirs []recovery.Directory
 	for _, m := range machines {
-		d, err := core.ReadDirectory(m.Name(), m.dir.id, m.dir.disk)
+		d, err := recovery.ReadDirectory(m.Name(), m.dir.id, m.dir.disk, core.System)
 		if err != nil {
 			w.violate("the disk of %s cannot be recovered: %v", m.Name(), err)
 			return
@@ -71,7 +71,7 @@ func (r *run) recover(machines []*Machine, again bool, first int) {
 	var disks []kv.Store
 	for _, m := range machines {
 		disks = append(disks, m.dir.disk)
-		p, err := m.dir.disk.Apply(core.BeginRecovery(dirs), true)
+		p, err := m.dir.disk.Apply(recovery.BeginRecovery(dirs), true)
 		if err == nil {
 			err = p.Wait()
 		}
@@ -80,7 +80,7 @@ func (r *run) recover(machines []*Machine, again bool, first int) {
 			return
 		}
 	}
-	if _, err := core.Recover(plan, dirs, disks, func(i int) bool { return i+1 < first }); err != nil {
+	if _, err := recovery.Recover(plan, dirs, disks, core.SystemMachine(), func(i int) bool { return i+1 < first }); err != nil {
 		w.violate("the cluster cannot be recovered: %v", err)
 		return
 	}

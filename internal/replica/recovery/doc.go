@@ -1,4 +1,4 @@
-// Package recovery plans how a cluster goes on after the permanent loss of a majority: from the data directories of the
+// Package recovery lets a cluster go on after the permanent loss of a majority: from the data directories of the
 // survivors, which are stopped.
 //
 // It owns the choice: for each tablet the log with the highest last term, then the highest last index, wins, as in an
@@ -20,5 +20,5 @@
 // It refuses directories of different clusters, two copies of one node, and an interrupted recovery that is continued
 // without one of its directories.
 //
-// The package is pure: package core reads the directories and carries the plan out.
+// ReadDirectory reads a directory, Make plans, and BeginRecovery and Recover carry the plan out. The caller opens the stores.
 package recovery

@@ -330,6 +330,26 @@ func StagedSnapshot(tablet uint32, node ident.NodeID, m statemachine.Machine, st
 	return s, nil
 }
 
+// InstallStaged installs the result of StagedSnapshot and waits for the fsync, outside of a turn. It returns the replica's new log.
+func (s *IncomingSnapshot) InstallStaged(stored kv.Group) (kv.Group, error) {
+	for {
+		w, last, err := s.Move(stored)
+		if err != nil {
+			return stored, err
+		}
+		pending, err := s.store.Apply(w, last) // one fsync for all steps; after a crash, the lost steps are repeated
+		if err == nil {
+			err = pending.Wait()
+		}
+		if err != nil {
+			return stored, err
+		}
+		if last {
+			return LogAfter(w, stored)
+		}
+	}
+}
+
 func stageKey(tablet uint32, key []byte) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{prefixStaging}, tablet)
 	return append(b, key...)
