@@ -96,29 +96,29 @@ type Core struct {
 
 	processors Processors // of this node
 
-	router     *router.Router             // requests of this node's clients
-	lookups    map[uint64]uint32          // the router's ring lookups: ticket -> tablet
-	balance    balance                    // placement of the tablets led here
-	transfers  transfers                  // snapshots being sent and received
-	disk       diskSpace                  // free disk space
-	limit      dataLimit                  // CONFIG SET maxmemory
-	repairs    repairs                    // repairs of damaged replicas
-	scrub      scrub                      // background check of the stored data
-	surveys    surveys                    // questions about all tablets
-	ready      readiness                  // whether clients may use the node
-	heavy      heavy.Writes               // admission control of heavy writes
-	deferred   deferredReads              // deferred reads of other nodes
+	router    *router.Router    // requests of this node's clients
+	lookups   map[uint64]uint32 // the router's ring lookups: ticket -> tablet
+	balance   balance           // placement of the tablets led here
+	transfers transfers         // snapshots being sent and received
+	disk      diskSpace         // free disk space
+	limit     dataLimit         // CONFIG SET maxmemory
+	repairs   repairs           // repairs of damaged replicas
+	scrub     scrub             // background check of the stored data
+	surveys   surveys           // questions about all tablets
+	ready     readiness         // whether clients may use the node
+	heavy     heavy.Writes      // admission control of heavy writes
+	deferred  deferredReads     // deferred reads of other nodes
 	long      longread.Reads    // reads that other goroutines evaluate
 	quorums   quorum.Reads      // reads that several replicas answer
-	waits      waits.Waits                // clients that wait for data
-	copies     copies.Writes              // writes that wait for replicas
-	caches     caches                     // changed keys, for clients with a cache
-	events     events                     // keyspace notifications
+	waits     waits.Waits       // clients that wait for data
+	copies    copies.Writes     // writes that wait for replicas
+	caches    caches            // changed keys, for clients with a cache
+	events    events            // keyspace notifications
 	local     localread.Reader  // reads on the goroutines of clients
-	policies   atomic.Pointer[policy.Policies]
-	format     atomic.Uint32     // see Format
-	replicas   atomic.Int32      // of each tablet, in the registry
-	traces     map[uint64]*trace // ring lookups for operators, by ticket
+	policies  atomic.Pointer[policy.Policies]
+	format    atomic.Uint32     // see Format
+	replicas  atomic.Int32      // of each tablet, in the registry
+	traces    map[uint64]*trace // ring lookups for operators, by ticket
 
 	published []pubsub.Message // messages for subscribers; see Publish
 

@@ -28,8 +28,8 @@ import (
 // When its group has removed a replica, the node deletes it: the tablet is absent again.
 type tabletState struct {
 	id    uint32
-	group *tablet.Group // this node's replica, or nil
-	led   bool          // the group led at the last call of checkGroup
+	group *tablet.Group     // this node's replica, or nil
+	led   bool              // the group led at the last call of checkGroup
 	reads *localread.Tablet // the replica's published read lease; nil for the system group
 
 	// The worker's queues.
@@ -57,10 +57,10 @@ type tabletState struct {
 	inSendQueue   bool          // it is in transfers.sendQueue
 	snapshotAfter time.Duration // until then, no snapshot is offered to a lagging replica, because one was declined
 
-	data    tabletData // its size, if this node leads and there is a limit
-	changes changes    // of its keys, since the last call of takeChanges
+	data    tabletData    // its size, if this node leads and there is a limit
+	changes changes       // of its keys, since the last call of takeChanges
 	held    copies.Tablet // those that wait for replicas, if this node leads
-	usage   usage      // by clients, if this node leads
+	usage   usage         // by clients, if this node leads
 
 	// Damage and its repair.
 	corrupt      *tablet.CorruptReplica         // the stored replica, if it is too damaged to be opened
