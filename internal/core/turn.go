@@ -124,7 +124,7 @@ func (c *Core) Applied() {
 	c.publishChanges()
 }
 
-// Publish publishes messages that a log entry has caused: of a transaction, a script, or notifications of changed keys.
+// Publish publishes messages that a log entry has caused: keyspace notifications, and changed keys for clients' caches.
 // The replica that answers the entry's request calls it when the entry is applied. So the messages go out once, after the
 // commit, and a subscriber that reads a key then sees the change. The caller must not modify their bytes afterwards. If the
 // replica stops before, the messages are lost.
