@@ -14,7 +14,7 @@ func (a *app) ring() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ring",
 		Short: "Nodes in ring order, and the largest and busiest tablets",
-		Long: "Show the nodes in ring order: state, zone, tokens, and how many tablets each leads and holds. Then show the tablets, with\n" +
+		Long: "Show the nodes in ring order: state, zone, tokens, how many tablets each leads and holds, and version. Then show the tablets, with\n" +
 			"their size, the keys that clients read and the commands with which they write per second, the part of one core that\n" +
 			"this takes on the leader, and splits in progress. Of many tablets, only the largest and busiest ones are shown; --json\n" +
 			"lists all.",
@@ -29,16 +29,19 @@ func (a *app) ring() *cobra.Command {
 			return err
 		}
 		if t.asJSON {
-			r.Nodes, r.TabletList = notNull(r.Nodes), notNull(r.TabletList)
+			r.Nodes, r.TabletList, r.Upgrade.Nodes = notNull(r.Nodes), notNull(r.TabletList), notNull(r.Upgrade.Nodes)
 			return printJSON(a.out, r)
 		}
-		fmt.Fprintf(a.out, "cluster %s: %s, %s, %s of each\n\n",
+		fmt.Fprintf(a.out, "cluster %s: %s, %s, %s of each\n",
 			r.Cluster, plural(len(r.Nodes), "node"), plural(r.Tablets, "tablet"), replicas(r.Replicas))
-		rows := [][]string{{"NODE", "ADDR", "PEER ADDR", "STATE", "ZONE", "WEIGHT", "TOKENS", "SHARE", "LEADS", "HOLDS"}}
+		printUpgrade(a.out, r.Upgrade)
+		fmt.Fprintln(a.out)
+		rows := [][]string{{"NODE", "ADDR", "PEER ADDR", "STATE", "ZONE", "WEIGHT", "TOKENS", "SHARE", "LEADS", "HOLDS", "VERSION"}}
 		for _, n := range r.Nodes {
 			rows = append(rows, []string{
 				short(n.ID), orDash(n.Addr), orDash(n.PeerAddr), n.State, orDash(n.Zone), strconv.FormatFloat(n.Weight, 'g', -1, 64),
 				strconv.Itoa(n.Tokens), fmt.Sprintf("%.1f%%", n.Share*100), strconv.Itoa(n.Leads), strconv.Itoa(n.Holds),
+				orDash(n.Version),
 			})
 		}
 		if err := table(a.out, rows); err != nil {

@@ -25,6 +25,10 @@ var settable = []struct {
 		check: func(value string) error { return config.Check("replace-after", value) },
 	},
 	{
+		name: "format", value: "N", does: "format of the data, after all nodes have a version that knows it; there is no way back",
+		check: checkFormat,
+	},
+	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {
 			if value != "now" {
@@ -81,6 +85,11 @@ func (a *app) set() *cobra.Command {
 		}
 		c := t.dial(0)
 		defer c.Close()
+		if name == "format" {
+			if err := checkUpgraded(cmd.Context(), c); err != nil {
+				return err
+			}
+		}
 		reply, err := c.Do(cmd.Context(), request...)
 		if err != nil {
 			return err

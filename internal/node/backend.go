@@ -138,9 +138,13 @@ func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error
 	if s.ReplaceAfter != 0 {
 		change.ReplaceAfter = &s.ReplaceAfter
 	}
+	if s.Format != 0 {
+		change.Format = &s.Format
+	}
 	return b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
 		now := r.Settings()
-		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter)
+		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter) &&
+			now.Format >= s.Format
 	})
 }
 

@@ -48,6 +48,7 @@ type Node interface {
 type Settings struct {
 	Replicas     int           // of each tablet
 	ReplaceAfter time.Duration // after which the replicas of an unreachable node are copied to other nodes
+	Format       uint32        // see package format
 }
 
 // Removal describes how to remove a dead node.

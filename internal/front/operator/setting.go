@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -55,6 +56,7 @@ var clusterSettings = []clusterSetting{
 		},
 		change: call.setReplaceAfter,
 	},
+	{name: "format", allowed: "1 to " + strconv.Itoa(int(format.Newest)) + " with this version", valid: knownFormat, change: call.setFormat},
 }
 
 // quordSetting implements QUORD.SETTING name value [DRYRUN].
