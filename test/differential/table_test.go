@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/manual"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -26,7 +27,7 @@ func TestCommandInfoAgreesWithRedis(t *testing.T) {
 	for _, spec := range command.List() {
 		for _, s := range append([]*command.Spec{spec}, spec.Subcommands...) {
 			name := s.FullName()
-			if strings.HasPrefix(name, "quord.") || newer[name] || newerInfo[name] {
+			if strings.HasPrefix(name, "quord.") || newer[name] || newerInfo[name] || s.Format > format.One {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
@@ -65,7 +66,7 @@ func TestCommandListAgreesWithRedis(t *testing.T) {
 	ours := names(command.AppendCommand(nil, [][]byte{[]byte("command"), []byte("list")}))
 	for name := range ours {
 		plain := strings.Trim(name, `"`)
-		if !theirs[name] && !newer[plain] && !strings.HasPrefix(plain, "quord.") {
+		if !theirs[name] && !newer[plain] && !ofLaterFormat(plain) && !strings.HasPrefix(plain, "quord.") {
 			t.Errorf("Redis does not list %s", name)
 		}
 	}

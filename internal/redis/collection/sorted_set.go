@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -298,7 +299,14 @@ func (z *SortedSet) setMost(b []byte) {
 		z.most = bytes.Clone(b)
 		return
 	}
-	z.most = bytes.TrimRight(bytes.Clone(b[:maxLimit]), "\xff") // not empty, because no score has the rank ff ff...
+	end := maxLimit
+	for b[end-1] == 0xff { // no score has the rank ff ff...
+		end--
+	}
+	if z.store.Format() == format.One {
+		end = endOfMostInFormat1(b)
+	}
+	z.most = bytes.Clone(b[:end])
 	z.most[len(z.most)-1]++
 }
 

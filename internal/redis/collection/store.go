@@ -3,6 +3,7 @@ package collection
 import (
 	"encoding/binary"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -18,6 +19,8 @@ type Store interface {
 	NewElements(key []byte) record.Elements
 	// Elements returns the elements behind a reference.
 	Elements(e record.Elements) Elements
+	// Format returns the format whose rules hold.
+	Format() format.Number
 	// Now returns the tablet's time in milliseconds since 1970.
 	Now() int64
 	// NoteExpired notes that a part of the value of key has expired at a time. The result of a read is used only after a log

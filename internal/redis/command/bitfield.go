@@ -199,6 +199,11 @@ func evalBitFieldRO(v View, args [][]byte, out []byte) []byte { return bitField(
 
 func bitField(v View, args [][]byte, readOnly bool, out []byte) []byte {
 	ops, size, problem := parseFieldOps(args[2:], v.MaxValue())
+	if problem == errBitOffset {
+		if _, _, inRedis := parseFieldOps(args[2:], redisMaxValue); inRedis != errBitOffset {
+			problem = withMaxValue(v, problem)
+		}
+	}
 	switch {
 	case problem != "":
 		return resp.AppendError(out, problem)

@@ -24,6 +24,14 @@ func bitOffset(arg []byte, limit int) (int64, bool) {
 	return n, ok && n >= 0 && n>>3 < int64(limit)
 }
 
+// badBitOffset returns the error text for an offset that bitOffset has refused.
+func badBitOffset(v View, arg []byte) string {
+	if _, ok := bitOffset(arg, redisMaxValue); ok {
+		return withMaxValue(v, errBitOffset)
+	}
+	return errBitOffset
+}
+
 // bitAt returns the bit at an offset.
 func bitAt(b []byte, offset int64) byte {
 	if offset>>3 >= int64(len(b)) {
@@ -35,7 +43,7 @@ func bitAt(b []byte, offset int64) byte {
 func evalGetBit(v View, args [][]byte, out []byte) []byte {
 	offset, ok := bitOffset(args[2], v.MaxValue())
 	if !ok {
-		return resp.AppendError(out, errBitOffset)
+		return resp.AppendError(out, badBitOffset(v, args[2]))
 	}
 	r, _, ok := stringAt(v, args[1])
 	if !ok {
@@ -47,7 +55,7 @@ func evalGetBit(v View, args [][]byte, out []byte) []byte {
 func evalSetBit(v View, args [][]byte, out []byte) []byte {
 	offset, ok := bitOffset(args[2], v.MaxValue())
 	if !ok {
-		return resp.AppendError(out, errBitOffset)
+		return resp.AppendError(out, badBitOffset(v, args[2]))
 	}
 	if len(args[3]) != 1 || args[3][0]&^1 != '0' {
 		return resp.AppendError(out, errBit)

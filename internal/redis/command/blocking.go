@@ -175,15 +175,15 @@ func Rivals(condition [][]byte) string {
 // forAll is the result of a condition if all waiting clients can have the data.
 const forAll = math.MaxInt32
 
-// WantsLastIDs reports whether XREAD asks only for entries that do not exist yet. A command that waits must know their IDs in
+// WantsLastIDs reports whether XREAD asks for entries relative to the end of a stream. A command that waits must know their IDs in
 // advance: see LastIDs.
 func WantsLastIDs(args [][]byte) bool {
 	o, problem := parseStreamRead(args)
-	return problem == "" && o.group == nil && slices.ContainsFunc(o.ids, func(id []byte) bool { return string(id) == "$" })
+	return problem == "" && o.group == nil && slices.ContainsFunc(o.ids, func(id []byte) bool { return string(id) == "$" || string(id) == "+" })
 }
 
 // LastIDs returns the internal command that completes an XREAD: it replies with the IDs of all its streams, with the last ID
-// instead of $.
+// instead of $, and the ID before the last entry instead of +.
 func LastIDs(args [][]byte) [][]byte {
 	o, _ := parseStreamRead(args)
 	return slices.Concat([][]byte{[]byte("_lastids"), strconv.AppendInt(nil, int64(len(o.keys)), 10)}, o.keys, o.ids)
@@ -210,12 +210,16 @@ func evalLastIDs(v View, args [][]byte, out []byte) []byte {
 	keys, ids := args[2:2+n], args[2+n:]
 	out = resp.AppendArray(out, len(ids))
 	for i, id := range ids {
-		if string(id) != "$" {
+		if string(id) != "$" && string(id) != "+" {
 			out = resp.AppendBulk(out, id)
 			continue
 		}
 		x, _, _ := collection.OpenStream(v, keys[i])
-		out = appendID(out, x.Last)
+		after := x.Last
+		if string(id) == "+" {
+			after = beforeLastEntry(&x)
+		}
+		out = appendID(out, after)
 	}
 	return out
 }

@@ -122,7 +122,7 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)
 	case errors.Is(err, rdb.ErrTooLarge):
-		return resp.AppendError(out, errTooLong)
+		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	case err != nil:
 		return resp.AppendError(out, errFormat)
 	}

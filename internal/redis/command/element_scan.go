@@ -27,7 +27,7 @@ const positionBits = 64 - cursorBits
 
 // beginScan parses the arguments of a scan: name, key, cursor and options. isKind and length describe the value of the key.
 // Like Redis, it ignores wrong options if there is no key. problem is the error text, or empty.
-func beginScan(args [][]byte, isKind bool, length int) (s elementScan, problem string) {
+func beginScan(v View, args [][]byte, isKind bool, length int) (s elementScan, problem string) {
 	if _, ok := parseUint(args[2]); !ok {
 		return s, errCursor
 	}
@@ -37,9 +37,43 @@ func beginScan(args [][]byte, isKind bool, length int) (s elementScan, problem s
 	if length == 0 {
 		return s, ""
 	}
-	s.options, problem = parseScan(args[2:], false)
+	words := args[2:]
+	if !lacksScanOptions(v) {
+		words, s.withoutValues, problem = cutNamesOnly(args)
+	}
+	if problem != "" {
+		return s, problem
+	}
+	s.options, problem = parseScan(words, false)
 	s.from = s.options.Cursor << positionBits
 	return s, problem
+}
+
+// cutNamesOnly returns the cursor and the options of a scan without NOVALUES and NOSCORES, and whether one of them was there.
+// problem is the error text if it is the option of another command.
+func cutNamesOnly(args [][]byte) (words [][]byte, found bool, problem string) {
+	words = append(words, args[2])
+	for rest := args[3:]; len(rest) > 0; {
+		values, scores := equalFold(rest[0], "novalues"), equalFold(rest[0], "noscores")
+		switch {
+		case values && !equalFold(args[0], "hscan"):
+			return nil, true, "ERR NOVALUES option can only be used in HSCAN"
+		case scores && !equalFold(args[0], "zscan"):
+			return nil, true, "ERR NOSCORES option can only be used in ZSCAN"
+		case values || scores:
+			found, rest = true, rest[1:]
+		default: // every other option has a value
+			n := min(2, len(rest))
+			words, rest = append(words, rest[:n]...), rest[n:]
+		}
+	}
+	return words, found, ""
+}
+
+// scansNamesOnly reports whether a scan has the option NOVALUES or NOSCORES.
+func scansNamesOnly(args [][]byte) bool {
+	_, found, _ := cutNamesOnly(args)
+	return found
 }
 
 // visit is called for each element from the position s.from on, in their order. It returns false at the end of the reply.

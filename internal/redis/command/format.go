@@ -23,3 +23,19 @@ func (s *Spec) In(f format.Number) *Spec {
 	}
 	return s
 }
+
+// ofFormat2 returns the OptionFormat of a command that has gained an option with format 2. uses reports whether args have it.
+func ofFormat2(uses func(args [][]byte) bool) func(args [][]byte) format.Number {
+	return func(args [][]byte) format.Number {
+		if uses(args) {
+			return format.Two
+		}
+		return format.One
+	}
+}
+
+// gained sets the OptionFormat of an entry of the table, and returns the entry.
+func (s *Spec) gained(options func(args [][]byte) format.Number) *Spec {
+	s.OptionFormat = options
+	return s
+}

@@ -216,7 +216,7 @@ func evalHIncrByFloat(v View, args [][]byte, out []byte) []byte {
 
 func evalHScan(v View, args [][]byte, out []byte) []byte {
 	h, ok := collection.OpenHash(v, args[1])
-	s, problem := beginScan(args, ok, h.Len())
+	s, problem := beginScan(v, args, ok, h.Len())
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

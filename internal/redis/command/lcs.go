@@ -57,7 +57,7 @@ func evalLCS(v View, args [][]byte, out []byte) []byte {
 	}
 	// The table bounds the time as well as the memory.
 	if cells := (int64(len(a.Value)) + 1) * (int64(len(b.Value)) + 1); cells*4 > int64(v.MaxValue()) {
-		return resp.AppendError(out, errLCSMemory)
+		return resp.AppendError(out, withMaxValue(v, errLCSMemory))
 	}
 	v.Spend((len(a.Value) + 1) * (len(b.Value) + 1))
 	t := newLCSTable(a.Value, b.Value)

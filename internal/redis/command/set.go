@@ -154,6 +154,35 @@ func set(v View, name string, key, value []byte, o *setOptions, out []byte) []by
 	return out
 }
 
+// evalMSetEX stores all values, or none if a key fails the condition.
+func evalMSetEX(v View, args [][]byte, out []byte) []byte {
+	n, ok := resp.ParseInt(args[1])
+	if !ok || n < 1 || n > math.MaxInt32 {
+		return resp.AppendError(out, "ERR invalid numkeys value or out of range")
+	}
+	if 2*n > int64(len(args)-2) {
+		return resp.AppendError(out, errSyntax)
+	}
+	pairs := args[2 : 2+2*n]
+	o, ok := parseSet(args[2+2*n:], false)
+	if !ok || o.get || o.ifeq {
+		return resp.AppendError(out, errSyntax)
+	}
+	if _, problem := o.expiry(v.Now(), "msetex"); problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	for i := 0; i < len(pairs) && (o.nx || o.xx); i += 2 {
+		if _, found := v.Get(pairs[i]); found != o.xx {
+			return resp.AppendInt(out, 0)
+		}
+	}
+	o.nx, o.xx = false, false
+	for i := 0; i < len(pairs); i += 2 {
+		out = set(v, "msetex", pairs[i], pairs[i+1], &o, out)[:len(out)]
+	}
+	return resp.AppendInt(out, 1)
+}
+
 func evalGetEX(v View, args [][]byte, out []byte) []byte {
 	o, ok := parseSet(args[2:], true)
 	if !ok {

@@ -183,7 +183,7 @@ func evalSRandMember(v View, args [][]byte, out []byte) []byte {
 
 func evalSScan(v View, args [][]byte, out []byte) []byte {
 	m, ok := openSet(v, args[1])
-	s, problem := beginScan(args, ok, m.Len())
+	s, problem := beginScan(v, args, ok, m.Len())
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

@@ -111,7 +111,7 @@ func (s *Spec) KeyRange(args [][]byte) (first, last, step int) {
 	case s.Count > 0:
 		if s.Count < len(args) {
 			n, _ := resp.ParseInt(args[s.Count]) // evaluation refuses a wrong number
-			last = s.First - 1 + int(min(max(n, 0), int64(len(args))))
+			last = s.First + (int(min(max(n, 0), int64(len(args))))-1)*s.Step
 		}
 	case last < 0:
 		last += len(args)

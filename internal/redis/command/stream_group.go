@@ -123,6 +123,9 @@ func evalXGroupSetID(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	last, ok := parseLastID(x, args[4])
+	if !ok && !lacksExtremeIDs(v) {
+		last, ok = extremeID(args[4])
+	}
 	if !ok {
 		return resp.AppendError(out, errStreamID)
 	}

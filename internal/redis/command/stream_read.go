@@ -89,6 +89,11 @@ func evalXRead(v View, args [][]byte, out []byte) []byte {
 		case "$":
 			after[i] = streams[i].Last
 			continue
+		case "+":
+			if !lacksExtremeIDs(v) {
+				after[i] = beforeLastEntry(&streams[i])
+				continue
+			}
 		case ">":
 			return resp.AppendError(out, "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 		}
@@ -170,7 +175,11 @@ func evalXReadGroup(v View, args [][]byte, out []byte) []byte {
 		}
 		switch string(o.ids[i]) {
 		case "$":
-			return resp.AppendError(out, "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
+			return resp.AppendError(out, meaninglessID("$"))
+		case "+":
+			if !lacksExtremeIDs(v) {
+				return resp.AppendError(out, meaninglessID("+"))
+			}
 		case ">":
 			after[i] = collection.LastStreamID
 			continue
@@ -205,6 +214,12 @@ func evalXReadGroup(v View, args [][]byte, out []byte) []byte {
 		x.Save()
 	}
 	return r.end()
+}
+
+// meaninglessID returns the error text for an ID that only XREAD takes.
+func meaninglessID(id string) string {
+	return "ERR The " + id + " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a " +
+		"proper ID, or use the > ID to get new messages. The " + id + " ID would just return an empty result set."
 }
 
 // deliver adds the entries that the group has not delivered yet, and makes them pending.

@@ -140,7 +140,7 @@ func evalAppend(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendInt(out, int64(len(args[2])))
 	}
 	if len(r.Value) > v.MaxValue()-len(args[2]) {
-		return resp.AppendError(out, errTooLong)
+		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	}
 	value := make([]byte, 0, len(r.Value)+len(args[2]))
 	value = append(append(value, r.Value...), args[2]...)
@@ -209,8 +209,11 @@ func evalSetRange(v View, args [][]byte, out []byte) []byte {
 	if len(patch) == 0 {
 		return resp.AppendInt(out, int64(len(r.Value)))
 	}
-	if offset > int64(v.MaxValue()-len(patch)) {
+	if offset > int64(redisMaxValue-len(patch)) {
 		return resp.AppendError(out, errTooLong)
+	}
+	if offset > int64(v.MaxValue()-len(patch)) {
+		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	}
 	value := make([]byte, max(len(r.Value), int(offset)+len(patch)))
 	copy(value, r.Value)

@@ -53,7 +53,7 @@ var bitmapCommands = []Spec{
 		Since: "2.6.0", Complexity: "O(N) where N is the total length of the strings.",
 		Arity: -4, Flags: Write | DenyOOM, First: 2, Last: -1, Step: 1, KeyFlags: "OW update", OtherKeyFlags: "RO access",
 		Arguments: []Argument{
-			{Name: "operation", Type: "string"},
+			{Name: "operation", Type: "oneof", Arguments: []Argument{word("AND"), word("OR"), word("XOR"), word("NOT")}},
 			{Name: "destkey", Type: "key"},
 			{Name: "key", Type: "key", KeySpec: 1, Multiple: true},
 		},

@@ -74,7 +74,8 @@ var streamCommands = []Spec{
 		Name: "xread", Summary: "Returns the entries of streams after given IDs.", Since: "5.0.0", Complexity: perEntry,
 		Arity: -4, Flags: ReadOnly | WaitsForData | MovableKeys, First: 1, Step: 1, Keyword: "streams", KeyFlags: "RO access",
 		Arguments: []Argument{readCountArg, blockArg, streamsArg}, Scope: SeveralRecords, Eval: evalXRead,
-		Blocking: &Blocking{Timeout: streamTimeout, condition: entriesOf},
+		OptionFormat: ofFormat2(readsLastEntry),
+		Blocking:     &Blocking{Timeout: streamTimeout, condition: entriesOf},
 	},
 	{
 		Name: "xreadgroup", Summary: "Returns entries of streams that no other consumer of the group gets.", Since: "5.0.0", Complexity: perEntry,
@@ -109,7 +110,7 @@ var streamCommands = []Spec{
 				evalXGroupDelConsumer, groupArg, consumerArg),
 			streamSubcommand("destroy", "Deletes a consumer group.", "5.0.0", "O(1)", 4, Write, "RW delete", evalXGroupDestroy, groupArg),
 			streamSubcommand("setid", "Changes the last delivered ID of a consumer group.", "5.0.0", constant, -5, Write, "RW update",
-				evalXGroupSetID, groupArg, groupStartArg, entriesReadArg),
+				evalXGroupSetID, groupArg, groupStartArg, entriesReadArg).gained(ofFormat2(setsExtremeID)),
 			helpFor("5.0.0"),
 		},
 	},

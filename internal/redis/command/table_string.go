@@ -1,5 +1,9 @@
 package command
 
+import (
+	"github.com/quorddb/quord/internal/base/format"
+)
+
 const (
 	constant = "O(1)"
 	perKey   = "O(N) where N is the number of keys."
@@ -82,6 +86,13 @@ var stringCommands = []Spec{
 		Since: "1.0.1", Complexity: perKey,
 		Arity: -3, Flags: Write | DenyOOM, First: 1, Last: -1, Step: 2, KeyFlags: "OW insert",
 		Arguments: []Argument{pairsArg}, Tips: tipMin, Scope: SeveralRecords, Eval: evalMSetNX,
+	},
+	{
+		Name: "msetex", Summary: "Stores strings at several keys, with one expiry and one condition.", Since: "9.1.0",
+		Complexity: perKey, Format: format.Two,
+		Arity: -4, Flags: Write | DenyOOM | MovableKeys, First: 2, Step: 2, Count: 1, KeyFlags: "OW update",
+		Arguments: []Argument{keyCountArg, pairsArg, choice("condition", word("NX"), word("XX")), lifetime("KEEPTTL")},
+		Tips:      []string{"request_policy:multi_shard", "response_policy:all_succeeded"}, Scope: SeveralRecords, Eval: evalMSetEX,
 	},
 	{
 		Name: "append", Summary: "Adds to the end of the string at a key.", Since: "2.0.0", Complexity: perByte,

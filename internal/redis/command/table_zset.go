@@ -1,5 +1,9 @@
 package command
 
+import (
+	"slices"
+)
+
 const perRank = "O(log(N)+M) where N is the number of members of the set, and M the number of members in the range."
 
 var (
@@ -110,7 +114,8 @@ var sortedSetCommands = []Spec{
 	{
 		Name: "zscan", Summary: "Goes through the members of a sorted set, some at a time.", Since: "2.8.0", Complexity: "O(COUNT)",
 		Arity: -3, Flags: ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: scanArgs, Tips: tipUnordered, Scope: OneRecord, Eval: evalZScan,
+		Arguments: slices.Concat(scanArgs, []Argument{optional(word("NOSCORES"))}), OptionFormat: ofFormat2(scansNamesOnly),
+		Tips: tipUnordered, Scope: OneRecord, Eval: evalZScan,
 	},
 	{
 		Name: "zrangestore", Summary: "Stores a range of a sorted set at another key.", Since: "6.2.0", Complexity: perRank,

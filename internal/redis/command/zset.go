@@ -318,7 +318,7 @@ func evalZRandMember(v View, args [][]byte, out []byte) []byte {
 
 func evalZScan(v View, args [][]byte, out []byte) []byte {
 	z, ok := collection.OpenSortedSet(v, args[1])
-	s, problem := beginScan(args, ok, z.Len())
+	s, problem := beginScan(v, args, ok, z.Len())
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

@@ -22,7 +22,7 @@ type rangeKind uint8
 const (
 	byRank rangeKind = iota
 	byScore
-	byMember // all members have the same score
+	byMember
 )
 
 // sortedRange is a range of a sorted set.
@@ -41,28 +41,6 @@ type sortedRange struct {
 type scoreBound struct {
 	score     float64
 	exclusive bool
-}
-
-// memberBound is a bound of members: '-', '+', '[member' or '(member'.
-type memberBound struct {
-	infinite  int // -1 or 1; 0 for a member
-	member    []byte
-	exclusive bool
-}
-
-func parseMemberBound(b []byte) (m memberBound, ok bool) {
-	if len(b) == 0 {
-		return m, false
-	}
-	switch b[0] {
-	case '-':
-		return memberBound{infinite: -1}, len(b) == 1
-	case '+':
-		return memberBound{infinite: 1}, len(b) == 1
-	case '(', '[':
-		return memberBound{member: b[1:], exclusive: b[0] == '('}, true
-	}
-	return m, false
 }
 
 // parseBounds parses the bounds according to r.kind. problem is the error text, or empty.
@@ -136,7 +114,7 @@ func (r *sortedRange) parseOptions(words [][]byte, anyKind, stores bool) (proble
 const manySkipped = 256
 
 // bounds returns the bounds of the range in a set that is not empty. from is never after to.
-func (r *sortedRange) bounds(z *collection.SortedSet) (from, to collection.Bound) {
+func (r *sortedRange) bounds(v View, z *collection.SortedSet) (from, to collection.Bound) {
 	switch r.kind {
 	case byRank:
 		first, n := clampRange(r.first, r.stop, z.Len())
@@ -153,9 +131,7 @@ func (r *sortedRange) bounds(z *collection.SortedSet) (from, to collection.Bound
 			to = collection.BeforeScore(r.high.score)
 		}
 	case byMember:
-		score := 0.0
-		z.Ascend(collection.First, collection.Last, func(_ []byte, s float64) bool { score = s; return false })
-		from, to = r.lowMember.bound(score, false), r.highest.bound(score, true)
+		from, to = r.memberBounds(v, z)
 	}
 	if bytes.Compare(from, to) > 0 {
 		to = from
@@ -163,25 +139,12 @@ func (r *sortedRange) bounds(z *collection.SortedSet) (from, to collection.Bound
 	return from, to
 }
 
-// bound returns the bound in a set whose members all have a score. upper is set for the end of a range.
-func (m *memberBound) bound(score float64, upper bool) collection.Bound {
-	switch {
-	case m.infinite < 0:
-		return collection.First
-	case m.infinite > 0:
-		return collection.Last
-	case m.exclusive == upper:
-		return collection.BeforeMember(score, m.member)
-	}
-	return collection.AfterMember(score, m.member)
-}
-
 // each calls fn for the members of the range, until fn returns false.
-func (r *sortedRange) each(z *collection.SortedSet, fn func(member []byte, score float64) bool) {
+func (r *sortedRange) each(v View, z *collection.SortedSet, fn func(member []byte, score float64) bool) {
 	if z.Len() == 0 || r.offset < 0 || r.count == 0 {
 		return
 	}
-	from, to := r.bounds(z)
+	from, to := r.bounds(v, z)
 	skip, left := min(r.offset, int64(z.Len())), r.count
 	if left < 0 {
 		left = math.MaxInt64
@@ -217,7 +180,7 @@ func (r *sortedRange) reply(v View, key, out []byte) []byte {
 	}
 	c := collect(out)
 	pair := r.withScores && v.RESP3()
-	r.each(&z, func(member []byte, score float64) bool { return c.scored(member, score, r.withScores, pair) })
+	r.each(v, &z, func(member []byte, score float64) bool { return c.scored(member, score, r.withScores, pair) })
 	return endArray(&c)
 }
 
@@ -271,7 +234,7 @@ func evalZRangeStore(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errWrongType)
 	}
 	var result scoredMembers
-	r.each(&z, result.add)
+	r.each(v, &z, result.add)
 	return result.store(v, "zrangestore", args[1], out)
 }
 
@@ -294,7 +257,7 @@ func count(v View, args [][]byte, r sortedRange, out []byte) []byte {
 	if z.Len() == 0 {
 		return resp.AppendInt(out, 0)
 	}
-	from, to := r.bounds(&z)
+	from, to := r.bounds(v, &z)
 	return resp.AppendInt(out, int64(z.Rank(to)-z.Rank(from)))
 }
 
@@ -330,7 +293,7 @@ func removeRange(v View, name string, args [][]byte, r sortedRange, out []byte) 
 	if z.Len() == 0 {
 		return resp.AppendInt(out, 0)
 	}
-	from, to := r.bounds(&z)
+	from, to := r.bounds(v, &z)
 	removed := 0
 	if z.Len() > manyMembers {
 		removed = z.Rank(to) - z.Rank(from)

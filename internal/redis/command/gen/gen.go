@@ -35,12 +35,14 @@ type Config struct {
 	Lists bool
 	// Valkey adds the commands and options of the group that Valkey 9 has and Redis 7.0 lacks.
 	Valkey bool
+	// Format2 adds the commands and options of the group that format 2 has introduced. Valkey 9.1 has them.
+	Format2 bool
 	// Databases adds SELECT, so that the sequence uses several databases.
 	Databases bool
 	// Group selects the commands of one type; see Groups. Some commands on all types, and some on strings, are among them. Empty
 	// means strings.
 	Group string
-	// Large lets the sequence begin with commands that create large collections. The other commands hardly ever do.
+	// Large lets the sequence begin with commands that create large collections. Every sequence creates some later on.
 	Large bool
 	// Only, if not empty, restricts the sequence to these commands, in lower case.
 	Only []string
@@ -76,14 +78,17 @@ func New(cfg Config) *Sequence {
 	if cfg.Valkey {
 		all = slices.Concat(all, valkeyShapes[cfg.Group])
 	}
+	if cfg.Format2 {
+		all = slices.Concat(all, format2Shapes[cfg.Group])
+	}
 	for _, shape := range all {
 		if s.wanted(shape.name) {
 			s.choices = append(s.choices, shape)
 			s.total += shape.weight
 		}
 	}
-	if cfg.Large {
-		s.first = s.largeCollections()
+	for i := 2; cfg.Large && i < cfg.Keys; i++ {
+		s.first = append(s.first, s.largeCollection(Key(cfg.Tag, i))...)
 	}
 	return s
 }
@@ -102,6 +107,9 @@ func (s *Sequence) wanted(name string) bool {
 
 // Next returns the next command.
 func (s *Sequence) Next() [][]byte {
+	if len(s.first) == 0 && len(s.cfg.Only) == 0 && s.cfg.Group != "" && s.oneIn(largeEvery) {
+		s.first = s.largeCollection(s.key())
+	}
 	if len(s.first) > 0 {
 		args := s.first[0]
 		s.first = s.first[1:]
@@ -132,7 +140,7 @@ func (s *Sequence) spoil(args [][]byte) [][]byte {
 		name = "expire"
 	}
 	switch name {
-	case "restore", "set", "setex", "psetex", "getex", "expire", "pexpire", "expireat", "pexpireat":
+	case "restore", "set", "msetex", "setex", "psetex", "getex", "expire", "pexpire", "expireat", "pexpireat":
 		if s.oneIn(2) || last == 0 {
 			return append(args, []byte("extra"))
 		}

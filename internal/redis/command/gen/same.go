@@ -2,6 +2,7 @@ package gen
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -17,6 +18,9 @@ var timed = map[string]int64{
 	"ttl": 1000, "pttl": 1, "expiretime": 1000, "pexpiretime": 1, "httl": 1000, "hpttl": 1, "hexpiretime": 1000, "hpexpiretime": 1,
 }
 
+// namedLimit matches the words that Quord adds to an error of Redis.
+var namedLimit = regexp.MustCompile(`; the limit of a string is \d+ bytes \(--max-value\)`)
+
 // Same reports whether two replies to a command are equal, except for small differences of times, and the order of elements
 // that have none.
 func Same(args [][]byte, a, b []byte) bool {
@@ -27,6 +31,11 @@ func Same(args [][]byte, a, b []byte) bool {
 		if bytes.HasPrefix(a, []byte(start)) && bytes.HasPrefix(b, []byte(start)) {
 			return true // Redis repeats a name only up to its first NUL byte
 		}
+	}
+	if namedLimit.Match(b) {
+		x, _, errX := resp.Parse(a)
+		y, _, errY := resp.Parse(b)
+		return errX == nil && errY == nil && namedLimit.ReplaceAllString(x.String(), "") == namedLimit.ReplaceAllString(y.String(), "")
 	}
 	name := lower(args[0])
 	if (name == "object" || name == "memory") && len(args) > 1 {
@@ -40,6 +49,9 @@ func Same(args [][]byte, a, b []byte) bool {
 		return none[string(a)] && none[string(b)]
 	case "get":
 		return sameString(a, b)
+	}
+	if last := lower(args[len(args)-1]); last == "novalues" || last == "noscores" {
+		name = "sscan"
 	}
 	if o, ok := orders[name]; ok {
 		return sameOrder(o, a, b)

@@ -267,7 +267,7 @@ func ifEq(s *Sequence, args [][]byte) [][]byte { return append(args, s.anyCase("
 // Commands returns the names of all data commands in the sequences, except LPUSH.
 func Commands() []string {
 	var names []string
-	all := slices.Concat(slices.Collect(maps.Values(groups))...)
+	all := slices.Concat(slices.AppendSeq(slices.Collect(maps.Values(groups)), maps.Values(format2Shapes))...)
 	for _, shape := range slices.Concat(shapes, slices.Concat(slices.Collect(maps.Values(valkeyShapes))...), all) {
 		if !slices.Contains(names, shape.name) {
 			names = append(names, shape.name)

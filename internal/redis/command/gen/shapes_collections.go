@@ -20,8 +20,11 @@ var (
 
 // element returns a field, a member or an element of a list.
 func (s *Sequence) element() []byte {
-	if s.oneIn(12) {
+	switch s.rand.IntN(24) {
+	case 0, 1:
 		return s.value()
+	case 2, 3:
+		return s.longElement()
 	}
 	return strconv.AppendInt([]byte("e"), int64(s.rand.IntN(12)), 10)
 }
@@ -138,6 +141,9 @@ var (
 		if f := s.float(); s.oneIn(12) && !bytes.Contains(f, []byte("0x")) { // servers disagree on hexadecimal numbers that are too large
 			return f
 		}
+		if s.oneIn(10) {
+			return []byte("0.1") // the bytes of this score are no UTF-8
+		}
 		return strconv.AppendFloat(nil, float64(s.rand.IntN(40)-10)/2, 'g', -1, 64)
 	})
 	scoreBound = one(func(s *Sequence) []byte {
@@ -166,9 +172,24 @@ func scored(s *Sequence, args [][]byte) [][]byte {
 	return args
 }
 
-// lexKey is the key of a sorted set whose members all have the score 0: otherwise lexicographical ranges have no defined
-// result.
+// lexKey is the key of a sorted set whose members all have the score 0, and orderedKey that of one whose scores rise with the
+// members. In other sets, lexicographical ranges have no defined result.
 var lexKey = one(func(s *Sequence) []byte { return append(Key(s.cfg.Tag, 2), "lex"...) })
+
+var orderedKey = one(func(s *Sequence) []byte { return append(Key(s.cfg.Tag, 2), "ordered"...) })
+
+// ordered appends a few members, or very many, whose scores have the order of their names.
+func ordered(s *Sequence, args [][]byte) [][]byte {
+	n := 1 + s.rand.IntN(5)
+	if s.oneIn(20) {
+		n = 2 * largeLength
+	}
+	for range n {
+		digits := strconv.Itoa(s.rand.IntN(1000))
+		args = append(args, []byte("0."+digits), []byte("e"+digits))
+	}
+	return args
+}
 
 // unscored appends one to five members with the score 0.
 func unscored(s *Sequence, args [][]byte) [][]byte {
@@ -224,6 +245,10 @@ var sortedSetShapes = []shape{
 	{"zrangestore", 2, []part{key, lexKey, lexWords}},
 	{"zadd", 5, []part{lexKey, unscored}},
 	{"zrem", 2, []part{lexKey, elements}},
+	{"zadd", 3, []part{orderedKey, ordered}},
+	{"zrange", 3, []part{orderedKey, lexWords}},
+	{"zlexcount", 1, []part{orderedKey, memberBound, memberBound}},
+	{"zremrangebylex", 1, []part{orderedKey, memberBound, memberBound}},
 	{"zrangebylex", 4, []part{lexKey, memberBound, memberBound, maybe(limit)}},
 	{"zrevrangebylex", 4, []part{lexKey, memberBound, memberBound, maybe(limit)}},
 	{"zremrangebyrank", 1, []part{key, position, position}},
@@ -270,33 +295,4 @@ func common() (list []shape) {
 		}
 	}
 	return list
-}
-
-// largeCollections returns commands that create collections of more elements than fit in a record (package collection).
-func (s *Sequence) largeCollections() (commands [][][]byte) {
-	const many = 150
-	name := map[string]string{"hash": "hset", "list": "rpush", "set": "sadd", "sorted-set": "zadd", "stream": "xadd"}[s.cfg.Group]
-	if name == "" {
-		return nil
-	}
-	for i := 2; i < s.cfg.Keys; i++ {
-		args := [][]byte{[]byte(name), Key(s.cfg.Tag, i)}
-		if name == "xadd" {
-			args = append(args, []byte("*"))
-		}
-		for j := range many {
-			number := strconv.AppendInt(nil, int64(j), 10)
-			e := append([]byte("e"), number...)
-			switch name {
-			case "hset", "xadd":
-				args = append(args, e, bytes.Repeat(number, 10))
-			case "zadd":
-				args = append(args, number, e)
-			default:
-				args = append(args, e)
-			}
-		}
-		commands = append(commands, args)
-	}
-	return commands
 }

@@ -4,9 +4,9 @@ package manual
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -67,12 +67,12 @@ func Page() string {
 			}
 		}
 	}
-	b.WriteString("\n## Missing\n| commands of Redis 7.0 | reason |\n|---|---|\n")
+	b.WriteString("\n## Missing\n| commands of Valkey 9.1 | reason |\n|---|---|\n")
 	for _, m := range missing {
-		names := strings.Fields(strings.ToUpper(strings.ReplaceAll(m.commands, "|", "_")))
-		slices.Sort(names)
-		fmt.Fprintf(&b, "| %s | %s |\n", strings.ReplaceAll(strings.Join(names, ", "), "_", " "), m.reason)
+		fmt.Fprintf(&b, "| %s | %s |\n", shown(strings.Fields(m.commands)), m.reason)
 	}
+	writeMissingOptions(&b)
+	writeMissingInScripts(&b)
 	return b.String()
 }
 
@@ -80,6 +80,9 @@ func writeRow(b *strings.Builder, s *command.Spec) {
 	notes := differences[s.FullName()]
 	if s.ReplacedBy != "" {
 		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
+	}
+	if s.Format > format.One && s.Eval != nil {
+		notes = strings.TrimSpace(fmt.Sprintf("Needs format %d. %s", s.Format, notes))
 	}
 	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
 	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, s.Summary, strings.TrimSuffix(s.Complexity, "."), notes)

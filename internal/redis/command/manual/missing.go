@@ -2,7 +2,7 @@ package manual
 
 import "strings"
 
-// missing lists commands of Redis 7.0 that Quord lacks, by reason.
+// missing lists commands of Valkey 9.1 that Quord lacks, by reason.
 var missing = []struct{ reason, commands string }{
 	{
 		"Replicas follow the leader by Raft; nobody configures them.",
@@ -12,13 +12,19 @@ var missing = []struct{ reason, commands string }{
 		"`quord serve --join`, `quord leave` and `quord remove` change the members, and the slots are distributed by themselves.",
 		"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports cluster|delslots cluster|delslotsrange " +
 			"cluster|failover cluster|flushslots cluster|forget cluster|links cluster|meet cluster|replicate cluster|reset " +
-			"cluster|saveconfig cluster|set-config-epoch cluster|setslot",
+			"cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|cancelslotmigrations cluster|flushslot " +
+			"cluster|getslotmigrations cluster|migrateslots cluster|syncslots",
 	},
 	{"Only a resharding of Redis Cluster needs them.", "cluster|countkeysinslot cluster|getkeysinslot restore-asking"},
 	{"MIGRATE at a Redis server moves keys to Quord. Keys never have to be moved between nodes of a cluster.", "migrate"},
 	{"There is one user, `default`.", "acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|log acl|save acl|setuser"},
 	{"There are no modules.", "module|load module|loadex module|unload"},
 	{"They examine the inside of a Redis process.", "debug pfdebug pfselftest"},
+	{"SCAN on `--addr` covers the whole cluster.", "clusterscan"},
+	{"`quord ring` shows the load of each tablet.", "cluster|slot-stats"},
+	{"SLOWLOG has the slow commands; large ones are not recorded.", "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset"},
+	{"Keys also expire during an import.", "client|import-source"},
+	{"Not built yet.", "client|capa cluster|myshardid script|show waitaof"},
 	{"SIGTERM stops a node.", "shutdown"},
 }
 

@@ -1,0 +1,18 @@
+package command
+
+import "github.com/quorddb/quord/internal/base/format"
+
+// This file holds the behaviour of format 1 that later formats have changed. It must stay exactly as it is. The commands that
+// format 1 lacks have a Format in the command table.
+
+// lacksScanOptions reports whether NOVALUES and NOSCORES are syntax errors.
+func lacksScanOptions(v View) bool { return v.Format() == format.One }
+
+// lacksExtremeIDs reports whether + is an invalid ID for XREAD and XREADGROUP, and - and + for XGROUP SETID.
+func lacksExtremeIDs(v View) bool { return v.Format() == format.One }
+
+// assumesEqualScores reports whether a range of members is looked for among those with the lowest score only.
+func assumesEqualScores(v View) bool { return v.Format() == format.One }
+
+// hidesMaxValue reports whether the error for a string that would be too long does not name the limit.
+func hidesMaxValue(v View) bool { return v.Format() == format.One }

@@ -1,0 +1,72 @@
+package command_test
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+)
+
+// A node that proposes a command of a later format loses the write at the replicas of the older version.
+func TestTheTableKnowsWhatNeedsFormat2(t *testing.T) {
+	for line, want := range map[string]format.Number{
+		"set k v": 1, "msetex 1 k v": 2, "hscan h 0": 1, "hscan h 0 count 5 NOVALUES": 2, "hscan h 0 match novalues": 1, "hscan": 1,
+		"zscan z 0 noscores": 2, "xread streams + 0": 1, "xread streams a b 0 +": 2, "xgroup setid s g -": 2, "xgroup setid s g 0": 1,
+		"xgroup setid s": 1,
+	} {
+		args := split(t, line)
+		if got := command.Resolve(args).Needs(args); got != want {
+			t.Errorf("%s needs format %d, want %d", line, got, want)
+		}
+		exec := transaction(t, split(t, "; ping ; "+line))
+		if got := command.Resolve(exec).Needs(exec); got != want {
+			t.Errorf("a transaction with %s needs format %d, want %d", line, got, want)
+		}
+	}
+}
+
+// Whatever needs format 2 is an error without effect in format 1.
+func TestFormat1LacksWhatNeedsFormat2(t *testing.T) {
+	later := 0
+	for _, group := range allGroups {
+		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true})
+		view := &memview.View{Time: 1_000_000, Max: 4096, Rules: format.One}
+		for range 1000 {
+			args, changes := commands.Next(), view.Changes
+			reply := run(view, args)
+			if s := command.Resolve(args); s == nil || s.Needs(args) == format.One {
+				continue
+			}
+			later++
+			if _, found := view.Get(args[1]); view.Changes != changes || reply[0] != '-' && found {
+				t.Fatalf("%s in format 1: %.100q", gen.Format(args), reply)
+			}
+		}
+	}
+	if later < 50 {
+		t.Errorf("%d commands needed format 2: the test checks too little", later)
+	}
+}
+
+// The upper bound of a large sorted set is cut to 64 bytes, whatever they are.
+func TestTheTopMemberAboveALongBinaryOneIsRemoved(t *testing.T) {
+	for _, b := range []byte{0x80, 0xff} {
+		view := &memview.View{}
+		for i := range 200 {
+			run(view, split(t, fmt.Sprintf("zadd z %d m%d", -1-i, i)))
+		}
+		long := bytes.Repeat([]byte{b}, 60)
+		run(view, append(split(t, "zadd z 1 top 0.1"), long))
+		if got := run(view, split(t, "zrem z top")); got != ":1\r\n" {
+			t.Errorf("ZREM: %q", got)
+		}
+		if got := run(view, split(t, "zrange z -1 -1")); !strings.Contains(got, string(long)) {
+			t.Errorf("the top member is %q, want %q", got, long)
+		}
+	}
+}

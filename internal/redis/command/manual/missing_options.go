@@ -1,0 +1,62 @@
+package manual
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// missingOptions lists options of Valkey 9.1 that Quord lacks.
+var missingOptions = []struct{ commands, options, reason string }{
+	{"geosearch geosearchstore", "BYPOLYGON", "Not built yet. Search BYBOX around the polygon, and filter WITHCOORD in the program."},
+	{"client|kill client|list", "CAPA DB FLAGS IDLE IP LIB-NAME LIB-VER MAXAGE NAME NO YES NOT-ADDR NOT-CAPA NOT-DB NOT-FLAGS NOT-ID NOT-IP NOT-LADDR " +
+		"NOT-LIB-NAME NOT-LIB-VER NOT-NAME NOT-TYPE NOT-USER", "Not built yet. Filter the reply of CLIENT LIST, and use ID."},
+	{"client|list", "ADDR LADDR SKIPME USER", "Not built yet."},
+	{"client|kill", "PRIMARY SLAVE", "No client is a primary or a replica."},
+	{"bgsave", "CANCEL", "BGSAVE starts nothing."},
+}
+
+// MissingOption reports whether doc/commands.md gives a reason why a command lacks an option of Valkey.
+func MissingOption(name, option string) bool {
+	for _, m := range missingOptions {
+		if slices.Contains(strings.Fields(m.commands), name) && slices.Contains(strings.Fields(m.options), option) {
+			return true
+		}
+	}
+	return false
+}
+
+func writeMissingOptions(b *strings.Builder) {
+	b.WriteString("\n| commands | missing options | reason |\n|---|---|---|\n")
+	for _, m := range missingOptions {
+		fmt.Fprintf(b, "| %s | %s | %s |\n", shown(strings.Fields(m.commands)), shown(strings.Fields(m.options)), m.reason)
+	}
+}
+
+// writeMissingInScripts lists the commands that Valkey allows in scripts, and that a tablet cannot evaluate.
+func writeMissingInScripts(b *strings.Builder) {
+	var names []string
+	lacks := func(s *command.Spec) bool { return s.Flags&command.NoScript == 0 && s.Eval == nil && s.Inside == nil }
+	for _, s := range command.List() {
+		switch {
+		case s.Group == "module":
+		case len(s.Subcommands) == 0 && lacks(s), len(s.Subcommands) > 0 && !slices.ContainsFunc(s.Subcommands, func(sub *command.Spec) bool { return !lacks(sub) }):
+			names = append(names, s.Name)
+		default:
+			for _, sub := range s.Subcommands {
+				if lacks(sub) {
+					names = append(names, sub.FullName())
+				}
+			}
+		}
+	}
+	b.WriteString("\n### Missing in scripts\nEvery replica executes a script, and must get the same result. So a script cannot call the commands that answer\n" +
+		"from the state of one node, or that ask several tablets:\n\n" + shown(names) + ".\n")
+}
+
+// shown returns a list of names as the page shows them.
+func shown(names []string) string {
+	return strings.ToUpper(strings.ReplaceAll(strings.Join(slices.Sorted(slices.Values(names)), ", "), "|", " "))
+}
