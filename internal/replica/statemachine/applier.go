@@ -71,7 +71,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	*m = ApplyContext{
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
 		Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
-		Removed: s.Removed, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
+		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
 		// After damage in an earlier entry, this entry must have no effect either.
 		OnlyReplica: onlyReplica && a.tx.err == nil,
 	}
@@ -105,6 +105,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	case Dismissal, CrossSlot:
 	}
 	s.Databases, s.Sizes, s.upper, s.Removed, s.Collections = m.Databases, m.Sizes, m.upper, m.Removed, m.Collections
+	s.Swaps = m.Swaps
 	if m.CrossSlot || e.Kind == CrossSlot {
 		s.CrossSlot = s.Time
 	}

@@ -24,3 +24,7 @@ func checkEntry(f format.Number, e *Entry) error {
 	}
 	return CheckKnown(e.Commands)
 }
+
+// recordsSwaps reports whether SWAPDB changes the versions of the keys in its databases. In format 1 they keep those of their
+// latest writes.
+func recordsSwaps(f format.Number) bool { return f > format.One }

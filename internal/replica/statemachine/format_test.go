@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -132,6 +133,44 @@ func TestAnInternalErrorNamesItsCauseOnlyInFormat1(t *testing.T) {
 		}
 		if named := strings.Contains(string(r.Replies[0]), "runtime error"); named != (n == format.One) {
 			t.Errorf("format %d: %q", n, r.Replies[0])
+		}
+	}
+}
+
+// A transaction that misses an exchange of databases overwrites a value that it has never read.
+func TestWatchNoticesAnExchangeOfKeysFromOneEntry(t *testing.T) {
+	for swaps, aborts := range map[string]bool{"0 1": true, "0 1,0 1": true, "1 2": false, "0 0": false} {
+		f := newFormatTablet()
+		f.raise(t, format.Two)
+		must := func(commands ...request.Command) string {
+			r, err := f.apply(Write, commands...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(r.Replies[0])
+		}
+		other := commandOf("set k other")
+		other.Database = 1
+		must(commandOf("set k own"), other)
+		watch := command.Transaction{Watched: []command.WatchedKey{{Key: []byte("k"), Version: f.index}}}
+		for pair := range strings.SplitSeq(swaps, ",") {
+			swap := command.Transaction{Commands: []command.TransactionCommand{{Args: commandOf("swapdb " + pair).Args}}}
+			must(request.NewCommand(swap.Encode(true)...))
+		}
+		if got := must(request.NewCommand(watch.Encode(true)...)); (got == "*-1\r\n") != aborts {
+			t.Errorf("EXEC after SWAPDB %s: %q", swaps, got)
+		}
+
+		var stored State
+		r := codec.NewReader(f.state.AppendPartition(nil))
+		stored.DecodePartition(&r)
+		read := ReadContext{State: f.store, Databases: f.state.Databases, Sizes: &f.state.Sizes, Removed: f.state.Removed, Swaps: stored.Swaps}
+		replies, _ := NewData(slot.All).Read(&read, []request.Command{commandOf("_versions k")}, nil)
+		if _, err := fmt.Sscanf(string(replies[0]), "*1\r\n:%d", &watch.Watched[0].Version); err != nil || !r.Done() {
+			t.Fatalf("%q: %v", replies, err)
+		}
+		if got := must(request.NewCommand(watch.Encode(true)...)); got != "*0\r\n" {
+			t.Errorf("EXEC with a WATCH after SWAPDB %s: %q", swaps, got)
 		}
 	}
 }

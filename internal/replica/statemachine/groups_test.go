@@ -33,6 +33,7 @@ func (p *part) restart() {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	state.raised, state.Swaps = p.state.raised, p.state.Swaps // the head has them in the partition
 	p.state = state
 	p.resume()
 }

@@ -54,8 +54,9 @@ type ApplyContext struct {
 	upper       upperCount
 	kept        []KeptSlot   // that of State, changed in place
 	keptChanges []keptChange // of this entry
-	// Removed and Collections are those of State.
+	// Removed, Swaps and Collections are those of State.
 	Removed     uint64
+	Swaps       *Swaps
 	Collections uint64
 	// Expiries tells when keys expire; it may be nil. The effect of the entry must not depend on it.
 	Expiries *ExpirySchedule
@@ -109,17 +110,19 @@ type savepoint struct {
 	kept      int // number of keptChanges
 
 	removed     uint64
+	swaps       *Swaps
 	collections uint64
 	events      int
 }
 
 func (m *ApplyContext) savepoint() savepoint {
-	return savepoint{m.Tx.mark(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Collections, len(m.Events)}
+	return savepoint{m.Tx.mark(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Swaps, m.Collections, len(m.Events)}
 }
 
 func (m *ApplyContext) rollback(p savepoint) {
 	m.Tx.rollback(p.changes)
 	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
+	m.Swaps = p.swaps
 	m.rollbackKept(p.kept)
 	m.Events = m.Events[:p.events]
 }
@@ -143,6 +146,8 @@ type ReadContext struct {
 	Lookups *Lookups
 	// Removed is State.Removed. It is unknown if Sizes is nil.
 	Removed uint64
+	// Swaps is State.Swaps.
+	Swaps *Swaps
 	// StaleVersion is set by Read if a later write has changed the state behind a kv.View, and NeedsSizes if a command needs Sizes and
 	// they are unknown. The replies are then invalid.
 	StaleVersion, NeedsSizes bool

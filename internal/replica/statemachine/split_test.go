@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -28,7 +29,7 @@ type part struct {
 }
 
 func newPart(t rapid.TB) *part {
-	p := &part{t: t, store: memstore.New(), state: &State{Time: someTime}, machine: NewData(slot.All)}
+	p := &part{t: t, store: memstore.New(), state: &State{Time: someTime, raised: format.Newest}, machine: NewData(slot.All)}
 	p.resume()
 	return p
 }

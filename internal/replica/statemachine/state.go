@@ -26,6 +26,8 @@ type State struct {
 	// Removed is the log index of the latest entry that deleted all keys of a database, or exchanged two. It is a lower bound
 	// for the versions of keys that do not exist; see record.Deletion.
 	Removed uint64 `split:"copy"`
+	// Swaps is nil in format 1.
+	Swaps *Swaps `split:"copy"`
 	// Collections is the number of the newest collection with elements, see record.Elements.
 	Collections uint64 `split:"copy"`
 	// Changes is a checksum of all changes that the tablet's entries have made while it had several replicas. Those that have
@@ -85,7 +87,8 @@ func (s *State) Layout() *slot.Layout { return s.layout }
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, the format unless it is 1. Numbers are uvarint.
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format and the Swaps.
+// Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
@@ -93,7 +96,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	}
 	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
-		dst = binary.AppendUvarint(dst, uint64(s.raised))
+		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
 	}
 	return dst
 }
@@ -112,6 +115,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 		if s.raised <= format.One {
 			r.Fail()
 		}
+		s.Swaps = decodeSwaps(r)
 	}
 	if max(first, end, middle) > slot.Count || cleared >= 1<<record.Databases {
 		r.Fail()

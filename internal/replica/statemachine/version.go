@@ -30,7 +30,7 @@ func (v *writeView) Version(key []byte) uint64 {
 	case found && r.Expired(v.now):
 		return math.MaxUint64 // it has changed since every WATCH, which sees no expired key
 	case found:
-		return r.Version
+		return max(r.Version, v.m.Swaps.at(v.selected))
 	}
 	stored := record.AppendDeletion(nil, v.key)
 	b := v.m.Tx.Get(stored)
@@ -48,7 +48,7 @@ func (v *writeView) Version(key []byte) uint64 {
 func (v *readView) Version(key []byte) uint64 {
 	r, found := v.Get(key)
 	if found {
-		return r.Version
+		return max(r.Version, v.r.Swaps.at(v.selected))
 	}
 	if v.r.Sizes == nil { // the version of an absent key needs State.Removed
 		v.fail(errNoSizes)

@@ -54,7 +54,7 @@ func TestVersionsChangeWithTheirKeys(t *testing.T) {
 				changes[k]++
 			}
 			p.flush()
-			r := ReadContext{State: p.store, Time: now, Sizes: &p.state.Sizes, Removed: p.state.Removed}
+			r := ReadContext{State: p.store, Time: now, Sizes: &p.state.Sizes, Removed: p.state.Removed, Swaps: p.state.Swaps}
 			replies, expired := p.machine.Read(&r, []request.Command{words("_versions", k)}, nil)
 			if len(expired) > 0 { // the leader deletes the keys before it replies
 				p.apply(Entry{Kind: Expiry, Time: now, Commands: expired})

@@ -213,6 +213,9 @@ func (v *writeView) Clear() {
 // Swap implements command.View.
 func (v *writeView) Swap(a, b uint8) {
 	v.m.Databases, v.m.Removed = v.m.Databases.swap(a, b), v.m.Index
+	if a != b && recordsSwaps(v.Format()) {
+		v.m.Swaps = v.m.Swaps.with(a, b, v.m.Index)
+	}
 	v.m.noteChange(Change{Database: a, Grown: true})
 	v.m.noteChange(Change{Database: b, Grown: true})
 	v.Select(v.selected)
@@ -220,7 +223,7 @@ func (v *writeView) Swap(a, b uint8) {
 
 // Savepoint implements command.View.
 func (v *writeView) Savepoint() (undo func()) {
-	if v.m.Tx.mark() == v.start.changes && v.m.Databases == v.start.databases && len(v.emitted) == 0 {
+	if v.m.Tx.mark() == v.start.changes && v.m.Databases == v.start.databases && v.m.Swaps == v.start.swaps && len(v.emitted) == 0 {
 		return v.undoCommand // costs less than another savepoint
 	}
 	before, written, emitted := v.m.savepoint(), v.written, len(v.emitted)

@@ -201,6 +201,9 @@ func (g *Group) Applied() uint64 { return g.head.applied.Index }
 // Databases returns how the databases of clients are mapped to those of stored keys.
 func (g *Group) Databases() statemachine.DatabaseOrder { return g.head.state.Databases }
 
+// Swaps returns when the databases were last exchanged.
+func (g *Group) Swaps() *statemachine.Swaps { return g.head.state.Swaps }
+
 // Keys returns how many keys the tablet holds.
 func (g *Group) Keys() int64 { return g.head.state.Keys.Total() }
 

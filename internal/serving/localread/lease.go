@@ -29,6 +29,8 @@ type Tablet struct {
 	recorded atomic.Int64
 	// databases is the statemachine.DatabaseOrder of the state.
 	databases atomic.Int64
+	// swaps is the Swaps of the group.
+	swaps atomic.Pointer[statemachine.Swaps]
 	// crossSlot is the CrossSlot of the group.
 	crossSlot atomic.Int64
 	// majority is the least number of replicas that are a majority.
@@ -72,6 +74,9 @@ func (l *Tablet) Publish(g *tablet.Group, now time.Duration) {
 		until = 0
 	}
 	replace(&l.databases, int64(g.Databases()))
+	if l.swaps.Load() != g.Swaps() {
+		l.swaps.Store(g.Swaps())
+	}
 	replace(&l.crossSlot, g.CrossSlot())
 	replace(&l.majority, int64(g.Descriptor().LeastMajority()))
 	replace(&l.offset, g.Micros(now)-now.Microseconds())

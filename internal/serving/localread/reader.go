@@ -122,7 +122,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	g := l.lease
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
-		Databases: statemachine.DatabaseOrder(g.databases.Load()), Lend: true,
+		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
 		Lookups: g.lookups,
 		Seed:    uint64(l.at) ^ l.count<<40,
 	}
