@@ -1,6 +1,8 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -10,38 +12,52 @@ import (
 type SlotOwner struct {
 	Slots slot.Range
 	Node  ident.NodeID
+	// Leads is set if Node is known to lead the tablets.
+	Leads bool
 }
 
 // SlotOwners returns an owner for every slot, in the order of the slots: the leader of the tablet as far as this node knows, or
 // else the node that the placement prefers. Owners are live and have an address for cluster-aware clients; if there is no such
 // replica, this node is the owner. A wrong owner costs time only, because every node serves every key.
-func (c *Core) SlotOwners() (owners []SlotOwner) {
+//
+// follows has the other nodes of this kind that the placement gives a tablet, each with the owner of its first one.
+func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.NodeID) {
 	reg := c.members.Registry()
 	if reg == nil {
-		return nil
+		return nil, nil
 	}
 	c.updatePlacement()
+	follows = map[ident.NodeID]ident.NodeID{}
 	for _, p := range c.tablets {
 		leader, _ := c.router.Leader(p.id)
 		candidates := []ident.NodeID{leader}
 		if c.balance.placement != nil {
 			candidates = c.balance.placement.AppendTargets(candidates, p.id)
 		}
+		candidates = slices.DeleteFunc(candidates, func(id ident.NodeID) bool {
+			m, known := reg.Member(id)
+			return !known || !c.servesClusterClients(&m)
+		})
 		owner := c.self
+		if len(candidates) > 0 {
+			owner = candidates[0]
+		}
 		for _, id := range candidates {
-			if m, known := reg.Member(id); known && c.servesClusterClients(&m) {
-				owner = id
-				break
+			if _, found := follows[id]; !found {
+				follows[id] = owner
 			}
 		}
 		slots := c.Slots().Range(p.id)
-		if n := len(owners); n > 0 && owners[n-1].Node == owner {
+		if n := len(owners); n > 0 && owners[n-1].Node == owner && owners[n-1].Leads == (owner == leader) {
 			owners[n-1].Slots.End = slots.End
 			continue
 		}
-		owners = append(owners, SlotOwner{slots, owner})
+		owners = append(owners, SlotOwner{slots, owner, owner == leader})
 	}
-	return owners
+	for _, o := range owners {
+		delete(follows, o.Node)
+	}
+	return owners, follows
 }
 
 // servesClusterClients reports whether cluster-aware clients can be sent to a member.

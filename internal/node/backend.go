@@ -63,8 +63,12 @@ func (b *backend) Topology() (t topology.Topology) {
 			_, peerPort := hostAndPort(m.Addresses.Peer)
 			t.Nodes[i] = topology.Node{ID: m.ID.String(), Host: host, Port: port, PeerPort: peerPort, Up: c.Membership().Live(m.ID)}
 		}
-		for _, o := range c.SlotOwners() {
-			t.Slots = append(t.Slots, topology.OwnedSlots{Range: o.Slots, Node: at[o.Node]})
+		owners, follows := c.SlotOwners()
+		for _, o := range owners {
+			t.Slots = append(t.Slots, topology.OwnedSlots{Range: o.Slots, Node: at[o.Node], Leads: o.Leads})
+		}
+		for replica, master := range follows {
+			t.Nodes[at[replica]].Master = master.String()
 		}
 	})
 	return t

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -52,6 +53,38 @@ func TestClusterClients(t *testing.T) {
 		t.Logf("%s: %d keys, %d failures", name, r.Keys, r.Failures)
 		if r.Keys < 100 || len(r.Wrong) > 0 {
 			t.Errorf("%s: %d keys, wrong: %.10q", name, r.Keys, r.Wrong)
+		}
+	}
+}
+
+// With one tablet, CLUSTER SLOTS has one master. A client that was given only its address finds the next one by the replicas.
+// When the old leader takes the lead back, no client runs out of redirections.
+func TestClusterClientsFollowTheOnlyLeader(t *testing.T) {
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
+	ctx := within(t, time.Minute, "finding the next leader")
+	leader := leaderOf(ctx, t, c, "k")
+	conn := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{leader.ClusterAddr}})
+	defer conn.Close()
+	must(t, conn.Set(ctx, "k", 1, 0).Err())
+	must(t, leader.Kill())
+	var err error
+	until(ctx, t, func() bool { err = conn.Set(ctx, "k", 2, 0).Err(); return err == nil }, func() string { return fmt.Sprint(err) })
+	if size, err := conn.DBSize(ctx).Result(); err != nil || size != 1 {
+		t.Errorf("DBSIZE is %d, %v; want 1", size, err)
+	}
+
+	other := c.Running()[0]
+	must(t, leader.Start())
+	for back := false; !back; {
+		l, err := c.Lookup(ctx, other, "k")
+		must(t, err)
+		back = l.Leader != nil && l.Leader.Addr == leader.Addr
+		for range 5 {
+			fresh := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{other.ClusterAddr}}) // each connection gets a MOVED of its own
+			if err := fresh.Get(ctx, "k").Err(); err != nil && strings.HasPrefix(err.Error(), "MOVED") {
+				t.Errorf("the client has given up: %v", err)
+			}
+			fresh.Close()
 		}
 	}
 }

@@ -11,7 +11,7 @@ func clusterOnly(describe func(t *topology.Topology, out []byte) []byte) handler
 		if !c.clusterAware {
 			return c.clusterDisabled(out)
 		}
-		return describe(c.srv.topology(), out)
+		return describe(c.srv.topology(topologyAge), out)
 	}
 }
 

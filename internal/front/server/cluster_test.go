@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -124,7 +126,7 @@ func TestRedirectionIsRare(t *testing.T) {
 	node := newFakeNode(t, 2)
 	node.topology = &topology.Topology{
 		Nodes: []topology.Node{{ID: "self", Host: "10.0.0.1", Port: 1, Up: true}, {ID: "other", Host: "::1", Port: 6, Up: true}},
-		Slots: []topology.OwnedSlots{{Range: node.slots.At(0), Node: 0}, {Range: node.slots.At(1), Node: 1}},
+		Slots: []topology.OwnedSlots{{Range: node.slots.At(0), Node: 0}, {Range: node.slots.At(1), Node: 1, Leads: true}},
 	}
 	s := newClusterServer(t, node)
 	c := s.dial()
@@ -162,4 +164,68 @@ func TestClusterCommands(t *testing.T) {
 	ordinary := newClient(t, impatient{mustDial(t, s.addr)})
 	ordinary.wantPrefix("(error) ERR This instance has cluster support disabled", "CLUSTER", "SLOTS")
 	ordinary.wantPrefix("(error) ERR This instance has cluster support disabled", "ASKING")
+}
+
+// withReplicas returns the topology of a replica: another node leads all slots, and a third one is its replica too.
+func withReplicas() *topology.Topology {
+	return &topology.Topology{
+		Nodes: []topology.Node{
+			{ID: "c", Host: "h", Port: 3, PeerPort: 13, Up: true, Master: "a"},
+			{ID: "a", Host: "h", Port: 1, PeerPort: 11, Up: true},
+			{ID: "b", Host: "h", Port: 2, PeerPort: 12, Up: true, Master: "a"},
+		},
+		Slots: []topology.OwnedSlots{{Range: slot.All, Node: 1, Leads: true}},
+	}
+}
+
+// A client that knows only the master cannot find the next one.
+func TestReplicasAreNamed(t *testing.T) {
+	node := newFakeNode(t, 1)
+	node.topology = withReplicas()
+	c := newClusterServer(t, node).dial()
+	c.want(`[[(integer) 0 (integer) 16383 ["h" (integer) 1 "a" []] ["h" (integer) 2 "b" []] ["h" (integer) 3 "c" []]]]`, "CLUSTER", "SLOTS")
+	c.want(strconv.Quote("c h:3@13 myself,slave a 0 0 1 connected\na h:1@11 master - 0 0 1 connected 0-16383\nb h:2@12 slave a 0 0 1 connected\n"),
+		"CLUSTER", "NODES")
+	member := func(id string, port int, role string) string {
+		return fmt.Sprintf(`["id" %q "port" (integer) %d "ip" "h" "endpoint" "h" "role" %q "replication-offset" (integer) 0 "health" "online"]`, id, port, role)
+	}
+	c.want(`[["slots" [(integer) 0 (integer) 16383] "nodes" [`+member("a", 1, "master")+" "+member("b", 2, "replica")+" "+member("c", 3, "replica")+"]]]",
+		"CLUSTER", "SHARDS")
+}
+
+// A replica answers for its master, as in Redis. So a client that still takes it for the master misses no key.
+func TestAReplicaReadsForItsMaster(t *testing.T) {
+	node := newFakeNode(t, 1)
+	node.topology = withReplicas()
+	s := newClusterServer(t, node)
+	newClient(t, impatient{mustDial(t, s.addr)}).want(`"OK"`, "SET", "foo", "1")
+	c := s.dial()
+	c.want("(integer) 1", "DBSIZE")
+	c.want(`["foo"]`, "KEYS", "*")
+	s.dial().want("(error) MOVED 12182 h:1", "GET", "foo")
+	c.want(`"OK"`, "READONLY")
+	c.want(`"1"`, "GET", "foo")
+	c.want("(error) MOVED 12182 h:1", "SET", "foo", "2")
+}
+
+// When the lead changes, the cached topologies of two nodes may name each other. No time passes in this test.
+func TestOnlyPresentKnowledgeRedirects(t *testing.T) {
+	node := newFakeNode(t, 1)
+	s := newClusterServer(t, node)
+	become := func(owner int, leads bool) {
+		next := withReplicas()
+		next.Slots[0].Node, next.Slots[0].Leads = owner, leads
+		node.topology = next
+	}
+	become(1, true)
+	first := s.dial()
+	first.want("(error) MOVED 12182 h:1", "SET", "foo", "1")
+	become(0, true)
+	s.dial().want(`"OK"`, "SET", "foo", "1")
+	become(2, true)
+	first.want("(error) MOVED 12182 h:2", "SET", "foo", "1")
+	become(1, false) // during an election
+	first.want(`"OK"`, "SET", "foo", "1")
+	become(0, true)
+	first.want(`"OK"`, "SET", "foo", "1")
 }

@@ -10,9 +10,6 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// The commands of Redis Cluster show every node as a master without replicas. A client that has lost the connection to a node asks
-// another one, and finds the new owners of the slots.
-
 // Addr returns host:port as Redis writes it, without brackets around an IPv6 address.
 func (n *Node) Addr() string { return n.Host + ":" + strconv.Itoa(n.Port) }
 
@@ -31,75 +28,129 @@ func (t *Topology) AppendInfo(out []byte) []byte {
 		"total_cluster_links_buffer_limit_exceeded:0\r\n", slot.Count, len(t.Nodes), len(serving)))
 }
 
+// AppendShardID appends the reply to CLUSTER MYSHARDID. A shard has the ID of its master.
+func (t *Topology) AppendShardID(out []byte) []byte { return resp.AppendBulk(out, t.Shard()) }
+
 // AppendSlots appends the reply to CLUSTER SLOTS.
 func (t *Topology) AppendSlots(out []byte) []byte {
+	texts := make([][]byte, len(t.Nodes)) // of each master and its replicas
+	counts := make([]int, len(t.Nodes))
 	out = resp.AppendArray(out, len(t.Slots))
 	for _, s := range t.Slots {
-		n := &t.Nodes[s.Node]
-		out = resp.AppendArray(out, 3)
+		if texts[s.Node] == nil {
+			for _, n := range t.shardOf(s.Node) {
+				text := resp.AppendInt(resp.AppendBulk(resp.AppendArray(texts[s.Node], 4), n.Host), int64(n.Port))
+				texts[s.Node] = resp.AppendArray(resp.AppendBulk(text, n.ID), 0)
+				counts[s.Node]++
+			}
+		}
+		out = resp.AppendArray(out, 2+counts[s.Node])
 		out = resp.AppendInt(resp.AppendInt(out, int64(s.First)), int64(s.Last()))
-		out = resp.AppendArray(out, 4)
-		out = resp.AppendInt(resp.AppendBulk(out, n.Host), int64(n.Port))
-		out = resp.AppendArray(resp.AppendBulk(out, n.ID), 0)
+		out = append(out, texts[s.Node]...)
 	}
 	return out
 }
 
-// AppendShards appends the reply to CLUSTER SHARDS: one shard for each node.
-func (t *Topology) AppendShards(out []byte) []byte {
-	out = resp.AppendArray(out, len(t.Nodes))
-	for i := range t.Nodes {
-		n := &t.Nodes[i]
-		var owned []OwnedSlots
-		for _, s := range t.Slots {
-			if s.Node == i {
-				owned = append(owned, s)
-			}
+// shardOf returns the master at a position, followed by its replicas.
+func (t *Topology) shardOf(master int) []Node {
+	return append([]Node{t.Nodes[master]}, t.replicasOf(t.Nodes[master].ID)...)
+}
+
+// slotsOf returns the slots of the node at a position.
+func (t *Topology) slotsOf(node int) (owned []slot.Range) {
+	for _, s := range t.Slots {
+		if s.Node == node {
+			owned = append(owned, s.Range)
 		}
+	}
+	return owned
+}
+
+// AppendShards appends the reply to CLUSTER SHARDS: one shard for each master.
+func (t *Topology) AppendShards(out []byte) []byte {
+	out = resp.AppendArray(out, len(t.replicasOf("")))
+	for i, master := range t.Nodes {
+		if master.Master != "" {
+			continue
+		}
+		owned, nodes := t.slotsOf(i), t.shardOf(i)
 		out = resp.AppendMap(out, 2)
 		out = resp.AppendArray(resp.AppendBulk(out, "slots"), 2*len(owned))
 		for _, s := range owned {
 			out = resp.AppendInt(resp.AppendInt(out, int64(s.First)), int64(s.Last()))
 		}
-		health := "online"
-		if !n.Up {
-			health = "fail"
+		out = resp.AppendArray(resp.AppendBulk(out, "nodes"), len(nodes))
+		for _, n := range nodes {
+			out = n.appendToShard(out)
 		}
-		out = resp.AppendMap(resp.AppendArray(resp.AppendBulk(out, "nodes"), 1), 7)
-		out = appendPair(out, "id", n.ID)
-		out = resp.AppendInt(resp.AppendBulk(out, "port"), int64(n.Port))
-		out = appendPair(out, "ip", n.Host)
-		out = appendPair(out, "endpoint", n.Host)
-		out = appendPair(out, "role", "master")
-		out = resp.AppendInt(resp.AppendBulk(out, "replication-offset"), 0)
-		out = appendPair(out, "health", health)
 	}
 	return out
+}
+
+func (n *Node) appendToShard(out []byte) []byte {
+	role, health := "master", "online"
+	if n.Master != "" {
+		role = "replica"
+	}
+	if !n.Up {
+		health = "fail"
+	}
+	out = resp.AppendMap(out, 7)
+	out = appendPair(out, "id", n.ID)
+	out = resp.AppendInt(resp.AppendBulk(out, "port"), int64(n.Port))
+	out = appendPair(out, "ip", n.Host)
+	out = appendPair(out, "endpoint", n.Host)
+	out = appendPair(out, "role", role)
+	out = resp.AppendInt(resp.AppendBulk(out, "replication-offset"), 0)
+	return appendPair(out, "health", health)
 }
 
 // AppendNodes appends the reply to CLUSTER NODES: a line for each node, with its slots at the end.
 func (t *Topology) AppendNodes(out []byte) []byte {
 	lines := make([]string, len(t.Nodes))
 	for i := range t.Nodes {
-		n := &t.Nodes[i]
-		flags, link := "master", "connected"
-		if i == 0 {
-			flags = "myself,master"
+		lines[i] = t.lineOf(&t.Nodes[i])
+		for _, s := range t.slotsOf(i) {
+			lines[i] += " " + strconv.Itoa(int(s.First))
+			if s.Last() != s.First {
+				lines[i] += "-" + strconv.Itoa(int(s.Last()))
+			}
 		}
-		if !n.Up {
-			flags, link = "master,fail", "disconnected"
-		}
-		lines[i] = fmt.Sprintf("%s %s@%d %s - 0 0 1 %s", n.ID, n.Addr(), n.PeerPort, flags, link)
-	}
-	for _, s := range t.Slots {
-		text := strconv.Itoa(int(s.First))
-		if s.Last() != s.First {
-			text += "-" + strconv.Itoa(int(s.Last()))
-		}
-		lines[s.Node] += " " + text
 	}
 	slices.Sort(lines[1:])
 	return resp.AppendVerbatim(out, strings.Join(lines, "\n")+"\n")
+}
+
+// lineOf returns the line of a node in CLUSTER NODES, without its slots.
+func (t *Topology) lineOf(n *Node) string {
+	flags, master, link := "master", "-", "connected"
+	if n.Master != "" {
+		flags, master = "slave", n.Master
+	}
+	switch {
+	case !n.Up:
+		flags, link = flags+",fail", "disconnected"
+	case n.ID == t.Nodes[0].ID:
+		flags = "myself," + flags
+	}
+	return fmt.Sprintf("%s %s@%d %s %s 0 0 1 %s", n.ID, n.Addr(), n.PeerPort, flags, master, link)
+}
+
+// AppendReplicas appends the reply to CLUSTER REPLICAS id.
+func (t *Topology) AppendReplicas(out []byte, id string) []byte {
+	i := slices.IndexFunc(t.Nodes, func(n Node) bool { return n.ID == id })
+	switch {
+	case i < 0:
+		return resp.AppendError(out, fmt.Sprintf("ERR Unknown node %.128s", id))
+	case t.Nodes[i].Master != "":
+		return resp.AppendError(out, "ERR The specified node is not a master")
+	}
+	replicas := t.replicasOf(id)
+	out = resp.AppendArray(out, len(replicas))
+	for _, n := range replicas {
+		out = resp.AppendBulk(out, t.lineOf(&n))
+	}
+	return out
 }
 
 func appendPair(out []byte, key, value string) []byte {
