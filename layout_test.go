@@ -44,6 +44,7 @@ var layout = map[string]struct {
 }{
 	"internal/base/codec":    {pure, ""},
 	"internal/base/format":   {pure, ""},
+	"internal/base/duration": {pure, ""},
 	"internal/base/ident":    {pure, ""},
 	"internal/base/slot":     {pure, "codec"},
 	"internal/base/admin":    {pure, ""},
@@ -115,7 +116,7 @@ var layout = map[string]struct {
 	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket topology"},
 	"internal/front/console":  {shell, ""},
 
-	"internal/node/config": {shell, "jointoken slot"},
+	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
 		`admin command config console core ident jointoken kv membership operator peer policy pubsub recovery
@@ -142,6 +143,7 @@ var confined = map[string][]string{
 	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector"}, // the latter two use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
+	"go.yaml.in/yaml":                     {"internal/node/config"},
 	"github.com/spf13":                    {"internal/node/config", "cmd/quord", "cmd/quordsim"},
 	"github.com/prometheus/client_golang": {"internal/front/console"},
 }

@@ -28,7 +28,7 @@ func (e *Error) Error() string {
 	} else {
 		b.WriteString(e.Key)
 		if e.Value != "" {
-			fmt.Fprintf(&b, " %q", e.Value)
+			fmt.Fprintf(&b, " %q", withoutPassword(e.Value))
 		}
 	}
 	if e.Source != "" {
@@ -36,4 +36,17 @@ func (e *Error) Error() string {
 	}
 	fmt.Fprintf(&b, ": %s", e.Want)
 	return b.String()
+}
+
+// withoutPassword hides the user and the password in a URL such as redis://:secret@host.
+func withoutPassword(value string) string {
+	at := strings.LastIndexByte(value, '@')
+	if at < 0 || !strings.Contains(value[:at], ":") {
+		return value
+	}
+	scheme, _, isURL := strings.Cut(value[:at], "://")
+	if !isURL || strings.ContainsAny(scheme, ":@") {
+		return "..." + value[at:]
+	}
+	return scheme + "://..." + value[at:]
 }

@@ -3,24 +3,20 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"slices"
 	"strings"
 
-	"github.com/knadh/koanf/parsers/yaml"
 	"github.com/knadh/koanf/providers/confmap"
 	"github.com/knadh/koanf/providers/env/v2"
 	"github.com/knadh/koanf/providers/posflag"
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
+
+	"github.com/quorddb/quord/internal/base/duration"
 )
 
 const (
 	envPrefix = "QUORD_"
 	fileKey   = "config"
-	// maxFile is the maximum size of the file of settings. A larger file is certainly a different one.
-	maxFile = 1 << 20
 )
 
 // rawValue is the unparsed value of a flag, so that values from all sources are parsed in the same way.
@@ -46,6 +42,28 @@ func Flags(fs *pflag.FlagSet) {
 		}
 	}
 	fs.Var(&rawValue{kind: "FILE"}, fileKey, "YAML file of the same settings, by the names of the flags")
+}
+
+// AcceptDays makes the flags of a duration in fs accept all that the settings do, such as 7d.
+func AcceptDays(fs *pflag.FlagSet) {
+	fs.VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "duration" {
+			f.Value = durationValue{f.Value}
+			if f.DefValue == "0s" {
+				f.DefValue = "0" // otherwise the help text shows it as a default
+			}
+		}
+	})
+}
+
+type durationValue struct{ pflag.Value }
+
+func (v durationValue) Set(text string) error {
+	d, err := duration.Parse(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(d.String())
 }
 
 // Load combines the parsed flags, the environment (in the format of os.Environ) and the file named by --config or
@@ -147,73 +165,6 @@ func fileName(fs *pflag.FlagSet, environ []string) string {
 	return name
 }
 
-// readSettings reads the YAML file and returns its settings as they would be written on the command line.
-func readSettings(file string, read func(string) ([]byte, error)) (map[string]any, error) {
-	source := "file " + file
-	b, err := read(file)
-	if err != nil {
-		want := err
-		if pe := (*os.PathError)(nil); errors.As(err, &pe) {
-			want = pe.Err
-		}
-		return nil, &Error{Key: fileKey, Value: file, Want: want.Error() + ": want a YAML file that can be read"}
-	}
-	if len(b) > maxFile {
-		return nil, &Error{Key: fileKey, Value: file, Want: fmt.Sprintf("want a file of at most %s, this has %d bytes", Size(maxFile), len(b))}
-	}
-	parsed, err := yaml.Parser().Unmarshal(b)
-	if err != nil {
-		return nil, &Error{Key: fileKey, Value: file, Want: fmt.Sprintf("want YAML lines such as `addr: 127.0.0.1:6379`: %v", err)}
-	}
-	var errs []error
-	values := make(map[string]any, len(parsed))
-	for _, key := range slices.Sorted(maps.Keys(parsed)) {
-		one := find(key)
-		if one == nil {
-			errs = append(errs, unknown(key, source, names(func(key string) string { return key })))
-			continue
-		}
-		value, want := flagText(one, parsed[key])
-		if want != "" {
-			errs = append(errs, &Error{Key: key, Source: source, Want: want})
-			continue
-		}
-		values[key] = value
-	}
-	return values, errors.Join(errs...)
-}
-
-// flagText returns a value of the file as it would be written on the command line, or else a description of the allowed
-// values.
-func flagText(one *setting, value any) (line, want string) {
-	switch v := value.(type) {
-	case string:
-		return v, ""
-	case bool, int, int64, uint64, float64:
-		if one.kind == "TEXT" || one.kind == "NAME" {
-			// YAML converts 007 to 7 and `no` to false, so the original text is unknown.
-			return "", "want text: put the value into quotes"
-		}
-		return fmt.Sprint(v), ""
-	case []any:
-		if one.key != "join" {
-			break
-		}
-		parts := make([]string, len(v))
-		for i, part := range v {
-			text, ok := part.(string)
-			if !ok {
-				return "", "want a list of peer addresses host:port"
-			}
-			parts[i] = text
-		}
-		return joinList(parts), ""
-	case nil:
-		return "", `want a value; "" is the empty one`
-	}
-	return "", "want one value, not a list or a map"
-}
-
 // injected reports whether an orchestrator sets this variable. For a service named "quord", Kubernetes sets
 // QUORD_SERVICE_HOST, QUORD_PORT_6379_TCP and others in every container.
 func injected(name string) bool {
@@ -244,7 +195,9 @@ func names(as func(key string) string) []string {
 
 func unknown(name, source string, allowed []string) error {
 	want := "allowed are " + strings.Join(allowed, " ")
-	if near := Nearest(name, allowed); near != "" {
+	if ours := InsteadOf(strings.TrimPrefix(name, envPrefix)); ours != "" {
+		want = "this is a setting of Redis: " + ours
+	} else if near := Nearest(name, allowed); near != "" {
 		want += ": did you mean " + near + "?"
 	}
 	return &Error{Key: name, Source: source, Unknown: true, Want: want}

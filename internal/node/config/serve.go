@@ -8,10 +8,14 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 )
+
+// defaultPort is the port of --addr if only a host is given.
+const defaultPort = 6379
 
 // Default offsets from the port of --addr to the other ports.
 const (
@@ -88,11 +92,12 @@ type Serve struct {
 	Config string
 }
 
-// complete sets the addresses that are derived from Addr.
+// complete sets the addresses that are derived from Addr, and the ports of hosts that were given without one.
 func (s *Serve) complete(given func(key string) bool) error {
 	var errs []error
+	s.Addr = withPortOf(":"+strconv.Itoa(defaultPort), s.Addr)
 	derive := func(key string, into *string, offset int) {
-		if given(key) {
+		if given(key) && !lacksPort(*into) {
 			return
 		}
 		addr, err := shiftPort(s.Addr, offset)
@@ -103,12 +108,32 @@ func (s *Serve) complete(given func(key string) bool) error {
 			})
 			return
 		}
+		if given(key) {
+			addr = withPortOf(addr, *into)
+		}
 		*into = addr
 	}
 	derive("peer-addr", &s.PeerAddr, peerPortOffset)
 	derive("http-addr", &s.HTTPAddr, httpPortOffset)
 	derive("cluster-addr", &s.ClusterAddr, clusterPortOffset)
+	alike := s.PeerAddr // the other nodes most likely use the same ports
+	if alike == "" || hasPortZero(alike) || lacksPort(alike) {
+		alike = ":" + strconv.Itoa(defaultPort+peerPortOffset)
+	}
+	for i, addr := range s.Join {
+		s.Join[i] = withPortOf(alike, addr)
+	}
 	return errors.Join(errs...)
+}
+
+func lacksPort(addr string) bool { return strings.HasSuffix(addr, ":") }
+
+// withPortOf returns addr, with the port of model if it has none.
+func withPortOf(model, addr string) string {
+	if !lacksPort(addr) {
+		return addr
+	}
+	return addr + model[strings.LastIndexByte(model, ':')+1:]
 }
 
 // shiftPort adds offset to the port of addr. Port 0 (any free port) does not change.

@@ -100,12 +100,13 @@ func TestExposed(t *testing.T) {
 func TestParseSize(t *testing.T) {
 	for text, want := range map[string]Size{
 		"0": 0, "1": 1, "32MiB": 32 << 20, "1GB": 1e9, "1gb": 1e9, "1.5GiB": 3 << 29, "2 KiB": 2048, "7B": 7, "1TiB": 1 << 40, "3TB": 3e12,
+		"1K": 1e3, "1G": 1e9, "2g": 2e9, "512Mi": 512 << 20, "1.5Gi": 3 << 29,
 	} {
 		if got, err := ParseSize(text); err != nil || got != want {
 			t.Errorf("ParseSize(%q) = %d, %v; want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "B", "1K", "1M", "-1", "+1", "1.5", "1e3", "0x10", "1..2KB", "1_000", "9223372036854775808", "9000000TiB", "9000000.5TiB", "MiB1"} {
+	for _, text := range []string{"", "B", "1i", "1BB", "-1", "+1", "1.5", "1e3", "0x10", "1..2KB", "1_000", "9223372036854775808", "9000000TiB", "9000000.5TiB", "MiB1"} {
 		if got, err := ParseSize(text); err == nil {
 			t.Errorf("ParseSize(%q) = %d, want an error", text, got)
 		}

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/quorddb/quord/internal/base/duration"
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
@@ -203,10 +203,10 @@ var settings = []setting{
 }
 
 func setBool(into *bool, v string) error {
-	switch v {
-	case "true":
+	switch strings.ToLower(v) {
+	case "true", "yes", "on", "1":
 		*into = true
-	case "false":
+	case "false", "no", "off", "0":
 		*into = false
 	default:
 		return errors.New("want true or false")
@@ -224,9 +224,9 @@ func setInt(into *int, v string, lo, hi int) error {
 }
 
 func setDuration(into *time.Duration, v string, lo, hi time.Duration) error {
-	d, err := time.ParseDuration(v)
+	d, err := duration.Parse(v)
 	if err != nil || d < lo || d > hi {
-		return fmt.Errorf("want a duration from %s to %s, such as 1500ms, 30s or 5m", lo, hi)
+		return fmt.Errorf("want a duration from %s to %s, with a unit: ms, s, m, h or d", lo, hi)
 	}
 	*into = d
 	return nil
@@ -239,69 +239,18 @@ func setSize(into *Size, v string, lo, hi Size) error {
 	case err != nil:
 		return errors.New("want " + sizeWant)
 	case hi == 0 && n < lo:
-		return fmt.Errorf("want a size of at least %s", lo)
+		return fmt.Errorf("want a size of at least %s%s", lo, decimalHint(n))
 	case hi != 0 && (n < lo || n > hi):
-		return fmt.Errorf("want a size from %s to %s", lo, hi)
+		return fmt.Errorf("want a size from %s to %s%s", lo, hi, decimalHint(n))
 	}
 	*into = n
 	return nil
 }
 
-func setAddr(into *string, v string) error {
-	host, port, err := net.SplitHostPort(v)
-	if err != nil || strings.ContainsFunc(host, unicode.IsSpace) {
-		return errors.New("want host:port, such as 127.0.0.1:6379 or [::1]:6379")
+// decimalHint explains why 64M is less than 64MiB.
+func decimalHint(n Size) string {
+	if n == 0 || n%1000 != 0 {
+		return ""
 	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil {
-		return errors.New("want host:port with a port from 0 to 65535")
-	}
-	*into = net.JoinHostPort(host, strconv.FormatUint(n, 10))
-	return nil
+	return "; units without an i are powers of 1000"
 }
-
-// setOptionalAddr is like setAddr, but accepts "".
-func setOptionalAddr(into *string, v string) error {
-	if v == "" {
-		*into = ""
-		return nil
-	}
-	if setAddr(into, v) != nil {
-		return errors.New(`want host:port, or "" to switch it off`)
-	}
-	return nil
-}
-
-func setAdvertise(s *Serve, v string) error {
-	host := strings.TrimSuffix(strings.TrimPrefix(v, "["), "]")
-	ip := net.ParseIP(host)
-	switch {
-	case ip != nil && ip.IsUnspecified():
-		return errors.New("want a host that others can reach; this one means every interface")
-	case ip == nil && strings.ContainsAny(host, ":/ \t"):
-		return errors.New("want a host name or an IP address, without a port")
-	}
-	s.Advertise = host
-	return nil
-}
-
-func setJoin(s *Serve, v string) error {
-	s.Join = nil
-	for _, part := range strings.Split(v, ",") {
-		part = strings.TrimSpace(part)
-		if part == "" {
-			continue
-		}
-		var addr string
-		if err := setAddr(&addr, part); err != nil || hasPortZero(addr) || strings.HasPrefix(addr, ":") {
-			return fmt.Errorf("want peer addresses host:port separated by commas; %q is none", part)
-		}
-		s.Join = append(s.Join, addr)
-	}
-	if len(s.Join) > maxJoin {
-		return fmt.Errorf("want up to %d addresses", maxJoin)
-	}
-	return nil
-}
-
-func joinList(list []string) string { return strings.Join(list, ",") }

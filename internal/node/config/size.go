@@ -18,8 +18,8 @@ const (
 	TiB Size = 1 << 40
 )
 
-// sizeUnits contains the units that ParseSize accepts, in the descending order in which String tries them. It has no
-// plain K, M or G, because these mean 1000 to some people and 1024 to others.
+// sizeUnits contains the units that ParseSize accepts, in the descending order in which String tries them. The B may be
+// left out: G is 10⁹, as in Redis and Kubernetes.
 var sizeUnits = []struct {
 	name string
 	size Size
@@ -35,19 +35,16 @@ var sizeUnits = []struct {
 	{"B", 1},
 }
 
-const sizeWant = "a size such as 1048576, 512KB, 32MiB or 1.5GiB (units B KB KiB MB MiB GB GiB TB TiB)"
+const sizeWant = "a size such as 1048576, 512KB, 32MiB or 1.5GiB (units K M G T for powers of 1000, Ki Mi Gi Ti for powers of 1024, with or without B)"
 
 // ParseSize parses a number of bytes: a whole number, or a number with a unit (B, KB, KiB, MB, MiB, GB, GiB, TB, TiB).
-// The case of the unit is ignored.
+// The case of the unit is ignored, and so is a missing B.
 func ParseSize(text string) (Size, error) {
 	end := strings.LastIndexAny(text, "0123456789.") + 1
 	number, unit := text[:end], strings.TrimSpace(text[end:])
 	factor := Size(0)
-	if unit == "" {
-		factor = 1
-	}
 	for _, u := range sizeUnits {
-		if strings.EqualFold(unit, u.name) {
+		if strings.EqualFold(unit, u.name) || strings.EqualFold(unit+"B", u.name) {
 			factor = u.size
 		}
 	}
