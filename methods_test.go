@@ -12,6 +12,7 @@ var maxMethods = []struct {
 	limit     int
 }{
 	{"internal/core", "Core", 250},
+	{"internal/front/server", "session", 180},
 }
 
 // Each method of such a type may touch all its state. So a feature is a type of its own, in its own package.
