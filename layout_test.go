@@ -111,7 +111,7 @@ var layout = map[string]struct {
 	"internal/front/budget":   {shell, ""},
 	"internal/front/socket":   {shell, ""},
 	"internal/front/fanout":   {shell, "request slot"},
-	"internal/front/operator": {shell, "admin command fanout format jointoken policy request resp slot upgrade"},
+	"internal/front/operator": {shell, "admin command duration fanout format jointoken policy request resp slot upgrade"},
 	"internal/front/topology": {pure, "resp slot"},
 	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket topology"},
 	"internal/front/console":  {shell, ""},

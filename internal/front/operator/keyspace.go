@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
@@ -28,9 +29,30 @@ func (c call) quordKeyspace(args [][]byte, out []byte) []byte {
 	// It takes as long as the keys are counted, and continues if the client disconnects.
 	answer, err := c.cfg.Node.ChangeKeyspace(c.cfg.Stopping, change)
 	if err != nil {
+		if note := patternNote(change.Keyspace.Prefix); note != "" {
+			err = fmt.Errorf("%w; %s", err, note)
+		}
 		return c.AppendFailure(out, err)
 	}
+	if note := patternNote(change.Keyspace.Prefix); note != "" && !change.Deletes() {
+		answer += "\n" + note
+	}
 	return resp.AppendBulk(out, []byte(answer))
+}
+
+// patternNote returns a sentence for a prefix that looks like a pattern of KEYS, or else "". Keys may contain these
+// characters, so the prefix is valid.
+func patternNote(prefix string) string {
+	i := strings.IndexAny(prefix, "*?[")
+	if i < 0 {
+		return ""
+	}
+	what := map[byte]string{'*': "star", '?': "question mark", '[': "bracket"}[prefix[i]]
+	note := fmt.Sprintf("the %s in %q is taken literally, because a prefix is no pattern: ", what, prefix)
+	if i == 0 {
+		return note + "to cover all keys, name their database (--db)"
+	}
+	return note + fmt.Sprintf("to cover all keys that begin with %q, use the prefix %[1]q", prefix[:i])
 }
 
 // KeyspaceChange changes the policies of a keyspace. A policy that it does not mention stays.

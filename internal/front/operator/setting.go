@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/duration"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -51,7 +52,7 @@ var clusterSettings = []clusterSetting{
 	{
 		name: "replace-after", allowed: "a duration from 1s to 720h, such as 5m",
 		valid: func(value []byte) bool {
-			d, err := time.ParseDuration(string(value))
+			d, err := duration.Parse(string(value))
 			return err == nil && d >= minReplaceAfter && d <= maxReplaceAfter
 		},
 		change: call.setReplaceAfter,
@@ -106,7 +107,7 @@ func (c call) setReplicas(ctx context.Context, value []byte, dryRun bool) (strin
 
 // setReplaceAfter changes the time after which the replicas of an unreachable node are copied to other nodes.
 func (c call) setReplaceAfter(ctx context.Context, value []byte, dryRun bool) (string, error) {
-	d, err := time.ParseDuration(string(value))
+	d, err := duration.Parse(string(value))
 	if err != nil {
 		return "", err
 	}

@@ -322,6 +322,7 @@ func TestQuordCommands(t *testing.T) {
 	c.want(`(error) ERR replicas cannot be "8": allowed is 1 to 7`, "QUORD.SETTING", "replicas", "8")
 	c.want(`(error) ERR replace-after cannot be "5": allowed is a duration from 1s to 720h, such as 5m`, "QUORD.SETTING", "replace-after", "5")
 	c.wantPrefix(`"each tablet would get 5 instead of 3 replicas when the cluster has so many nodes; it has `, "QUORD.SETTING", "replicas", "5", "DRYRUN")
+	c.want(`"the replicas of an unreachable node would be copied to other nodes after 168h0m0s"`, "QUORD.SETTING", "replace-after", "7d", "DRYRUN")
 	c.want(`"each tablet gets 1 instead of 3 replicas"`, "QUORD.SETTING", "replicas", "1")
 	c.want(`"the replicas of an unreachable node are copied to other nodes after 1m0s"`, "QUORD.SETTING", "replace-after", "1m")
 	if want := []operator.Settings{{Replicas: 1}, {ReplaceAfter: time.Minute}}; !slices.Equal(node.settings, want) {
@@ -340,6 +341,13 @@ func TestQuordCommands(t *testing.T) {
 	c.wantPrefix(`["keyspaces" [["prefix" "bull:" "db" (integer) -1`, "QUORD.KEYSPACE", "LIST")
 	c.want(`"prefix \"a:\" together=true apart=false dryrun=true"`, "QUORD.KEYSPACE", "SET", "PREFIX", "a:", "TOGETHER", "DRYRUN")
 	c.want(`"database 3 together=false apart=true dryrun=false"`, "QUORD.KEYSPACE", "DELETE", "DB", "3")
+	for prefix, note := range map[string]string{
+		"bull:*":  `the star in "bull:*" is taken literally, because a prefix is no pattern: to cover all keys that begin with "bull:", use the prefix "bull:"`,
+		"a[0-9]*": `the bracket in "a[0-9]*" is taken literally, because a prefix is no pattern: to cover all keys that begin with "a", use the prefix "a"`,
+		"*":       `the star in "*" is taken literally, because a prefix is no pattern: to cover all keys, name their database (--db)`,
+	} {
+		c.want(strconv.Quote(fmt.Sprintf("prefix %q together=true apart=false dryrun=true\n", prefix)+note), "QUORD.KEYSPACE", "SET", "PREFIX", prefix, "TOGETHER", "DRYRUN")
+	}
 	c.want("(error) ERR DB index is out of range", "QUORD.KEYSPACE", "DELETE", "DB", "16")
 	for _, wrong := range []string{"SET", "SET PREFIX a", "SET PREFIX a TOGETHER x", "DELETE PREFIX a TOGETHER", "SET DB 3 DRYRUN", "SET DB 3 READ", "SET DB 3 W 2 x", "LIST x y z"} {
 		c.wantPrefix("(error) ERR syntax error", append([]string{"QUORD.KEYSPACE"}, strings.Fields(wrong)...)...)
