@@ -2,10 +2,8 @@ package server
 
 import (
 	"cmp"
-	"maps"
 	"math/bits"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -192,41 +190,4 @@ func (s *Server) resetStats() {
 	}
 	reset(s.unknown)
 	s.errors.reset()
-}
-
-// maxErrorCodes is the maximum number of error codes that are counted separately, as in Redis.
-const maxErrorCodes = 128
-
-// errorCounts counts error replies by their first word, the error code.
-type errorCounts struct {
-	mu sync.Mutex
-	n  map[string]uint64
-}
-
-func (e *errorCounts) add(reply []byte) {
-	word := reply[1:]
-	if i := slices.IndexFunc(word, func(c byte) bool { return c <= ' ' }); i >= 0 {
-		word = word[:i]
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.n == nil {
-		e.n = map[string]uint64{}
-	}
-	if _, known := e.n[string(word)]; !known && len(e.n) >= maxErrorCodes {
-		return
-	}
-	e.n[string(word)]++
-}
-
-func (e *errorCounts) load() map[string]uint64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return maps.Clone(e.n)
-}
-
-func (e *errorCounts) reset() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	clear(e.n)
 }
