@@ -68,7 +68,11 @@ func TestClusterClientsFollowTheOnlyLeader(t *testing.T) {
 	must(t, conn.Set(ctx, "k", 1, 0).Err())
 	must(t, leader.Kill())
 	var err error
-	until(ctx, t, func() bool { err = conn.Set(ctx, "k", 2, 0).Err(); return err == nil }, func() string { return fmt.Sprint(err) })
+	until(ctx, t, func() bool {
+		conn.ReloadState(ctx) // go-redis does that by itself only once a minute
+		err = conn.Set(ctx, "k", 2, 0).Err()
+		return err == nil
+	}, func() string { return fmt.Sprint(err) })
 	if size, err := conn.DBSize(ctx).Result(); err != nil || size != 1 {
 		t.Errorf("DBSIZE is %d, %v; want 1", size, err)
 	}
