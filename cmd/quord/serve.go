@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/lmittmann/tint"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -30,7 +34,12 @@ func (a *app) serve() *cobra.Command {
 			"An empty directory needs --init (a new cluster) or --join (a member's peer address). Without either, the node\n" +
 			"creates a cluster if all addresses are loopback. If the directory contains a node, that node continues.\n\n" +
 			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.",
-		Args: args(cobra.NoArgs),
+		Args: func(cmd *cobra.Command, given []string) error {
+			if len(given) == 1 && slices.Contains([]string{".conf", ".yaml", ".yml"}, filepath.Ext(given[0])) {
+				return usagef("a file of settings needs its flag: want `quord serve --config FILE`")
+			}
+			return args(cobra.NoArgs)(cmd, given)
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := config.Load(cmd.Flags(), a.environ)
 			if err != nil {
@@ -41,7 +50,24 @@ func (a *app) serve() *cobra.Command {
 	}
 	config.Flags(cmd.Flags())
 	cmd.Flags().SortFlags = false
+	cmd.SetFlagErrorFunc(serveFlagError)
 	return cmd
+}
+
+// serveFlagError names our setting for a flag of redis-server.
+func serveFlagError(cmd *cobra.Command, err error) error {
+	var unknown *pflag.NotExistError
+	if !errors.As(err, &unknown) {
+		return flagError(cmd, err)
+	}
+	if short := unknown.GetSpecifiedShortnames(); short != "" {
+		// The library's message would show the rest of the word, and in -password=x that is a password.
+		return usagef("unknown flag -%s: the flags of serve have long names and two dashes, such as --addr and --password", unknown.GetSpecifiedName())
+	}
+	if ours := config.InsteadOf(unknown.GetSpecifiedName()); ours != "" {
+		return usagef("--%s is a flag of Redis: %s", unknown.GetSpecifiedName(), ours)
+	}
+	return flagError(cmd, err)
 }
 
 // runNode runs a node until ctx ends or the node stops by itself.
@@ -91,9 +117,24 @@ func newLogger(w io.Writer, cfg config.Serve) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: cfg.LogLevel}
 	switch {
 	case cfg.LogFormat != "json" && isTerminal(w):
-		return slog.New(tint.NewTextHandler(w, &tint.Options{Level: cfg.LogLevel, TimeFormat: "15:04:05.000"}))
+		return terminalLogger(w, cfg.LogLevel)
 	case cfg.LogFormat == "text":
 		return slog.New(slog.NewTextHandler(w, opts))
 	}
 	return slog.New(slog.NewJSONHandler(w, opts))
+}
+
+// terminalLogger returns a logger with colours. The library lets escape sequences in values through, but these come from
+// users: from keys, or from redis.log.
+func terminalLogger(w io.Writer, level slog.Level) *slog.Logger {
+	escapes := strings.NewReplacer("\x1b", "^[", `\x1b`, "^[") // it turns the latter into the former
+	defuse := func(_ []string, a slog.Attr) slog.Attr {
+		if kind := a.Value.Kind(); kind == slog.KindString || kind == slog.KindAny {
+			if text := a.Value.String(); escapes.Replace(text) != text {
+				return slog.String(a.Key, escapes.Replace(text))
+			}
+		}
+		return a
+	}
+	return slog.New(tint.NewTextHandler(w, &tint.Options{Level: level, TimeFormat: "15:04:05.000", ReplaceAttr: defuse}))
 }
