@@ -14,7 +14,7 @@
 //
 // The Reader checks an announced length before it allocates memory. The buffer grows with the received bytes, to at
 // most twice their size, plus a small amount per argument. A client that announces much and sends little therefore
-// costs little. The Reader skips an argument that is longer than the limit and returns its command as Oversize: the
+// costs little. The Reader skips a command with too long or too many arguments and returns it as Oversize: the
 // client gets a specific error and keeps its connection. If the rest of the stream cannot be parsed, the Reader returns
 // a ProtocolError with the same text as Redis.
 //

@@ -39,6 +39,18 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
+// Exceeded returns the error text for a command that is Oversize. It names the limit.
+func (l Limits) Exceeded(c Command) string {
+	l = l.withDefaults()
+	switch {
+	case c.count > l.MaxArgs:
+		return fmt.Sprintf("ERR a command of %d arguments is over the limit of %d: send several shorter ones", c.count, l.MaxArgs)
+	case c.Oversize > l.MaxBulk:
+		return fmt.Sprintf("ERR an argument of %d bytes is over the limit of %d bytes for a value (--max-value)", c.Oversize, l.MaxBulk)
+	}
+	return fmt.Sprintf("ERR a command of %d bytes is over the limit of %d bytes for all of its arguments (about twice --max-value)", c.total, l.MaxCommand)
+}
+
 // ProtocolError is returned when the rest of a stream cannot be parsed. Redis answers with the same text after "ERR "
 // before it closes the connection.
 type ProtocolError string

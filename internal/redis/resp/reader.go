@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 )
 
 const (
@@ -27,9 +28,11 @@ var ErrMemory = errors.New("resp: no memory left for requests")
 type Command struct {
 	// Args holds the name and the arguments. They alias the Reader's buffer and are valid until the next Fill.
 	Args [][]byte
-	// Oversize is 0, or the length of the longest argument if the command was over the limits. Such a command was
-	// skipped and has no Args.
+	// Oversize is 0, or the length of the longest skipped argument, at least 1, if the command was over the limits. Such a command
+	// was skipped and has no Args. Limits.Exceeded names the limit.
 	Oversize int
+	// count and total are the number and the total length of the arguments of a skipped command.
+	count, total int
 	// Size is the total length of Args in bytes.
 	Size int
 }
@@ -65,6 +68,8 @@ type Reader struct {
 	bulk  int // length of the current argument; -1: its header has not been read
 	skip  int // bytes to skip before parsing continues (the rest of an oversize argument and its CRLF)
 	over  int // length of the longest skipped argument
+	count int // number of all arguments
+	total int // total length of the arguments so far
 	kept  int // total length of the kept arguments
 	spans []span
 	need  int // number of bytes, relative to r, that the next step needs; 0: unknown
@@ -156,15 +161,18 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 			r.r += used
 			return Command{}, true, nil
 		}
-		if n > int64(r.lim.MaxArgs) {
-			if r.lim.Unauthenticated {
-				return Command{}, false, errMultibulkNoAuth
-			}
+		switch {
+		case n > int64(r.lim.MaxArgs) && r.lim.Unauthenticated:
+			return Command{}, false, errMultibulkNoAuth
+		case n > math.MaxInt32:
 			return Command{}, false, errMultibulk
 		}
 		r.left, r.off = int(n), used
 		r.bulk, r.over, r.kept, r.need = -1, 0, 0, 0
-		r.spans = r.spans[:0]
+		r.spans, r.count, r.total = r.spans[:0], int(n), 0
+		if r.count > r.lim.MaxArgs {
+			r.over = 1
+		}
 	}
 	for r.left > 0 {
 		if r.bulk < 0 {
@@ -182,6 +190,7 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 				return Command{}, false, err
 			}
 			r.off += used
+			r.total += int(n)
 			if r.over > 0 || n > int64(r.lim.MaxBulk) || r.kept+int(n) > r.lim.MaxCommand {
 				// The whole command is refused, so the Reader keeps none of its arguments.
 				r.over = max(r.over, int(n))
@@ -213,7 +222,7 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 	r.need = 0
 	if over := r.over; over > 0 {
 		r.over = 0
-		return Command{Oversize: over}, true, nil
+		return Command{Oversize: over, count: r.count, total: r.total}, true, nil
 	}
 	start := len(r.argv)
 	for _, s := range r.spans {
