@@ -16,3 +16,6 @@ func assumesEqualScores(v View) bool { return v.Format() == format.One }
 
 // hidesMaxValue reports whether the error for a string that would be too long does not name the limit.
 func hidesMaxValue(v View) bool { return v.Format() == format.One }
+
+// quotesRuntime reports whether the error for a defect of the interpreter has its cause, which may be a text of Go's runtime.
+func quotesRuntime(v View) bool { return v.Format() == format.One }

@@ -173,6 +173,9 @@ func run(v View, e execution, out []byte) []byte {
 		v.Refuse(Missing{Key: other.key})
 		return AppendElsewhere(out, other.key)
 	}
+	if errors.As(err, new(script.Defect)) && !quotesRuntime(v) {
+		err = errors.New("internal error of the interpreter")
+	}
 	return resp.AppendError(out, fmt.Sprintf("ERR %v; it has changed nothing script: %s", err, e.name))
 }
 

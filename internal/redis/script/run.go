@@ -84,13 +84,18 @@ var nameOfKeys, nameOfArgs = lua.Constant("KEYS"), lua.Constant("ARGV")
 func (r *Run) guard(out []byte, fn func() ([]byte, error)) (reply []byte, err error) {
 	defer func() {
 		if !r.calling {
-			if defect := recover(); defect != nil {
-				reply, err = out, fmt.Errorf("internal error: %v", defect)
+			if cause := recover(); cause != nil {
+				reply, err = out, Defect{cause}
 			}
 		}
 	}()
 	return fn()
 }
+
+// Defect is the error of a run that a defect of the interpreter has ended. Cause is the value of its panic.
+type Defect struct{ Cause any }
+
+func (d Defect) Error() string { return fmt.Sprintf("internal error: %v", d.Cause) }
 
 func (r *Run) begin(s *lua.State) {
 	s.Host, r.json = r, defaultJSON
