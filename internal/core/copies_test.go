@@ -138,7 +138,7 @@ func TestNextLeaderWaitsForCopies(t *testing.T) {
 func TestDeposedLeaderAnswers(t *testing.T) {
 	w := newRing(t, 1303, 3)
 	leader, others := w.nodesOf(0)
-	others[0].SlowDisk(5 * time.Second)
+	others[0].SlowDisk(time.Hour) // a sync takes a random part of it
 	w.run(time.Second)
 	c := leader.AskCopies(3, []string{"SET", key(0), "v"})
 	w.run(100 * time.Millisecond)

@@ -188,6 +188,7 @@ func recant(r *run, f Fault) {
 		n.uncut(l, a)
 		n.uncut(a, l)
 	})
+	chance := r.w.faultChance(f)
 	var again func()
 	again = func() {
 		if r.epoch != epoch || r.w.now >= end {
@@ -195,9 +196,9 @@ func recant(r *run, f Fault) {
 		}
 		if b.proc != nil && !b.retired {
 			b.Kill()
-			r.finally(between(r.chance, 0, 40*ms), func() { r.restart(b) })
+			r.finally(between(chance, 0, 40*ms), func() { r.restart(b) })
 		}
-		r.w.after(between(r.chance, 300*ms, 900*ms), again)
+		r.w.after(between(chance, 300*ms, 900*ms), again)
 	}
 	r.w.after(silence+silence/2, again)
 }

@@ -24,7 +24,7 @@ type attacker struct {
 // attack starts attackers. They run as long as the other clients.
 func (l *Load) attack(attackers int) {
 	for i := range attackers {
-		a := &attacker{w: l.w, chance: l.w.generator(fmt.Sprintf("attacker %d", i)), tag: fmt.Sprintf("{attack%d}", i/2), think: l.think, open: &l.open}
+		a := &attacker{w: l.w, chance: l.w.generator("attacker %d", i), tag: fmt.Sprintf("{attack%d}", i/2), think: l.think, open: &l.open}
 		l.unjudged += attackKeys + 1
 		l.w.after(between(a.chance, 0, a.think), a.next)
 	}

@@ -17,7 +17,6 @@ import (
 //     node was taken for dead.
 type audience struct {
 	w         *World
-	chance    *rand.Rand
 	open      bool
 	listeners []*listener
 	speakers  int // connections that have published
@@ -41,6 +40,7 @@ type listener struct {
 type speaker struct {
 	number int
 	at     *Process
+	chance *rand.Rand
 	last   bool // it publishes one message only
 }
 
@@ -68,11 +68,13 @@ func (w *World) gather(clients int) {
 	if clients == 0 {
 		return
 	}
-	w.audience = &audience{w: w, chance: w.generator("audience"), open: true}
+	w.audience = &audience{w: w, open: true}
 	for i := range clients {
-		w.after(between(w.audience.chance, 0, time.Second), w.audience.listen)
+		chance := w.generator("subscriber %d", i)
+		w.after(between(chance, 0, time.Second), func() { w.audience.listen(chance) })
 		if i%2 == 0 {
-			w.after(between(w.audience.chance, 0, time.Second), func() { w.audience.speak(&speaker{}) })
+			by := &speaker{chance: w.generator("publisher %d", i)}
+			w.after(between(by.chance, 0, time.Second), func() { w.audience.speak(by) })
 		}
 	}
 }
@@ -88,17 +90,17 @@ func (w *World) disperse() {
 }
 
 // listen subscribes through some node, stays for a while, and begins again.
-func (a *audience) listen() {
+func (a *audience) listen(chance *rand.Rand) {
 	if !a.open {
 		return
 	}
-	m := a.w.serving(a.chance)
+	m := a.w.serving(chance)
 	if m == nil {
-		a.w.after(between(a.chance, 0, 100*ms), a.listen)
+		a.w.after(between(chance, 0, 100*ms), func() { a.listen(chance) })
 		return
 	}
 	l := &listener{
-		at: m.proc, topic: simTopics[a.chance.IntN(len(simTopics))], asked: a.w.now, got: map[int]bool{}, latest: map[int]int{},
+		at: m.proc, topic: simTopics[chance.IntN(len(simTopics))], asked: a.w.now, got: map[int]bool{}, latest: map[int]int{},
 	}
 	a.listeners = append(slices.DeleteFunc(a.listeners, func(l *listener) bool { return l.over && l.ended+10*sec < a.w.now }), l)
 	l.at.publishing(func(h *pubsub.Hub) {
@@ -108,13 +110,13 @@ func (a *audience) listen() {
 		}
 		h.Await(&pubsub.Wait{Owner: a.within(l.at, "SUBSCRIBE", func() {
 			l.confirmed = !l.over
-			a.speak(&speaker{last: true}) // the first message may come at once
+			a.speak(&speaker{chance: chance, last: true}) // the first message may come at once
 		})}, number)
 	})
-	a.w.after(between(a.chance, 100*ms, 8*sec), func() {
+	a.w.after(between(chance, 100*ms, 8*sec), func() {
 		l.over, l.ended = true, a.w.now
 		l.at.publishing(func(h *pubsub.Hub) { h.Unsubscribe([]pubsub.Topic{l.topic}) })
-		a.listen()
+		a.listen(chance)
 	})
 }
 
@@ -125,24 +127,24 @@ func (a *audience) speak(by *speaker) {
 	}
 	again := func() {
 		if !by.last {
-			a.w.after(between(a.chance, 0, 2*audienceThink), func() { a.speak(by) })
+			a.w.after(between(by.chance, 0, 2*audienceThink), func() { a.speak(by) })
 		}
 	}
-	if by.at == nil || by.at.m.proc != by.at || a.chance.IntN(20) == 0 {
-		m := a.w.serving(a.chance)
+	if by.at == nil || by.at.m.proc != by.at || by.chance.IntN(20) == 0 {
+		m := a.w.serving(by.chance)
 		if m == nil {
 			again()
 			return
 		}
 		a.speakers++
-		by = &speaker{number: a.speakers, at: m.proc, last: by.last}
+		by = &speaker{number: a.speakers, at: m.proc, chance: by.chance, last: by.last}
 	}
 	p, number := by.at, a.messages
 	a.messages++
 	pub := &pubsub.Publication{Message: pubsub.Message{
-		Channel: []byte(simChannels[a.chance.IntN(len(simChannels))]), Payload: fmt.Appendf(nil, "%d %d", by.number, number),
+		Channel: []byte(simChannels[by.chance.IntN(len(simChannels))]), Payload: fmt.Appendf(nil, "%d %d", by.number, number),
 	}}
-	if a.chance.IntN(3) == 0 {
+	if by.chance.IntN(3) == 0 {
 		pub.Kind = pubsub.Shard
 	}
 	a.expect(p, pub, number)

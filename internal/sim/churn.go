@@ -89,7 +89,6 @@ func (f Failures) Sum() int { return f.Refused + f.Uncertain + f.Broken + f.Late
 type churn struct {
 	*run
 	cfg      Churn
-	sessions *rand.Rand
 	until    time.Duration // the end of the churn
 	res      ChurnResult
 	majority majorities
@@ -105,7 +104,7 @@ func RunChurn(ctx context.Context, cfg Churn) (*ChurnResult, error) {
 		Progress: cfg.Progress, Log: cfg.Log,
 	}.withDefaults()
 	r := prepare(opts)
-	c := &churn{run: r, cfg: cfg, sessions: r.w.generator("sessions")}
+	c := &churn{run: r, cfg: cfg}
 	c.majority.init(r.w)
 	var settled time.Duration
 	err := c.live(ctx, &settled)
@@ -123,7 +122,7 @@ func (c *churn) live(ctx context.Context, settled *time.Duration) error {
 	c.until = w.now + c.cfg.Length
 	before := c.descriptors()
 	for _, m := range w.machines {
-		c.session(m)
+		c.session(m, w.generator("sessions of machine %d", m.index))
 	}
 	c.load = w.newLoad(c.opts.Clients, c.opts.Think, churnKeys, 0)
 	c.load.noted = c.noted
@@ -141,9 +140,9 @@ func (c *churn) live(ctx context.Context, settled *time.Duration) error {
 }
 
 // session runs a machine's node for a random time, cuts its power, and restarts it later for another session.
-func (c *churn) session(m *Machine) {
+func (c *churn) session(m *Machine, chance *rand.Rand) {
 	w := c.w
-	w.after(c.draw(), func() {
+	w.after(c.draw(chance), func() {
 		if w.now >= c.until {
 			return
 		}
@@ -154,16 +153,16 @@ func (c *churn) session(m *Machine) {
 			if w.now < c.until {
 				delete(c.majority.departed, m)
 				m.Start()
-				c.session(m)
+				c.session(m, chance)
 			}
 		})
 	})
 }
 
 // draw returns the length of a session.
-func (c *churn) draw() time.Duration {
+func (c *churn) draw(chance *rand.Rand) time.Duration {
 	median := c.cfg.Median.Seconds()
-	u := 1 - c.sessions.Float64() // in (0, 1]
+	u := 1 - chance.Float64() // in (0, 1]
 	s := median / math.Ln2 * -math.Log(u)
 	if c.cfg.Pareto {
 		s = median * math.Pow(2*u, -1/paretoShape)

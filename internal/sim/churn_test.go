@@ -20,7 +20,7 @@ func newChurn(t *testing.T, cfg Churn) *ChurnResult {
 func TestChurn(t *testing.T) {
 	cfg := Churn{
 		Config: Config{Seed: 3, Tablets: 8, Replicas: 5, Quiet: true}, Nodes: 9, Median: 30 * time.Second, Away: 20 * time.Second,
-		Length: 30 * time.Second, Clients: 6,
+		Length: 30 * time.Second, Clients: 8,
 	}
 	a := newChurn(t, cfg)
 	for _, v := range a.Violations {
@@ -60,11 +60,12 @@ func TestSessionLengths(t *testing.T) {
 		{true, 53 * time.Second, 1000 * time.Second, 0.0397},
 	} {
 		w := New(Config{Seed: 5})
-		x := &churn{run: &run{w: w}, cfg: Churn{Median: 100 * time.Second, Pareto: c.pareto}, sessions: w.generator("sessions")}
+		x := &churn{run: &run{w: w}, cfg: Churn{Median: 100 * time.Second, Pareto: c.pareto}}
+		chance := w.generator("sessions")
 		const n = 100_000
 		below, far := 0, 0
 		for range n {
-			d := x.draw()
+			d := x.draw(chance)
 			if d < c.least {
 				t.Fatalf("pareto %t: a session of %v", c.pareto, d)
 			}

@@ -14,13 +14,13 @@ import (
 // parts is the number of fields of a hash, and of members that a set may have.
 const parts = 4
 
-func (l *Load) drawCollection(k *keyHistory, value func() string) op {
-	n, part := l.chance.IntN(100), l.chance.IntN(parts)
+func (c *client) drawCollection(k *keyHistory, value func() string) op {
+	n, part := c.chance.IntN(100), c.chance.IntN(parts)
 	switch k.kind {
 	case listed:
-		return l.drawList(n, value)
+		return c.drawList(n, value)
 	case sorted:
-		return l.drawSortedSet(n, part)
+		return c.drawSortedSet(n, part)
 	case hashed:
 		switch {
 		case n < 35:
@@ -41,8 +41,8 @@ func (l *Load) drawCollection(k *keyHistory, value func() string) op {
 	if n < 35 {
 		return op{verb: xrange}
 	}
-	l.values++
-	return op{verb: xadd, arg: strconv.Itoa(l.values)}
+	c.l.values++
+	return op{verb: xadd, arg: strconv.Itoa(c.l.values)}
 }
 
 // collectionCommand returns the command of an operation on a collection.

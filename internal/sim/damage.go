@@ -102,10 +102,10 @@ func (m *Machine) flip(n int, prefixes ...string) int {
 	}
 	n = min(n, len(keys))
 	for range n {
-		at := m.w.chance.IntN(len(keys))
+		at := m.chance.damage.IntN(len(keys))
 		key := keys[at]
 		keys = slices.Delete(keys, at, at+1)
-		m.FlipBit(key, m.w.chance.IntN(1<<16))
+		m.FlipBit(key, m.chance.damage.IntN(1<<16))
 	}
 	return n
 }
@@ -133,7 +133,7 @@ func (m *Machine) flipLogs(n int) int {
 	}
 	done := 0
 	for range min(n, len(groups)) {
-		at := m.w.chance.IntN(len(groups))
+		at := m.chance.damage.IntN(len(groups))
 		g := groups[at]
 		groups = slices.Delete(groups, at, at+1)
 		for i := g.Last; i > g.Start.Index && i+3 > g.Last; i-- {

@@ -86,9 +86,10 @@ func (w *World) keyOf(number uint32, pick int) string {
 func (r *run) writeTo(m *Machine, stored []byte, args []string, then func(value []byte)) {
 	before, _ := m.dir.disk.Get(stored) // nil if there is none
 	end := r.w.now + appliedWithin
+	chance := r.w.generator("write %q", args)
 	var ask, await func()
 	ask = func() {
-		via := r.w.serving(r.chance)
+		via := r.w.serving(chance)
 		if via == nil {
 			r.w.after(100*ms, ask)
 			return

@@ -14,7 +14,7 @@
 // order matters.
 //
 // The parts, a file each:
-//   - world and event_queue: the events, in order of time
+//   - world and event_queue: the events, in order of time; chance: the random generators
 //   - machine, disk: a computer with clocks, a disk and power
 //   - process: a node that runs on a machine: its turns, and its waits for the disk
 //   - network: connections, frames, partitions

@@ -178,10 +178,11 @@ var processFaults = []kind{
 	}},
 	{name: "blackout", what: "all machines lose power at once", least: 0, most: 5 * sec, weight: 1, do: func(r *run, f Fault) {
 		r.begin(f, "power goes everywhere")
+		chance := r.w.faultChance(f)
 		for _, m := range r.w.machines {
 			if m.proc != nil {
 				m.Cut()
-				r.finally(between(r.w.chance, 0, f.For+1), func() { r.restart(m) })
+				r.finally(between(chance, 0, f.For+1), func() { r.restart(m) })
 			}
 		}
 	}},

@@ -15,7 +15,7 @@ const (
 // within the given time. It returns a function that reports whether all are stored. The final checks read them like all
 // other keys.
 func (l *Load) fill(size, fleeting int, within time.Duration) (filled func() bool) {
-	c := &client{l: l, name: len(l.clients)}
+	c := l.newClient(len(l.clients))
 	stay := (size + fillValue - 1) / fillValue
 	left := stay + fleeting
 	var next func()
@@ -27,10 +27,10 @@ func (l *Load) fill(size, fleeting int, within time.Duration) (filled func() boo
 		o := op{verb: set1, arg: k.name + strings.Repeat(".", fillValue)}
 		if left > stay {
 			k.kind = expiring
-			o = op{verb: setPX, arg: k.name, ttl: between(l.chance, leastTTL, max(within, 2*leastTTL)).Truncate(ms)}
+			o = op{verb: setPX, arg: k.name, ttl: between(c.chance, leastTTL, max(within, 2*leastTTL)).Truncate(ms)}
 		}
 		l.histories = append(l.histories, k)
-		c.at = l.w.serving(l.chance)
+		c.at = l.w.serving(c.chance)
 		c.ask(k, o, func() { left--; next() })
 	}
 	next()

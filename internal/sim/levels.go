@@ -20,7 +20,6 @@ type Levels struct {
 	Carried int
 
 	w        *World
-	chance   *rand.Rand
 	open     bool
 	counters []*levelCounter
 }
@@ -54,39 +53,40 @@ const (
 
 // ReadLevels starts the clients. They choose any node for each request.
 func (w *World) ReadLevels() *Levels {
-	l := &Levels{w: w, chance: w.generator("levels"), open: true}
+	l := &Levels{w: w, open: true}
 	w.levels = l
 	for _, key := range []string{"{level}1", "{level}2", "level3"} { // two are always in one tablet
 		l.counters = append(l.counters, &levelCounter{key: key, seen: map[*Machine]int{}})
 	}
-	for range levelClients {
-		w.after(between(l.chance, 0, levelThink), l.next)
+	for i := range levelClients {
+		chance := w.generator("client %d of the levels", i)
+		w.after(between(chance, 0, levelThink), func() { l.next(chance) })
 	}
 	return l
 }
 
-// next sends a client's next request.
-func (l *Levels) next() {
+// next sends the next request of the client that has this generator.
+func (l *Levels) next(chance *rand.Rand) {
 	if !l.open {
 		return
 	}
-	again := func() { l.w.after(between(l.chance, 0, 2*levelThink), l.next) }
-	m := l.w.serving(l.chance)
+	again := func() { l.w.after(between(chance, 0, 2*levelThink), func() { l.next(chance) }) }
+	m := l.w.serving(chance)
 	if m == nil {
 		again()
 		return
 	}
-	if l.chance.IntN(tokenEvery) == 0 {
-		l.carryToken(m, l.w.serving(l.chance))
+	if chance.IntN(tokenEvery) == 0 {
+		l.carryToken(m, l.w.serving(chance))
 	}
-	k := l.counters[l.chance.IntN(len(l.counters))]
+	k := l.counters[chance.IntN(len(l.counters))]
 	level, args := request.Level{}, []string{"INCR", k.key}
-	switch l.chance.IntN(6) {
+	switch chance.IntN(6) {
 	case 0:
 	case 5:
 		args[0] = "GET"
 	case 1:
-		level, args = request.Level{Kind: request.Quorum, Replicas: uint8(3 * l.chance.IntN(2))}, []string{"GET", k.key}
+		level, args = request.Level{Kind: request.Quorum, Replicas: uint8(3 * chance.IntN(2))}, []string{"GET", k.key}
 	case 2:
 		level, args = request.Level{Kind: request.Stale, Age: staleAge}, []string{"GET", k.key}
 	default:

@@ -19,24 +19,24 @@ const (
 	longElements = 4
 )
 
-func (l *Load) drawList(n int, value func() string) op {
-	o := op{part: l.chance.IntN(2)}
+func (c *client) drawList(n int, value func() string) op {
+	o := op{part: c.chance.IntN(2)}
 	switch {
 	case n < 15:
 		return op{verb: lists}
 	case n < 50:
-		o.verb = lpush + verb(l.chance.IntN(2))
-		for range 1 + l.chance.IntN(maxPushed)*l.chance.IntN(2) {
+		o.verb = lpush + verb(c.chance.IntN(2))
+		for range 1 + c.chance.IntN(maxPushed)*c.chance.IntN(2) {
 			v := value()
-			if l.chance.IntN(longElements) == 0 {
-				v += strings.Repeat(".", l.chance.IntN(usualValue))
+			if c.chance.IntN(longElements) == 0 {
+				v += strings.Repeat(".", c.chance.IntN(usualValue))
 			}
 			o.arg = strings.TrimSpace(o.arg + " " + v)
 		}
 	case n < 80:
-		o.verb = lpop + verb(l.chance.IntN(2))
+		o.verb = lpop + verb(c.chance.IntN(2))
 	case n < 90:
-		o.verb, o.arg = lmove, [...]string{"LEFT LEFT", "LEFT RIGHT", "RIGHT LEFT", "RIGHT RIGHT"}[l.chance.IntN(4)]
+		o.verb, o.arg = lmove, [...]string{"LEFT LEFT", "LEFT RIGHT", "RIGHT LEFT", "RIGHT RIGHT"}[c.chance.IntN(4)]
 	default:
 		return op{verb: blpop}
 	}

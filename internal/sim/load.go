@@ -24,7 +24,6 @@ type Load struct {
 
 	w       *World
 	at      []*Machine // the machines that clients use; any if there are none
-	chance  *rand.Rand
 	clients []*client
 	keys    []*keyHistory // the keys in use, by index; the first ones have strings, the others collections
 	strings int           // number of the first ones
@@ -58,10 +57,11 @@ type Load struct {
 
 // client is connected to one node at a time, and waits for each reply.
 type client struct {
-	l    *Load
-	name int
-	at   *Machine
-	busy bool
+	l      *Load
+	name   int
+	chance *rand.Rand
+	at     *Machine
+	busy   bool
 	// watched is the latest observe with a reply; the next request of the client is its exec.
 	watched pendingOp
 	// unserved is the latest command that has to wait for data, such as BLPOP; the client waits, and sends it again.
@@ -107,17 +107,21 @@ func (w *World) Load(at ...*Machine) *Load {
 
 // newLoad starts clients. keys is the number of keys in use at a time, to which those with collections are added.
 func (w *World) newLoad(clients int, think time.Duration, keys, collections int) *Load {
-	l := &Load{w: w, chance: w.generator("load"), open: true, think: think, ValueBytes: usualValue, strings: keys}
+	l := &Load{w: w, open: true, think: think, ValueBytes: usualValue, strings: keys}
 	for i := range keys + collections {
 		l.keys = append(l.keys, nil)
 		l.rotate(i)
 	}
 	for i := range clients {
-		c := &client{l: l, name: i}
+		c := l.newClient(i)
 		l.clients = append(l.clients, c)
-		w.after(between(l.chance, 0, think), c.next)
+		w.after(between(c.chance, 0, think), c.next)
 	}
 	return l
+}
+
+func (l *Load) newClient(name int) *client {
+	return &client{l: l, name: name, chance: l.w.generator("client %d", name)}
 }
 
 // rotate replaces the i-th key in use by a new one.
@@ -149,14 +153,14 @@ func (c *client) next() {
 	if !l.open {
 		return
 	}
-	if c.at == nil || c.at.proc == nil || l.chance.IntN(40) == 0 {
-		c.at = l.w.serving(l.chance, l.at...)
+	if c.at == nil || c.at.proc == nil || c.chance.IntN(40) == 0 {
+		c.at = l.w.serving(c.chance, l.at...)
 	}
 	if c.at == nil {
-		l.w.after(between(l.chance, 50*time.Millisecond, 200*time.Millisecond), c.next)
+		l.w.after(between(c.chance, 50*time.Millisecond, 200*time.Millisecond), c.next)
 		return
 	}
-	i := l.chance.IntN(len(l.keys))
+	i := c.chance.IntN(len(l.keys))
 	if k := l.keys[i]; len(k.ops) >= maxOps || k.unknown >= maxUnknown {
 		l.rotate(i)
 	}
@@ -166,14 +170,14 @@ func (c *client) next() {
 	}
 	run := []pendingOp{c.watched}
 	if c.watched.k == nil {
-		run = l.more(pendingOp{l.keys[i], l.draw(l.keys[i])})
+		run = c.more(pendingOp{l.keys[i], c.draw(l.keys[i])})
 	}
 	c.watched = pendingOp{}
 	c.askAll(run, c.pause)
 }
 
 // pause lets the client send its next request after a while.
-func (c *client) pause() { c.l.w.after(between(c.l.chance, 0, 2*c.l.think), c.next) }
+func (c *client) pause() { c.l.w.after(between(c.chance, 0, 2*c.l.think), c.next) }
 
 // pendingOp is a command for a key that has not been sent yet.
 type pendingOp struct {
@@ -183,17 +187,17 @@ type pendingOp struct {
 
 // more adds commands to the first one of a request, if requests may have several. They concern the same tablet, and are
 // all reads or all writes.
-func (l *Load) more(first pendingOp) []pendingOp {
-	run := []pendingOp{first}
+func (c *client) more(first pendingOp) []pendingOp {
+	l, run := c.l, []pendingOp{first}
 	if l.batch < 2 {
 		return run
 	}
-	for range l.chance.IntN(l.batch) {
+	for range c.chance.IntN(l.batch) {
 		k := first.k
-		if l.chance.IntN(2) == 0 {
-			k = l.keys[l.chance.IntN(len(l.keys))]
+		if c.chance.IntN(2) == 0 {
+			k = l.keys[c.chance.IntN(len(l.keys))]
 		}
-		if o := l.draw(k); l.tabletOf(k) == l.tabletOf(first.k) && o.verb.reads() == first.o.verb.reads() {
+		if o := c.draw(k); l.tabletOf(k) == l.tabletOf(first.k) && o.verb.reads() == first.o.verb.reads() {
 			run = append(run, pendingOp{k, o})
 		}
 	}
@@ -219,13 +223,13 @@ func (w *World) serving(r *rand.Rand, among ...*Machine) *Machine {
 }
 
 // draw chooses a command.
-func (l *Load) draw(k *keyHistory) op {
-	n := l.chance.IntN(100)
+func (c *client) draw(k *keyHistory) op {
+	l, n := c.l, c.chance.IntN(100)
 	value := func() string {
 		l.values++
 		v := fmt.Sprintf("v%d", l.values)
-		if l.chance.IntN(16) == 0 {
-			v += strings.Repeat(".", l.chance.IntN(l.ValueBytes))
+		if c.chance.IntN(16) == 0 {
+			v += strings.Repeat(".", c.chance.IntN(l.ValueBytes))
 		}
 		return v
 	}
@@ -239,7 +243,7 @@ func (l *Load) draw(k *keyHistory) op {
 		if n < 70 {
 			return op{verb: get}
 		}
-		return op{verb: setPX, arg: value(), ttl: between(l.chance, 20*time.Millisecond, 8*time.Second).Truncate(time.Millisecond)}
+		return op{verb: setPX, arg: value(), ttl: between(c.chance, 20*time.Millisecond, 8*time.Second).Truncate(time.Millisecond)}
 	case paired:
 		switch {
 		case n < 25:
@@ -261,7 +265,7 @@ func (l *Load) draw(k *keyHistory) op {
 		}
 		return op{verb: get}
 	case hashed, members, stream, listed, sorted:
-		return l.drawCollection(k, value)
+		return c.drawCollection(k, value)
 	}
 	switch {
 	case n < 45:
@@ -319,11 +323,11 @@ func (c *client) askAll(run []pendingOp, then func()) {
 		then()
 	}
 	level := request.Level{}
-	if run[0].o.verb.reads() && l.chance.IntN(3) == 0 {
+	if run[0].o.verb.reads() && c.chance.IntN(3) == 0 {
 		level.Kind = request.Quorum // as linearizable as those of the leader
 	}
 	copies := uint8(0)
-	if l.copies > 0 && len(run) == 1 && run[0].o.verb == set1 && l.chance.IntN(2) == 0 {
+	if l.copies > 0 && len(run) == 1 && run[0].o.verb == set1 && c.chance.IntN(2) == 0 {
 		copies = l.copies
 	}
 	call := c.at.send(&Call{level: level, copies: copies, then: end}, commands)
@@ -424,7 +428,7 @@ func (l *Load) readAll() bool {
 		}
 		k := l.histories[next]
 		next++
-		c.at = w.serving(l.chance)
+		c.at = w.serving(c.chance)
 		look := k.kind.look()
 		look.exact = true
 		c.ask(k, look, func() { left--; read(c) })

@@ -30,6 +30,7 @@ type Machine struct {
 	moves  int    // number of changes of its addresses
 	addrs  registry.Addresses
 	clocks clocks
+	chance machineChance
 	// seeds are the machines that a process contacts to join the cluster.
 	seeds []*Machine
 	// list is the common --join list of nodes that were started together with --init, or nil.
@@ -101,7 +102,9 @@ func (c *clocks) set(now time.Duration, rate, drift float64) {
 // Add returns a new machine with an empty directory and no process.
 func (w *World) Add() *Machine {
 	m := &Machine{w: w, index: len(w.machines), diskLatency: usualLatency}
-	m.clocks = clocks{mono: time.Hour * time.Duration(1+w.chance.IntN(1000)), wall: epoch + int64(w.chance.IntN(41)-20)}
+	m.chance = w.newMachineChance(m.index)
+	chance := w.generator("clocks of machine %d", m.index)
+	m.clocks = clocks{mono: time.Hour * time.Duration(1+chance.IntN(1000)), wall: epoch + int64(chance.IntN(41)-20)}
 	m.clocks.since = w.now
 	m.clocks.wall += w.now.Milliseconds()
 	m.addrs = addresses(0, m.index)
@@ -167,7 +170,7 @@ func (m *Machine) config(boot uint64) core.Config {
 	cfg := core.Config{
 		Config: membership.Config{
 			Key: m.dir.key, Boot: boot, Addresses: m.addrs, Zone: m.zone, Weight: 1, Tokens: m.w.cfg.Tokens,
-			Ring: ring.Local(), Seed: m.w.chance.Uint64(), Seeded: len(m.seeds) > 0,
+			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0,
 		},
 		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
 		Lanes: core.Lanes{Count: 4, Entries: 1, Run: backwards}, Background: m.background,
@@ -296,7 +299,7 @@ func (m *Machine) Start() {
 		panic("sim: a process runs already on " + m.Name())
 	}
 	m.dir.starts++
-	boot := m.dir.starts<<membership.BootBits | w.chance.Uint64N(1<<membership.BootBits)
+	boot := m.dir.starts<<membership.BootBits | m.chance.starts.Uint64N(1<<membership.BootBits)
 	m.ended = nil
 	w.note('S', m.index, int(boot), nil)
 	c, err := core.New(m.config(boot), m.now())
@@ -350,7 +353,7 @@ func (m *Machine) Kill() {
 // Cut cuts the machine's power. Only a part of the unsynced writes survives, and of the last ones perhaps only the log
 // entries. The others notice only the silence.
 func (m *Machine) Cut() {
-	r := m.w.chance
+	r := m.chance.power
 	kept, lost, torn := 0, 0, 0
 	m.stop(func(unsynced int) (whole, logs int) {
 		whole = r.IntN(unsynced + 1)

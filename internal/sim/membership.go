@@ -111,7 +111,7 @@ func (r *run) retire(m *Machine) {
 // not nil, that node replaces the dead one, unless it is lost meanwhile.
 func (r *run) remove(id ident.NodeID, by *Machine) {
 	r.removing++
-	patience := 30
+	patience, chance := 30, r.w.generator("removal of %s", id)
 	var again func()
 	again = func() {
 		var via *Machine
@@ -124,7 +124,7 @@ func (r *run) remove(id ident.NodeID, by *Machine) {
 				r.removing--
 				return
 			}
-			if _, ok := reg.Member(m.dir.id); ok && via == nil || r.chance.IntN(3) == 0 {
+			if _, ok := reg.Member(m.dir.id); ok && via == nil || chance.IntN(3) == 0 {
 				via = m
 			}
 		}

@@ -59,7 +59,7 @@ func (p *Process) publishing(event func(h *pubsub.Hub)) {
 	news := x.hub.News()
 	if len(news.Messages) > 0 {
 		if len(x.arrived) == 0 {
-			p.w.after(between(p.w.audience.chance, 0, time.Millisecond), p.deliver)
+			p.w.after(between(p.m.chance.messages, 0, time.Millisecond), p.deliver)
 		}
 		x.arrived = append(x.arrived, news.Messages...)
 	}

@@ -38,7 +38,7 @@ func TestOnlyNeededReplicasAreCopied(t *testing.T) {
 		joins, cut := i%3 != 1, i%3 != 0
 		if joins {
 			r.newcomer(nil).Start()
-			w.Run(between(r.chance, 0, 3*sec))
+			w.Run(between(w.generator("head start of the join"), 0, 3*sec))
 		}
 		if cut {
 			heal := w.network.split(func(m *Machine) bool { return m.index%2 == 0 })

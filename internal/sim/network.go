@@ -22,6 +22,8 @@ type network struct {
 	slow              time.Duration // largest additional delay of a frame
 	slowTo            map[direction]time.Duration
 
+	chances map[direction]*linkChance
+
 	frames, bytes uint64
 }
 
@@ -38,7 +40,8 @@ type link struct {
 	held  [2][][]byte      // frames that wait for the end of a cut
 	// unsent counts the bytes in flight in each direction, held frames included.
 	unsent [2]int
-	told   [2]bool // the sides that have noticed the end of the connection
+	told   [2]bool        // the sides that have noticed the end of the connection
+	chance [2]*linkChance // the generators of each direction
 }
 
 const (
@@ -54,6 +57,7 @@ const (
 
 func (n *network) init(w *World) {
 	n.w, n.links, n.cuts, n.slowTo = w, map[[2]int]*link{}, map[direction]int{}, map[direction]time.Duration{}
+	n.chances = map[direction]*linkChance{}
 }
 
 func pair(a, b *Machine) [2]int { return [2]int{min(a.index, b.index), max(a.index, b.index)} }
@@ -130,11 +134,8 @@ func (n *network) handshake(a, b *Process) {
 			return
 		}
 	}
-	if a.m.index > b.m.index {
-		a, b = b, a
-	}
-	l := &link{ends: [2]*Process{a, b}, open: true, since: n.w.now}
-	n.links[pair(a.m, b.m)] = l
+	l := n.connect(a, b)
+	a, b = l.ends[0], l.ends[1]
 	n.w.note('C', a.m.index, b.m.index, nil)
 	up := func(me, other *Process) {
 		id, process, in, wall := other.m.dir.id, other.core.Membership().Process(), !other.core.Membership().Cluster().IsZero(), other.m.now().Wall
@@ -146,6 +147,17 @@ func (n *network) handshake(a, b *Process) {
 	if a.m.proc != a || b.m.proc != b {
 		n.closeLink(l, minLatency, minLatency) // a process has ended during the handshake, as after a disk failure
 	}
+}
+
+// connect opens a connection between two processes, without telling them.
+func (n *network) connect(a, b *Process) *link {
+	if a.m.index > b.m.index {
+		a, b = b, a
+	}
+	l := &link{ends: [2]*Process{a, b}, open: true, since: n.w.now}
+	l.chance = [2]*linkChance{n.chance(a.m, b.m), n.chance(b.m, a.m)}
+	n.links[pair(a.m, b.m)] = l
+	return l
 }
 
 // closeLink closes a connection. Each side notices after its own delay, and a new connection is possible only after
@@ -180,9 +192,9 @@ func (n *network) gone(m *Machine, heard bool) {
 		if l == nil {
 			continue
 		}
-		after := between(n.w.chance, minLatency, 2*time.Millisecond)
+		after := between(n.chance(m, o).closes, minLatency, 2*time.Millisecond)
 		if !heard || n.cuts[direction{m.index, o.index}] > 0 {
-			after = n.silenceDelay()
+			after = n.silenceDelay(m, o)
 		}
 		if l.ends[0].m == m {
 			n.closeLink(l, 0, after)
@@ -192,9 +204,9 @@ func (n *network) gone(m *Machine, heard bool) {
 	}
 }
 
-// silenceDelay returns a delay after which a node notices silence.
-func (n *network) silenceDelay() time.Duration {
-	return between(n.w.chance, silence, silence+silence/4)
+// silenceDelay returns a delay after which one machine notices the silence of another.
+func (n *network) silenceDelay(silent, listener *Machine) time.Duration {
+	return between(n.chance(silent, listener).closes, silence, silence+silence/4)
 }
 
 // remembers reports whether another node has yet to notice the end of the machine's previous process.
@@ -211,7 +223,7 @@ func (n *network) remembers(m *Machine) bool {
 func (n *network) silent(p *Process) {
 	for _, o := range n.w.machines {
 		if l := n.link(p.m, o); l != nil {
-			n.w.after(n.silenceDelay(), func() {
+			n.w.after(n.silenceDelay(p.m, o), func() {
 				if l.open && p.paused {
 					n.closeLink(l, 0, 0)
 				}
@@ -232,14 +244,14 @@ func (n *network) cut(from, to *Machine) {
 	if l == nil {
 		return
 	}
-	n.w.after(n.silenceDelay(), func() {
+	n.w.after(n.silenceDelay(from, to), func() {
 		if !l.open || n.cuts[d] == 0 {
 			return
 		}
 		// The receiver closes the connection, and tells the sender if it can.
-		sender := between(n.w.chance, minLatency, 2*time.Millisecond)
+		sender := between(n.chance(to, from).closes, minLatency, 2*time.Millisecond)
 		if n.cuts[direction{d.to, d.from}] > 0 {
-			sender = between(n.w.chance, 0, silence/4)
+			sender = between(n.chance(to, from).closes, 0, silence/4)
 		}
 		if l.ends[0].m == to {
 			n.closeLink(l, 0, sender)
@@ -362,11 +374,11 @@ func (n *network) send(p *Process, to ident.NodeID, frame []byte) {
 	}
 	n.frames++
 	n.bytes += uint64(len(frame))
-	if n.loss > 0 && n.w.chance.Float64() < n.loss {
+	side := l.side(p)
+	if n.loss > 0 && l.chance[side].faults.Float64() < n.loss {
 		return
 	}
 	own := slices.Clone(frame)
-	side := l.side(p)
 	if n.cuts[direction{p.m.index, o.index}] > 0 {
 		if len(l.held[side]) < maxHeld {
 			l.held[side] = append(l.held[side], own)
@@ -375,7 +387,7 @@ func (n *network) send(p *Process, to ident.NodeID, frame []byte) {
 		return
 	}
 	n.deliver(l, side, own)
-	if n.twice > 0 && n.w.chance.Float64() < n.twice {
+	if n.twice > 0 && l.chance[side].faults.Float64() < n.twice {
 		n.deliver(l, side, slices.Clone(own))
 	}
 }
@@ -383,15 +395,15 @@ func (n *network) send(p *Process, to ident.NodeID, frame []byte) {
 // deliver delivers a frame, after all earlier ones unless frames are being reordered.
 func (n *network) deliver(l *link, side int, frame []byte) {
 	from, to := l.ends[side], l.ends[1-side]
-	at := n.w.now + between(n.w.chance, minLatency, maxLatency)
+	at := n.w.now + between(l.chance[side].latency, minLatency, maxLatency)
 	if rate := n.w.cfg.Bandwidth; rate > 0 {
 		l.free[side] = max(l.free[side], n.w.now) + time.Duration(len(frame))*sec/time.Duration(rate)
 		at += l.free[side] - n.w.now
 	}
 	if slow := n.slow + n.slowTo[direction{from.m.index, to.m.index}]; slow > 0 {
-		at += between(n.w.chance, 0, slow)
+		at += between(l.chance[side].faults, 0, slow)
 	}
-	if n.swap == 0 || n.w.chance.Float64() >= n.swap {
+	if n.swap == 0 || l.chance[side].faults.Float64() >= n.swap {
 		at = max(at, l.last[side])
 		l.last[side] = at
 	}

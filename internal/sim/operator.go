@@ -23,8 +23,9 @@ const mostTablets = 64
 
 // divide splits one tablet, or up to four. If the contacted node fails, the split may still happen, or not.
 func divide(r *run, f Fault) {
+	chance := r.w.faultChance(f)
 	for n := range 1 + int(f.Size*f.Size*4) {
-		p := r.w.serving(r.chance)
+		p := r.w.serving(chance)
 		if p == nil || r.w.slots.Len() >= mostTablets {
 			return
 		}
@@ -79,6 +80,7 @@ const removeWithin = 15 * sec
 // as a new one.
 func (r *run) tryRemoving(m *Machine, until time.Duration) {
 	id, epoch := m.dir.id, r.epoch
+	chance := r.w.generator("attempts to remove %s until %v", id, until)
 	var again func()
 	again = func() {
 		if r.w.now >= until || r.epoch != epoch || m.dir.id != id || m.retired {
@@ -89,7 +91,7 @@ func (r *run) tryRemoving(m *Machine, until time.Duration) {
 			r.w.after(sec, again)
 			return
 		}
-		p := via[r.chance.IntN(len(via))].proc
+		p := via[chance.IntN(len(via))].proc
 		answered := false
 		p.post(func() {
 			p.core.Remove(core.Removal{Node: id.String()}, func(_ string, err error) {
@@ -156,7 +158,7 @@ func renew(r *run, f Fault) {
 	left := 1 + int(f.Pick>>40%3)
 	r.begin(f, "an operator replaces %s one by one", plural(left, "node"))
 	r.removing++
-	epoch := r.epoch
+	epoch, chance := r.epoch, r.w.faultChance(f)
 	end := func() { r.removing-- }
 	var next func()
 	// await polls until a new node is ready.
@@ -174,7 +176,7 @@ func renew(r *run, f Fault) {
 			end()
 			return
 		}
-		old := r.victim(Fault{Pick: r.chance.Uint64()})
+		old := r.victim(Fault{Pick: chance.Uint64()})
 		if old == nil || old.proc == nil || old.proc.paused {
 			r.w.after(200*ms, next)
 			return

@@ -46,7 +46,7 @@ func (p *Process) begin() {
 			if !p.paused {
 				p.w.network.dial(p)
 			}
-			p.w.after(between(p.w.chance, dialEvery/2, dialEvery), dial)
+			p.w.after(between(p.m.chance.dials, dialEvery/2, dialEvery), dial)
 		}
 	}
 	dial()
@@ -173,7 +173,7 @@ func (p *Process) turn() {
 			p.w.after(usualLatency/100, p.m.Cut)
 		}
 	}
-	p.w.after(between(p.w.chance, 50*time.Microsecond, p.m.diskLatency), func() { p.synced(pending) })
+	p.w.after(between(p.m.chance.syncs, 50*time.Microsecond, p.m.diskLatency), func() { p.synced(pending) })
 }
 
 // synced continues a turn when its write is on disk.

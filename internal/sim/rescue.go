@@ -36,8 +36,9 @@ func rescue(r *run, f Fault) {
 		r.recover(survivors, false, 1+int(f.Pick>>41%uint64(len(survivors))))
 	}
 	r.recover(survivors, again, len(survivors))
+	chance := r.w.faultChance(f)
 	for _, m := range survivors {
-		r.finally(between(r.w.chance, 0, f.For+1), func() { r.restart(m) })
+		r.finally(between(chance, 0, f.For+1), func() { r.restart(m) })
 	}
 }
 
@@ -56,7 +57,7 @@ func (r *run) recover(machines []*Machine, again bool, first int) {
 	}
 	var cluster ident.ClusterID
 	binary.BigEndian.PutUint64(cluster[:], w.cfg.Seed+1)
-	binary.BigEndian.PutUint64(cluster[8:], w.chance.Uint64())
+	binary.BigEndian.PutUint64(cluster[8:], w.generator("recovery after fault %d, again %t", r.happened, again).Uint64())
 	plan, err := recovery.Make(dirs, core.System, cluster)
 	if err != nil {
 		w.violate("the cluster cannot be recovered: %v", err)

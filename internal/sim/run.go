@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -101,7 +100,6 @@ func (r *Result) When(f Fault) string { return strings.TrimSpace(clock(r.Began +
 type run struct {
 	w          *World
 	opts       Options
-	chance     *rand.Rand
 	load       *Load
 	began      time.Duration // start of the faults
 	faults     map[string]int
@@ -125,7 +123,6 @@ type ending struct {
 // prepare returns a run that has not begun. opts must have their defaults set.
 func prepare(opts Options) *run {
 	r := &run{w: New(opts.Config), opts: opts, faults: map[string]int{}}
-	r.chance = r.w.generator("faults")
 	if opts.Log != nil {
 		r.w.log.sink = func(at time.Duration, text string) { opts.Log(clock(at) + "  " + text) }
 	}

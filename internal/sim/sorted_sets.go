@@ -15,8 +15,8 @@ import (
 
 var memberNames = [parts]string{"a", "b", "c" + strings.Repeat(".", 2100), "d" + strings.Repeat(".", 2100)}
 
-func (l *Load) drawSortedSet(n, part int) op {
-	o := op{part: part, arg: strconv.Itoa(l.chance.IntN(9) - 3)}
+func (c *client) drawSortedSet(n, part int) op {
+	o := op{part: part, arg: strconv.Itoa(c.chance.IntN(9) - 3)}
 	switch {
 	case n < 20:
 		return op{verb: zrange}

@@ -3,7 +3,6 @@ package sim
 import (
 	"encoding/binary"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -69,7 +68,6 @@ type World struct {
 	now      time.Duration
 	queue    eventQueue
 	steps    uint64
-	chance   *rand.Rand // for the network, the disks, and the processes' own seeds
 	machines []*Machine
 	byID     map[ident.NodeID]*Machine // the machine with a node's directory
 	copies   []*Machine                // machines with a copy of another machine's directory
@@ -109,17 +107,10 @@ func New(cfg Config) *World {
 	if cfg.Unequal {
 		w.slots = w.unequal()
 	}
-	w.chance = w.generator("network")
 	w.network.init(w)
 	w.watch.init(w)
 	w.ring.init(w)
 	return w
-}
-
-// generator returns a random generator that depends on the seed and on its purpose, so that additional draws for one
-// purpose do not change the others.
-func (w *World) generator(purpose string) *rand.Rand {
-	return rand.New(rand.NewPCG(w.cfg.Seed, xxh3.HashString(purpose)))
 }
 
 // unequal returns tablets that come from one by random splits.
@@ -227,11 +218,3 @@ func (w *World) addViolation(v Violation) {
 
 // Violations returns all violations so far.
 func (w *World) Violations() []Violation { return w.violations }
-
-// between returns a random duration in [lo, hi), or lo if the range is empty.
-func between(r *rand.Rand, lo, hi time.Duration) time.Duration {
-	if hi <= lo {
-		return lo
-	}
-	return lo + time.Duration(r.Int64N(int64(hi-lo)))
-}

@@ -25,10 +25,11 @@ func outage(r *run, f Fault) {
 		return
 	}
 	r.begin(f, "power goes in zone %s", zone)
+	chance := r.w.faultChance(f)
 	for _, m := range r.w.machines {
 		if m.zone == zone && m.proc != nil {
 			m.Cut()
-			r.finally(f.For+between(r.w.chance, 0, sec), func() { r.restart(m) })
+			r.finally(f.For+between(chance, 0, sec), func() { r.restart(m) })
 		}
 	}
 }
