@@ -26,6 +26,8 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			if member || m.Tablet == System {
 				c.handleRequest(from, m)
 			} else { // perhaps this node has not heard of a new member; others have
+				leader, _ := c.router.Leader(System)
+				c.members.FetchAdmission(leader)
 				c.out.Add(from, false, &wire.Response{ID: m.ID, Outcome: request.NotLeader})
 			}
 		case *wire.Response:

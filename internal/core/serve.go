@@ -194,6 +194,8 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	if m.Tablet != System && !c.members.IsMember(asker) {
 		// The request may come through a member from a new member that this node does not know yet. A retry will
 		// succeed.
+		leader, _ := c.router.Leader(System)
+		c.members.FetchAdmission(leader)
 		answer.Outcome = request.Busy
 		c.out.Add(from, false, &answer)
 		return

@@ -41,6 +41,14 @@ func (m *Membership) FetchNewer(from ident.NodeID) {
 	m.ask(from)
 }
 
+// FetchAdmission asks the system group's leader for the registry, because a node that is not listed has sent a request.
+// That node may have been admitted a moment ago, and its clients would wait until a heartbeat or a status tells of it.
+func (m *Membership) FetchAdmission(leader ident.NodeID) {
+	if leader != m.self && m.Live(leader) {
+		m.FetchNewer(leader)
+	}
+}
+
 // FetchChanged fetches the registry after the system group has changed it on this node's request. It asks the group's
 // leader, which has the change for certain. If the leader is unreachable, it asks all connected members.
 func (m *Membership) FetchChanged(leader ident.NodeID) {
