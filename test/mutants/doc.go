@@ -1,15 +1,23 @@
-// Command mutants is mutation testing: it breaks Quord on purpose, one place at a time, and counts the seeds that the
-// simulation needs to find the bug. A simulation that misses these bugs would prove little about the correct product.
+// Command mutants is mutation testing: it breaks Quord on purpose, one place at a time, and requires that a test notices.
 //
-// Each mutation is a file in testdata. It holds a name, a sentence about the effect, the arguments of `quordsim world`,
-// the recorded seed, and then, for each edit, the original text and its replacement. The product's source stays
-// unchanged: the go command builds each broken quordsim from an overlay (go build -overlay). An original text that is
-// missing in the source, or found twice, is an error, so that no mutation silently loses its effect.
+// Each mutation is a file in testdata:
 //
-//	make mutants                       runs every mutation over up to 300 fresh seeds; exit 1 if one is not caught
-//	make mutants ARGS='-run lease'     runs only the mutations with a matching file name
-//	make mutants ARGS='-record'        writes the seed that was found into the file
+//	skip the log's fsync                                  the name
+//	An acknowledged write is on no disk when ...          the effect on users
+//	test: internal/replica/tablet TestPromisesAreOnDisk   the directed test that catches it
+//	fails: its log on disk ends at                        words of that test's failure, as its source has them
+//	world: --nodes 3 --minutes 1 --faults power           arguments of `quordsim world`, for -worlds
+//	--- internal/replica/tablet/ready.go                  for each edit: the file,
+//	write, t.Sync = true, true                            the original text, which the file holds exactly once,
+//	+++
+//	write = true                                          and its replacement
 //
-// The test of this package runs each mutation with its recorded seed and the next few, and checks that the unmodified
-// product passes the same seed.
+// A mutation is caught only if its test fails with those words. A panic, a timeout, a failed build or another failure
+// proves nothing about the test, and is an error. The product's source stays unchanged: the go command builds each
+// mutant from an overlay (go build -overlay).
+//
+//	go -C test test ./mutants       checks that each mutation still applies, and that its test and the words exist
+//	make mutants                    runs each test without and with its mutation; exit 1 unless all are caught
+//	make mutants ARGS='-run lease'  runs only the mutations with a matching file name
+//	make mutants ARGS='-worlds'     measures the simulator: counts the fresh seeds that it needs to find each mutation
 package main

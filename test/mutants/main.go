@@ -1,90 +1,99 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
+type options struct {
+	only     string
+	parallel int
+	worlds   bool
+	search   search
+}
+
 func main() {
-	seeds := flag.Int("seeds", 300, "how many fresh seeds each mutation is looked for in")
-	first := flag.Uint64("first", uint64(time.Now().Unix()), "the first of them")
-	only := flag.String("run", "", "run only mutations with this text in their file name")
-	record := flag.Bool("record", false, "write the seed that was found into the mutation's file")
+	var o options
+	flag.StringVar(&o.only, "run", "", "run only mutations with this text in their file name")
+	flag.IntVar(&o.parallel, "parallel", runtime.GOMAXPROCS(0), "how many mutants are built and run at a time")
+	flag.BoolVar(&o.worlds, "worlds", false, "look for each mutation in seeded worlds instead of running its test")
+	flag.IntVar(&o.search.seeds, "seeds", 300, "with -worlds: how many seeds each mutation is looked for in")
+	flag.Uint64Var(&o.search.first, "first", uint64(time.Now().Unix()), "with -worlds: the first seed")
 	flag.Parse()
-	missed, err := hunt("..", *only, *first, *seeds, *record)
-	if err != nil {
+	if flag.NArg() > 0 || o.parallel < 1 || o.search.seeds < 1 {
+		fmt.Fprintln(os.Stderr, "mutants: want only flags, and at least 1 for -parallel and -seeds; see -help")
+		os.Exit(2)
+	}
+	if err := run(o); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
-	if len(missed) > 0 {
-		fmt.Fprintf(os.Stderr, "mutants: not caught within %d seeds: %s\n", *seeds, strings.Join(missed, ", "))
-		os.Exit(1)
-	}
 }
 
-// mutations reads all mutations with a matching file name.
-func mutations(only string) ([]*mutation, error) {
-	files, err := filepath.Glob(filepath.Join("mutants", "testdata", "*.txt"))
-	if err != nil || len(files) == 0 {
-		if files, err = filepath.Glob(filepath.Join("testdata", "*.txt")); err != nil || len(files) == 0 {
-			return nil, fmt.Errorf("no mutations found: run it in test/ (%w)", err)
-		}
-	}
-	slices.Sort(files)
-	var all []*mutation
-	for _, f := range files {
-		m, err := readMutation(f)
-		if err != nil {
-			return nil, err
-		}
-		if strings.Contains(m.short(), only) {
-			all = append(all, m)
-		}
-	}
-	return all, nil
-}
-
-// hunt runs each mutation over fresh seeds and returns the mutations that were not caught.
-func hunt(root, only string, first uint64, seeds int, record bool) (missed []string, err error) {
-	if root, err = filepath.Abs(root); err != nil {
-		return nil, err
-	}
-	all, err := mutations(only)
+// run returns an error unless all mutations are caught. The working directory must be that of the module test.
+func run(o options) error {
+	root, err := filepath.Abs("..")
 	if err != nil {
-		return nil, err
+		return err
+	}
+	all, err := mutations(root, o.only)
+	if err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
-	fmt.Printf("first seed %d\n", first)
-	for _, m := range all {
-		begun := time.Now()
-		binary, err := m.build(root, dir)
-		if err != nil {
-			return nil, err
-		}
-		o, err := m.run(binary, first, seeds)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", m.short(), err)
-		}
-		if o.caught == "" {
-			fmt.Printf("%-16s NOT CAUGHT in %d seeds, %v: %s\n", m.short(), o.seeds, time.Since(begun).Round(time.Second), m.name)
-			missed = append(missed, m.short())
-			continue
-		}
-		fmt.Printf("%-16s caught by seed %d of %d, %v: %s: %s\n", m.short(), o.seeds, seeds, time.Since(begun).Round(time.Second), m.name, o.caught)
-		if record {
-			if err := m.record(o.seed); err != nil {
-				return nil, err
-			}
-		}
+	if o.worlds {
+		fmt.Printf("first seed %d\n", o.search.first)
+		return hunt(all, o.parallel, func(m *mutation) (string, error) { return o.search.catch(m, root, dir) })
 	}
-	return missed, nil
+	if err := passUnmodified(root, all); err != nil {
+		return err
+	}
+	err = hunt(all, o.parallel, func(m *mutation) (string, error) { return m.catchByTest(root, dir) })
+	i := slices.IndexFunc(all, func(m *mutation) bool { return m.short() == repeated })
+	if i < 0 {
+		return err
+	}
+	fmt.Println("a failed world of", repeated, "is repeated by the command that it prints")
+	return errors.Join(err, all[i].repeatFailure(root, dir))
+}
+
+// hunt calls catch for each mutation and prints the outcome. Its error names the mutations that were not caught.
+func hunt(all []*mutation, parallel int, catch func(*mutation) (how string, err error)) error {
+	var wg sync.WaitGroup
+	running := make(chan struct{}, parallel)
+	missed := make([]string, len(all))
+	for i, m := range all {
+		running <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-running }()
+			begun := time.Now()
+			how, err := catch(m)
+			took := time.Since(begun).Round(time.Second)
+			if err != nil {
+				missed[i] = m.short()
+				fmt.Printf("%-22s %5v  NOT CAUGHT: %s: %v\n", m.short(), took, m.name, err)
+				return
+			}
+			fmt.Printf("%-22s %5v  caught by %s\n", m.short(), took, how)
+		})
+	}
+	wg.Wait()
+	missed = slices.DeleteFunc(missed, func(name string) bool { return name == "" })
+	fmt.Printf("%d of %d mutations are caught\n", len(all)-len(missed), len(all))
+	if len(missed) > 0 {
+		return fmt.Errorf("not caught: %s", strings.Join(missed, ", "))
+	}
+	return nil
 }

@@ -2,14 +2,9 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -18,169 +13,118 @@ type mutation struct {
 	file  string // its file in testdata
 	name  string
 	why   string
+	pkg   string   // the directory of the test, relative to the root
+	test  string   // the name of the test function
+	fails string   // words of the test's failure
 	world []string // arguments of `quordsim world`
-	seed  uint64   // a seed that catches it; 0: none is recorded
 	edits []edit
 }
 
 // edit replaces a text in a source file.
 type edit struct{ path, old, new string }
 
-// readMutation parses a file of testdata.
-func readMutation(path string) (*mutation, error) {
-	b, err := os.ReadFile(path)
+// mutations reads the mutations that have the given text in their file name. It is an error if there are none.
+func mutations(root, only string) ([]*mutation, error) {
+	dir := filepath.Join(root, "test", "mutants", "testdata")
+	files, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the mutations: %w", err)
 	}
-	m := &mutation{file: path}
-	head, rest, _ := strings.Cut(string(b), "\n--- ")
-	for i, l := range strings.Split(head, "\n") {
-		world, isWorld := strings.CutPrefix(l, "world: ")
-		seed, isSeed := strings.CutPrefix(l, "seed: ")
-		switch {
-		case i == 0:
-			m.name = l
-		case isWorld:
-			m.world = strings.Fields(world)
-		case isSeed:
-			m.seed, err = strconv.ParseUint(seed, 10, 64)
-			if err != nil {
-				return nil, fmt.Errorf("%s: the seed %q is no number", path, seed)
-			}
+	var all []*mutation
+	for _, f := range files {
+		if !strings.Contains(f.Name(), only) {
+			continue
+		}
+		b, err := os.ReadFile(filepath.Join(dir, f.Name()))
+		if err != nil {
+			return nil, err
+		}
+		m, err := parseMutation(f.Name(), string(b))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("no file in %s has %q in its name", dir, only)
+	}
+	return all, nil
+}
+
+// parseMutation parses a file of testdata.
+func parseMutation(file, text string) (*mutation, error) {
+	m := &mutation{file: file}
+	head, rest, _ := strings.Cut(text, "\n--- ")
+	m.name, head, _ = strings.Cut(head, "\n")
+	for line := range strings.Lines(head) {
+		line = strings.TrimSpace(line)
+		switch field, value, _ := strings.Cut(line, ": "); field {
+		case "test":
+			m.pkg, m.test, _ = strings.Cut(value, " ")
+		case "fails":
+			m.fails = value
+		case "world":
+			m.world = strings.Fields(value)
 		default:
-			m.why = strings.TrimSpace(m.why + " " + l)
+			m.why = strings.TrimSpace(m.why + " " + line)
 		}
 	}
-	for _, part := range strings.Split(rest, "\n--- ") {
-		file, texts, ok1 := strings.Cut(part, "\n")
+	if m.name == "" || m.why == "" || m.test == "" || m.fails == "" || len(m.world) == 0 {
+		return nil, fmt.Errorf("%s: want a name, the effect, `test: DIRECTORY TestName`, `fails: WORDS` and `world: ARGUMENTS`", file)
+	}
+	for part := range strings.SplitSeq(rest, "\n--- ") {
+		path, texts, ok1 := strings.Cut(part, "\n")
 		from, to, ok2 := strings.Cut(texts, "\n+++\n")
 		if !ok1 || !ok2 {
-			return nil, fmt.Errorf("%s: want `--- file`, the original text, `+++`, and its replacement", path)
+			return nil, fmt.Errorf("%s: want `--- FILE`, the original text, `+++`, and its replacement", file)
 		}
 		// The replacement ends without its last newline, so that an edit can end in the middle of a line.
-		m.edits = append(m.edits, edit{file, from, strings.TrimSuffix(to, "\n")})
-	}
-	if m.name == "" || m.why == "" || len(m.world) == 0 {
-		return nil, fmt.Errorf("%s: want a name, a reason and `world:`", path)
+		m.edits = append(m.edits, edit{path, from, strings.TrimSuffix(to, "\n")})
 	}
 	return m, nil
 }
 
 // short returns the file name without its extension.
-func (m *mutation) short() string { return strings.TrimSuffix(filepath.Base(m.file), ".txt") }
+func (m *mutation) short() string { return strings.TrimSuffix(m.file, ".txt") }
 
-// build builds the broken quordsim in dir and returns its path.
-func (m *mutation) build(root, dir string) (string, error) {
-	replace := map[string]string{}
+// apply returns the mutated text of each edited file, by its path. An original text that is missing, or found twice, is
+// an error, so that no mutation silently loses its effect.
+func (m *mutation) apply(root string) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, e := range m.edits {
 		path := filepath.Join(root, e.path)
 		if _, ok := texts[path]; !ok {
 			b, err := os.ReadFile(path)
 			if err != nil {
-				return "", fmt.Errorf("%s: %w", m.short(), err)
+				return nil, fmt.Errorf("%s: %w", m.file, err)
 			}
 			texts[path] = string(b)
 		}
 		if n := strings.Count(texts[path], e.old); n != 1 {
-			return "", fmt.Errorf("%s: %s holds this %d times, want once:\n%s", m.short(), e.path, n, e.old)
+			return nil, fmt.Errorf("%s: %s holds this %d times, want once:\n%s", m.file, e.path, n, e.old)
 		}
 		texts[path] = strings.Replace(texts[path], e.old, e.new, 1)
 	}
+	return texts, nil
+}
+
+// overlay writes the mutated files into dir, and returns the flag with which the go command uses them.
+func (m *mutation) overlay(root, dir string) (string, error) {
+	texts, err := m.apply(root)
+	if err != nil {
+		return "", err
+	}
+	replace := map[string]string{}
 	for path, text := range texts {
-		mutated := filepath.Join(dir, fmt.Sprintf("%s-%s", m.short(), filepath.Base(path)))
-		if err := os.WriteFile(mutated, []byte(text), 0o600); err != nil {
+		replace[path] = filepath.Join(dir, fmt.Sprintf("%s-%d.go", m.short(), len(replace)))
+		if err := os.WriteFile(replace[path], []byte(text), 0o600); err != nil {
 			return "", err
 		}
-		replace[path] = mutated
 	}
-	overlay := filepath.Join(dir, m.short()+".json")
-	b, err := json.Marshal(map[string]any{"Replace": replace})
+	b, err := json.Marshal(struct{ Replace map[string]string }{replace})
 	if err != nil {
 		return "", err
 	}
-	if err := os.WriteFile(overlay, b, 0o600); err != nil {
-		return "", err
-	}
-	return buildSim(root, filepath.Join(dir, "quordsim-"+m.short()), "-overlay", overlay)
-}
-
-// buildSim builds quordsim with the given build flags.
-func buildSim(root, binary string, flags ...string) (string, error) {
-	cmd := exec.Command("go", append(append([]string{"build", "-buildvcs=false"}, flags...), "-o", binary, "./cmd/quordsim")...)
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: build quordsim: %w\n%s", filepath.Base(binary), err, out)
-	}
-	return binary, nil
-}
-
-// outcome is the result of a run over several seeds.
-type outcome struct {
-	seeds  int    // the number of seeds that were run, including the failed one
-	caught string // the failure; "" if all seeds passed
-	seed   uint64 // the seed that failed
-}
-
-// long reports whether the mutation needs worlds of more than a minute.
-func (m *mutation) long() bool {
-	i := slices.Index(m.world, "--minutes")
-	if i < 0 || i+1 == len(m.world) {
-		return false
-	}
-	minutes, err := strconv.ParseFloat(m.world[i+1], 64)
-	return err != nil || minutes > 1
-}
-
-// run runs up to seeds seeds, beginning with first, until one fails.
-func (m *mutation) run(binary string, first uint64, seeds int) (outcome, error) {
-	args := append([]string{"world", "--json", "--shrink=false", "--stop-at-first"}, m.world...)
-	args = append(args, "--seed", strconv.FormatUint(first, 10), "--seeds", strconv.Itoa(seeds))
-	cmd := exec.Command(binary, args...)
-	var told strings.Builder
-	cmd.Stderr = &told
-	out, err := cmd.Output()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		return outcome{}, err
-	}
-	var o outcome
-	for l := range strings.Lines(string(out)) {
-		var s struct {
-			Seed       uint64   `json:"seed"`
-			Violations []string `json:"violations"`
-		}
-		if err := json.Unmarshal([]byte(l), &s); err != nil {
-			return o, fmt.Errorf("quordsim prints %q: %w", l, err)
-		}
-		o.seeds++
-		if len(s.Violations) > 0 {
-			o.seed, o.caught = s.Seed, s.Violations[0]
-		}
-	}
-	if err == nil || o.caught != "" {
-		return o, nil
-	}
-	// A crash of the process also catches the mutation.
-	if _, text, found := strings.Cut(told.String(), "panic: "); found {
-		text, _, _ = strings.Cut(text, "\n")
-		o.seed, o.caught = first+uint64(o.seeds), "a node panics: "+text
-		o.seeds++
-		return o, nil
-	}
-	return o, fmt.Errorf("quordsim world: %w\n%s", err, told.String())
-}
-
-var seedLine = regexp.MustCompile(`(?m)^seed: .*$`)
-
-// record writes the seed that catches the mutation into its file.
-func (m *mutation) record(seed uint64) error {
-	b, err := os.ReadFile(m.file)
-	if err != nil {
-		return err
-	}
-	if !seedLine.Match(b) {
-		return fmt.Errorf("%s: there is no line `seed: N` to write the seed to", m.file)
-	}
-	return os.WriteFile(m.file, seedLine.ReplaceAll(b, []byte("seed: "+strconv.FormatUint(seed, 10))), 0o644)
+	file := filepath.Join(dir, m.short()+".json")
+	return "-overlay=" + file, os.WriteFile(file, b, 0o600)
 }
