@@ -92,6 +92,7 @@ CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/
 unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora
 	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
 	cd tools && $(GOTEST) ./...
+	cd test && $(GOTEST) -count 1 ./portable
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
 .PHONY: race
@@ -120,7 +121,7 @@ differential: packages valkey ## the same commands for Quord, Redis and Valkey
 
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
-	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 $$(go list ./... | grep -v /differential$$)
+	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 $$(go list ./... | grep -vE '/(differential|portable)$$')
 
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)

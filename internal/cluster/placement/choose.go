@@ -201,18 +201,18 @@ func (c *chooser) cost(id ring.ID, k int) float64 {
 	for _, node := range c.touched {
 		wantFirst, wantHeld := c.fairFirst[node], c.fairHeld[node]
 		if node == c.self {
-			cost += square(c.first[node]+c.deltaFirst[node]-wantFirst*part) / wantFirst
-			cost += square(c.held[node]+c.deltaHeld[node]-wantHeld*part) / wantHeld
+			cost += square(c.first[node]+c.deltaFirst[node]-float64(wantFirst*part)) / wantFirst
+			cost += square(c.held[node]+c.deltaHeld[node]-float64(wantHeld*part)) / wantHeld
 			continue
 		}
 		cost += (square(c.first[node]+c.deltaFirst[node]-wantFirst) - square(c.first[node]-wantFirst)) / wantFirst
 		cost += (square(c.held[node]+c.deltaHeld[node]-wantHeld) - square(c.held[node]-wantHeld)) / wantHeld
 	}
 	if !slices.Contains(c.touched, c.self) {
-		cost += square(c.first[c.self]-c.fairFirst[c.self]*part) / c.fairFirst[c.self]
-		cost += square(c.held[c.self]-c.fairHeld[c.self]*part) / c.fairHeld[c.self]
+		cost += square(c.first[c.self]-float64(c.fairFirst[c.self]*part)) / c.fairFirst[c.self]
+		cost += square(c.held[c.self]-float64(c.fairHeld[c.self]*part)) / c.fairHeld[c.self]
 	}
-	return cost - evenness*c.splitGain(id)
+	return cost - float64(evenness*c.splitGain(id))
 }
 
 // splitGain returns how much the candidate evens out the arcs. It is twice the product of the two parts into which id
@@ -224,7 +224,7 @@ func (c *chooser) splitGain(id ring.ID) float64 {
 	i := owner(c.tokens, id)
 	a := fraction(c.before(i), id)
 	b := fraction(id, c.tokens[i].ID)
-	return 2 * a * b * float64(c.shape.Slots.Len()) * float64(len(c.circle.nodes))
+	return float64(2*a) * b * float64(c.shape.Slots.Len()) * float64(len(c.circle.nodes))
 }
 
 // adopt adds the token that was weighed last.
@@ -261,7 +261,7 @@ func (r *circle) solo(node int32) picked {
 // fraction returns the part of the ring from a clockwise to b, accurate enough for comparisons.
 func fraction(a, b ring.ID) float64 {
 	d := binary.BigEndian.Uint64(b[:]) - binary.BigEndian.Uint64(a[:])
-	return float64(d) / (1 << 64)
+	return float64(float64(d) / (1 << 64))
 }
 
-func square(x float64) float64 { return x * x }
+func square(x float64) float64 { return float64(x * x) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/geo"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -175,10 +176,14 @@ type foundPlace struct {
 }
 
 // search returns the places in the area. ok is false if the result would be too long.
-func (s *geoSearch) search(z *collection.SortedSet) (places []foundPlace, ok bool) {
+func (s *geoSearch) search(z *collection.SortedSet, f format.Number) (places []foundPlace, ok bool) {
 	var c copies
 	size, enough := 0, false
-	for _, r := range s.area.Cover() {
+	cover := s.area.Cover
+	if f < format.Two {
+		cover = s.area.CoverFormat1
+	}
+	for _, r := range cover() {
 		if enough || z.Len() == 0 {
 			break
 		}
@@ -206,7 +211,7 @@ func (s *geoSearch) search(z *collection.SortedSet) (places []foundPlace, ok boo
 
 // run searches, and replies with the places or stores them.
 func (s *geoSearch) run(v View, z *collection.SortedSet, out []byte) []byte {
-	places, ok := s.search(z)
+	places, ok := s.search(z, v.Format())
 	if !ok {
 		return resp.AppendError(out, errResult())
 	}

@@ -93,7 +93,7 @@ func Geohash(cell uint64) string {
 
 func radians(degrees float64) float64 { return float64(degrees * (math.Pi / 180)) }
 
-func degrees(radians float64) float64 { return radians * (180 / math.Pi) }
+func degrees(radians float64) float64 { return float64(radians * (180 / math.Pi)) }
 
 // Distance returns the distance in metres on a sphere.
 func Distance(a, b Point) float64 {
@@ -134,7 +134,9 @@ func (a *Area) Contains(p Point) (distance float64, ok bool) {
 type Range struct{ Start, End uint64 }
 
 // Cover returns ranges that contain all cells of the area, and others. They are sorted and do not overlap.
-func (a *Area) Cover() []Range {
+func (a *Area) Cover() []Range { return a.cover(sin, cos, asin) }
+
+func (a *Area) cover(sin, cos, asin func(float64) float64) []Range {
 	width, height := a.Width/2, a.Height/2
 	if !a.Box {
 		width, height = a.Radius, a.Radius
@@ -144,8 +146,8 @@ func (a *Area) Cover() []Range {
 	low, high := max(a.Centre.Latitude-north, -MaxLatitude), min(a.Centre.Latitude+north, MaxLatitude)
 	// A degree of longitude is shortest at the latitude next to a pole.
 	east := 180.0
-	if s := math.Sin(min(width/(2*earthRadius), math.Pi/2)) / math.Cos(radians(max(-low, high))); s < 1 {
-		east = degrees(2*math.Asin(s)) + rounding
+	if s := sin(min(width/(2*earthRadius), math.Pi/2)) / cos(radians(max(-low, high))); s < 1 {
+		east = degrees(2*asin(s)) + rounding
 	}
 	step := steps
 	for step > 0 && (2*east > 360/float64(int(1)<<step) || high-low > 2*MaxLatitude/float64(int(1)<<step)) {

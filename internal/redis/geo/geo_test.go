@@ -36,7 +36,7 @@ func TestCoverMissesNothing(t *testing.T) {
 			Centre: drawPoint(t, "centre"), Box: rapid.Bool().Draw(t, "box"),
 			Radius: length.Draw(t, "radius"), Width: length.Draw(t, "width"), Height: length.Draw(t, "height"),
 		}
-		ranges := a.Cover()
+		ranges := rapid.SampledFrom([][]Range{a.Cover(), a.CoverFormat1()}).Draw(t, "ranges")
 		if len(ranges) > 9 {
 			t.Fatalf("%d ranges", len(ranges))
 		}

@@ -153,20 +153,27 @@ func (r *Registers) Merge(o *Registers) {
 }
 
 // Count estimates the number of elements, with the estimator of Otmar Ertl (arXiv:1702.01284), as Redis does.
+//
+// Replicas compare the result. The conversions to float64 keep a processor from fusing a product and a sum, which rounds
+// differently.
 func (r *Registers) Count() int64 {
 	var registers [64]int // by value
 	for _, value := range r {
 		registers[min(value, longest)]++ // a client can store higher values
 	}
-	z := count * tau(float64(count-registers[longest])/count)
+	z := float64(count * tau(float64(float64(count-registers[longest])/count)))
 	for value := longest - 1; value > 0; value-- {
-		z = (z + float64(registers[value])) / 2
+		z = float64((z + float64(registers[value])) / 2)
 	}
-	z += count * sigma(float64(registers[0])/count)
+	z += float64(count * sigma(float64(float64(registers[0])/count)))
 	if z == 0 {
 		return math.MaxInt64 // all registers have the highest value
 	}
-	return int64(math.Round(count * count / (2 * math.Ln2 * z)))
+	estimate := math.Round(count * count / (2 * math.Ln2 * z))
+	if estimate >= 1<<63 {
+		return math.MinInt64 // as on amd64; Go leaves the result of this conversion to the processor
+	}
+	return int64(estimate)
 }
 
 func tau(x float64) float64 {
@@ -176,7 +183,7 @@ func tau(x float64) float64 {
 	y, z := 1.0, 1-x
 	for before := math.NaN(); z != before; {
 		x, y, before = math.Sqrt(x), y/2, z
-		z -= (1 - x) * (1 - x) * y
+		z -= float64((1 - x) * (1 - x) * y)
 	}
 	return z / 3
 }
@@ -188,7 +195,7 @@ func sigma(x float64) float64 {
 	y, z := 1.0, x
 	for before := math.NaN(); z != before; {
 		x, before = x*x, z
-		z += x * y
+		z += float64(x * y)
 		y *= 2
 	}
 	return z

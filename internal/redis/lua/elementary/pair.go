@@ -18,7 +18,7 @@ func sum(a, b float64) pair {
 
 // product returns a*b exactly.
 func product(a, b float64) pair {
-	p := a * b
+	p := float64(a * b)
 	return pair{p, math.FMA(a, b, -p)}
 }
 

@@ -16,7 +16,7 @@ func reduce(x float64) (r pair, n int) {
 	}
 	k := math.RoundToEven(x / halfPi.hi)
 	// Each part of pi/2 has 33 bits, and k has 20, so the products are exact.
-	r = pair{x - k*halfPiParts[0], 0}
+	r = pair{x - float64(k*halfPiParts[0]), 0}
 	for _, part := range halfPiParts[1:] {
 		r = r.minus(product(k, part))
 	}
