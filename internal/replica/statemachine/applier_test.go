@@ -3,6 +3,8 @@ package statemachine
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -157,5 +159,9 @@ func rangesDoNotDependOnBatches(t *rapid.T) {
 func TestRangesDoNotDependOnBatches(t *testing.T) { rapid.Check(t, rangesDoNotDependOnBatches) }
 
 func FuzzRangesDoNotDependOnBatches(f *testing.F) {
-	f.Fuzz(rapid.MakeFuzz(rangesDoNotDependOnBatches))
+	// Rapid skips an input that ends before the last draw, so every input goes on with fixed random bytes.
+	tail := make([]byte, 256<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(tail) // never fails
+	check := rapid.MakeFuzz(rangesDoNotDependOnBatches)
+	f.Fuzz(func(t *testing.T, input []byte) { check(t, slices.Concat(input, tail)) })
 }
