@@ -23,10 +23,13 @@ type build struct {
 	Go      string `json:"go"`
 	// Format is the newest format of stored and sent data that this version knows.
 	Format int `json:"format"`
+	// Formats repeats Format as "data" and "ring", for scripts from the time when these had numbers of their own.
+	Formats map[string]int `json:"formats"`
 }
 
 func thisBuild() build {
 	b := build{Version: release, Commit: commit, Go: runtime.Version(), Format: int(registry.Format)}
+	b.Formats = map[string]int{"data": b.Format, "ring": b.Format}
 	info, ok := debug.ReadBuildInfo()
 	if ok {
 		if b.Version == "" && info.Main.Version != "(devel)" {
