@@ -42,7 +42,7 @@ func readSettings(file string, read func(string) ([]byte, error)) (map[string]an
 	text := plainText(b)
 	nodes, problem := parseYAML(text)
 	if problem != "" {
-		return refuse(cmp.Or(explainRedisConf(text), "want YAML lines such as `addr: 127.0.0.1:6379`: "+problem))
+		return refuse(cmp.Or(explainRedisConf(text), "want YAML lines such as `addr: 127.0.0.1:6379`: "+cmp.Or(pastedProblem(text), problem)))
 	}
 	var errs []error
 	source, lines := "file "+file, strings.Split(text, "\n")
@@ -123,6 +123,19 @@ func syntaxProblem(err error) string {
 	return text + "; if a value has special characters, " + wantQuotes
 }
 
+// pastedProblem describes the first trace of a web page in a file that is no YAML, or returns "".
+func pastedProblem(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		switch {
+		case strings.HasPrefix(line, "```"):
+			return fmt.Sprintf("line %d is a fence of Markdown; remove it", i+1)
+		case strings.Contains(line, ":\u00a0"), strings.HasPrefix(line, "\u00a0"):
+			return fmt.Sprintf("line %d has a no-break space; type a plain one", i+1)
+		}
+	}
+	return ""
+}
+
 // repeatedKey describes the first key that a map has twice, or returns "".
 func repeatedKey(m *yaml.Node) string {
 	seen := map[string]int{}
@@ -197,6 +210,8 @@ func checkSecret(node *yaml.Node, value string, lines []string) (want string) {
 		return "the value would end with a line break: " + wantQuotes
 	case node.Kind != yaml.ScalarNode || node.Style != 0 || node.Line > len(lines):
 		return ""
+	case strings.HasPrefix(value, "“") || strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "„"):
+		return "typographic quotes would be part of the value: " + wantQuotes
 	case strings.HasPrefix(value, "${") && strings.HasSuffix(value, "}"):
 		return "variables are not replaced in this file: use the environment instead, or " + wantQuotes
 	}

@@ -30,7 +30,7 @@ func TestPasswordsInTheFile(t *testing.T) {
 	for _, text := range []string{
 		"!hunter2", "!!hunter2", "!hunter2 x", "! hunter2", "!", "!!str", "!!int hunter2", "&hunter2", "&hunter2 x", "*hunter2", "#hunter2", "x #hunter2",
 		"", "~", "null", "|", ">", "|hunter2", "|\n  hunter2", "[hunter2]", "{hunter2}", "[hunter2", "@hunter2", "%hunter2", "`hunter2", "'hunter2",
-		"hunter2: x", "hunter2:", "- hunter2", "007", "0x10", "1e3", "1_000", "1.10", "True", "2024-01-01", "hunter2\n  insecure", "${hunter2}",
+		"hunter2: x", "hunter2:", "- hunter2", "007", "0x10", "1e3", "1_000", "1.10", "True", "2024-01-01", "hunter2\n  insecure", "${hunter2}", "“hunter2”",
 	} {
 		s, err := loadFile(t, "password: "+text+"\n")
 		if err == nil {
@@ -55,6 +55,8 @@ func TestErrorsShowNoPassword(t *testing.T) {
 		"password=hunter2: x":                  "unknown setting password",
 		"password: hunter2\npassword: hunter3": "password is set twice, in the lines 1 and 2",
 		"zone: a\n---\npassword: hunter2":      "a second document begins in line 3",
+		"zone: a\npassword:\u00a0hunter2":      "line 2 has a no-break space",
+		"```yaml\npassword: hunter2\n```":      "line 1 is a fence of Markdown",
 		"requirepass: hunter2":                 "a setting of Redis: use --password",
 		"addr: redis://:hunter2@h:1":           `addr "redis://...@h:1" (file f): want host:port, not a URL`,
 		"addr: u:hunter2@h:1":                  "not a URL",
