@@ -61,6 +61,11 @@ func (m *Map) Fill(n int, key, value func(i int) []byte) {
 	m.changed = true
 }
 
+// Clear removes all entries of a large map at once. The key keeps its expiry, and Save deletes the old elements.
+func (m *Map) Clear() {
+	m.record.Elements, m.large, m.bytes, m.length, m.changed = record.Elements{}, nil, 0, 0, true
+}
+
 // Field is a field of a hash. ExpireAt is its expiry in milliseconds since 1970, or 0.
 type Field struct {
 	Name, Value []byte

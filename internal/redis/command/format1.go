@@ -19,3 +19,6 @@ func hidesMaxValue(v View) bool { return v.Format() == format.One }
 
 // quotesRuntime reports whether the error for a defect of the interpreter has its cause, which may be a text of Go's runtime.
 func quotesRuntime(v View) bool { return v.Format() == format.One }
+
+// popsOneByOne reports whether SPOP searches each member after it has removed the one before, however many they are.
+func popsOneByOne(v View) bool { return v.Format() == format.One }

@@ -124,51 +124,6 @@ func evalSMove(v View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, 1)
 }
 
-func evalSPop(v View, args [][]byte, out []byte) []byte {
-	if len(args) > 3 {
-		return resp.AppendError(out, errSyntax)
-	}
-	count := int64(1)
-	if len(args) == 3 {
-		var ok bool
-		count, ok = resp.ParseInt(args[2])
-		if !ok || count < 0 {
-			return resp.AppendError(out, errPositive)
-		}
-	}
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, errWrongType)
-	}
-	if len(args) == 2 && s.Len() == 0 {
-		return resp.AppendNull(out)
-	}
-	undo, c := v.Savepoint(), collect(out)
-	if count > 0 && s.Len() > 0 {
-		notifyRemoval(v, SetEvent, "spop", args[1], max(s.Len()-int(min(count, maxCount)), 0))
-	}
-	if count >= int64(s.Len()) {
-		s.Each(func(member, _ []byte) bool { return c.bulk(member) })
-		v.Delete(args[1])
-	} else {
-		for range count {
-			member, _ := s.Random(v.Random)
-			if !c.bulk(member) {
-				break
-			}
-			s.Delete(member)
-		}
-		s.Save()
-	}
-	if c.full {
-		undo()
-	}
-	if len(args) == 2 {
-		return c.out
-	}
-	return endSet(&c)
-}
-
 func evalSRandMember(v View, args [][]byte, out []byte) []byte {
 	c, problem := parseSample(args, "")
 	if problem != "" {

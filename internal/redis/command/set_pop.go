@@ -1,0 +1,104 @@
+package command
+
+import (
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// fewPopped is the number of members up to which SPOP removes one after the other. Each search steps over those removed before, so
+// the time of many would grow with the square of their number.
+const fewPopped = 128
+
+func evalSPop(v View, args [][]byte, out []byte) []byte {
+	if len(args) > 3 {
+		return resp.AppendError(out, errSyntax)
+	}
+	count := int64(1)
+	if len(args) == 3 {
+		var ok bool
+		count, ok = resp.ParseInt(args[2])
+		if !ok || count < 0 {
+			return resp.AppendError(out, errPositive)
+		}
+	}
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, errWrongType)
+	}
+	if len(args) == 2 && s.Len() == 0 {
+		return resp.AppendNull(out)
+	}
+	undo, c := v.Savepoint(), collect(out)
+	if count > 0 && s.Len() > 0 {
+		notifyRemoval(v, SetEvent, "spop", args[1], max(s.Len()-int(min(count, maxCount)), 0))
+	}
+	switch {
+	case count >= int64(s.Len()):
+		s.Each(func(member, _ []byte) bool { return c.bulk(member) })
+		v.Delete(args[1])
+	case count <= fewPopped || popsOneByOne(v):
+		popEach(v, &s, count, &c)
+	default:
+		popMany(v, &s, count, &c)
+	}
+	if c.full {
+		undo()
+	}
+	if len(args) == 2 {
+		return c.out
+	}
+	return endSet(&c)
+}
+
+// popEach removes count members, each chosen after the removal of the one before.
+func popEach(v View, s *collection.Map, count int64, c *collector) {
+	for range count {
+		member, _ := s.Random(v.Random)
+		if !c.bulk(member) {
+			break
+		}
+		s.Delete(member)
+	}
+	s.Save()
+}
+
+// popMany chooses count members of a large set, and then removes them. If fewer members remain than are removed, it stores
+// those anew, so that later reads need not step over the others.
+func popMany(v View, s *collection.Map, count int64, c *collector) {
+	var own copies
+	var popped, kept [][]byte
+	pop := func(member, _ []byte) bool {
+		popped = append(popped, own.add(member))
+		return c.bulk(member)
+	}
+	left := int64(s.Len())
+	rebuilds := count > left/2
+	if count < left/scanFrom {
+		from := population{length: s.Len(), each: s.Each, random: func() (member, _ []byte) { return s.Random(v.Random) }}
+		(&sample{count: count}).distinct(v, from, pop)
+	} else {
+		s.Each(func(member, _ []byte) bool {
+			chosen := int64(v.Random()%uint64(left)) < count-int64(len(popped))
+			left--
+			if !chosen && rebuilds {
+				kept = append(kept, own.add(member))
+			}
+			return (!chosen || pop(member, nil)) && left > 0
+		})
+	}
+	switch {
+	case c.full:
+		return
+	case rebuilds:
+		s.Clear()
+		s.Fill(len(kept), func(i int) []byte { return kept[i] }, func(int) []byte { return nil })
+	default:
+		for _, member := range popped {
+			s.Delete(member)
+		}
+	}
+	s.Save()
+}
+
+// scanFrom is the inverse of the part of a set from which reading all of it costs less than searching each random member.
+const scanFrom = 10
