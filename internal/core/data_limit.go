@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -175,12 +176,26 @@ func (c *Core) checkLimit() request.Outcome {
 	switch {
 	case over <= 0:
 		return request.Accepted
+	case !l.evicts && c.sweepSoon():
+		return request.Busy // until it is known whether the expired keys make enough room
 	case !l.evicts || l.soonest && all.Expiring == 0:
 		return request.OutOfMemory
 	case over > l.bytes/tolerated:
 		return request.Busy // until the evictions have caught up
 	}
 	return request.Accepted
+}
+
+// sweepSoon makes the tablets led here delete their expired keys without waiting for the next tick. It reports whether they may
+// have any.
+func (c *Core) sweepSoon() (expired bool) {
+	for _, p := range c.tablets {
+		if p.led && p.group.HasExpired(c.now.Mono) {
+			c.ticks.set(p, min(p.tickAt, c.now.Mono+tablet.SweepAgain))
+			expired = true
+		}
+	}
+	return expired
 }
 
 // tolerated is the part of the limit by which the data may exceed it while keys are being evicted.

@@ -41,6 +41,8 @@ type ExpirySchedule struct {
 	// tablet time, unknownExpiry or noExpiry. If it is nil, all are unknown.
 	times []int64
 	next  int64 // a lower bound for all slots
+	from  int   // index of the slot at which FindExpired continues
+	added int   // see Added
 }
 
 const (
@@ -70,9 +72,13 @@ func (s *ExpirySchedule) add(i int, at int64) {
 		s.times[i] = at
 	}
 	s.next = min(s.next, at)
+	s.added++
 }
 
-// scanBudget is the number of range reads that one call of FindExpired makes, approximately.
+// Added returns how many expiries the entries have set since the last call of FindExpired.
+func (s *ExpirySchedule) Added() int { return s.added }
+
+// scanBudget is the number of range reads that one call of FindExpired makes, approximately, if no expiries were added.
 const scanBudget = 256
 
 // FindExpired implements Machine.
@@ -81,7 +87,10 @@ func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys K
 		s.times = make([]int64, int(d.last-d.first)+1)
 	}
 	f := d.newExpirySearch(r, s, limit)
-	for i := 0; i < len(s.times) && f.found < limit && f.budget > 0 && err == nil; i++ {
+	f.budget, s.added = f.budget+2*min(s.added, limit), 0 // a slot is read once more after its keys were deleted
+	for n := 0; n < len(s.times) && f.found < limit && f.budget > 0 && err == nil; n++ {
+		i := s.from
+		s.from = (i + 1) % len(s.times)
 		switch {
 		case s.times[i] == unknownExpiry:
 			err = f.skipEmpty(i)
@@ -157,7 +166,9 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 	next := int64(noExpiry)
 	beyond = noExpiry
 	for _, db := range f.databases {
-		lower, upper := record.Range(record.Expiry, db, f.data.first+uint16(i), f.data.first+uint16(i))
+		at := f.data.first + uint16(i)
+		_, upper := record.Range(record.Expiry, db, at, at)
+		lower := record.AppendExpiry(nil, db, at, f.s.times[i], nil) // the store would take time to pass the deleted ones before it
 		f.budget--
 		var bad error
 		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) bool {

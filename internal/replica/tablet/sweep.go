@@ -8,12 +8,14 @@ import (
 )
 
 const (
-	// sweepLimit is the number of keys that one entry expires at most.
+	// sweepLimit is the number of keys that one entry expires at most, unless the one before was full. Then it also expires twice as
+	// many as the writes have set expiries meanwhile, up to maxSweep. So expiry keeps up with any rate of writes.
 	sweepLimit = 256
+	maxSweep   = 8192
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
 	SweepAgain = 20 * time.Millisecond
 	// After a sweep that took long, because the replicas had to read the expired data from their disks, they have sweepRest times as long
-	// for other work, but at most maxSweepRest.
+	// for other work, but at most maxSweepRest. The rest ends when the writes have set sweepLimit expiries.
 	sweepRest    = 3
 	maxSweepRest = time.Second
 )
@@ -22,7 +24,7 @@ const (
 type sweep struct {
 	entry kv.Position // approximate
 	at    time.Duration
-	full  bool // there were sweepLimit keys
+	full  bool // there were at least sweepLimit keys, or as many new expiries
 	// underWay is set until Sweep has seen that the entry is applied. The next sweep begins at restedAt or later.
 	underWay bool
 	restedAt time.Duration
@@ -50,21 +52,32 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	if next > g.clock.Now(now) {
 		return false, nil
 	}
-	if now < s.restedAt {
+	added := g.applier.Expiries().Added()
+	if now < s.restedAt && added < sweepLimit {
 		return true, nil
 	}
 	r := g.readContext(now)
-	keys, err := g.applier.FindExpired(&r, sweepLimit)
+	limit := sweepLimit
+	if s.full {
+		limit = min(limit+2*added, maxSweep)
+	}
+	keys, err := g.applier.FindExpired(&r, limit)
 	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
 		err = r.Corruption // the damage must be repaired first
 	}
 	if err != nil || len(keys) == 0 {
-		return false, err
+		return err == nil && added >= sweepLimit, err
 	}
 	at := g.lastIndex() + 1
 	if g.Expire(now, keys) != request.Accepted {
 		return false, nil
 	}
-	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, full: keys.Len() >= sweepLimit, underWay: true}
+	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, full: max(keys.Len(), added) >= sweepLimit, underWay: true}
 	return true, nil
+}
+
+// HasExpired reports whether this replica leads, and the tablet may have expired keys that are not deleted yet.
+func (g *Group) HasExpired(now time.Duration) bool {
+	next, _ := g.applier.Expiries().Next()
+	return g.Serving() && g.head.state.Expiring.Total() > 0 && next <= g.clock.Now(now)
 }
