@@ -18,9 +18,6 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// format is the newest format of entries and records, for a new cluster's settings.
-const format = registry.Format
-
 // Machine is a computer with clocks and a disk, which outlive the processes that run on it.
 type Machine struct {
 	w      *World

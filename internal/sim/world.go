@@ -20,6 +20,8 @@ type Config struct {
 	Seed uint64
 	// Tablets and Replicas are settings of the cluster: a power of two, default 16; and 1 to 7, default 3.
 	Tablets, Replicas int
+	// Format is the format with which the cluster begins. Default: the newest one.
+	Format uint32
 	// Unequal gives the tablets different sizes, as after splits.
 	Unequal bool
 	// SplitAt is the size in bytes at which leaders split their tablets. They also do so while there are fewer than two for
@@ -44,6 +46,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	set(&c.Tablets, 16)
 	set(&c.Replicas, 3)
+	set(&c.Format, registry.Format)
 	set(&c.ReplaceAfter, 20*time.Second)
 	if c.NewDisk == nil {
 		c.NewDisk = NewDisk
@@ -124,7 +127,7 @@ func (w *World) unequal() *slot.Map {
 
 func (w *World) settings() registry.Settings {
 	return registry.Settings{
-		Replicas: w.cfg.Replicas, Tablets: w.cfg.Tablets, ReplaceAfter: w.cfg.ReplaceAfter, Format: format,
+		Replicas: w.cfg.Replicas, Tablets: w.cfg.Tablets, ReplaceAfter: w.cfg.ReplaceAfter, Format: w.cfg.Format,
 	}
 }
 
