@@ -29,6 +29,8 @@ type Config struct {
 	Flags []string
 	// Tags are the build tags of the binary.
 	Tags []string
+	// Release, if not empty, is the commit of an earlier release whose binary the nodes run; see Node.Use.
+	Release string
 	// Links, if not nil, carries the connections between the nodes. Each node then listens for its peers at an address
 	// of its own and advertises another one, at which Links listens.
 	Links Links
@@ -62,7 +64,7 @@ func New(cfg Config) (*Cluster, error) {
 	if cfg.Logf == nil {
 		cfg.Logf = func(string, ...any) {}
 	}
-	binary, err := Binary(cfg.Tags...)
+	binary, err := cfg.binary()
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +79,13 @@ func New(cfg Config) (*Cluster, error) {
 		}
 	}
 	return c, nil
+}
+
+func (cfg *Config) binary() (string, error) {
+	if cfg.Release != "" {
+		return Release(cfg.Release)
+	}
+	return Binary(cfg.Tags...)
 }
 
 // Start starts a new cluster and waits until it is healthy. On an error it stops all nodes and keeps their logs.

@@ -56,11 +56,14 @@ type process struct {
 
 // Args returns the arguments of the node's process.
 func (n *Node) Args() []string {
-	return append([]string{
+	args := []string{
 		"serve", "--dir", n.Dir, "--addr", n.Addr, "--peer-addr", cmp.Or(n.listen, n.PeerAddr), "--http-addr", n.HTTPAddr,
-		"--cluster-addr", n.ClusterAddr,
 		"--log-format", "json",
-	}, n.flags...)
+	}
+	if filepath.Base(n.binary) != releaseName(Format0) { // that release has no such address
+		args = append(args, "--cluster-addr", n.ClusterAddr)
+	}
+	return append(args, n.flags...)
 }
 
 // Start starts the node's process and returns at once; WaitReady waits until it serves.
