@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/term"
@@ -29,6 +31,7 @@ func main() {
 // app holds the output streams of a command.
 type app struct {
 	out, err io.Writer
+	self     string // the path of this program; "" means os.Executable
 }
 
 // usageError is an error in the command line, reported before any work is done.
@@ -50,11 +53,14 @@ func (a *app) run(args []string) int {
 	context.AfterFunc(ctx, stop)
 	err := a.verb(ctx, args)
 	var u usageError
+	var code exitCode
 	switch {
 	case err == nil:
 		return exitDone
 	case errors.Is(err, errTold):
 		return exitFailed
+	case errors.As(err, &code):
+		return int(code)
 	case !errors.As(err, &u):
 		fmt.Fprintf(a.err, "quordsim: %v\n", err)
 		return exitFailed
@@ -64,17 +70,27 @@ func (a *app) run(args []string) int {
 }
 
 func (a *app) verb(ctx context.Context, args []string) error {
+	verbs := "world, version, or an experiment: " + strings.Join(experiments, ", ")
 	if len(args) == 0 {
-		return usagef("a verb is missing: want world or version")
+		return usagef("a verb is missing: want %s", verbs)
+	}
+	if slices.Contains(experiments, args[0]) {
+		return a.handOver(ctx, args)
 	}
 	switch args[0] {
+	case "help", "--help", "-h":
+		if len(args) > 1 {
+			return a.verb(ctx, []string{args[1], "--help"})
+		}
+		_, err := fmt.Fprintf(a.out, "Usage: quordsim VERB [flags]\n\nVERB is %s.\n`quordsim VERB --help` lists its flags.\n", verbs)
+		return err
 	case "world":
 		return a.world(ctx, args[1:])
 	case "version": // the commit, which is needed to repeat a seed
 		_, err := fmt.Fprintf(a.out, "quordsim %s\n", built())
 		return err
 	}
-	return usagef("unknown verb %q: want world or version", args[0])
+	return usagef("unknown verb %q: want %s", args[0], verbs)
 }
 
 // printJSON writes v as one line of JSON.

@@ -14,6 +14,8 @@ func TestExitCodes(t *testing.T) {
 		says string
 	}{
 		{[]string{"version"}, exitDone, "quordsim "},
+		{[]string{"--help"}, exitDone, "paths"},
+		{[]string{"help", "world"}, exitDone, "--replace-after"},
 		{nil, exitUsage, "a verb is missing"},
 		{[]string{"word"}, exitUsage, "unknown verb"},
 		{[]string{"world", "--faults", "meteor"}, exitUsage, "there is no fault"},
