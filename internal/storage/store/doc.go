@@ -7,8 +7,8 @@
 // own: after a crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few map
 // updates. A key that is overwritten often reaches the tables once per checkpoint, and most log entries never do.
 //
-// Open returns an error that describes the problem if the directory has a newer format, holds other files, or if its
-// database or journal is missing or damaged. The package does not interpret keys and entries.
+// Open returns an error that describes the problem if the directory has a newer format or format 0, holds other files,
+// or if its database or journal is missing or damaged. The package does not interpret keys and entries.
 //
 // # Invariants
 //

@@ -81,6 +81,9 @@ func (s *Store) open() (err error) {
 			err = errors.Join(err, s.lock.Close())
 		}
 	}()
+	if err := s.refuseFormat0(); err != nil {
+		return err
+	}
 	if err := s.findBallast(); err != nil {
 		return err
 	}
