@@ -38,10 +38,16 @@ func TestMainJob(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the main job takes minutes; -short leaves it out")
 	}
-	j := newJob(t)
+	j := newJob(t, "")
+	j.run(func() { j.loadAndKill(j.c.Nodes[0], j.c.Nodes[2]) })
+}
+
+// run carries out the job. load stores the files, and leaves n3 dead.
+func (j *job) run(load func()) {
+	t := j.T
 	stopCounting := j.startCounting()
 
-	j.loadAndKill(j.c.Nodes[0], j.c.Nodes[2])
+	load()
 	stopScanning := j.startScanning()
 	j.verifyEverywhere()
 	j.waitReplicated("n3's share is copied to the others", 4)
@@ -69,13 +75,14 @@ func TestMainJob(t *testing.T) {
 	j.say("counters: %s; nothing lost, nothing doubled, no read went back", j.counters.Tally())
 }
 
-func newJob(t *testing.T) *job {
+// newJob starts the cluster, with the binary of an earlier commit if release is not empty.
+func newJob(t *testing.T, release string) *job {
 	j := &job{T: t, report: newReport(t)}
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	must(t, err)
 	j.files, err = workload.NewFiles(filepath.Join(strings.TrimSpace(string(goroot)), "src"), "go/src/", ".go", "cmd")
 	must(t, err)
-	j.c = newCluster(t, cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter})
+	j.c = newCluster(t, cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter, Release: release})
 	j.say("five processes form a ring of %d tablets, three replicas each", 256)
 	j.nodes = workload.NewNodes()
 	t.Cleanup(func() {

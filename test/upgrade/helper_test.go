@@ -1,0 +1,136 @@
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/workload"
+	"github.com/redis/go-redis/v9"
+)
+
+func TestMain(m *testing.M) {
+	workload.Quiet()
+	code := m.Run()
+	if err := cluster.Cleanup(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	os.Exit(code)
+}
+
+// patience is the deadline of each step.
+const patience = 2 * time.Minute
+
+// step returns a context that ends after patience, with a cause that names the step.
+func step(t *testing.T, what string) context.Context {
+	ctx, cancel := context.WithTimeoutCause(t.Context(), patience, fmt.Errorf("%s took more than %s", what, patience))
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// eventually calls try until it returns nil.
+func eventually(t *testing.T, what string, try func() error) {
+	t.Helper()
+	ctx := step(t, what)
+	for err := try(); err != nil; err = try() {
+		if workload.Sleep(ctx, 100*time.Millisecond) != nil {
+			t.Fatalf("%v: %v", context.Cause(ctx), err)
+		}
+	}
+}
+
+// prepare returns a cluster that is not started yet. After a failure it keeps the directories and logs.
+func prepare(t *testing.T, cfg cluster.Config) *cluster.Cluster {
+	t.Helper()
+	_, err := cluster.Binary() // for the verbs; no step should include the build
+	must(t, err)
+	cfg.Logf = t.Logf
+	c, err := cluster.New(cfg)
+	must(t, err)
+	t.Cleanup(func() {
+		c.Stop()
+		for _, n := range c.Nodes {
+			if complaint := n.Broken(); complaint != "" {
+				t.Errorf("%s: its log says: %s", n.Name, complaint)
+			}
+		}
+		if t.Failed() {
+			t.Logf("directories and logs are kept in %s", c.Dir)
+			return
+		}
+		must(t, c.Remove())
+	})
+	return c
+}
+
+// resume starts all nodes on the directories that they have, and waits until every tablet answers. It does not wait for
+// a healthy status, which a cluster whose tablet time is years behind reaches only after minutes.
+func resume(t *testing.T, c *cluster.Cluster) admin.Status {
+	t.Helper()
+	for _, n := range c.Nodes {
+		must(t, n.Start())
+	}
+	ctx := step(t, "starting the nodes")
+	for _, n := range c.Nodes {
+		must(t, n.WaitReady(ctx))
+	}
+	s, err := c.WaitStatus(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Nodes.Up == len(c.Nodes) && s.Tablets.Unavailable == 0 })
+	must(t, err)
+	return s
+}
+
+// unpack gives the nodes the directories in an archive. They have new addresses, and find each other by --join.
+func unpack(t *testing.T, c *cluster.Cluster, archive string) {
+	t.Helper()
+	compressed, err := os.ReadFile(archive)
+	must(t, err)
+	z, err := zstd.NewReader(bytes.NewReader(compressed))
+	must(t, err)
+	defer z.Close()
+	tar := exec.Command("tar", "-x", "--no-same-owner", "-C", c.Dir)
+	tar.Stdin = z
+	if out, err := tar.CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v\n%s", archive, err, out)
+	}
+	var peers []string
+	for _, n := range c.Nodes {
+		peers = append(peers, n.PeerAddr)
+	}
+	for _, n := range c.Nodes {
+		n.Join(peers...)
+	}
+}
+
+// quord runs a verb of today's binary that must succeed, and returns its output.
+func quord(t *testing.T, c *cluster.Cluster, n *cluster.Node, args ...string) string {
+	t.Helper()
+	what := "quord " + strings.Join(args, " ")
+	stdout, stderr, code, err := c.Quord(step(t, what), n, args...)
+	must(t, err)
+	if code != 0 {
+		t.Fatalf("%s at %s: exit code %d\n%s%s", what, n.Name, code, stdout, stderr)
+	}
+	return string(stdout)
+}
+
+// connect returns a client of a database that lasts until the end of the test.
+func connect(t *testing.T, n *cluster.Node, database int) *redis.Client {
+	c := redis.NewClient(&redis.Options{Addr: n.Addr, DB: database, Protocol: 2, ReadTimeout: patience, WriteTimeout: patience})
+	t.Cleanup(func() { must(t, c.Close()) })
+	return c
+}

@@ -1,0 +1,210 @@
+//go:build soak
+
+package upgrade
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+var seed = flag.Uint64("seed", 1, "the seed of the generated commands")
+
+// rollout is a cluster whose nodes change between the release of format 1 and today's binary.
+type rollout struct {
+	*testing.T
+	c              *cluster.Cluster
+	release, today string
+	upgraded       map[string]bool // by the address for clients
+	load           *load
+	// generated is the contents of the keys that generate has written.
+	generated []string
+	rounds    uint64
+}
+
+// An operator upgrades a cluster of format 1 node by node, goes back, upgrades again and raises the format, all under load.
+// No acknowledged write is lost, and no replica differs from the others.
+func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
+	r := &rollout{T: t, c: prepare(t, cluster.Config{Tablets: 16, Release: cluster.Format1}), upgraded: map[string]bool{}}
+	var err error
+	r.release, err = cluster.Release(cluster.Format1)
+	must(t, err)
+	r.today, err = cluster.Binary()
+	must(t, err)
+	c := r.c
+	must(t, c.StartAll(step(t, "starting the release")))
+	r.load = startLoad(t, c)
+
+	r.restart(c.Nodes[0], r.today)
+	r.generate(true) // the new leader is a minority, which the others would overwrite
+	r.generate(false)
+	r.wantNoRaise(c.Nodes[0])
+	r.operate(c.Nodes[0], "mixed:")
+
+	r.restart(c.Nodes[1], r.today)
+	r.generate(false) // now the old leader is a minority
+	r.generate(true)
+	r.restart(c.Nodes[2], r.today)
+	r.generate(true)
+	r.join(r.today) // its directory is written by today's code alone
+	r.operate(c.Nodes[3], "upgraded:")
+	r.awaitNextStep("quord set format 2")
+	quord(t, c, c.Nodes[0], "set", "format", "2", "--dry-run")
+
+	t.Log("rollback")
+	for _, n := range slices.Backward(c.Nodes) {
+		r.restart(n, r.release)
+		if n == c.Nodes[1] {
+			r.wantNoRaise(c.Nodes[0]) // the members that went back no longer know format 2
+		}
+	}
+	r.generate(false)
+
+	t.Log("upgrade")
+	for _, n := range c.Nodes {
+		r.restart(n, r.today)
+		if n == c.Nodes[1] {
+			r.join(r.release) // it gets its replicas from both kinds of leaders
+		}
+	}
+	r.restart(c.Nodes[4], r.today)
+	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], 2))
+	r.awaitNextStep("")
+	r.check()
+	r.generate(true)
+
+	t.Log("no way back")
+	n := c.Nodes[0]
+	r.check()
+	must(t, n.Terminate(step(t, "stopping "+n.Name)))
+	n.Use(r.release)
+	wantRefusal(t, n, "format", "2")
+	n.Use(r.today)
+	must(t, n.Start())
+	r.awaitHealth(n)
+	r.load.stopAndVerify(t, c)
+	r.check()
+}
+
+// restart gives a node another binary.
+func (r *rollout) restart(n *cluster.Node, binary string) {
+	r.Helper()
+	r.wantNoDivergence() // the restart resets the counter
+	must(r.T, n.Restart(step(r.T, "restarting "+n.Name), binary))
+	r.upgraded[n.Addr] = binary == r.today
+	r.awaitHealth(n)
+	wantLines(r.T, "after the restart of "+n.Name, contents(r.T, n, "{generated*"), r.generated)
+	r.Logf("%s runs today's binary: %t", n.Name, r.upgraded[n.Addr])
+}
+
+func (r *rollout) join(binary string) {
+	r.Helper()
+	n, err := r.c.Add()
+	must(r.T, err)
+	n.Use(binary)
+	must(r.T, n.Start())
+	r.upgraded[n.Addr] = binary == r.today
+	r.awaitHealth(n)
+	r.load.nodes.Add(n.Addr)
+	r.check()
+	r.Logf("%s has joined with today's binary: %t", n.Name, r.upgraded[n.Addr])
+}
+
+func (r *rollout) awaitHealth(n *cluster.Node) {
+	r.Helper()
+	ctx := step(r.T, "becoming healthy")
+	must(r.T, n.WaitReady(ctx))
+	_, err := r.c.WaitHealthy(ctx, n, func(s admin.Status) bool { return s.Nodes.Up == len(r.c.Nodes) && s.Tablets.Moving == 0 })
+	must(r.T, err)
+}
+
+// generate runs the generated commands in a tablet whose leader runs today's binary, or the release.
+func (r *rollout) generate(upgraded bool) {
+	r.Helper()
+	leads := func(tag string) error {
+		l, err := r.c.Lookup(r.Context(), r.c.Nodes[0], tag)
+		if err == nil && (l.Leader == nil || r.upgraded[l.Leader.Addr] != upgraded) {
+			err = fmt.Errorf("the leader of %s is %v", tag, l.Leader)
+		}
+		return err
+	}
+	eventually(r.T, "a round of commands under one leader", func() error {
+		r.rounds++
+		tag := "generated" + strconv.FormatUint(r.rounds, 10)
+		if err := leads(tag); err != nil {
+			return err
+		}
+		sent, succeeded := sendGenerated(r.Context(), r.load.nodes, tag, *seed<<16+r.rounds)
+		if succeeded < sent/3 {
+			r.Fatalf("only %d of %d generated commands have succeeded", succeeded, sent)
+		}
+		postponeExpiries(r.T, r.c.Nodes[0], tag)
+		r.Logf("%d generated commands, %d without an error; their leader runs today's binary: %t", sent, succeeded, upgraded)
+		return leads(tag)
+	})
+	r.generated = contents(r.T, r.c.Nodes[0], "{generated*")
+	r.check()
+}
+
+// operate changes the registry and splits a tablet, through the node n.
+func (r *rollout) operate(n *cluster.Node, prefix string) {
+	r.Helper()
+	quord(r.T, r.c, n, "keyspace", "set", prefix, "--together", "--w", "2")
+	must(r.T, connect(r.T, n, 0).ConfigSet(r.Context(), "maxmemory-policy", "volatile-ttl").Err())
+	l, err := r.c.Lookup(r.Context(), n, "{generated"+strconv.FormatUint(r.rounds, 10)+"}")
+	must(r.T, err)
+	quord(r.T, r.c, n, "split", strconv.Itoa(l.Tablet))
+	r.awaitHealth(n)
+	r.check()
+}
+
+// check compares the generated keys through the newest node, and looks for replicas that differ.
+func (r *rollout) check() {
+	r.Helper()
+	n := r.c.Nodes[len(r.c.Nodes)-1]
+	wantLines(r.T, "through "+n.Name, contents(r.T, n, "{generated*"), r.generated)
+	must(r.T, r.load.counters.Err())
+	r.wantNoDivergence()
+}
+
+func (r *rollout) wantNoDivergence() {
+	r.Helper()
+	for _, n := range r.c.Nodes {
+		page, _, err := n.HTTP(r.Context(), "/metrics")
+		must(r.T, err)
+		if !bytes.Contains(page, []byte("\nquord_replicas_diverged_total 0\n")) || n.Broken() != "" {
+			r.Fatalf("quord_replicas_diverged_total of %s is not 0, or its log says %q", n.Name, n.Broken())
+		}
+	}
+}
+
+// wantNoRaise checks that the format cannot be raised while a member runs the release.
+func (r *rollout) wantNoRaise(via *cluster.Node) {
+	r.Helper()
+	ctx := step(r.T, "asking for the format")
+	stdout, stderr, code, err := r.c.Quord(ctx, via, "set", "format", "2")
+	must(r.T, err)
+	s, err := r.c.Status(ctx, via)
+	must(r.T, err)
+	if code != 1 || s.Upgrade.Format != 1 || s.Upgrade.NewestFormat != 1 || s.Upgrade.NextStep == "" {
+		r.Fatalf("in a mixed cluster, `quord set format 2` has exit code %d: %s%s\nstatus: %+v", code, stdout, stderr, s.Upgrade)
+	}
+	r.Logf("%s", stderr)
+}
+
+// awaitNextStep waits until the status names a step, or none if it is empty.
+func (r *rollout) awaitNextStep(want string) {
+	r.Helper()
+	ctx := step(r.T, "waiting for the next step "+want)
+	_, err := r.c.WaitStatus(ctx, r.c.Nodes[0], func(s admin.Status) bool {
+		return strings.Contains(s.Upgrade.NextStep, want) && (want != "" || s.Upgrade.NextStep == "")
+	})
+	must(r.T, err)
+}
