@@ -7,20 +7,17 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 )
 
-// A node that starts without a replica of a tablet waits for one. If it created a group of its own, the tablet would have
-// two leaders, and one of them no data.
-func TestAStartCreatesNoGroup(t *testing.T) {
-	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1, Replicas: 1}, 2)
-	n := w.nodes[0]
-	if n == w.Leader(0) {
-		n = w.nodes[1]
-	}
-	w.until(time.Minute, "a node without a replica", func() bool { return n.Core().Replica(0) == nil })
-	w.run(time.Second)
-	n.Kill()
-	n.Start()
-	if !n.Running() || n.Core().Replica(0) != nil {
-		t.Errorf("the node has created a second group of the tablet, or does not start: %v", n.Ended())
+// A node without a replica of a tablet waits for one. If it created a group of its own, the tablet would have two leaders,
+// and one of them no data.
+func TestANewNodeCreatesNoGroup(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1})
+	c := w.join().Core()
+	w.Until(time.Minute, func() bool { return c.Slots() != nil })
+	switch {
+	case c.Slots() == nil:
+		t.Error("the node has not found the cluster")
+	case c.Replica(0) != nil:
+		t.Error("the node has created a second group of the tablet")
 	}
 }
 

@@ -22,7 +22,7 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.only, "run", "", "run only mutations with this text in their file name")
+	flag.StringVar(&o.only, "run", "", "run only mutations whose file name matches this regular expression")
 	flag.IntVar(&o.parallel, "parallel", runtime.GOMAXPROCS(0), "how many mutants are built and run at a time")
 	flag.BoolVar(&o.worlds, "worlds", false, "look for each mutation in seeded worlds instead of running its test")
 	flag.IntVar(&o.search.seeds, "seeds", 300, "with -worlds: how many seeds each mutation is looked for in")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -23,8 +24,12 @@ type mutation struct {
 // edit replaces a text in a source file.
 type edit struct{ path, old, new string }
 
-// mutations reads the mutations that have the given text in their file name. It is an error if there are none.
+// mutations reads the mutations whose file name matches a regular expression. It is an error if there are none.
 func mutations(root, only string) ([]*mutation, error) {
+	pattern, err := regexp.Compile(only)
+	if err != nil {
+		return nil, fmt.Errorf("-run: %w", err)
+	}
 	dir := filepath.Join(root, "test", "mutants", "testdata")
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -32,7 +37,7 @@ func mutations(root, only string) ([]*mutation, error) {
 	}
 	var all []*mutation
 	for _, f := range files {
-		if !strings.Contains(f.Name(), only) {
+		if !pattern.MatchString(f.Name()) {
 			continue
 		}
 		b, err := os.ReadFile(filepath.Join(dir, f.Name()))
@@ -46,7 +51,7 @@ func mutations(root, only string) ([]*mutation, error) {
 		all = append(all, m)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("no file in %s has %q in its name", dir, only)
+		return nil, fmt.Errorf("no file in %s matches %q", dir, only)
 	}
 	return all, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // unappliedWrite returns a follower that has an acknowledged write of key a in its log, and the write's index. The
@@ -57,5 +58,27 @@ func TestACopyIncludesAnUnappliedWrite(t *testing.T) {
 	}))
 	if last != index {
 		t.Errorf("a recovery would drop the acknowledged write: the copy ends at entry %d, want %d", last, index)
+	}
+}
+
+// A new leader has an acknowledged write in its log, and learns that it is committed only with an entry of its own term.
+// Until then it must answer no read, although its heartbeats are answered.
+func TestANewLeaderDoesNotReadBeforeAnUnappliedWrite(t *testing.T) {
+	next, _ := unappliedWrite(t)
+	w := next.w
+	w.nodes[0].crash()
+	w.hold = func(_, _ int, m *message) time.Duration {
+		if m.GetType() == pb.MsgApp {
+			return time.Hour
+		}
+		return 0
+	}
+	w.until("the follower is elected", next.group.Leading)
+	for range 100 {
+		read := next.read("a")
+		w.pass(10 * time.Millisecond)
+		if read.done > 0 {
+			t.Fatalf("a new leader reads before it has applied the acknowledged write: %q", read.reply)
+		}
 	}
 }
