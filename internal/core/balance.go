@@ -210,7 +210,7 @@ func (c *Core) stepPlacement(p *tabletState, add int) bool {
 	if len(targets) == 0 {
 		return false
 	}
-	c.reconcile(p, targets, add)
+	c.reconcile(p, keepAbsent(c.members, p.group.Descriptor(), targets, c.members.Registry().Settings().Replicas), add)
 	return true
 }
 
@@ -283,7 +283,8 @@ func (c *Core) systemTargets() []ident.NodeID {
 	if i := slices.Index(voters, c.self); i > 0 {
 		voters[0], voters[i] = voters[i], voters[0]
 	}
-	size := len(voters) + len(others) + len(down)
+	d := c.system.group.Descriptor()
+	size := len(voters) + len(others) + len(down) + len(absentVoters(c.members, d))
 	switch {
 	case size >= 5:
 		size = 5
@@ -291,7 +292,8 @@ func (c *Core) systemTargets() []ident.NodeID {
 		size = 3
 	}
 	targets := pickByZone(slices.Concat(voters, others), size, c.members.Registry().Zone)
-	return append(targets, down[:size-len(targets)]...)
+	targets = append(targets, down[:min(len(down), size-len(targets))]...)
+	return keepAbsent(c.members, d, targets, size)
 }
 
 // pickByZone returns n of the nodes, or all if there are fewer. It repeatedly takes the first node of a zone from which

@@ -40,6 +40,7 @@
 //	splits            the steps of a split; split is an operator's request for one, growth begins one without an operator
 //	layout            changes of the keyspaces that are kept together in one slot
 //	balance           moves replicas to the nodes where they belong according to the registry
+//	absent            voters on nodes that have been down for long, and that no other node replaces
 //	transfer          sending snapshots; incoming receives them
 //	repair            repair of damaged replicas
 //	scrub             the background read that finds damage

@@ -76,7 +76,7 @@ func TestTheSystemGroupGivesNoGrace(t *testing.T) {
 			return !stays && !d.Joint && live == 5 && all == 5
 		})
 	}
-	// No node is left as a replacement, so the dead one stays a voter until the grace period ends.
+	// No node is left as a replacement, so the dead one stays a voter.
 	kill()
 	w.run(replaceAfter / 2)
 	if live, all := voters(); live != 4 || all != 5 {

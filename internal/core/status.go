@@ -257,6 +257,9 @@ func (c *Core) StatusInfo() admin.Status {
 	if advice != "" {
 		out.Why = append(out.Why, advice)
 	}
+	if absent := c.absentVoterAdvice(); absent != "" && advice == "" && len(out.Why) > 0 {
+		out.Why = append(out.Why, absent)
+	}
 	c.explainTime(&out)
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)

@@ -30,7 +30,7 @@ func (w *World) Running() []*Machine {
 
 // Unsettled describes a difference from the expected final state, or returns "". In that state every running node is
 // up, there is one ordered ring, and each tablet lies exactly where that ring places it, with its first target as the
-// leader.
+// leader. Members that do not run keep the places for which no other node is left.
 func (w *World) Unsettled() string {
 	machines := w.Running()
 	if len(machines) == 0 {
@@ -90,7 +90,8 @@ func (w *World) misplaced(t uint32, machines []*Machine, want []ident.NodeID) st
 		return fmt.Sprintf("tablet %d is led by %s, not by its first target %s", t, l.Name(), w.nameOf(want[0]))
 	}
 	g := l.proc.core.Replica(t)
-	if d := g.Descriptor(); !sameVoters(d, want) {
+	d := g.Descriptor()
+	if absent := w.absentVoters(l, d); len(want)+len(absent) > w.cfg.Replicas || !sameVoters(d, slices.Concat(want, absent)) {
 		return fmt.Sprintf("tablet %d has %s", t, w.describe(d))
 	}
 	for _, m := range machines {
@@ -111,6 +112,16 @@ func (w *World) misplaced(t uint32, machines []*Machine, want []ident.NodeID) st
 	return ""
 }
 
+// absentVoters returns the voters of a group that are members, but do not run. They stay while no other node can take their place.
+func (w *World) absentVoters(leader *Machine, d *tablet.Descriptor) (absent []ident.NodeID) {
+	for _, r := range d.Voters() {
+		if m := w.holder(r.Node); (m == nil || m.proc == nil) && leader.proc.core.Membership().IsMember(r.Node) {
+			absent = append(absent, r.Node)
+		}
+	}
+	return absent
+}
+
 // zoneOf returns the zone of a node's machine.
 func (w *World) zoneOf(id ident.NodeID) string {
 	if m := w.byID[id]; m != nil {
@@ -122,23 +133,24 @@ func (w *World) zoneOf(id ident.NodeID) string {
 // systemMisplaced describes a difference between the system group and its expected state: five voters, or three, or all
 // nodes, spread over the zones as evenly as possible.
 func (w *World) systemMisplaced(machines []*Machine) string {
-	size := len(machines)
+	l := w.Leader(core.System)
+	if l == nil {
+		return "the system group has no leader"
+	}
+	d := l.proc.core.Replica(core.System).Descriptor()
+	absent := w.absentVoters(l, d)
+	size := len(machines) + len(absent)
 	switch {
 	case size >= 5:
 		size = 5
 	case size == 4:
 		size = 3
 	}
-	l := w.Leader(core.System)
-	if l == nil {
-		return "the system group has no leader"
-	}
-	d := l.proc.core.Replica(core.System).Descriptor()
 	if d.Joint || len(d.Voters()) != size || len(d.Replicas) != size {
 		return fmt.Sprintf("the system group has %s, want %d voters", w.describe(d), size)
 	}
 	for _, r := range d.Replicas {
-		if m := w.holder(r.Node); m == nil || m.proc == nil {
+		if m := w.holder(r.Node); (m == nil || m.proc == nil) && (len(machines)+len(absent) > size || !slices.Contains(absent, r.Node)) {
 			return fmt.Sprintf("the system group has %s, of whom %s is gone", w.describe(d), w.nameOf(r.Node))
 		}
 	}

@@ -1,0 +1,82 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
+
+// A member is absent when it has been down for longer than the setting ReplaceAfter. The placement gives it no replicas. But its
+// voter stays in a group until another node takes its place, or the operator removes it. A smaller group would survive no more
+// failures, and the absent node could not restore a majority when it returns with its disk.
+
+// isAbsent reports whether a node is an absent member.
+func isAbsent(members *membership.Membership, id ident.NodeID) bool {
+	m, ok := members.Registry().Member(id)
+	return ok && m.State == registry.Down && !members.CanHold(&m)
+}
+
+// absentVoters returns the absent members that vote in a group, the connected ones first.
+func absentVoters(members *membership.Membership, d *tablet.Descriptor) (absent []ident.NodeID) {
+	for _, r := range d.Replicas {
+		switch {
+		case !r.Role.Votes() || !r.Role.Stays() || !isAbsent(members, r.Node):
+		case members.Live(r.Node): // the registry has yet to record its return
+			absent = slices.Insert(absent, 0, r.Node)
+		default:
+			absent = append(absent, r.Node)
+		}
+	}
+	return absent
+}
+
+// keepAbsent returns the targets of a group, followed by its absent voters up to the group's size.
+//
+// If the operator takes another voter away, the rest may have no majority with all of these. Then as few as necessary go with it.
+// Otherwise `quord leave` would never end.
+func keepAbsent(members *membership.Membership, d *tablet.Descriptor, targets []ident.NodeID, size int) []ident.NodeID {
+	if len(targets) >= size {
+		return targets
+	}
+	all := slices.Concat(targets, absentVoters(members, d))
+	all = all[:min(len(all), size)]
+	if !slices.ContainsFunc(d.Voters(), func(r tablet.Replica) bool { return !slices.Contains(all, r.Node) }) {
+		return all
+	}
+	live := 0
+	for _, n := range all {
+		if members.Live(n) {
+			live++
+		}
+	}
+	if largest := 2*live - 1; largest >= len(targets) {
+		return all[:min(len(all), largest)]
+	}
+	return all
+}
+
+// absentVoterAdvice names the absent members that still vote in this node's groups, and the operator's next step. It returns "" if there
+// are none.
+func (c *Core) absentVoterAdvice() string {
+	var absent []ident.NodeID
+	for _, p := range c.all() {
+		if p.group == nil || !p.group.Initialized() {
+			continue
+		}
+		for _, n := range absentVoters(c.members, p.group.Descriptor()) {
+			if !c.members.Live(n) && !slices.Contains(absent, n) {
+				absent = append(absent, n)
+			}
+		}
+	}
+	if len(absent) == 0 {
+		return ""
+	}
+	slices.SortFunc(absent, ident.NodeID.Compare)
+	return fmt.Sprintf("the replicas of %s, down for more than %v, count until other nodes take their place: "+
+		"bring it back, add a node, or run `quord remove %s`", c.nodeList(absent), c.members.Registry().Settings().ReplaceAfter, absent[0].Short())
+}
