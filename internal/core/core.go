@@ -127,6 +127,8 @@ type Core struct {
 	groups tablet.Turn  // the raft groups' part of it
 	log    eventlog.Log // messages for the operator
 	fatal  error        // why the node has failed, or nil
+	// wrongCluster is why the node refuses its clients' commands on data, or nil: they probably want another cluster's.
+	wrongCluster error
 
 	expiringToken bool // the end of a join token is being recorded
 	recording     bool // new tablets are being recorded in the registry

@@ -39,6 +39,9 @@ func (c *Core) handleMembership() {
 			c.Change(e.Command, e.Done)
 		case membership.CreateCluster:
 			c.createCluster()
+		case membership.AddressTaken:
+			c.wrongCluster = e.Err
+			c.local.Stop()
 		case membership.Stopped:
 			if errors.Is(e.Err, membership.ErrLeft) && c.fatal == nil {
 				c.fatal = e.Err

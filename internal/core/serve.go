@@ -33,6 +33,8 @@ func (c *Core) submit(r *request.Request) {
 		r.End(nil, &request.Failure{Outcome: request.Busy, Message: errStopped.Error()})
 	case c.tablet(r.Tablet) == nil:
 		r.End(nil, &request.Failure{Outcome: request.Busy, Message: "this node is not in a cluster yet"})
+	case c.wrongCluster != nil && r.Tablet != System:
+		r.End(nil, &request.Failure{Outcome: request.NoMajority, Message: c.wrongCluster.Error()})
 	default:
 		c.router.Submit(r)
 	}

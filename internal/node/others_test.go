@@ -48,4 +48,12 @@ func TestSecondClusterIsNotReady(t *testing.T) {
 		}
 		return nil
 	})
+	c := ms[0].client()
+	for _, line := range []string{"GET k", "SET k v", "MGET a b", "DBSIZE", "SCAN 0", "KEYS *", "BLPOP k 0", "FLUSHALL"} {
+		got, err := c.do(strings.Fields(line)...)
+		if err != nil || !strings.HasPrefix(got, "-CLUSTERDOWN ") || !strings.Contains(got, "empty its data directory, and start it with --join") {
+			t.Errorf("%s: %q, %v; want a refusal with the advice", line, got, err)
+		}
+	}
+	c.must("+PONG", "PING")
 }

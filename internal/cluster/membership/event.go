@@ -26,6 +26,9 @@ type (
 	// CreateCluster says that a majority has voted for this node to create the cluster of Config.Bootstrap. The node
 	// writes it to disk, and then calls Created.
 	CreateCluster struct{}
+	// AddressTaken says that members of another cluster know this node's address as one of theirs. Err has the advice for the
+	// operator. It comes once.
+	AddressTaken struct{ Err error }
 	// Stopped says that the process must end: with ErrLeft if it has left its cluster.
 	Stopped struct{ Err error }
 )

@@ -13,7 +13,7 @@ import (
 // A node may have created a new cluster although it belongs to another one: it lost its disk and was started with
 // --init, or with a wrong list of addresses. It then serves an empty database to clients that expect the full one. Two
 // signs reveal this: members of the other cluster look for an earlier node at this node's address, or --join names
-// members of another cluster. Such a node reports that it is not ready.
+// members of another cluster. Such a node reports that it is not ready. After the first sign, it also refuses its clients' commands on data.
 
 // wrongCluster holds the signs that this node belongs to another cluster.
 type wrongCluster struct {
@@ -54,7 +54,8 @@ func (m *Membership) NodeExpected(by ident.NodeID, cluster ident.ClusterID, node
 		"it has probably lost its disk and made a new cluster. Stop it, empty its data directory, and start it with --join and the peer "+
 		"addresses of that cluster's members. If it is to stay in its own cluster, run `quord remove %s` at a member of the other "+
 		"one, and start this node again", cluster, node, m.Cluster(), node)
-	m.log.Error("this node is not ready: its address belongs to another cluster", "told_by", by, "because", m.wrongCluster.addressErr)
+	m.log.Error("this node is not ready, and refuses commands on data: its address belongs to another cluster", "told_by", by, "because", m.wrongCluster.addressErr)
+	m.emit(AddressTaken{m.wrongCluster.addressErr})
 }
 
 // JoinResult reports the result of a connection to an address in --join: the node that was found there, which may be

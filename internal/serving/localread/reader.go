@@ -27,15 +27,21 @@ type Reader struct {
 	MaxValue int
 
 	tablets atomic.Pointer[leaseReads] // nil once the node has stopped
+	stopped bool
 }
 
 // SetTablets publishes the tablets that the node knows, in the order of slots. It retains the list.
 func (rd *Reader) SetTablets(slots *slot.Map, tablets []*Tablet) {
-	rd.tablets.Store(&leaseReads{slots, tablets})
+	if !rd.stopped {
+		rd.tablets.Store(&leaseReads{slots, tablets})
+	}
 }
 
-// Stop makes TryRead refuse all reads.
-func (rd *Reader) Stop() { rd.tablets.Store(nil) }
+// Stop makes TryRead refuse all reads from now on.
+func (rd *Reader) Stop() {
+	rd.stopped = true
+	rd.tablets.Store(nil)
+}
 
 // leaseReads holds the published leases of all tablets.
 type leaseReads struct {
