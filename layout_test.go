@@ -54,9 +54,10 @@ var layout = map[string]struct {
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
-	"internal/storage/store":           {shell, "codec kv store/journal store/badsector"}, // badsector only with the build tag testdisk
+	"internal/storage/store":           {shell, "codec kv store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
 	"internal/storage/store/journal":   {shell, "codec"},
 	"internal/storage/store/storetest": {support, "kv"},
+	"internal/storage/store/hungdisk":  {support, ""},
 	"internal/storage/store/badsector": {support, ""},
 
 	"internal/redis/record":          {pure, "codec format kv slot"},
@@ -140,7 +141,7 @@ var commands = []string{"cmd/quord", "cmd/quordsim"}
 
 // confined lists the dependencies that only the named packages may import, so that each can be replaced in one place.
 var confined = map[string][]string{
-	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector"}, // the latter two use its file systems
+	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk"}, // the others use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},

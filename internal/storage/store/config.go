@@ -93,7 +93,7 @@ func (c *Config) setDefaults() {
 // pebbleOptions returns the options for Pebble. Its events go to s.
 func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o := &pebble.Options{
-		FS:                          c.FS,
+		FS:                          s.timedFS,
 		DisableWAL:                  true,
 		Cache:                       s.blocks,
 		FormatMajorVersion:          pebble.FormatValueSeparation, // that of format 1; a newer one would end the way back

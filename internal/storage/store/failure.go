@@ -7,9 +7,11 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -133,15 +135,19 @@ func calledBy(name string) bool {
 	}
 }
 
+// slowAfter is the duration from which a write or sync of Pebble is logged, every two seconds until it ends.
+const slowAfter = 5 * time.Second
+
+// diskSlow logs such an operation. The caller of Apply watches those of the journal.
+func (s *Store) diskSlow(info vfs.DiskSlowInfo) {
+	s.cfg.Logger.Warn("the disk is slow", "dir", s.cfg.Dir, "path", info.Path, "duration", info.Duration)
+}
+
 // listener returns the handlers for events of Pebble's background work.
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: s.backgroundError,
 		DataCorruption:  s.damagedTable,
-		DiskSlow: func(info pebble.DiskSlowInfo) {
-			s.cfg.Logger.Warn("the disk is slow", "dir", s.cfg.Dir, "path", info.Path,
-				"duration", info.Duration)
-		},
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
 			// Writes do not stall yet. They wait only if a checkpoint is long overdue, and throttle logs that.
 			s.cfg.Logger.Debug("a checkpoint waits for tables to be flushed or compacted", "dir", s.cfg.Dir,

@@ -50,6 +50,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.bareFS = cfg.FS
 	s.cfg.FS = watchedFS{FS: cfg.FS, store: s}
+	s.timedFS, s.timers = vfs.WithDiskHealthChecks(s.cfg.FS, slowAfter, nil, s.diskSlow) // Pebble does so only if it is given no FS
 	s.memtables.Store(&memtables{new(memtable)})
 	s.checkpointer.init()
 	ended := make(chan error, 1)
@@ -60,6 +61,7 @@ func Open(cfg Config) (*Store, error) {
 	case err = <-s.stuck: // a goroutine of Pebble has ended, so open may never return
 	}
 	if err != nil {
+		_ = s.timers.Close() // never fails
 		return nil, fmt.Errorf("open store %s: %w", cfg.Dir, err)
 	}
 	s.opened.Store(true)

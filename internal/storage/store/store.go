@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/journal"
 )
@@ -26,7 +28,9 @@ type Store struct {
 	lookup      lookup
 	reads       activeReads
 	firstBytes  firstBytes
-	bareFS      vfs.FS // cfg.FS before it was wrapped
+	bareFS      vfs.FS    // cfg.FS before it was wrapped
+	timedFS     vfs.FS    // cfg.FS for Pebble, which reports slow operations
+	timers      io.Closer // ends the goroutines of timedFS
 	ballast     ballast
 	dirIdentity dirIdentity
 	damage      damage
@@ -227,6 +231,7 @@ func (s *Store) Close() error {
 	if closed {
 		return nil
 	}
+	defer s.timers.Close()
 	s.closeOnce.Do(func() { close(s.closing) })
 	s.checkpointer.close(s.wedged)
 	if s.isWedged() {

@@ -31,15 +31,16 @@ type Journal struct {
 	// spilling is set if the buffer exceeds spillBytes. needsFile is set if a new file will soon be needed and none is
 	// prepared.
 	spilling, needsFile atomic.Bool
+	// liveBytes and total are the fields of Stats. They need no lock, because a sync that hangs holds fileMu.
+	liveBytes, total atomic.Uint64
 
 	fileMu sync.Mutex
 	// All fields down to next are guarded by fileMu.
 	err     error
 	file    vfs.File // nil before the first write
 	seed    uint32
-	written int64 // end of the last record in the file
-	length  int64 // length of the file, with what follows the last record
-	total   uint64
+	written int64     // end of the last record in the file
+	length  int64     // length of the file, with what follows the last record
 	live    []segment // files that are needed; the last one is file
 	spares  []uint64  // files for reuse, oldest first
 	next    uint64    // number of the next file
@@ -113,12 +114,12 @@ func (j *Journal) Sync(number uint64) error {
 	return nil
 }
 
-// Spill writes the buffer to the file, without a sync, if it exceeds spillBytes.
+// Spill writes the buffer to the file, without a sync, if it exceeds spillBytes. It does not wait for a sync that is
+// under way, which may hang. The next Spill or Sync then writes the buffer.
 func (j *Journal) Spill() error {
-	if !j.spilling.Load() {
+	if !j.spilling.Load() || !j.fileMu.TryLock() {
 		return nil
 	}
-	j.fileMu.Lock()
 	defer j.fileMu.Unlock()
 	_, err := j.write()
 	return err
@@ -146,8 +147,9 @@ func (j *Journal) write() (last uint64, err error) {
 		if err := j.extend(len(b)); err != nil {
 			return 0, err
 		}
-		j.total += uint64(len(b))
+		j.total.Add(uint64(len(b)))
 		j.live[len(j.live)-1].bytes = j.written
+		j.measure()
 		if j.written > j.cfg.FileBytes/2 && len(j.spares) == 0 {
 			j.needsFile.Store(true)
 		}
@@ -302,6 +304,16 @@ func (j *Journal) release(number uint64) {
 		j.spares = append(j.spares, j.live[0].file)
 		j.live = j.live[1:]
 	}
+	j.measure()
+}
+
+// measure updates liveBytes.
+func (j *Journal) measure() {
+	var n int64
+	for _, l := range j.live {
+		n += l.bytes
+	}
+	j.liveBytes.Store(uint64(n))
 }
 
 // Stats holds sizes in bytes: Live of the files that are needed, Written of all records written since Open.
@@ -311,13 +323,7 @@ type Stats struct {
 
 // Stats returns the sizes of the journal.
 func (j *Journal) Stats() Stats {
-	j.fileMu.Lock()
-	defer j.fileMu.Unlock()
-	s := Stats{Written: j.total}
-	for _, l := range j.live {
-		s.Live += uint64(l.bytes)
-	}
-	return s
+	return Stats{Live: j.liveBytes.Load(), Written: j.total.Load()}
 }
 
 // Close makes all records durable and closes the journal.
