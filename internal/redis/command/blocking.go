@@ -258,7 +258,7 @@ func evalEntries(v View, args [][]byte, out []byte) []byte {
 			return resp.AppendInt(out, forAll)
 		case len(group) == 0:
 			after, _, ok := collection.ParseStreamID(ids[i], 0)
-			if !ok || x.Length > 0 && x.Last.Compare(after) > 0 {
+			if !ok || hasEntryAfter(&x, after) {
 				return resp.AppendInt(out, forAll)
 			}
 			continue
@@ -270,6 +270,17 @@ func evalEntries(v View, args [][]byte, out []byte) []byte {
 		ready += unread(&x, &g)
 	}
 	return resp.AppendInt(out, int64(ready))
+}
+
+// hasEntryAfter reports whether a stream has an entry with a greater ID. Its last ID does not tell: that entry may have been deleted.
+func hasEntryAfter(x *collection.Stream, id collection.StreamID) (found bool) {
+	if from, more := id.Next(); more && x.Length > 0 && x.Last.Compare(id) > 0 {
+		x.Range(from, collection.LastStreamID, func(collection.StreamID, collection.Fields) bool {
+			found = true
+			return false
+		})
+	}
+	return found
 }
 
 // unread counts the entries that a group has not delivered yet. If there are many and deleted entries make their number unknown, it
