@@ -68,6 +68,9 @@ func (a *app) printStatus(s admin.Status) error {
 			fmt.Fprintf(a.out, "  %s\n", why)
 		}
 	}
+	for _, warning := range s.Warnings {
+		fmt.Fprintf(a.out, "warning  %s\n", warning)
+	}
 	fmt.Fprintf(a.out, "nodes    %s\n", nodeCounts(s.Nodes))
 	fmt.Fprintf(a.out, "tablets  %s\n", tabletCounts(s.Tablets))
 	fmt.Fprintf(a.out, "data     %s in %s\n", bytesText(s.Tablets.Bytes), plural(s.Tablets.Keys, "key"))

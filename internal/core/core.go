@@ -50,6 +50,8 @@ type Config struct {
 	Tablet         tablet.Timing
 	// MinFree is how many bytes should stay free on the disk (see SetDiskFree). 0 disables the check.
 	MinFree uint64
+	// InMemory is true if the store does not survive a restart of the machine. The status warns of that.
+	InMemory bool
 	// Lanes lets several goroutines apply the entries of different tablets.
 	Lanes Lanes
 	// Background reads on another goroutine, and then calls done on that of the core. It is for long reads of clients, for snapshots,

@@ -87,7 +87,8 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	p := wire.NodeStatus{
 		Wall: c.now.Wall, ClockSynced: c.trust.Synced, ClockSteady: uint64(c.trust.Steady.Seconds()),
 		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
-		DiskLow: c.disk.low, DiskFull: c.disk.full, Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
+		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory,
+		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
@@ -189,6 +190,9 @@ func (c *Core) StatusInfo() admin.Status {
 		p := c.statusOf(m.ID)
 		if p.DiskLow {
 			out.Why = append(out.Why, fmt.Sprintf("the disk of node %s is almost full: it leads nothing that others can lead", m.ID.Short()))
+		}
+		if p.DiskInMemory {
+			out.Warnings = append(out.Warnings, "the directory of "+c.describe(m.ID)+" is in memory: a restart of its machine loses all its data. Give --dir a place on a disk")
 		}
 		if p.Corrupt > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has damaged replicas of %s, which are to be mended from others", m.ID.Short(), plural(int(p.Corrupt), "tablet", "tablets")))

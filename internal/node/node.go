@@ -212,6 +212,10 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	} else {
 		cfg.MinFree = minFree(total)
 	}
+	if medium := store.InMemory(filepath.Join(n.cfg.Dir, storeDir)); medium != "" {
+		cfg.InMemory = true
+		n.log.Warn("the directory is in memory: a restart of this machine loses all its data. Give --dir a place on a disk", "dir", n.cfg.Dir, "on", medium)
+	}
 	if n.cfg.Loopback() {
 		cfg.Ring, cfg.Settle = ring.Local(), 500*time.Millisecond
 	}
