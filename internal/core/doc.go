@@ -46,6 +46,7 @@
 //	scrub             the background read that finds damage
 //	restart           a tablet goes on with one replica after the loss of its majority
 //	disk_space        behaviour when the disk fills up
+//	stall             behaviour when the disk hangs
 //	clocks            keeps tablet time close to the clocks of the replicas
 //	ticks             the next tick of each Raft group; quiescent groups have none
 //

@@ -188,6 +188,9 @@ func (c *Core) StatusInfo() admin.Status {
 			out.Why = append(out.Why, fmt.Sprintf("node %s is %s", m.ID.Short(), m.State))
 		}
 		p := c.statusOf(m.ID)
+		if c.members.Stalled(m.ID) {
+			out.Why = append(out.Why, "the disk of "+c.describe(m.ID)+" hangs: the node takes no part in the cluster until its write ends")
+		}
 		if p.DiskLow {
 			out.Why = append(out.Why, fmt.Sprintf("the disk of node %s is almost full: it leads nothing that others can lead", m.ID.Short()))
 		}

@@ -26,10 +26,14 @@ var errStopping = errors.New("this node is stopping")
 
 // Submit implements server.Backend.
 func (b *backend) Submit(reqs []*request.Request) {
-	if !b.node.worker.inbox.requests(reqs) {
-		for _, r := range reqs {
-			r.End(nil, stopped)
-		}
+	w, refusal := b.node.worker, stopped
+	if w.disk.stalled.Load() {
+		refusal = stalledFailure
+	} else if w.inbox.requests(reqs) {
+		return
+	}
+	for _, r := range reqs {
+		r.End(nil, refusal)
 	}
 }
 
@@ -187,8 +191,13 @@ func (b *backend) Tablets(ctx context.Context) ([]admin.Tablet, error) {
 }
 
 // Status implements server.Backend.
-func (b *backend) Status(ctx context.Context) (admin.Status, error) {
-	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Status, error)) { done(c.StatusInfo(), nil) })
+func (b *backend) Status(ctx context.Context) (s admin.Status, err error) {
+	w := b.node.worker
+	err = w.doUnlessStuck(ctx, func(c *core.Core) { s = c.StatusInfo() })
+	if w.disk.stalled.Load() {
+		s.Healthy, s.Why = false, append([]string{errStalled.Error() + ". It has closed its connections to the other nodes"}, s.Why...)
+	}
+	return s, err
 }
 
 const leaveProgressEvery = 200 * time.Millisecond

@@ -8,6 +8,8 @@
 // Both only append to the worker's inbox. The inbox is bounded by backpressure: a reader waits while the inbox is full,
 // and each session has only one batch in flight.
 //
+// Another goroutine watches the worker's waits for the disk, and takes the node out of the cluster while one hangs (stall.go).
+//
 // Published messages take another way: the sessions and the goroutines of package peer pass them to the publisher, which
 // owns the pubsub.Hub. So a flood of messages does not delay the tablets, and a long turn does not delay messages.
 //

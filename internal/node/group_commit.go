@@ -16,6 +16,7 @@ import (
 // groupCommit holds the writes for the next sync.
 type groupCommit struct {
 	held    []*request.Request // writes that arrived during the last sync
+	late    bool               // the sync takes so long that no more writes are held: they have to time out
 	synced  int                // number of writes in the last sync
 	current int                // number of writes since
 	// The averages of the last syncs: how long they took, how long the worker had nothing else to do meanwhile, and how long it was from the

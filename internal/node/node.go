@@ -147,6 +147,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	if l.http != nil {
 		n.console = console.Open(l.http, n.consoleConfig())
 	}
+	n.spawn(n.watchDisk)
 	n.spawn(n.watchDiskSpace)
 	n.spawn(n.watchProcessors)
 	n.spawn(n.findMembers)
@@ -354,7 +355,10 @@ func (n *Node) accept(at *boundAddress, serve func(net.Listener) error) error {
 // Ready returns nil if the node can serve requests, or the reason why it cannot.
 func (n *Node) Ready() error {
 	err := errors.New("the node has stopped")
-	n.worker.do(n.ctx, func(c *core.Core) { err = c.Ready() })
+	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { err = c.Ready() })
+	if errors.Is(stuck, errStalled) || n.worker.disk.stalled.Load() {
+		return errStalled
+	}
 	return err
 }
 

@@ -129,6 +129,7 @@ type worker struct {
 	log       *slog.Logger
 	inbox     inbox
 	commits   groupCommit
+	disk      diskWait
 	reqs      []*request.Request // taken from the inbox
 	events    []event
 	syncs     chan kv.Pending // to the goroutine that waits for the disk
@@ -227,7 +228,7 @@ func (w *worker) handleInput(syncing bool) bool {
 	clear(w.reqs)
 	clear(w.events)
 	w.reqs, w.events = w.inbox.take(w.reqs[:0], w.events[:0])
-	if syncing && len(w.members) == 0 {
+	if syncing && len(w.members) == 0 && !w.commits.late {
 		w.reqs = w.commits.hold(w.reqs)
 	} else {
 		w.reqs = w.commits.release(w.reqs)
@@ -253,6 +254,8 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	if changes.Empty() {
 		return nil
 	}
+	w.disk.lend(true)
+	defer w.disk.lend(false)
 	pending, err := w.store.Apply(changes, sync)
 	if err != nil {
 		return err
@@ -267,6 +270,9 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 // awaitSync returns when the current Write is durable. Meanwhile it passes new input to the core and sends messages
 // that do not depend on the disk: forwarded requests and replies to clients. It does not run a turn.
 func (w *worker) awaitSync() error {
+	w.disk.number.Add(1)
+	defer w.disk.number.Add(1)
+	w.commits.late = false
 	begun, idle := elapsed(), time.Duration(0)
 	for at := begun; ; at = elapsed() {
 		select {

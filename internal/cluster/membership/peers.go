@@ -15,6 +15,7 @@ type peer struct {
 	seen  time.Duration // when this node, or a member that reports to it, was last connected to the node
 	// downSince is when the node was lost, as far as this node knows. It is 0 unless the registry marks the node down.
 	downSince  time.Duration
+	stalled    bool // by its last status, the disk of the node hangs
 	knowsToken bool // the node has proved that it knows this node's join token; unset for members
 
 	process      Process // the connected process, or the last one; Synced as in its latest frame
@@ -42,7 +43,7 @@ func (m *Membership) PeerUp(id ident.NodeID, process Process, wall int64, inClus
 		}
 	}
 	p := m.peer(id)
-	p.since, p.process, p.accountsSent = m.now, process, 0
+	p.since, p.process, p.accountsSent, p.stalled = m.now, process, 0, false
 	n := Node{Boot: process.Boot, Status: &wire.NodeStatus{Wall: wall}}
 	if wall != 0 {
 		n.StatusAt = m.now
@@ -106,6 +107,21 @@ func (m *Membership) SendStatus(s *wire.NodeStatus) {
 	m.gossipAccounts(m.Members())
 }
 
+// AnnounceStall sends this node's last status again, with the news that its disk hangs. wall is the wall clock in milliseconds.
+func (m *Membership) AnnounceStall(wall int64) {
+	s := *m.nodes[m.self].Status
+	s.Wall, s.DiskStalled = wall, true
+	for _, id := range m.Others() {
+		m.out.Add(id, false, &s)
+	}
+}
+
+// Stalled reports whether the last news from another node was that its disk hangs.
+func (m *Membership) Stalled(id ident.NodeID) bool {
+	p := m.peers[id]
+	return p != nil && p.stalled
+}
+
 // handleStatus handles another member's status.
 func (m *Membership) handleStatus(from ident.NodeID, s *wire.NodeStatus) {
 	n, ok := m.Node(from)
@@ -113,6 +129,7 @@ func (m *Membership) handleStatus(from ident.NodeID, s *wire.NodeStatus) {
 		return
 	}
 	n.Status, n.StatusAt = s, m.now
+	m.peer(from).stalled = s.DiskStalled
 	m.View = m.withNode(from, &n)
 	if s.Revision > m.Registry().Revision() {
 		m.FetchNewer(from)

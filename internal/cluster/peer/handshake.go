@@ -42,6 +42,9 @@ func (t *Transport) handshake(ctx context.Context, nc net.Conn, as role, want id
 // exchange encrypts the connection, and lets both sides introduce themselves and agree to use it. Only one side sends
 // at a time. The caller must serve the returned connection.
 func (t *Transport) exchange(nc net.Conn, as role, want ident.NodeID) (*conn, error) {
+	if t.suspended.Load() {
+		return nil, ErrSuspended
+	}
 	if err := nc.SetDeadline(time.Now().Add(t.cfg.HandshakeTimeout)); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
 	}

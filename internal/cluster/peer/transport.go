@@ -38,6 +38,7 @@ type Transport struct {
 	strangers strangers
 	counters  counters
 	refusals  refusalLog
+	suspended atomic.Bool // see Suspend
 
 	// live holds the connections for Send. The map is immutable, so that Send needs no lock. It is replaced under mu.
 	live atomic.Pointer[map[ident.NodeID]*conn]

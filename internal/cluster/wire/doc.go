@@ -21,8 +21,8 @@
 //	                    with an expiry, their size in bytes, seconds for which the wall clock has been steady, number of
 //	                    tablets whose time is off, the largest such offset in milliseconds (signed varint), flags (1 byte;
 //	                    bit 0: closing, bit 1: disk low, bit 2: disk full, bit 3: the wall clock is synchronised, bit 4:
-//	                    leads the system group, bit 5: the system group lacks voters, bit 6: the directory is in memory;
-//	                    unknown bits are ignored), number of corrupt replicas, number
+//	                    leads the system group, bit 5: the system group lacks voters, bit 6: the directory is in memory,
+//	                    bit 7: the disk hangs; format 1 ignores the last two), number of corrupt replicas, number
 //	                    of tablets being split, number of members that the node is not connected to, and their identifiers
 //	                    (16 bytes each), microseconds of the slowest script of the last hour, its name with its length,
 //	                    number of goroutines that apply entries, idle processors in percent of one, the largest collection (database, kind, elements, bytes, key with its length), some of the tablets

@@ -122,6 +122,8 @@ type NodeStatus struct {
 	DiskLow, DiskFull bool
 	// DiskInMemory: the node's data directory is in memory, so it does not survive a restart of the machine.
 	DiskInMemory bool
+	// DiskStalled: the node's disk does not finish a write, so the node is about to close its connections.
+	DiskStalled bool
 	// LeadsSystem: the node leads the system group. SystemUnderReplicated: that group lacks voters.
 	LeadsSystem, SystemUnderReplicated bool
 	// Corrupt counts the damaged replicas on this node, Splitting the tablets that it is splitting. Disputed counts the
@@ -323,7 +325,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	}
 	b = binary.AppendVarint(b, m.TimeOffset)
 	var flags byte
-	for i, set := range [...]bool{m.Closing, m.DiskLow, m.DiskFull, m.ClockSynced, m.LeadsSystem, m.SystemUnderReplicated, m.DiskInMemory} {
+	for i, set := range [...]bool{m.Closing, m.DiskLow, m.DiskFull, m.ClockSynced, m.LeadsSystem, m.SystemUnderReplicated, m.DiskInMemory, m.DiskStalled} {
 		if set {
 			flags |= 1 << i
 		}
@@ -497,7 +499,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		flags := r.Byte()
 		p.Closing, p.DiskLow, p.DiskFull, p.ClockSynced = flags&1 != 0, flags&2 != 0, flags&4 != 0, flags&8 != 0
 		p.LeadsSystem, p.SystemUnderReplicated = flags&16 != 0, flags&32 != 0
-		p.DiskInMemory = flags&64 != 0
+		p.DiskInMemory, p.DiskStalled = flags&64 != 0, flags&128 != 0
 		p.Corrupt, p.Splitting, p.Disputed, p.Oversized = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
 		if n := r.Count(ident.Size); n > 0 {
 			p.Disconnected = make([]ident.NodeID, n)

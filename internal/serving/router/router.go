@@ -165,9 +165,7 @@ func (r *Router) Tick() {
 	for _, t := range []*timeouts{&r.timeouts, &r.patient} {
 		t.deadlines.compact(len(r.pending))
 		t.attempts.compact(len(r.pending))
-		for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
-			r.timedOut(w.request)
-		}
+		r.expire(t)
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			if q := w.request; q.state == remote && q.attempt == w.attempt {
 				q.maybeExecuted = true
@@ -178,6 +176,18 @@ func (r *Router) Tick() {
 	}
 	r.endWaits()
 	r.tickForwarded()
+}
+
+// Expire is the part of Tick that ends requests at their deadline. It starts no attempts.
+func (r *Router) Expire() {
+	r.expire(&r.timeouts)
+	r.expire(&r.patient)
+}
+
+func (r *Router) expire(t *timeouts) {
+	for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
+		r.timedOut(w.request)
+	}
 }
 
 // endWaits starts the next attempt of the requests whose pause is over or whose tablet has a new leader.

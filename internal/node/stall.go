@@ -1,0 +1,155 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// The worker runs no turn while it waits for the disk, and a disk may hang for hours without an error. So another goroutine watches
+// these waits. During a long one it ends the requests that reach their deadline. After stallAfter the node is stalled: it is not ready,
+// refuses requests, tells the other members why, and closes its connections. The others then treat it as dead: they elect new leaders,
+// also for quiescent tablets, and replace its replicas after the grace period. When the wait ends, the node connects again.
+
+const (
+	watchEvery = 250 * time.Millisecond
+	// stallAfter is how long one wait for the disk lasts until the node is stalled. The watcher counts its own ticks, so a pause of the
+	// whole process is no stall.
+	stallAfter = 4 * time.Second
+)
+
+var (
+	errStalled     = fmt.Errorf("the disk of this node hangs: a write or fsync has lasted more than %v", stallAfter)
+	stalledFailure = &request.Failure{Outcome: request.Busy, Message: errStalled.Error() + "; nothing was applied. Use another node"}
+)
+
+// diskWait is the worker's wait for the disk, as other goroutines see it.
+type diskWait struct {
+	// number increases at the beginning and at the end of each wait, so it is odd during one.
+	number  atomic.Uint64
+	stalled atomic.Bool
+
+	mu   sync.Mutex
+	lent bool // guarded by mu: the worker is inside the store, so the holder of mu may use the core
+}
+
+// lend begins or ends a wait in which the worker takes no input.
+func (d *diskWait) lend(lent bool) {
+	d.mu.Lock()
+	d.lent = lent
+	d.mu.Unlock()
+	d.number.Add(1)
+}
+
+// visit runs fn while the worker waits for the disk: at once if the worker is inside the store, and otherwise as its next input.
+func (w *worker) visit(fn func(*core.Core)) {
+	run := func(c *core.Core) {
+		if c != nil {
+			c.At(w.clock.now())
+			fn(c)
+		}
+	}
+	w.disk.mu.Lock()
+	defer w.disk.mu.Unlock()
+	if w.disk.lent {
+		run(w.core)
+	} else {
+		w.inbox.call(run)
+	}
+}
+
+// watchDisk watches the worker's waits for the disk, until the node stops.
+func (n *Node) watchDisk() {
+	ticker := time.NewTicker(watchEvery)
+	defer ticker.Stop()
+	var last uint64
+	var waited time.Duration
+	for {
+		select {
+		case <-ticker.C:
+		case <-n.worker.done:
+			return
+		}
+		if number := n.worker.disk.number.Load(); number == last && number%2 == 1 {
+			waited += watchEvery
+			n.duringWait(waited)
+		} else {
+			n.afterWait(waited)
+			last, waited = number, 0
+		}
+	}
+}
+
+// duringWait does what is due when the worker has waited for so long.
+func (n *Node) duringWait(waited time.Duration) {
+	w := n.worker
+	w.visit(func(c *core.Core) {
+		w.commits.late = true
+		c.ExpireRequests()
+		if waited >= stallAfter {
+			refuseStalled(w.commits.release(nil))
+		}
+	})
+	switch {
+	case waited < stallAfter:
+		return
+	case waited == stallAfter:
+		w.disk.stalled.Store(true)
+		n.log.Error("the disk hangs: this node is not ready, and takes no part in the cluster until its write ends", "dir", n.cfg.Dir, "waited", waited.String())
+		w.visit(func(c *core.Core) { c.AnnounceStall(w.frames) })
+	default: // the announcement has had time to leave
+		n.net.Suspend()
+	}
+	refuseStalled(w.inbox.takeRequests())
+}
+
+// refuseStalled ends requests that the core has not seen.
+func refuseStalled(reqs []*request.Request) {
+	for _, r := range reqs {
+		r.End(nil, stalledFailure)
+	}
+}
+
+// afterWait ends the stall, if there was one.
+func (n *Node) afterWait(waited time.Duration) {
+	if waited >= stallAfter {
+		n.net.Resume()
+		n.worker.disk.stalled.Store(false)
+		n.log.Info("the disk answers again", "dir", n.cfg.Dir, "waited", waited.String())
+	}
+}
+
+// takeRequests removes the requests that the worker has not taken, and returns them.
+func (in *inbox) takeRequests() []*request.Request {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	reqs := in.reqs
+	in.reqs = nil
+	return reqs
+}
+
+// doUnlessStuck is like do, but gives up if the node is stalled and the worker takes no input. It returns nil if fn ran.
+func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, 2*watchEvery)
+		ran := w.do(attempt, fn)
+		late := errors.Is(attempt.Err(), context.DeadlineExceeded)
+		cancel()
+		switch {
+		case ran:
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case !late:
+			return errStopping
+		case w.disk.stalled.Load():
+			return errStalled
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// hangingStore is a store in which Apply or the sync does not return until resume is closed.
+type hangingStore struct {
+	kv.Store
+	inApply bool
+	resume  chan struct{}
+}
+
+func (s hangingStore) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
+	if s.inApply {
+		<-s.resume
+	}
+	p, err := s.Store.Apply(w, sync)
+	if err == nil && sync {
+		p = hangingSync{p, s.resume}
+	}
+	return p, err
+}
+
+type hangingSync struct {
+	kv.Pending
+	resume chan struct{}
+}
+
+func (p hangingSync) Wait() error {
+	<-p.resume
+	return p.Pending.Wait()
+}
+
+// hang makes the node's disk hang until resume is called.
+func (m *machine) hang(inApply bool) (resume func()) {
+	w := m.node.worker
+	s := hangingStore{m.node.store, inApply, make(chan struct{})}
+	w.do(m.t.Context(), func(*core.Core) { w.store = s })
+	resume = sync.OnceFunc(func() { close(s.resume) })
+	m.t.Cleanup(resume)
+	return resume
+}
+
+// The only node's disk hangs. Each write gets an error: the one in the log, one that arrives during the wait, and later ones.
+func TestTheOnlyDiskHangs(t *testing.T) {
+	t.Parallel()
+	for name, inApply := range map[string]bool{"in the sync": false, "in a write": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t)
+			m.start("--init")
+			first, second := m.client(), m.client()
+			first.must("+OK", "SET", "k", "before")
+			resume := m.hang(inApply)
+			var wg sync.WaitGroup
+			for _, c := range []*client{first, second} {
+				wg.Go(func() {
+					if got, err := c.do("SET", "other", "v"); !strings.HasPrefix(got, "-UNCERTAIN ") && !strings.HasPrefix(got, "-TRYAGAIN ") {
+						t.Errorf("a write got %q, %v", got, err)
+					}
+				})
+				eventually(t, "the worker waits", func() error {
+					if m.node.worker.disk.number.Load()%2 == 0 {
+						return errors.New("not yet")
+					}
+					return nil
+				})
+			}
+			wg.Wait()
+			m.unready("the disk of this node hangs")
+			first.must("-"+stalledFailure.Error(), "SET", "k", "refused")
+			if s, err := (&backend{node: m.node}).Status(t.Context()); s.Healthy || !strings.Contains(fmt.Sprint(s.Why, err), "the disk of this node hangs") {
+				t.Errorf("the status is %+v, %v", s, err)
+			}
+			resume()
+			eventually(t, "the node is ready again", m.node.Ready)
+			first.must("before", "GETSET", "k", "after")
+		})
+	}
+}
+
+// The worker is stuck inside the store, and takes no input. The other nodes learn why all the same.
+func TestStuckWorkerIsNamed(t *testing.T) {
+	t.Parallel()
+	ms := []*machine{newMachine(t), newMachine(t), newMachine(t)}
+	ms[0].start("--init")
+	ms[1].start("--join", ms[0].peer)
+	ms[2].start("--join", ms[0].peer)
+	ms[0].healthy(3)
+	resume := ms[2].hang(true)
+	c := ms[0].client()
+	if _, err := c.do("SET", "k", "v"); err != nil { // its outcome depends on the leader
+		t.Fatal(err)
+	}
+	eventually(t, "the others name the node, and lead all tablets", func() error {
+		s, err := (&backend{node: ms[0].node}).Status(t.Context())
+		if err == nil && (s.Nodes.Up != 2 || s.Tablets.Unavailable > 0 || !strings.Contains(fmt.Sprint(s.Why), "("+ms[2].addr+") hangs")) {
+			err = fmt.Errorf("%+v", s)
+		}
+		return err
+	})
+	for i := range 64 {
+		c.must("+OK", "SET", fmt.Sprint("k", i), "meanwhile")
+	}
+	resume()
+	ms[0].healthy(3)
+	eventually(t, "the node is ready again", ms[2].node.Ready)
+	ms[2].client().must("meanwhile", "GET", "k0")
+}
