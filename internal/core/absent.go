@@ -59,6 +59,15 @@ func keepAbsent(members *membership.Membership, d *tablet.Descriptor, targets []
 	return all
 }
 
+// spareVoters returns how many voters the system group may miss in a healthy cluster: one of five, if it is absent. The other four survive
+// one more failure, like the three voters of any cluster with four nodes.
+func spareVoters(members *membership.Membership, d *tablet.Descriptor) int {
+	if d.CountVoters() == 5 && len(absentVoters(members, d)) > 0 {
+		return 1
+	}
+	return 0
+}
+
 // absentVoterAdvice names the absent members that still vote in this node's groups, and the operator's next step. It returns "" if there
 // are none.
 func (c *Core) absentVoterAdvice() string {

@@ -92,6 +92,16 @@ func TestTheSystemGroupKeepsAbsentVoters(t *testing.T) {
 	if d := w.Leader(core.System).Core().Replica(core.System).Descriptor(); d.CountVoters() != 5 {
 		t.Errorf("the system group has %s", d)
 	}
+	w.run(2 * time.Second) // until all have reported
+	if s := w.nodes[1].Core().StatusInfo(); !s.Healthy || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "quord remove") {
+		t.Errorf("with four nodes, the status has the reasons %q and the warnings %q", s.Why, s.Warnings)
+	}
+	w.nodes[1].Kill()
+	w.run(replaceAfter + 5*time.Second)
+	w.settled(time.Minute)
+	if why := strings.Join(w.nodes[2].Core().StatusInfo().Why, "\n"); !strings.Contains(why, "the system group") || !strings.Contains(why, "quord remove") {
+		t.Errorf("with three of five voters, the status says %q", why)
+	}
 }
 
 // An absent voter goes when another node takes its place, or because of the operator.

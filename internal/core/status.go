@@ -102,7 +102,8 @@ func (c *Core) ownStatus() wire.NodeStatus {
 			return !ok || r.Role != tablet.Voter
 		}
 		p.LeadsSystem = true
-		p.SystemUnderReplicated = g.MissingVoters(c.members.Live) > 0 || g.Descriptor().Changing() || slices.ContainsFunc(c.systemTargets(), lacking)
+		p.SystemUnderReplicated = g.MissingVoters(c.members.Live) > spareVoters(c.members, g.Descriptor()) || g.Descriptor().Changing() ||
+			slices.ContainsFunc(c.systemTargets(), lacking)
 	}
 	for _, pl := range c.tablets {
 		g := pl.group
@@ -264,8 +265,12 @@ func (c *Core) StatusInfo() admin.Status {
 	if advice != "" {
 		out.Why = append(out.Why, advice)
 	}
-	if absent := c.absentVoterAdvice(); absent != "" && advice == "" && len(out.Why) > 0 {
+	switch absent := c.absentVoterAdvice(); {
+	case absent == "" || advice != "":
+	case len(out.Why) > 0:
 		out.Why = append(out.Why, absent)
+	default:
+		out.Warnings = append(out.Warnings, absent)
 	}
 	c.explainTime(&out)
 	out.Healthy = len(out.Why) == 0
