@@ -13,17 +13,19 @@ LDFLAGS := -X main.commit=$(COMMIT)
 
 ARGS ?=
 
-# The stages of `make test` and `make soak` are targets of this file. TEST_BESIDE holds those that do not depend on real
-# time: they run at the lowest priority while the others wait for elections and timeouts.
-TEST_STAGES := race differential e2e
-TEST_BESIDE := lint unit purego
-SOAK_STAGES := seeds worlds power chaos mutants sim fuzz arm64 amd64v3
+# The stages of `make test` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
+# real time: they run at the lowest priority while the others wait for elections and timeouts.
+TEST_STAGES := race-live differential e2e
+TEST_BESIDE := lint unit race-calm purego
+SOAK_STAGES := chaos upgrade seeds mutants fuzz
+SOAK_BESIDE := worlds power arm64 amd64v3 sim
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
 SEED := $(shell echo $$((RANDOM * 32768 + RANDOM + 1)))
 endif
 export SEED
+# Some property tests fail if they see fewer than 100 cases.
 CHECKS ?= 100
 SEQUENCES ?= 4
 WORLDS ?= 30
@@ -31,7 +33,6 @@ POWER_CUTS ?= 1000
 CHAOS_TIME ?= 150s
 SCALE ?= 2
 FUZZTIME ?= 10000x
-ARCH_CHECKS ?= 10
 SOAK_TIMEOUT ?= 1h
 
 # Every stage runs its tests with GOTEST. tools/stages sets JSON, and learns from it which tests were skipped.
@@ -62,7 +63,7 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 .PHONY: soak
 soak: packages stages ## the long checks, with fresh seeds; about 30 minutes (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
-	@bin/tools/stages -strict $(or $(STAGES),$(SOAK_STAGES)) || \
+	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
 	@echo "soak: passed with SEED=$(SEED)"
 
@@ -91,14 +92,22 @@ CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/
 .PHONY: unit
 unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora
 	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
+	$(GOTEST) -timeout 30m ./internal/sim -run '^TestWorlds$$' -seed 101 -seeds 5 # one world of each kind
 	cd tools && $(GOTEST) ./...
 	cd test && $(GOTEST) -count 1 ./portable
 
+CALM := ./internal/storage/store/...
+
+.PHONY: race race-live race-calm
+race: race-live race-calm ## unit tests of the packages with goroutines, under the race detector
+
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
-.PHONY: race
-race: ## unit tests of the packages with goroutines, under the race detector
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -run 'Read|Lease' ./internal/core
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(CONCURRENT)
+race-live:
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
+
+race-calm:
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' ./internal/core
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m $(CALM)
 
 # Without cgo Pebble takes its memory from the Go heap: another allocator, another program.
 .PHONY: purego
@@ -119,13 +128,20 @@ sim-full: lab ## the papers' figures at full size into doc/figures/, with their 
 differential: packages valkey ## the same commands for Quord, Redis and Valkey
 	cd test && $(GOTEST) -count 1 -timeout 15m ./differential
 
+# The tests of test/e2e mostly wait, so E2E_PARALLEL of them run at a time. The main job runs alone.
+E2E_PARALLEL ?= 3
+
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
-	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 $$(go list ./... | grep -vE '/(differential|portable)$$')
+	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
 
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)
 	go -C test run ./chaos --seed $(SEED) --duration $(CHAOS_TIME) $(ARGS)
+
+.PHONY: upgrade
+upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade
 
 .PHONY: job
 job: packages ## the main job alone, with its report
@@ -160,7 +176,7 @@ seeds: packages valkey ## property tests (CHECKS cases each), stories and SEQUEN
 
 .PHONY: worlds
 worlds: ## WORLDS simulated clusters under faults, with fresh seeds
-	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run '^TestWorlds$$' -seed $(SEED) -seeds $(WORLDS)
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run Worlds -seed $(SEED) -seeds $(WORLDS)
 
 .PHONY: power
 power: ## POWER_CUTS power failures of nodes on the real store, with a fresh seed
@@ -171,17 +187,17 @@ EVALUATION := ./internal/redis/... ./internal/replica/statemachine ./internal/cl
 
 .PHONY: arm64 amd64v3
 arm64: ## the evaluation of commands on arm64, under qemu on other processors
-	@RAPID_CHECKS=$(ARCH_CHECKS) tools/other-processor.sh arm64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
+	@tools/other-processor.sh arm64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
 
 amd64v3: ## the evaluation of commands with GOAMD64=v3, which has fused multiply-add
-	@RAPID_CHECKS=$(ARCH_CHECKS) GOAMD64=v3 tools/other-processor.sh amd64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
+	@GOAMD64=v3 tools/other-processor.sh amd64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
 
 .PHONY: world
 world: build ## whole nodes under faults in virtual time, from seeds (ARGS='--seed 1 --seeds 100')
 	bin/quordsim world $(ARGS)
 
 .PHONY: mutants
-mutants: ## breaks the product on purpose, and asks the seeded world how soon it notices
+mutants: ## breaks the product on purpose, one place at a time, and requires that a test notices
 	cd test && go run ./mutants $(ARGS)
 
 .PHONY: bench

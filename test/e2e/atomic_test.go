@@ -13,6 +13,7 @@ import (
 // MSET, FLUSHALL and MULTI are atomic. One client writes 3,000 keys at once while others read them one after the other,
 // at the leader and through other nodes. The test needs no faults.
 func TestAtomicWritesAreSeenWhole(t *testing.T) {
+	t.Parallel()
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, cluster.Config{Nodes: nodes, Tablets: 1})

@@ -13,6 +13,7 @@ import (
 
 // A client with a cache forgets a value soon after any client has changed it through any node, also when the leader has died.
 func TestClientSideCaches(t *testing.T) {
+	t.Parallel()
 	const keys, writes, cacheFor = 20, 60, time.Hour
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 2*time.Minute, "clients with caches")

@@ -37,6 +37,7 @@ func tool(ctx context.Context, t *testing.T, n *cluster.Node, stdin []byte, name
 
 // Existing Redis clients work with Quord.
 func TestClients(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	t.Run("redis-cli", func(t *testing.T) { testRedisCLI(t, c) })
 	t.Run("redis-cli --pipe", func(t *testing.T) { testPipe(t, c) })

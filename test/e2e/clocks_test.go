@@ -17,6 +17,7 @@ import (
 // Keys with a TTL survive clocks that are wrong for seconds. If clocks are wrong for longer, an operator can correct
 // the tablets' time.
 func TestWrongClocks(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 3, Tablets: 16, Tags: []string{"testclock", "testdisk"}})
 	file := filepath.Join(c.Dir, "clock") // shared by all nodes: the clock offset in milliseconds, and whether the clock is synchronised
 	clocks := func(off time.Duration, synced uint64) {

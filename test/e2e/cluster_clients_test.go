@@ -31,6 +31,7 @@ type writtenKeys struct {
 
 // The cluster clients of three languages find the leaders, go on when a node is killed, and find every key that they have written.
 func TestClusterClients(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 3*time.Minute, "clients of Redis Cluster")
 	testEachMaster(ctx, t, c)
@@ -60,6 +61,7 @@ func TestClusterClients(t *testing.T) {
 // With one tablet, CLUSTER SLOTS has one master. A client that was given only its address finds the next one by the replicas.
 // When the old leader takes the lead back, no client runs out of redirections.
 func TestClusterClientsFollowTheOnlyLeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
 	ctx := within(t, time.Minute, "finding the next leader")
 	leader := leaderOf(ctx, t, c, "k")

@@ -13,6 +13,7 @@ import (
 // copies start while another node is down. One of the two must end and report the reason. Then the other nodes fail one
 // at a time, and all acknowledged writes must still be there.
 func TestCopiedDirectoryRunsOnce(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 4*time.Minute, "running a copy beside the original")
 	stays, away, original := c.Nodes[0], c.Nodes[1], c.Nodes[2]
@@ -81,6 +82,7 @@ func says(t *testing.T, n *cluster.Node) {
 // A node must refuse an old directory, or the writes since the copy are lost. Here the remaining member knows the count
 // of synced writes only from another member, because the one that received it directly is down.
 func TestRestoredDirectoryIsKnownByHearsay(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 4*time.Minute, "refusing an old directory by hearsay")
 	witness, away, n := c.Nodes[0], c.Nodes[1], c.Nodes[2]

@@ -2,5 +2,6 @@
 // files, and kill -9. It holds no code besides its tests.
 //
 // Begin reading with TestMainJob; it prints its progress (make job shows it). Each test creates its own cluster. If a
-// test fails, it keeps the directories and logs of the nodes and prints their path.
+// test fails, it keeps the directories and logs of the nodes and prints their path. The tests mostly wait, so all but the
+// main job run in parallel.
 package e2e

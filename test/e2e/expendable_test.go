@@ -13,6 +13,7 @@ import (
 
 // `quord remove` must refuse to remove dead nodes with intact disks if some tablets would lose their majority for good.
 func TestRemoveLeavesAMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 5, Tablets: 16})
 	ctx := within(t, 3*time.Minute, "two dead nodes of five")
 	store(ctx, t, c.Nodes[0], "k", 300)
@@ -45,6 +46,7 @@ func TestRemoveLeavesAMajority(t *testing.T) {
 // A cluster can move to new machines one by one, as described in doc/operating.md, without any tablet losing its
 // majority.
 func TestNodesAreReplacedOneByOne(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 16, ReplaceAfter: 3 * time.Second})
 	ctx := within(t, 3*time.Minute, "replacing three nodes")
 	store(ctx, t, c.Nodes[0], "k", 300)

@@ -41,6 +41,7 @@ func stored(ctx context.Context, t *testing.T, n *cluster.Node, prefix string, k
 // Without a majority, no write is acknowledged and no read is served. The error says whether the write was not applied
 // or may have been. When the other nodes return, service resumes.
 func TestMajorityLost(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Flags: []string{"--request-timeout", "1s"}})
 	ctx := within(t, 3*time.Minute, "losing a majority and having it back")
 	store(ctx, t, c.Nodes[0], "before", 300)
@@ -76,6 +77,7 @@ func TestMajorityLost(t *testing.T) {
 // A restart for maintenance is no outage. A node that receives SIGTERM ends with exit code 0, the others continue, and
 // the node returns with its identity, also at other addresses.
 func TestStopAndReturn(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 3*time.Minute, "stopping and returning")
 	store(ctx, t, c.Nodes[0], "one", 300)
@@ -124,6 +126,7 @@ func TestStopAndReturn(t *testing.T) {
 
 // A node that returns after its replicas were replaced must not serve old data or vote.
 func TestReturnAfterReplacement(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 4, ReplaceAfter: 2 * time.Second})
 	ctx := within(t, 4*time.Minute, "returning after having been replaced")
 	store(ctx, t, c.Nodes[0], "k", 500)
@@ -152,6 +155,7 @@ func TestReturnAfterReplacement(t *testing.T) {
 // A node must not vote with a restored old directory, because acknowledged writes could be lost. It refuses to start
 // and says what to do.
 func TestDirectoryGoneBackInTime(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 3*time.Minute, "refusing an old copy")
 	n := c.Nodes[2]
@@ -178,6 +182,7 @@ func TestDirectoryGoneBackInTime(t *testing.T) {
 
 // Two nodes lose no data when one fails. The remaining node does not acknowledge writes alone.
 func TestTwoNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 2, Flags: []string{"--request-timeout", "1s"}})
 	ctx := within(t, 2*time.Minute, "two nodes")
 	store(ctx, t, c.Nodes[0], "k", 200)
@@ -200,6 +205,7 @@ func TestTwoNodes(t *testing.T) {
 
 // The subcommands show where a key is stored.
 func TestVerbs(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, time.Minute, "the subcommands")
 	ok := func(n *cluster.Node, args ...string) string {
@@ -257,6 +263,7 @@ func TestVerbs(t *testing.T) {
 
 // A key expires on all nodes at the same time, and does not return under another leader.
 func TestExpiryIsOneForAll(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, time.Minute, "keys expiring")
 	pipe := client(t, c.Nodes[0]).Pipeline()

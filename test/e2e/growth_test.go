@@ -13,6 +13,7 @@ import (
 // A cluster of three nodes has one tablet. A fourth node gets a part of the data, because the tablet is split. Afterwards an
 // operator changes the number of replicas. Everything stays readable.
 func TestGrowth(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 3*time.Minute, "growing")
 	must(t, c.StartAll(ctx))

@@ -19,6 +19,7 @@ import (
 // A single client must not stop the service, whether it never reads replies, never completes a command, holds HTTP
 // connections open or does not know the password.
 func TestHostileClientsStopNobody(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1, Tablets: 4, Flags: []string{"--memory", "64MiB", "--max-value", "8MiB"}})
 	n := c.Nodes[0]
 	ctx := within(t, 2*time.Minute, "using a node beside hostile clients")
@@ -81,6 +82,7 @@ func TestHostileClientsStopNobody(t *testing.T) {
 
 // Clients without the password must not use up all connections.
 func TestStrangersTakeNoPlaces(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 1, Tablets: 4, Flags: []string{"--password", "right", "--max-clients", "60"}})
 	n := c.Nodes[0]
 	must(t, n.Start())

@@ -35,6 +35,7 @@ func refused(t *testing.T, n *cluster.Node, code int, patterns ...string) {
 
 // A node that cannot listen says which address is in use.
 func TestAddressInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1})
 	for _, which := range []struct {
 		name string
@@ -55,6 +56,7 @@ func TestAddressInUse(t *testing.T) {
 
 // Two processes must not use the same directory.
 func TestDirectoryInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1})
 	other := idleCluster(t, cluster.Config{Nodes: 1})
 	other.Nodes[0].Dir = c.Nodes[0].Dir
@@ -64,6 +66,7 @@ func TestDirectoryInUse(t *testing.T) {
 
 // A node that cannot use its directory says why.
 func TestDirectoryUnusable(t *testing.T) {
+	t.Parallel()
 	t.Run("a file", func(t *testing.T) {
 		c := idleCluster(t, cluster.Config{Nodes: 1})
 		must(t, os.WriteFile(c.Nodes[0].Dir, []byte("a file"), 0o644))
@@ -103,6 +106,7 @@ func raiseFormat(t *testing.T, dir string) {
 
 // Nodes of different clusters must not mix.
 func TestOtherCluster(t *testing.T) {
+	t.Parallel()
 	one := newCluster(t, cluster.Config{Nodes: 1})
 	two := newCluster(t, cluster.Config{Nodes: 2})
 	ctx := within(t, time.Minute, "refusing another cluster")
@@ -142,6 +146,7 @@ func strayNode(t *testing.T, n, to *cluster.Node) *cluster.Node {
 
 // A node that cannot reach the cluster must wait, and not create a second one.
 func TestJoinNobody(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 2})
 	n := c.Nodes[1] // told to join the first node, which is not running
 	must(t, n.Start())
@@ -177,6 +182,7 @@ func logged(n *cluster.Node) string {
 
 // A node that is told to join itself must not create a cluster.
 func TestJoinItself(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 1})
 	n := c.Nodes[0].Joining(c.Nodes[0].PeerAddr)
 	refused(t, n, 2, "join", "itself")
@@ -184,6 +190,7 @@ func TestJoinItself(t *testing.T) {
 
 // Without a password, a node must refuse to listen on public addresses.
 func TestExposedWithoutPassword(t *testing.T) {
+	t.Parallel()
 	ctx := within(t, time.Minute, "refusing to be exposed")
 	dir := filepath.Join(t.TempDir(), "data")
 	_, stderr, code, err := cluster.Run(ctx, "serve", "--dir", dir, "--addr", "0.0.0.0:0", "--init")
@@ -198,6 +205,7 @@ func TestExposedWithoutPassword(t *testing.T) {
 
 // A misspelt setting is an error.
 func TestUnknownSettings(t *testing.T) {
+	t.Parallel()
 	ctx := within(t, time.Minute, "refusing unknown settings")
 	file := filepath.Join(t.TempDir(), "quord.yaml")
 	must(t, os.WriteFile(file, []byte("adress: 127.0.0.1:7000\n"), 0o644))
@@ -217,6 +225,7 @@ func TestUnknownSettings(t *testing.T) {
 
 // A client that sends invalid data, sends nothing or reads nothing must not stop the node.
 func TestClientsThatMisbehave(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1})
 	n := c.Nodes[0]
 	ctx := within(t, time.Minute, "bearing with bad clients")
@@ -264,6 +273,7 @@ func dial(ctx context.Context, t *testing.T, n *cluster.Node) net.Conn {
 
 // Clients need the password.
 func TestPassword(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 1, Flags: []string{"--password", "secret"}})
 	n := c.Nodes[0]
 	must(t, n.Start())

@@ -16,6 +16,7 @@ import (
 // A job queue of asynq runs each job exactly once, although the node that leads the queue's tablet is killed meanwhile. Producers use all
 // nodes, and repeat the jobs that the killed node has not confirmed; the workers use the other nodes.
 func TestGoJobsAreDoneOnceAmongFailures(t *testing.T) {
+	t.Parallel()
 	const jobs, queue = 600, "jobs"
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, time.Minute, "finishing the jobs")

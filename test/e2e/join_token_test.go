@@ -26,6 +26,7 @@ const strangerTimeout = 3 * time.Second
 // Any process that reaches the peer address could otherwise read and change all data. Only a node with a valid token
 // joins.
 func TestOnlyTokensAdmit(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 2, Tablets: 4, Token: testToken})
 	ctx := within(t, 2*time.Minute, "joining with another token")
 	quord := func(args ...string) string {

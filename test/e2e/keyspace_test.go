@@ -14,6 +14,7 @@ import (
 // A program that uses related keys together, such as a queue, runs on a cluster with many tablets once its keys are kept together.
 // Keys that it has already are not lost: they are in the way, and an export and an import take them along.
 func TestKeyspaceIsKeptTogether(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 3*time.Minute, "keeping keys together")
 	quord := func(args ...string) (out string, code int) {

@@ -13,6 +13,7 @@ import (
 // elected. All other keys stay linearizable. For another prefix, he wants every write on all replicas: then a program learns of a write that
 // is not. The choices survive a restart of all nodes.
 func TestPoliciesOfKeyspaces(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 2*time.Minute, "policies of keyspaces")
 	verb(t, c, c.Nodes[0], 0, "keyspace", "set", "sess:", "--read", "session")

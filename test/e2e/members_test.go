@@ -45,6 +45,7 @@ func verb(t *testing.T, c *cluster.Cluster, n *cluster.Node, code int, args ...s
 // An operator can remove a dead node at once instead of waiting for ReplaceAfter, and cannot remove a healthy node by
 // mistake.
 func TestRemove(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 4})
 	ctx := within(t, 4*time.Minute, "removing a dead node")
 	store(ctx, t, c.Nodes[0], "k", 500)
@@ -75,6 +76,7 @@ func TestRemove(t *testing.T) {
 
 // One command puts a new node in the place of a dead one.
 func TestReplace(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 4*time.Minute, "replacing a dead node")
 	store(ctx, t, c.Nodes[0], "k", 500)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 // Locks, rate limiters, caches and job queues written for Redis work in Quord. Most of them depend on scripts.
 func TestProgramsWithScripts(t *testing.T) {
+	t.Parallel()
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	run(within(t, time.Minute, "locks.js"), t, c, "node", "programs/locks.js")
@@ -37,6 +39,7 @@ func run(ctx context.Context, t *testing.T, c *cluster.Cluster, interpreter, pro
 
 // A job queue of BullMQ completes each job once, although the node that leads its keys is killed meanwhile.
 func TestJobsAreDoneAmongFailures(t *testing.T) {
+	t.Parallel()
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 90*time.Second, "finishing the jobs")
@@ -59,6 +62,7 @@ func TestJobsAreDoneAmongFailures(t *testing.T) {
 
 // A job queue of RQ runs each job once, although the node that leads its keys is killed meanwhile.
 func TestPythonJobsAreDoneOnceAmongFailures(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}) // RQ uses keys of several slots in one transaction
 	ctx := within(t, time.Minute, "finishing the jobs")
 	leader := leaderOf(ctx, t, c, "rq:queue:count")
@@ -105,9 +109,14 @@ func killLeaderAt(ctx context.Context, t *testing.T, c *cluster.Cluster, key, li
 	return last
 }
 
+// installing lets one test at a time install the programs.
+var installing sync.Mutex
+
 // installPrograms installs the npm packages that the programs in the directory programs need, unless they are there.
 func installPrograms(ctx context.Context, t *testing.T) {
 	t.Helper()
+	installing.Lock()
+	defer installing.Unlock()
 	lock, err := os.ReadFile("programs/package-lock.json")
 	must(t, err)
 	const installed = "programs/node_modules/installed.json"

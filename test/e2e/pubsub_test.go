@@ -20,6 +20,7 @@ import (
 // One node is killed meanwhile, and comes back. The others are not affected, and afterwards all of them hear each other
 // again.
 func TestProgramsTalkThroughChannels(t *testing.T) {
+	t.Parallel()
 	ctx := within(t, 3*time.Minute, "publishing and subscribing")
 	installPrograms(ctx, t)
 	c := newCluster(t, cluster.Config{Nodes: 3})

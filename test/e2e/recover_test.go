@@ -46,6 +46,7 @@ func recoverDirs(ctx context.Context, t *testing.T, flags []string, nodes ...*cl
 // Two of three disks are lost. The remaining one holds all data, so it must be able to serve again. New nodes can join
 // it, and a lost node that returns later changes nothing.
 func TestRecoverFromOneDisk(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 4*time.Minute, "recovering from one disk")
 	store(ctx, t, c.Nodes[1], "k", 500)
@@ -87,6 +88,7 @@ func TestRecoverFromOneDisk(t *testing.T) {
 // Disk snapshots of all nodes, taken seconds apart, are restored. The recovered cluster has the writes of the newest
 // snapshot.
 func TestRecoverFromSnapshots(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	ctx := within(t, 4*time.Minute, "recovering from snapshots")
 	for i, n := range c.Nodes {

@@ -14,6 +14,7 @@ import (
 // A cluster that grows does not break a program that uses keys of several slots together. An operator learns before a split that
 // it would, and can split nevertheless.
 func TestCrossSlotCommandsDelayASplit(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
 	ctx := within(t, 2*time.Minute, "splitting")
 	split := func(args ...string) (s admin.Split) {

@@ -14,6 +14,7 @@ import (
 // All nodes have the same command line, as from one unit file or one StatefulSet. After a power failure, a node with a
 // new disk that starts first must not create a second, empty cluster.
 func TestOneCommandLine(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 3, Flags: []string{"--tablets", "32"}})
 	c.Share()
 	ctx := within(t, 4*time.Minute, "nodes that start together")

@@ -34,6 +34,7 @@ type transfers struct {
 // Programs in several languages move money between accounts, in transactions with and without watched keys, while the
 // leader is killed. No reader ever sees money appear or disappear, and none is lost in the end.
 func TestTransactionsKeepSums(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
 	ctx := within(t, 3*time.Minute, "moving money")
 	for i := range accounts {

@@ -26,6 +26,7 @@ func randomBytes(seed uint64, n int) []byte {
 // Every node returns the exact bytes that were stored through another one, for all kinds and sizes of keys and values,
 // also after a restart of all nodes.
 func TestValuesOfEveryKind(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	every := make([]byte, 256)
 	for i := range every {
@@ -78,6 +79,7 @@ func TestValuesOfEveryKind(t *testing.T) {
 
 // A value that is too large is refused with a clear error, and takes no memory or connection.
 func TestTooLargeIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1, Flags: []string{"--max-value", "1MiB"}})
 	ctx := within(t, 30*time.Second, "being refused")
 	conn := client(t, c.Nodes[0])
@@ -92,6 +94,7 @@ func TestTooLargeIsRefused(t *testing.T) {
 
 // A single node keeps all acknowledged writes when it is killed and started again.
 func TestOneNodeSurvivesKills(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 1})
 	n := c.Nodes[0]
 	ctx := within(t, 2*time.Minute, "five lives of one node")

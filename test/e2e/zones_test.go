@@ -12,6 +12,7 @@ import (
 // Replicas are in distinct zones. So all keys stay readable and writable while a whole zone is down, the other nodes
 // report it, and the zone returns when its nodes start again.
 func TestLostZone(t *testing.T) {
+	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 6, Tablets: tablets})
 	zone := map[string]string{} // by address
 	for i, n := range c.Nodes {
