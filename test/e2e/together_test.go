@@ -49,7 +49,14 @@ func TestOneCommandLine(t *testing.T) {
 	}
 	_, err = c.WaitStatus(ctx, others[0], func(s admin.Status) bool { return s.Nodes.Up == 3 && s.Nodes.Down == 1 })
 	must(t, err)
-	verb(t, c, others[0], 0, "remove", dead)
+	until(ctx, t, func() bool { // the removal is refused until the restarted replicas have caught up
+		_, refusal, code, err := c.Quord(ctx, others[0], "remove", dead)
+		said = string(refusal)
+		if err != nil || code != 0 && !strings.Contains(said, "would lose their majority") {
+			t.Fatalf("quord remove: exit code %d, %v: %s", code, err, said)
+		}
+		return code == 0
+	}, func() string { return said })
 	for _, n := range c.Nodes {
 		must(t, n.WaitReady(ctx))
 		now, err := c.Ring(ctx, n)
