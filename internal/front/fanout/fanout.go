@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // InFlight is the number of tablets that a command on the whole keyspace queries in parallel.
@@ -114,11 +115,6 @@ func AboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) 
 	return r
 }
 
-// Outdated reports whether the tablet of a request was split since, or the layout of its keys has changed.
-func Outdated(slots *slot.Map, r *request.Request) bool {
-	return slots.Range(r.Tablet).End < r.TabletEnd || slots.Layout().Number() > r.Layout
-}
-
 // Divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a
 // split or of a newer layout. Otherwise it returns nil.
 func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
@@ -126,7 +122,7 @@ func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
 		return nil
 	}
 	slots := f.node.Slots()
-	if !Outdated(slots, r) {
+	if !pipeline.Outdated(slots, r) {
 		return nil // this node does not know the change
 	}
 	for i, _ := slots.Index(r.Tablet); i < slots.Len() && slots.At(i).First < r.TabletEnd; i++ {

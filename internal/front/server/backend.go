@@ -16,8 +16,8 @@ type Backend interface {
 	operator.Node
 
 	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout;
-	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call belong to different
-	// tablets.
+	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call may execute in any
+	// order.
 	//
 	// The caller may reuse the slice when Submit has returned. It may reuse a request and its bytes when the request
 	// has ended with replies. It must not reuse a request that ended with a Failure, because the node may still read

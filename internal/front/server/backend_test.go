@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -263,8 +264,8 @@ func (n *fakeNode) Submit(reqs []*request.Request) {
 	n.submits++
 	n.requests += len(reqs)
 	for _, r := range reqs {
-		if isCondition(r) {
-			continue
+		if isCondition(r) || r.Layout == request.AnyLayout && strings.HasSuffix(r.Commands[0].Spec.Name, "script") {
+			continue // these do not depend on the order of the tablet's commands
 		}
 		if n.inSubmit[r.Tablet] && n.hold == nil {
 			n.violation(fmt.Sprintf("two requests of tablet %d at the same time", r.Tablet))

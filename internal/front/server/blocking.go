@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // A command that finds no data, such as BLPOP, waits in its session: see command.Blocking. Each attempt is a request of its own,
@@ -38,9 +39,7 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 	}
 	c.last.Store(c.lastEntry)
 	cmd := c.command(args...)
-	longest := 0
-	cmd.Spec.EachKey(cmd.Database, args, func(_ uint8, key []byte) bool { longest = max(longest, len(key)); return true })
-	if longest > c.srv.cfg.MaxKey {
+	if longest := longestKey(cmd); longest > c.srv.cfg.MaxKey {
 		b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(longest))
 		return
 	}
@@ -88,7 +87,7 @@ const soon = 2 * time.Millisecond
 // request.Request.
 func (c *session) inOneTablet(cmd request.Command, yields bool) (reply []byte, problem string) {
 	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request {
-		tablet, ok := tabletOf(slots, cmd)
+		tablet, ok := pipeline.TabletOf(slots, cmd)
 		if !ok {
 			return nil
 		}
@@ -216,7 +215,7 @@ func (c *session) askCondition(args [][]byte) *condition {
 	cmd := c.command(args...)
 	q := &condition{srv: c.srv, done: make(chan struct{})}
 	slots := c.srv.backend.Slots()
-	tablet, ok := tabletOf(slots, cmd)
+	tablet, ok := pipeline.TabletOf(slots, cmd)
 	if !ok {
 		close(q.done) // the command itself reports the error
 		return q

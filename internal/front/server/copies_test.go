@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -32,23 +31,6 @@ func TestWritesNameTheirReplicas(t *testing.T) {
 			"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+PONG\r\n:2\r\n:1\r\n-ERR value is not an integer or out of range\r\n")
 	if want := []sent{{0, 2}, {3, 2}, {2, 1}, {0, 1}, {3, 1}, {2, 1}, {0, 2}}; !slices.Equal(requests, want) {
 		t.Errorf("the requests have these copies and commands: %v, want %v", requests, want)
-	}
-}
-
-// A command on several tablets whose parts all stand is not uncertain, even if one of them has too few replicas.
-func TestShortPartStands(t *testing.T) {
-	t.Parallel()
-	const short = "-NOQUORUM 2 of 3 replicas have the write; it stands\r\n"
-	del := &call{entry: &entry{spec: command.Lookup([]byte("del"))}, to: 2}
-	for _, c := range []struct{ first, second, want string }{
-		{":1\r\n", short, short},
-		{short, ":1\r\n", short},
-		{short, "-ERR x\r\n", "-UNCERTAIN the keys lie in 2 tablets, of which 1 have been written; the first of the others answered: ERR x\r\n"},
-	} {
-		b := &batch{parts: []replyRef{{run: &run{answers: [][]byte{[]byte(c.first)}}}, {run: &run{answers: [][]byte{[]byte(c.second)}}}}}
-		if got := b.merge(nil, del); string(got) != c.want {
-			t.Errorf("%q and %q: %q, want %q", c.first, c.second, got, c.want)
-		}
 	}
 }
 

@@ -9,9 +9,7 @@
 // # The way of a batch
 //
 // A session reads once and takes all complete commands, up to MaxBatch commands or MaxBatchBytes: the batch.
-// Consecutive commands of the batch on one tablet, all reads or all writes, form a run. Each run is one
-// request.Request. Runs of the same tablet execute one after the other, runs of different tablets in parallel: the
-// first run of every tablet belongs to the first wave, the second run to the second wave, and so on.
+// Its commands on keys form a pipeline.Plan, which groups them into runs, one request each, and the runs into waves.
 //
 // The session offers each read to Backend.TryRead, which may answer it immediately. All other requests of the wave go
 // into one Backend.Submit, and the session waits for them together. Then it writes the replies in the order of the

@@ -5,6 +5,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // EXEC sends the queued commands to their tablet as one internal command (command.Transaction). If all of them are for a
@@ -14,10 +15,10 @@ import (
 
 const (
 	errDiscarded = "EXECABORT Transaction discarded because of previous errors."
-	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+	errCrossSlot = pipeline.CrossSlot
 )
 
-// planExec plans EXEC. Like decide, it adds the command to a run or appends the reply to b.inline.
+// planExec plans EXEC. Like decide, it adds the command to the plan or appends the reply to b.inline.
 func (c *session) planExec(b *batch, k *call) {
 	t := c.transaction
 	if !t.open { // the watched keys stay watched
@@ -35,10 +36,10 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
 	p.content.Commands = make([]command.TransactionCommand, 0, len(t.queue))
-	b.copies = 0
+	var o pipeline.Options // the leader executes transactions
 	for i := range t.queue {
 		p.add(&t.queue[i])
-		b.copies = max(b.copies, c.copies(b.policies, p.database, t.queue[i].entry.spec, t.queue[i].args)) // the commands are one write
+		o.Copies = max(o.Copies, c.copies(b.policies, p.database, t.queue[i].entry.spec, t.queue[i].args)) // the commands are one write
 		if c.caching != nil {
 			if t.queue[i].entry.name == "client|caching" { // concerns the rest of the transaction
 				c.clientCaching(t.queue[i].args, nil)
@@ -65,12 +66,15 @@ func (c *session) planExec(b *batch, k *call) {
 		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis
 	}
 	if !p.own {
-		b.level = request.Level{} // the leader executes transactions
-		k.kind, k.ref = runCall, b.add(p.tablet, cmd, t.size)
+		k.kind, k.planned = plannedCall, b.plan.AddTo(p.tablet, cmd, t.size, o)
 		return
 	}
 	c.finishEarlier(b)
-	b.inline = c.execMixed(b, t.queue, p.tablet, cmd, b.inline)
+	var reply []byte
+	if len(cmd.Args) > emptyTransaction {
+		reply = b.answer(b.plan.AddTo(p.tablet, cmd, t.size, o), nil)
+	}
+	b.inline = c.execMixed(b, t.queue, reply, b.inline)
 }
 
 // execPlan collects the commands of a transaction for their tablet.
@@ -106,7 +110,7 @@ func (p *execPlan) add(q *queuedCommand) {
 	p.scattered = p.scattered || spec.Where == command.Cluster
 	spec.EachKey(p.database, q.args, func(database uint8, key []byte) bool { p.needs(database, key); return true })
 	if !p.known { // a script, which may use any keys of its tablet
-		p.tablet = tabletWithoutKeys(p.slots, p.database, spec, q.args)
+		p.tablet = pipeline.TabletWithoutKeys(p.slots, request.Command{Args: q.args, Spec: spec, Database: p.database})
 	}
 }
 
@@ -114,15 +118,6 @@ func (p *execPlan) needs(database uint8, key []byte) {
 	tablet := p.slots.TabletOf(database, key)
 	p.scattered = p.scattered || p.known && tablet != p.tablet
 	p.tablet, p.known = tablet, true
-}
-
-// tabletWithoutKeys returns the tablet for a script without declared keys. Many programs pass the names of the keys as other
-// arguments, so this is the tablet of the first one.
-func tabletWithoutKeys(slots *slot.Map, database uint8, spec *command.Spec, args [][]byte) uint32 {
-	if len(args) > spec.First {
-		return slots.TabletOf(database, args[spec.First])
-	}
-	return 0
 }
 
 // emitQueue counts the commands of a transaction and shows them to the monitors. reply is the reply to EXEC.
@@ -163,36 +158,12 @@ func (b *batch) publishAll(s *Server, queue []queuedCommand) (clients []int64) {
 	return clients
 }
 
-// tabletOf returns the tablet with all keys of a command. It returns false if there are several.
-func tabletOf(slots *slot.Map, cmd request.Command) (tablet uint32, ok bool) {
-	none := true
-	ok = cmd.Spec.EachKey(cmd.Database, cmd.Args, func(database uint8, key []byte) bool {
-		t := slots.TabletOf(database, key)
-		if none {
-			tablet, none = t, false
-		}
-		return t == tablet
-	})
-	return tablet, ok && (slots.Len() == 1 || !cmd.Spec.ConcernsAllKeys(cmd.Args))
-}
-
-// execMixed executes a transaction with commands of the session. cmd holds the commands for the tablet, if there are any.
-func (c *session) execMixed(b *batch, queue []queuedCommand, tablet uint32, cmd request.Command, out []byte) []byte {
+// execMixed executes the commands of the session in a transaction. reply is the tablet's reply to the other commands, or nil
+// if there are none.
+func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) []byte {
 	var replies []byte // of the tablet
-	if len(cmd.Args) > emptyTransaction {
-		reply, key, problem := b.call(cmd, b.copies, func(m *slot.Map) (uint32, bool) {
-			if m == b.slots {
-				return tablet, true
-			}
-			return tabletOf(m, cmd)
-		})
-		if key != nil {
-			return command.AppendElsewhere(out, key)
-		}
-		if problem != "" {
-			return resp.AppendError(out, problem)
-		}
-		if resp.IsNullArray(reply) {
+	if reply != nil {
+		if isError(reply) || resp.IsNullArray(reply) {
 			return append(out, reply...)
 		}
 		var err error

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -167,20 +166,6 @@ func TestAdminTimeout(t *testing.T) {
 	s := newTestServer(t, Config{AdminTimeout: 20 * time.Millisecond}, node)
 	s.dial().wantPrefix("(error) TRYAGAIN no answer within 20ms: ask for the status", "QUORD.STATUS")
 	close(node.hold)
-}
-
-// If a backend returns the wrong number of replies, the run fails, and no client gets the reply to another command.
-func TestRepliesThatDoNotFit(t *testing.T) {
-	s := newTestServer(t, Config{}, newFakeNode(t, 16))
-	b := newBatch(s.Server)
-	for _, n := range []int{0, 3} {
-		commands := make([]request.Command, 2)
-		r := &run{commands: commands, Request: request.Request{Write: true, Commands: commands, Replies: slices.Repeat([][]byte{okReply}, n)}}
-		b.takeReplies(r)
-		if r.Failure == nil || !r.Failure.Outcome.Uncertain() {
-			t.Errorf("%d replies to 2 commands: the failure is %v", n, r.Failure)
-		}
-	}
 }
 
 // Metrics count connections, commands and errors.

@@ -8,10 +8,11 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// plan adds one command to the batch. It executes a command of the session immediately and adds a command on keys to a
-// run.
+// plan adds one command to the batch. It executes a command of the session immediately and adds a command on keys to the
+// plan.
 func (c *session) plan(b *batch, cmd resp.Command) {
 	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute()})
 	b.bytes += cmd.Size
@@ -32,7 +33,7 @@ func (c *session) plan(b *batch, cmd resp.Command) {
 	}
 }
 
-// decide checks a command and executes it or adds it to a run. Anything that it appends to b.inline is the reply.
+// decide checks a command and executes it or adds it to the plan. Anything that it appends to b.inline is the reply.
 func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	k.entry = c.srv.unknown
 	if cmd.Oversize > 0 {
@@ -100,7 +101,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		c.planExec(b, k)
 		return
 	case k.entry.publishes:
-		if b.used > 0 { // a subscriber sees the writes that came before the message
+		if !b.plan.Empty() { // a subscriber sees the writes that came before the message
 			k = c.finishEarlier(b)
 		}
 		c.last.Store(k.entry)
@@ -146,53 +147,36 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec) (*call, bool) {
 	return k, false
 }
 
-// planTablet adds a command on keys to a run, or to several if its keys lie in several tablets.
+// planTablet adds a command on keys to the plan.
 func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Command) {
-	args, database := cmd.Args, uint8(c.database.Load())
-	b.level, b.copies = request.Level{}, 0
+	to := request.Command{Args: cmd.Args, Spec: spec, Database: uint8(c.database.Load()), RESP3: c.proto == 3}
+	if cmd.Size > c.srv.cfg.MaxKey {
+		if n := longestKey(to); n > c.srv.cfg.MaxKey {
+			k.rejected = true
+			b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(n))
+			return
+		}
+	}
+	var o pipeline.Options
 	if b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
-		b.level, b.copies = c.readLevel(b.policies, spec, args), c.copies(b.policies, database, spec, args)
+		o.Level, o.Copies = c.readLevel(b.policies, spec, to.Args), c.copies(b.policies, to.Database, spec, to.Args)
 	}
-	first, last, step := spec.KeyRange(args)
-	if first > last && b.slots.Len() > 1 { // a script without declared keys
-		c.finishEarlier(b)
-		b.inline = b.callAnywhere(c.command(args...), b.copies, b.inline)
-		return
-	}
-	tablet, oneTablet, longest := uint32(0), true, 0
-	for i := first; i <= last; i += step {
-		t := b.slots.TabletOf(database, args[i])
-		if i == first {
-			tablet = t
-		}
-		longest = max(longest, len(args[i]))
-		oneTablet = oneTablet && t == tablet
-	}
-	if at := spec.TargetOf(args); at > 0 {
-		longest = max(longest, len(args[at]))
-		oneTablet = oneTablet && b.slots.TabletOf(database, args[at]) == tablet
-	}
-	if oneTablet && spec.Destination != nil {
-		_, oneTablet = tabletOf(b.slots, request.Command{Args: args, Spec: spec, Database: database})
-	}
-	switch {
-	case longest > c.srv.cfg.MaxKey:
-		k.rejected = true
-		b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(longest))
-	case oneTablet:
-		k.kind = runCall
-		to := request.Command{Args: args, Spec: spec, Database: database, RESP3: c.proto == 3}
-		if spec.IsScript() {
-			to = b.shorten(tablet, to)
-		}
-		k.ref = b.add(tablet, to, cmd.Size)
-	case spec.Split == command.None:
+	planned, ok := b.plan.Add(&to, cmd.Size, o)
+	if !ok {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, errCrossSlot)
-	default:
-		c.srv.counted.splits.Add(1)
-		b.split(k, request.Command{Args: args, Spec: spec, Database: database})
+		return
 	}
+	k.kind, k.planned = plannedCall, planned
+	if b.plan.Divided(planned) {
+		c.srv.counted.splits.Add(1)
+	}
+}
+
+// longestKey returns the length of the longest key of a command.
+func longestKey(cmd request.Command) (n int) {
+	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool { n = max(n, len(key)); return true })
+	return n
 }
 
 // longKey returns the error for a key of n bytes.
@@ -209,14 +193,12 @@ func (c *session) finishEarlier(b *batch) *call {
 	}
 	start := time.Now()
 	b.calls = b.calls[:n]
-	b.execute(c.srv.cfg.MaxOutput)
+	b.execute()
 	if c.emit(b, start) != nil || c.flush(b) != nil {
 		c.quit = true
 	}
 	c.endWriting()
-	bytes, largest, requests, failed := b.bytes, b.largest, b.requests, b.failed
 	b.clear()
-	b.bytes, b.largest, b.requests, b.failed = bytes, largest, requests, failed
 	b.calls = append(b.calls, last)
 	b.mark = len(b.inline)
 	return &b.calls[0]

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Replies that are not yet written count against Server.replies, the memory for replies that all connections share,
@@ -14,6 +15,30 @@ import (
 
 // freeReplies is the number of reply bytes that each connection may hold without reserving memory.
 const freeReplies = 16 << 10
+
+// mergeBound is the maximum size of a reply to an MGET over several tablets, in bytes. command.MaxReply bounds the
+// reply of one tablet.
+func (c *Config) mergeBound() int { return min(16*c.MaxOutput, int(c.MaxReplies)) }
+
+// Hold implements pipeline.Host.
+func (b *batch) Hold(r *request.Request) int {
+	for i, reply := range r.Replies {
+		if b.held+len(reply) <= b.reserved && i >= len(r.Values) {
+			b.held += len(reply)
+			b.largest = max(b.largest, len(reply))
+			continue
+		}
+		var value []byte
+		if i < len(r.Values) {
+			value = r.Values[i]
+		}
+		if !b.reserve(len(reply), value, r.Write) {
+			return i
+		}
+		b.largest = max(b.largest, len(reply)+len(value))
+	}
+	return len(r.Replies)
+}
 
 // reserve reserves memory for a reply and the value that it refers to, if any. If there is not enough, it returns false
 // and sets b.missing to the missing size. If forced is true, it always succeeds.
@@ -50,7 +75,7 @@ func (b *batch) reserve(reply int, value []byte, forced bool) bool {
 }
 
 // awaitMemory waits for memory for the reply that found none. If that fails, the run fails with TRYAGAIN.
-func (b *batch) awaitMemory(r *run) {
+func (b *batch) awaitMemory(r *pipeline.Run) {
 	if b.prepaid > 0 {
 		b.replies.Give(b.claim, int64(b.prepaid)) // the value has changed its length since
 		b.reserved -= b.prepaid
@@ -61,8 +86,8 @@ func (b *batch) awaitMemory(r *run) {
 	granted, ok := b.replies.Wait(b.claim, int64(n), b.missingValue, b.stopping)
 	b.missingValue = budget.Wanted{}
 	if !ok {
-		r.Failure = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf(
-			"no memory for a reply of %d bytes: others take up the %d bytes that there are for replies", n, b.replies.Limit())}
+		b.plan.Fail(r, &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf(
+			"no memory for a reply of %d bytes: others take up the %d bytes that there are for replies", n, b.replies.Limit())})
 		b.failed = true
 		return
 	}
@@ -74,9 +99,8 @@ func (b *batch) awaitMemory(r *run) {
 func (b *batch) release(reply int, value []byte) {
 	b.held -= reply
 	if value != nil {
-		b.replies.GiveValue(b.claim, value)
+		b.releaseValue(value)
 		b.held -= len(value)
-		b.reserved -= len(value)
 	}
 	if spare := b.reserved - max(b.held, 0) - freeReplies; spare >= chunk/4 {
 		b.replies.Give(b.claim, int64(spare))
@@ -85,18 +109,13 @@ func (b *batch) release(reply int, value []byte) {
 	}
 }
 
-// releaseValues releases the values that a run refers to.
-func (b *batch) releaseValues(r *run) {
-	for _, value := range r.values {
-		if value != nil {
-			b.replies.GiveValue(b.claim, value)
-			b.reserved -= len(value)
-		}
-	}
-	r.values = nil
+// releaseValue releases a value of the store that a reply has referred to.
+func (b *batch) releaseValue(value []byte) {
+	b.replies.GiveValue(b.claim, value)
+	b.reserved -= len(value)
 }
 
-// releaseRest frees all remaining memory of the batch. releaseValues must have been called for each run.
+// releaseRest frees all remaining memory of the batch. Its values must have been released.
 func (b *batch) releaseRest() {
 	if spare := b.reserved - freeReplies; spare > 0 {
 		b.replies.Give(b.claim, int64(spare))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"container/list"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -19,7 +18,6 @@ import (
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/socket"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -252,11 +250,11 @@ func (c *session) batches() error {
 		}
 		start := time.Now()
 		b := c.srv.batches.Get().(*batch)
-		b.claim, b.slots, b.policies = &c.sending, c.srv.backend.Slots(), c.srv.backend.Policies()
+		b.begin(c)
 		if ok {
 			err = c.collect(b, cmd)
 		}
-		b.execute(c.srv.cfg.MaxOutput)
+		b.execute()
 		failure := c.emit(b, start)
 		if failure == nil && err != nil {
 			failure = err
@@ -307,189 +305,8 @@ func (c *session) done(b *batch, now time.Time) {
 		c.rd.Abandon()
 	}
 	b.clear()
-	b.out = shrink(b.out)
+	b.bytes, b.largest, b.failed, b.out = 0, 0, false, shrink(b.out)
 	c.srv.batches.Put(b)
-}
-
-// emit appends the replies of all calls to the output in order, and counts them.
-func (c *session) emit(b *batch, start time.Time) error {
-	took := time.Since(start)
-	c.noteSlow(b, took)
-	if len(b.inline) > freeReplies {
-		b.reserve(len(b.inline), nil, true)
-	}
-	counting := callCount{srv: c.srv, took: took}
-	for i := range b.calls {
-		k := &b.calls[i]
-		reply := c.replyOf(b, k)
-		switch {
-		case k.queued: // counts when it is executed
-		case k.rejected:
-			k.entry.rejected.Add(1)
-			c.srv.errors.add(reply)
-		default:
-			if k.queue != nil {
-				c.emitQueue(k.queue, reply, &counting)
-			}
-			counting.add(k.entry, reply)
-		}
-		if !k.muted {
-			if err := c.put(b, reply); err != nil {
-				return err
-			}
-			if k.kind == runCall {
-				if value := k.ref.value(); value != nil {
-					if err := c.putValue(b, value); err != nil {
-						return err
-					}
-				}
-			}
-		}
-		k.drop(b)
-	}
-	counting.end()
-	c.commands.Add(int64(len(b.calls)))
-	c.srv.counted.commands.Add(uint64(len(b.calls)))
-	if len(b.calls) > 0 {
-		c.last.Store(b.calls[len(b.calls)-1].entry)
-	}
-	return nil
-}
-
-// replyOf returns the reply to a call as RESP3. It executes the call first if that is still to be done.
-func (c *session) replyOf(b *batch, k *call) []byte {
-	switch k.kind {
-	case inlineCall:
-		return b.inline[k.from:k.to]
-	case runCall:
-		for !k.ref.done() {
-			c.finish(b, k.ref)
-			if k.kind != runCall { // its tablet was split, and so was the command
-				return c.replyOf(b, k)
-			}
-		}
-		reply, failure := k.ref.reply()
-		if failure != nil {
-			b.merged = resp.AppendError(b.merged[:0], failure.Error())
-			return b.merged
-		}
-		return reply
-	case publishCall:
-		b.published.await()
-		p := b.published.list[k.from]
-		b.merged = resp.AppendInt(b.merged[:0], p.Clients+int64(p.clients))
-		return b.merged
-	default:
-		size, bound := 0, c.srv.cfg.mergeBound()
-		for i := 0; i < k.to-k.from; i++ {
-			p := b.parts[k.from+i]
-			for ; !p.done(); p = b.parts[k.from+i] {
-				c.finish(b, p)
-			}
-			reply, _ := p.reply()
-			size += len(reply)
-			if size > bound && k.entry.spec.Split == command.Gather {
-				b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf(
-					"ERR the values take more than %d bytes; ask for fewer keys at a time", bound))
-				return b.merged
-			}
-		}
-		b.merged = b.merge(b.merged[:0], k)
-		b.largest = max(b.largest, len(b.merged))
-		if len(b.merged) > freeReplies {
-			b.reserve(len(b.merged), nil, true)
-		}
-		return b.merged
-	}
-}
-
-// finish executes the command at p. That may take long, so it first sends the replies that are ready.
-func (c *session) finish(b *batch, p replyRef) {
-	_ = c.flush(b) // an error shows again at the next write
-	c.endWriting()
-	b.finish(p)
-}
-
-// drop frees long replies after they were written.
-func (k *call) drop(b *batch) {
-	switch k.kind {
-	case runCall:
-		b.drop(k.ref)
-	case splitCall:
-		for _, p := range b.parts[k.from:k.to] {
-			b.drop(p)
-		}
-		if len(b.merged) > freeReplies {
-			b.release(len(b.merged), nil)
-			b.merged = shrink(b.merged)
-		}
-	}
-}
-
-// put appends one reply to the output, converted to the session's protocol. It writes a long reply immediately, without
-// a copy.
-func (c *session) put(b *batch, reply []byte) error {
-	if c.proto == 3 && resp.IsNullArray(reply) {
-		reply = resp.AppendNull(nil)
-	}
-	if c.proto == 3 || sameInRESP2(reply) {
-		if len(reply) < chunk/4 {
-			b.out = append(b.out, reply...)
-		} else {
-			if err := c.flush(b); err != nil {
-				return err
-			}
-			return c.write(reply)
-		}
-	} else {
-		b.out = appendRESP2(b.out, reply)
-	}
-	if len(b.out) >= chunk {
-		return c.flush(b)
-	}
-	return nil
-}
-
-// appendRESP2 appends a reply, or the confirmations of several subscriptions, in RESP2.
-func appendRESP2(out, reply []byte) []byte {
-	for len(reply) > 0 {
-		n := len(reply)
-		if reply[0] == '>' {
-			if next, err := resp.Len(reply); err == nil {
-				n = next
-			}
-		}
-		var err error
-		if out, err = resp.Downgrade(out, reply[:n]); err != nil {
-			out = appendInternal(out, reply[:n])
-		}
-		reply = reply[n:]
-	}
-	return out
-}
-
-// sameInRESP2 reports whether a reply is the same in both versions of the protocol, as nearly all replies are.
-func sameInRESP2(reply []byte) bool {
-	return len(reply) > 0 && (reply[0] == '$' || reply[0] == '+' || reply[0] == ':' || reply[0] == '-')
-}
-
-// putValue writes a value of the store, which follows its header, without a copy.
-func (c *session) putValue(b *batch, value []byte) error {
-	if err := c.flush(b); err != nil {
-		return err
-	}
-	if err := c.write(value); err != nil {
-		return err
-	}
-	b.out = append(b.out, "\r\n"...)
-	return nil
-}
-
-// flush writes the output buffer.
-func (c *session) flush(b *batch) error {
-	err := c.write(b.out)
-	b.out = b.out[:0]
-	return err
 }
 
 // ended counts the reason why a session ended, and sends an error to the client if it can still receive one.

@@ -1,0 +1,176 @@
+package server
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+)
+
+// emit appends the replies of all calls to the output in order, and counts them.
+func (c *session) emit(b *batch, start time.Time) error {
+	took := time.Since(start)
+	c.noteSlow(b, took)
+	if len(b.inline) > freeReplies {
+		b.reserve(len(b.inline), nil, true)
+	}
+	counting := callCount{srv: c.srv, took: took}
+	for i := range b.calls {
+		k := &b.calls[i]
+		reply, value := c.replyOf(b, k)
+		switch {
+		case k.queued: // counts when it is executed
+		case k.rejected:
+			k.entry.rejected.Add(1)
+			c.srv.errors.add(reply)
+		default:
+			if k.queue != nil {
+				c.emitQueue(k.queue, reply, &counting)
+			}
+			counting.add(k.entry, reply)
+		}
+		if !k.muted {
+			if err := c.put(b, reply); err != nil {
+				return err
+			}
+			if value != nil {
+				if err := c.putValue(b, value); err != nil {
+					return err
+				}
+			}
+		}
+		if len(reply) > pipeline.LongReply || value != nil || len(b.merged) > 0 {
+			b.drop(k)
+		}
+	}
+	counting.end()
+	c.commands.Add(int64(len(b.calls)))
+	c.srv.counted.commands.Add(uint64(len(b.calls)))
+	if len(b.calls) > 0 {
+		c.last.Store(b.calls[len(b.calls)-1].entry)
+	}
+	return nil
+}
+
+// replyOf returns the reply to a call as RESP3, and the value that follows it, if any. It executes the call first if that
+// is still to be done.
+func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
+	switch k.kind {
+	case inlineCall:
+		return b.inline[k.from:k.to], nil
+	case publishCall:
+		b.published.await()
+		p := b.published.list[k.from]
+		b.merged = resp.AppendInt(b.merged[:0], p.Clients+int64(p.clients))
+		return b.merged, nil
+	}
+	reply, value = b.plan.Answer(k.planned)
+	if reply == nil && b.plan.Due(k.planned) != nil {
+		// That may take long, so the replies that are ready go first. An error shows again at the next write.
+		_ = c.flush(b)
+		c.endWriting()
+		b.finish(k.planned)
+		reply, value = b.plan.Answer(k.planned)
+	}
+	if reply == nil {
+		reply = b.merge(k.planned)
+	}
+	return reply, value
+}
+
+// merge returns the reply to a command that has failed or was divided.
+func (b *batch) merge(c pipeline.Call) []byte {
+	if bound := b.srv.cfg.mergeBound(); b.plan.Gathered(c) > bound {
+		b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf("ERR the values take more than %d bytes; ask for fewer keys at a time", bound))
+		return b.merged
+	}
+	b.merged = b.plan.AppendReply(b.merged[:0], c)
+	b.largest = max(b.largest, len(b.merged))
+	if len(b.merged) > freeReplies {
+		b.reserve(len(b.merged), nil, true)
+	}
+	return b.merged
+}
+
+// drop frees the long replies of a call after they were written.
+func (b *batch) drop(k *call) {
+	if k.kind == plannedCall {
+		b.plan.Drop(k.planned, b.release)
+	}
+	if len(b.merged) > freeReplies {
+		b.release(len(b.merged), nil)
+	}
+	b.merged = shrink(b.merged)
+}
+
+// put appends one reply to the output, converted to the session's protocol. It writes a long reply immediately, without
+// a copy.
+func (c *session) put(b *batch, reply []byte) error {
+	if c.proto == 3 && resp.IsNullArray(reply) {
+		reply = resp.AppendNull(nil)
+	}
+	if c.proto == 3 || sameInRESP2(reply) {
+		if len(reply) < chunk/4 {
+			b.out = append(b.out, reply...)
+		} else {
+			if err := c.flush(b); err != nil {
+				return err
+			}
+			return c.write(reply)
+		}
+	} else {
+		b.out = appendRESP2(b.out, reply)
+	}
+	if len(b.out) >= chunk {
+		return c.flush(b)
+	}
+	return nil
+}
+
+// appendRESP2 appends a reply, or the confirmations of several subscriptions, in RESP2.
+func appendRESP2(out, reply []byte) []byte {
+	for len(reply) > 0 {
+		n := len(reply)
+		if reply[0] == '>' {
+			if next, err := resp.Len(reply); err == nil {
+				n = next
+			}
+		}
+		var err error
+		if out, err = resp.Downgrade(out, reply[:n]); err != nil {
+			out = appendInternal(out, reply[:n])
+		}
+		reply = reply[n:]
+	}
+	return out
+}
+
+// sameInRESP2 reports whether a reply is the same in both versions of the protocol, as nearly all replies are.
+func sameInRESP2(reply []byte) bool {
+	return len(reply) > 0 && (reply[0] == '$' || reply[0] == '+' || reply[0] == ':' || reply[0] == '-')
+}
+
+// putValue writes a value of the store, which follows its header, without a copy.
+func (c *session) putValue(b *batch, value []byte) error {
+	if err := c.flush(b); err != nil {
+		return err
+	}
+	if err := c.write(value); err != nil {
+		return err
+	}
+	b.out = append(b.out, "\r\n"...)
+	return nil
+}
+
+// flush writes the output buffer.
+func (c *session) flush(b *batch) error {
+	err := c.write(b.out)
+	b.out = b.out[:0]
+	return err
+}
+
+func isError(reply []byte) bool { return len(reply) > 0 && (reply[0] == '-' || reply[0] == '!') }
+
+// appendInternal replies with an internal error in place of a malformed reply of a tablet.
+func appendInternal(out, reply []byte) []byte { return pipeline.AppendMalformed(out, reply) }

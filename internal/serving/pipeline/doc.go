@@ -1,0 +1,35 @@
+// Package pipeline plans the commands of one connection: which requests they form, in which order these are sent, and
+// which reply each command gets. The server and the simulator both use it.
+//
+// A Plan is a value. Its host adds commands, sends the requests that the plan offers, and reports their ends. The plan
+// has no goroutine and sends nothing itself. It does not know the commands of the session, such as SELECT or PUBLISH,
+// nor how much memory there is for replies.
+//
+//	plan.Begin(slots)
+//	call, ok := plan.Add(command, size, options)     for each command
+//	runs := plan.Next()                              until there are none:
+//	    run.Request()                                    send it, and wait for all requests
+//	    plan.Ended(run)
+//	plan.Reply(call)                                 for each command
+//	plan.Clear()
+//
+// # Runs and waves
+//
+// Consecutive commands on one tablet, all reads or all writes, form a run. Runs of the same tablet execute one after
+// the other, runs of different tablets in parallel: the first run of every tablet belongs to the first wave, the second
+// run to the second wave, and so on. A request may end with replies to its first commands only. The rest of its run
+// then follows before the next wave.
+//
+// A script without declared keys may use any tablet, so it has a wave of its own.
+//
+// # Invariants
+//
+//   - Two commands on the same key execute in the order in which they were added, also if the tablet is split meanwhile.
+//     There is no such promise across tablets.
+//   - If a command is divided over tablets, each part is atomic. If only some parts of a write are known to be applied,
+//     the reply is UNCERTAIN. TRYAGAIN and CLUSTERDOWN mean that no part was applied.
+//   - A request that has ended with a Failure is never used again, because the node may still read it.
+//
+// The files: plan groups the commands; run has the requests and their ends; divide cuts a command by tablets, and
+// reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts.
+package pipeline

@@ -1,0 +1,160 @@
+package pipeline
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+// cluster is a Host with all keys in memory. Each tablet has its own scripts.
+type cluster struct {
+	plan    *Plan
+	slots   *slot.Map
+	view    memview.View
+	scripts map[uint32]map[script.Digest][]byte
+	uses    Uses
+	effects []string
+	sent    []string // a line for each step, with its requests
+
+	chance *rand.Rand // if not nil, requests end in any order, and with replies to some commands only
+	// before, if not nil, is called before each request, and may end it with a failure.
+	before func(q *request.Request) *request.Failure
+}
+
+func newCluster(tablets int) *cluster {
+	c := &cluster{slots: slot.Uniform(tablets), view: memview.View{Time: 1}, scripts: map[uint32]map[script.Digest][]byte{}}
+	c.plan = New(c)
+	return c
+}
+
+func (c *cluster) Ended(*request.Request)       {}
+func (c *cluster) Slots() *slot.Map             { return c.slots }
+func (c *cluster) CountUse(d script.Digest) int { return c.uses.Count(d) }
+func (c *cluster) Effect(words [][]byte)        { c.effects = append(c.effects, fmt.Sprintf("%s", words)) }
+
+func (c *cluster) Hold(q *request.Request) int {
+	if c.chance != nil && !q.Write {
+		return c.chance.IntN(len(q.Replies) + 1)
+	}
+	return len(q.Replies)
+}
+
+// key returns a key in the tablet with the given position. It begins with name.
+func (c *cluster) key(name string, position int) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint(name, i); c.slots.At(position).Contains(slot.Of([]byte(key))) {
+			return key
+		}
+	}
+}
+
+// serve ends a request as its tablet would.
+func (c *cluster) serve(q *request.Request) {
+	if c.before != nil {
+		if q.Failure = c.before(q); q.Failure != nil {
+			return
+		}
+	}
+	elsewhere := func(key []byte) bool { return c.slots.TabletOf(0, key) != q.Tablet }
+	if Outdated(c.slots, q) && slices.ContainsFunc(q.Commands, func(cmd request.Command) bool {
+		return cmd.Spec.First == 0 || slices.ContainsFunc(cmd.Spec.Keys(cmd.Args), elsewhere)
+	}) {
+		q.Failure = &request.Failure{Outcome: request.Moved, Message: "split"}
+		return
+	}
+	v := &c.view
+	v.Elsewhere, v.Scripts = elsewhere, c.scripts[q.Tablet]
+	defer func() { c.scripts[q.Tablet] = v.Scripts }()
+	for _, cmd := range q.Commands {
+		v.Missing, v.Emitted = nil, nil
+		reply := command.Evaluate(v, cmd.Spec, cmd.Args, nil)
+		if v.Missing != nil {
+			q.Replies = append(q.Replies, command.AppendMissing(nil, *v.Missing))
+			return
+		}
+		q.Replies = append(q.Replies, append(v.Emitted, reply...))
+		if c.chance != nil && c.chance.IntN(4) == 0 {
+			return
+		}
+	}
+}
+
+// parse returns the command with the words of a line. A tilde stands for a space within a word.
+func parse(line string) request.Command {
+	var args [][]byte
+	for word := range strings.FieldsSeq(line) {
+		args = append(args, []byte(strings.ReplaceAll(word, "~", " ")))
+	}
+	return request.NewCommand(args...)
+}
+
+// run executes commands together, and returns their replies, each in one line.
+func (c *cluster) run(lines ...string) []string {
+	p := c.plan
+	p.Begin(c.slots)
+	calls := make([]Call, len(lines))
+	for i, line := range lines {
+		var ok bool
+		cmd := parse(line)
+		if calls[i], ok = p.Add(&cmd, len(line), Options{}); !ok {
+			calls[i] = -1
+		}
+	}
+	c.sent = nil
+	if c.chance != nil && c.chance.IntN(4) == 0 { // like a host without memory for replies
+		for _, call := range calls {
+			for call >= 0 && p.Due(call) != nil {
+				c.step([]*Run{p.Due(call)})
+			}
+		}
+	}
+	for runs := p.Next(); len(runs) > 0; runs = p.Next() {
+		c.step(runs)
+	}
+	replies := make([]string, len(lines))
+	for i, call := range calls {
+		replies[i] = "-" + CrossSlot
+		if call >= 0 {
+			replies[i] = strings.Join(strings.Fields(string(p.AppendReply(nil, call))), " ")
+		}
+	}
+	p.Clear(nil)
+	return replies
+}
+
+// step sends the requests of runs together.
+func (c *cluster) step(runs []*Run) {
+	if c.chance != nil {
+		c.chance.Shuffle(len(runs), func(i, j int) { runs[i], runs[j] = runs[j], runs[i] })
+	}
+	var shown []string
+	for _, r := range runs {
+		q := r.Request()
+		position, _ := c.slots.Index(q.Tablet)
+		text := fmt.Sprintf("%d:", position)
+		for _, cmd := range q.Commands {
+			text += " " + cmd.Spec.Name
+		}
+		shown = append(shown, text)
+		c.serve(q)
+	}
+	for _, r := range runs {
+		c.plan.Ended(r)
+	}
+	c.sent = append(c.sent, strings.Join(shown, ", "))
+}
+
+func want(t *testing.T, what string, got []string, wanted ...string) {
+	t.Helper()
+	if !slices.Equal(got, wanted) {
+		t.Errorf("%s: %q, want %q", what, got, wanted)
+	}
+}

@@ -1,0 +1,288 @@
+package pipeline
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+const (
+	// maxRunBytes and maxRunCommands bound one request. A request that writes becomes one log entry.
+	maxRunBytes    = 1 << 20
+	maxRunCommands = 256
+	// scanTablets is the number of tablets in a plan up to which a linear search finds a run; above it, an index is used.
+	scanTablets = 8
+)
+
+// Host is the session or the simulated client that executes a plan. It is the Owner of all requests.
+type Host interface {
+	request.Owner
+	// Slots returns the tablets that the node knows now.
+	Slots() *slot.Map
+	// Hold reserves memory for the replies of a request, and returns for how many of the first ones there is some. The
+	// other commands are repeated. A write cannot be repeated, so Hold keeps all its replies.
+	Hold(r *request.Request) int
+	// Effect executes an effect of a script, such as a message to publish (command.CutEffect).
+	Effect(words [][]byte)
+	// CountUse calls Uses.Count of the node.
+	CountUse(d script.Digest) int
+}
+
+// Options are the client's wishes for one command. request.Request describes them.
+type Options struct {
+	Level  request.Level
+	Copies uint8
+}
+
+// Call identifies a command in a plan, until Clear.
+type Call int
+
+// Plan holds the commands that a connection executes together. It keeps its memory for the next commands, so that most
+// need no allocation. Only one goroutine may use it.
+type Plan struct {
+	host  Host
+	slots *slot.Map // by which the commands were grouped
+
+	calls []call
+	texts map[script.Digest][]byte // of the scripts in place of which the tablets get the SHA1
+
+	runs  []*Run // runs[:used] are in use, the rest is spare
+	used  int
+	waves [][]*Run
+	depth int // waves[:depth] are in use, the rest is spare
+	wave  int // the waves before this one are finished
+	floor int // the first wave that takes further commands
+	// last holds the latest run of each tablet. If there are more than scanTablets, lastOf maps the position of a tablet
+	// in slots to its index in last, plus 1.
+	last   []*Run
+	lastOf []int32
+
+	begun bool // a run has ended
+	moved bool // the rest has to be planned anew
+}
+
+// call locates the reply to a command.
+type call struct {
+	place
+	divided *divided // if not nil, the command has several places
+}
+
+// place is the position of a command in a run.
+type place struct {
+	run *Run
+	at  int
+}
+
+// New returns an empty plan.
+func New(host Host) *Plan { return &Plan{host: host} }
+
+// Begin sets the tablets by which an empty plan groups its commands. The host adds all commands before it executes any.
+func (p *Plan) Begin(slots *slot.Map) { p.slots = slots }
+
+// Empty reports whether the plan has no commands.
+func (p *Plan) Empty() bool { return len(p.calls) == 0 }
+
+// Add adds a command on keys whose arguments have size bytes. It returns false if the keys lie in several tablets and the
+// command cannot be divided. The plan refers to the arguments until Clear.
+func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) {
+	first, last, step := cmd.Spec.KeyRange(cmd.Args)
+	if first > last && p.slots.Len() > 1 {
+		return p.note(call{place: p.placeAlone(TabletWithoutKeys(p.slots, *cmd), *cmd, Options{Copies: o.Copies})}), true
+	}
+	tablet, one := uint32(0), true
+	if first <= last {
+		tablet = p.slots.TabletOf(cmd.Database, cmd.Args[first])
+	}
+	for i := first + step; i <= last && one; i += step {
+		one = p.slots.TabletOf(cmd.Database, cmd.Args[i]) == tablet
+	}
+	if at := cmd.Spec.TargetOf(cmd.Args); at > 0 {
+		one = one && p.slots.TabletOf(cmd.Database, cmd.Args[at]) == tablet
+	}
+	if one && cmd.Spec.Destination != nil {
+		_, one = TabletOf(p.slots, *cmd)
+	}
+	switch {
+	case one:
+		if cmd.Spec.IsScript() {
+			return p.AddTo(tablet, p.shorten(tablet, *cmd, o), size, o), true
+		}
+		return p.note(call{place: p.place(tablet, cmd, size, o)}), true
+	case cmd.Spec.Split == command.None:
+		return 0, false
+	}
+	return p.note(call{divided: &divided{spec: cmd.Spec, parts: p.divide(*cmd, nil, o)}}), true
+}
+
+// AddTo is like Add for a command whose tablet the caller has found in the slots of Begin, such as a transaction.
+func (p *Plan) AddTo(tablet uint32, cmd request.Command, size int, o Options) Call {
+	return p.note(call{place: p.place(tablet, &cmd, size, o)})
+}
+
+func (p *Plan) note(c call) Call {
+	p.calls = append(p.calls, c)
+	return Call(len(p.calls) - 1)
+}
+
+// place appends a command to the latest run of its tablet, or starts a new run.
+func (p *Plan) place(tablet uint32, cmd *request.Command, size int, o Options) place {
+	write := cmd.Spec.IsWrite()
+	r, at := p.latest(tablet)
+	if r == nil || r.wave < p.floor || !r.takes(write, size, o) {
+		wave := p.floor
+		if r != nil {
+			wave = max(wave, r.wave+1)
+		}
+		r = p.begin(tablet, write, wave, o)
+		if at < 0 {
+			p.remember(tablet, r)
+		} else {
+			p.last[at] = r
+		}
+	}
+	r.commands = append(r.commands, *cmd)
+	r.bytes += size
+	return place{r, len(r.commands) - 1}
+}
+
+// placeAlone starts a run that follows all earlier commands and precedes all later ones.
+func (p *Plan) placeAlone(tablet uint32, cmd request.Command, o Options) place {
+	r := p.begin(tablet, cmd.Spec.IsWrite(), p.depth, o)
+	r.commands, r.alone = append(r.commands, cmd), true
+	p.floor = p.depth
+	return place{r, 0}
+}
+
+// latest returns the latest run of a tablet and its index in last, or nil and -1 if the tablet is new to the plan.
+func (p *Plan) latest(tablet uint32) (*Run, int) {
+	if len(p.last) > scanTablets {
+		if i := *p.indexOf(tablet); i > 0 {
+			return p.last[i-1], int(i - 1)
+		}
+		return nil, -1
+	}
+	for i := len(p.last) - 1; i >= 0; i-- {
+		if p.last[i].request.Tablet == tablet {
+			return p.last[i], i
+		}
+	}
+	return nil, -1
+}
+
+// remember records the first run of a tablet.
+func (p *Plan) remember(tablet uint32, r *Run) {
+	p.last = append(p.last, r)
+	switch n := len(p.last); {
+	case n <= scanTablets:
+	case n == scanTablets+1:
+		if len(p.lastOf) < p.slots.Len() {
+			p.lastOf = make([]int32, p.slots.Len())
+		}
+		for i, r := range p.last {
+			*p.indexOf(r.request.Tablet) = int32(i + 1)
+		}
+	default:
+		*p.indexOf(tablet) = int32(n)
+	}
+}
+
+// indexOf returns the entry of a tablet in lastOf.
+func (p *Plan) indexOf(tablet uint32) *int32 {
+	i, _ := p.slots.Index(tablet)
+	return &p.lastOf[i]
+}
+
+func (p *Plan) newRun() *Run { return &Run{request: request.Request{Owner: p.host}} }
+
+// spare returns an empty run that belongs to no wave.
+func (p *Plan) spare() *Run {
+	if p.used == len(p.runs) {
+		p.runs = append(p.runs, p.newRun())
+	}
+	p.used++
+	return p.runs[p.used-1]
+}
+
+// begin starts a run for a tablet.
+func (p *Plan) begin(tablet uint32, write bool, wave int, o Options) *Run {
+	r := p.spare()
+	q := &r.request
+	q.Write, q.Level, q.Copies, q.Deadline, q.Named, q.ByQuorum = write, o.Level, o.Copies, 0, false, false
+	r.aim(p.slots, tablet)
+	r.wave = wave
+	if wave == len(p.waves) {
+		p.waves = append(p.waves, nil)
+	}
+	p.depth = max(p.depth, wave+1)
+	p.waves[wave] = append(p.waves[wave], r)
+	return r
+}
+
+// Next returns the runs whose requests may be sent now, together, or none if all commands have their replies. The host
+// need not send all of them. It calls Next again when those that it has sent have ended.
+func (p *Plan) Next() []*Run {
+	if p.moved {
+		p.replan()
+	}
+	for ; p.wave < p.depth; p.wave++ {
+		if p.begun {
+			p.waves[p.wave] = slices.DeleteFunc(p.waves[p.wave], (*Run).done)
+		}
+		if runs := p.waves[p.wave]; len(runs) > 0 {
+			return runs
+		}
+	}
+	return nil
+}
+
+// Due returns a run that a command still waits for, or nil if the command has its reply. If all earlier commands have
+// theirs, the host may send this run alone instead of its wave, and so hold few replies.
+func (p *Plan) Due(c Call) *Run {
+	if p.moved {
+		p.replan()
+	}
+	k := &p.calls[c]
+	if k.divided != nil {
+		return k.divided.due()
+	}
+	if k.done() {
+		return nil
+	}
+	return k.run
+}
+
+// Clear removes all commands. It calls release with each value that Drop has not released.
+func (p *Plan) Clear(release func(value []byte)) {
+	p.clearWaves()
+	clear(p.calls)
+	p.calls, p.texts, p.begun, p.moved = p.calls[:0], nil, false, false
+	for i, r := range p.runs[:p.used] {
+		for _, value := range r.values {
+			if value != nil {
+				release(value)
+			}
+		}
+		if r.request.Failure != nil {
+			p.runs[i] = p.newRun()
+			continue
+		}
+		r.clear()
+	}
+	p.used = 0
+}
+
+// clearWaves forgets the order of the runs.
+func (p *Plan) clearWaves() {
+	if len(p.last) > scanTablets {
+		for _, r := range p.last {
+			*p.indexOf(r.request.Tablet) = 0
+		}
+	}
+	for w := range p.depth {
+		p.waves[w] = p.waves[w][:0]
+	}
+	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
+}

@@ -1,0 +1,147 @@
+package pipeline
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// LongReply is the size in bytes above which a plan does not keep the memory of a reply for later commands.
+const LongReply = 16 << 10
+
+// Run is a sequence of commands on one tablet, all reads or all writes.
+type Run struct {
+	request     request.Request // the current request: the commands without a reply so far
+	commands    []request.Command
+	answers     [][]byte // replies to the first commands
+	values      [][]byte // if not nil, the value that follows the reply; see request.Request
+	wave, bytes int
+
+	own     [][]byte // reply buffers that a read on the host's goroutine may reuse
+	offered bool     // the request has the buffers of own
+
+	alone  bool    // the run has a wave of its own
+	moved  bool    // its commands without a reply are planned anew
+	sought bool    // the first command without a reply was sent to the tablet of a key that its script needs
+	supply *supply // if not nil, the run waits for the text of a script
+}
+
+// Request returns the next request of the run.
+func (r *Run) Request() *request.Request {
+	q := &r.request
+	if r.supply != nil {
+		q = r.supply.request
+	} else {
+		q.Commands = r.commands[len(r.answers):]
+	}
+	q.Replies, q.Values, r.offered = nil, nil, false
+	return q
+}
+
+// Offer is like Request for a read that the host evaluates itself. The request has the reply buffers of earlier
+// commands behind its empty Replies.
+func (r *Run) Offer() *request.Request {
+	q := r.Request()
+	if r.supply == nil && len(r.answers) == 0 {
+		q.Replies, r.offered = r.own[:0], true
+	}
+	return q
+}
+
+// Writes reports whether the next request of the run is a write.
+func (r *Run) Writes() bool {
+	if r.supply != nil {
+		return r.supply.request.Write
+	}
+	return r.request.Write
+}
+
+// Supplies reports whether the next request of the run concerns the text of a script, and has no commands of the client.
+func (r *Run) Supplies() bool { return r.supply != nil }
+
+// takes reports whether a further command fits the run.
+func (r *Run) takes(write bool, size int, o Options) bool {
+	q := &r.request
+	return q.Write == write && (write || q.Level == o.Level) && q.Copies == o.Copies &&
+		r.bytes+size <= maxRunBytes && len(r.commands) < maxRunCommands
+}
+
+func (r *Run) options() Options { return Options{Level: r.request.Level, Copies: r.request.Copies} }
+
+// aim sets the tablet of the run. slots is the map in which the tablet was found.
+func (r *Run) aim(slots *slot.Map, tablet uint32) {
+	r.request.Tablet, r.request.TabletEnd, r.request.Layout = tablet, slots.Range(tablet).End, slots.Layout().Number()
+}
+
+func (r *Run) done() bool { return r.request.Failure != nil || len(r.answers) == len(r.commands) }
+
+// done reports whether the command has a reply or has failed.
+func (p place) done() bool { return p.at < len(p.run.answers) || p.run.request.Failure != nil }
+
+// Fail ends a run without a request. Its commands without a reply were not executed.
+func (p *Plan) Fail(r *Run, f *request.Failure) { r.request.Failure, r.supply, p.begun = f, nil, true }
+
+// Ended takes over the result of a run's request. If the number of replies does not fit the commands, the run fails, so
+// that no client gets the reply to another command.
+func (p *Plan) Ended(r *Run) {
+	p.begun = true
+	if r.supply != nil {
+		p.supplied(r)
+		return
+	}
+	q := &r.request
+	if n := len(q.Replies); q.Failure == nil && (n == 0 || n > len(q.Commands)) {
+		q.Failure = &request.Failure{Outcome: request.Invalid, Message: "internal error: the replies do not fit the commands"}
+		if q.Write {
+			q.Failure.Outcome = request.Unknown
+		}
+	}
+	if q.Failure != nil {
+		p.noteMove(r)
+		return
+	}
+	if r.offered {
+		r.own = q.Replies
+	}
+	q.Deadline = 0 // the rest of the commands has its own
+	if slices.ContainsFunc(q.Replies, fromScript) {
+		p.resolve(r)
+	}
+	held := p.host.Hold(q)
+	if held < len(q.Replies) {
+		clear(q.Replies[held:])
+	}
+	r.keep(q.Replies[:held], q.Values)
+	q.Replies, q.Values = nil, nil
+}
+
+// keep appends replies to the answers of the run.
+func (r *Run) keep(replies, values [][]byte) {
+	if len(replies) == 0 {
+		return
+	}
+	r.sought = false
+	if values != nil {
+		r.values = append(r.values, make([][]byte, len(r.answers)+len(replies)-len(r.values))...)
+		copy(r.values[len(r.answers):], values)
+	}
+	if r.answers == nil {
+		r.answers = replies
+		return
+	}
+	r.answers = append(slices.Clip(r.answers), replies...) // the space behind the first replies may be reused
+	r.own = nil                                            // no second reference to a long reply
+}
+
+// clear empties a run that has not failed.
+func (r *Run) clear() {
+	clear(r.commands)
+	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
+	r.bytes, r.alone, r.sought = 0, false, false
+	for i := range r.own {
+		if cap(r.own[i]) > LongReply {
+			r.own[i] = nil
+		}
+	}
+}
