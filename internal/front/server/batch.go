@@ -25,6 +25,7 @@ type batch struct {
 	srv      *Server
 	replies  *budget.Budget
 	claim    *budget.Claim // of the session
+	session  *session
 	stopping <-chan struct{}
 
 	calls []call
@@ -44,6 +45,7 @@ type batch struct {
 	caching        *caching      // of a session that is not told of its own changes, or nil
 	reads          readCount
 	failed         bool // a request ended without replies
+	rest           rest // what follows the batch
 
 	published publications
 
@@ -61,6 +63,7 @@ type call struct {
 	kind     callKind
 	muted    bool
 	rejected bool            // refused before execution
+	failed   bool            // the reply in inline is a failure of tablets
 	queued   bool            // part of a transaction, which EXEC executes
 	queue    []queuedCommand // the commands that EXEC executes
 	planned  pipeline.Call
@@ -87,8 +90,9 @@ func newBatch(s *Server) *batch {
 
 // begin prepares an empty batch for the commands of a session.
 func (b *batch) begin(c *session) {
-	b.claim, b.slots, b.policies = &c.sending, b.backend.Slots(), b.backend.Policies()
-	b.plan.Begin(b.slots)
+	b.session, b.claim, b.slots, b.policies = c, &c.sending, b.backend.Slots(), b.backend.Policies()
+	b.rest = rest{}
+	b.plan.Begin(b.slots, &c.pipeline)
 }
 
 // Ended is called by the backend when a request of the wave has ended.
@@ -100,6 +104,9 @@ func (b *batch) Ended(*request.Request) {
 
 // Slots implements pipeline.Host.
 func (b *batch) Slots() *slot.Map { return b.backend.Slots() }
+
+// Now implements pipeline.Host.
+func (b *batch) Now() time.Duration { return b.backend.Now() }
 
 // execute runs the waves in order. It stops when the replies take more than MaxOutput bytes. finish executes the
 // remaining commands when their replies are due and earlier replies have been written.
@@ -227,7 +234,6 @@ func (b *batch) clear() {
 // clearPlan empties the plan, and frees the memory of its replies.
 func (b *batch) clearPlan() {
 	b.plan.Clear(b.releaseValue)
-	b.plan.Begin(b.slots)
 	b.releaseRest()
 }
 

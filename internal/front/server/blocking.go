@@ -43,6 +43,12 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 		b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(longest))
 		return
 	}
+	tablet, _ := pipeline.TabletOf(b.slots, cmd)
+	slots := b.slots.Range(tablet)
+	if b.refuses(k, slots, spec.IsWrite()) {
+		return
+	}
+	defer b.noteReply(k, slots, spec.IsWrite())
 	var until time.Time
 	if timeout > 0 {
 		until = c.srv.cfg.Now().Add(timeout)
@@ -59,9 +65,9 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 	for tryFirst := c.servedAtOnce; ; tryFirst = false {
 		if !tryFirst {
 			problem, ended := c.awaitData(spec.Blocking, cmd.Args, since, until)
+			c.pipeline.Waited()
 			if ended {
-				// As in Redis, a client that has closed the connection gets no reply. Some libraries would still report it.
-				k.muted = k.muted || c.quit && !c.isDraining()
+				k.muted = k.muted || c.gaveUp
 				b.inline = c.appendUnblocked(b.inline, problem)
 				return
 			}
@@ -161,8 +167,7 @@ func (c *session) awaitData(how *command.Blocking, args [][]byte, since, until t
 		case ended:
 			return problem, true
 		case c.abandoned():
-			c.quit = true
-			return "TRYAGAIN the connection or the node is closing", true
+			return c.giveUp(), true
 		case q.answered() && q.holds():
 			return "", false
 		}

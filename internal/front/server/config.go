@@ -27,7 +27,8 @@ type Config struct {
 	// times as long.
 	MaxOutput int
 	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
-	// connection that needs more waits, and clients that send too slowly are disconnected.
+	// connection that needs more waits, and clients that send too slowly are disconnected. It includes the commands
+	// of clients that write a long pipeline before they read (package input).
 	MaxInput int64
 	// MaxReplies bounds the replies of all connections together, without the first 16 KiB of each; default 1 GiB. A
 	// connection waits if there is no memory for its reply, and clients that receive too slowly are disconnected.
@@ -43,7 +44,8 @@ type Config struct {
 	MaxCached int64
 	// CommandTimeout is the maximum pause within a command; default 30 s.
 	CommandTimeout time.Duration
-	// WriteTimeout is the maximum time in which a client receives nothing of its replies; default 30 s.
+	// WriteTimeout is the maximum time in which a client receives nothing of its replies. 0 means no limit, as in
+	// Redis: the client is then disconnected only for lack of memory.
 	WriteTimeout time.Duration
 	// CloseTimeout replaces WriteTimeout when the server closes, if it is shorter; default 3 s.
 	CloseTimeout time.Duration
@@ -117,9 +119,10 @@ func (c Config) withDefaults() Config {
 		c.MaxCached = 256 << 20
 	}
 	dur(&c.CommandTimeout, 30*time.Second)
-	dur(&c.WriteTimeout, 30*time.Second)
 	dur(&c.CloseTimeout, 3*time.Second)
-	c.CloseTimeout = min(c.CloseTimeout, c.WriteTimeout)
+	if c.WriteTimeout > 0 {
+		c.CloseTimeout = min(c.CloseTimeout, c.WriteTimeout)
+	}
 	dur(&c.AuthTimeout, 10*time.Second)
 	dur(&c.AdminTimeout, 10*time.Second)
 	if c.Now == nil {

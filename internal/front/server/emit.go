@@ -12,6 +12,9 @@ import (
 func (c *session) emit(b *batch, start time.Time) error {
 	took := time.Since(start)
 	c.noteSlow(b, took)
+	if c.pipeline.Failed() {
+		b.More() // long replies reach the client at once
+	}
 	if len(b.inline) > freeReplies {
 		b.reserve(len(b.inline), nil, true)
 	}
@@ -58,6 +61,10 @@ func (c *session) emit(b *batch, start time.Time) error {
 func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
 	switch k.kind {
 	case inlineCall:
+		if k.failed {
+			b.merged = b.plan.AppendFailure(b.merged[:0], b.inline[k.from:k.to])
+			return b.merged, nil
+		}
 		return b.inline[k.from:k.to], nil
 	case publishCall:
 		b.published.await()

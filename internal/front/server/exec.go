@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -69,7 +71,10 @@ func (c *session) planExec(b *batch, k *call) {
 		k.kind, k.planned = plannedCall, b.plan.AddTo(p.tablet, cmd, t.size, o)
 		return
 	}
-	c.finishEarlier(b)
+	k = c.finishEarlier(b)
+	if slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.entry.publishes }) && b.refuses(k, slot.Range{}, true) {
+		return
+	}
 	var reply []byte
 	if len(cmd.Args) > emptyTransaction {
 		reply = b.answer(b.plan.AddTo(p.tablet, cmd, t.size, o), nil)

@@ -162,7 +162,7 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 		}
 		for len(open) > 0 {
 			if c.abandoned() {
-				return resp.AppendError(out, "TRYAGAIN KEYS was given up: the connection or the node is closing")
+				return resp.AppendError(out, c.giveUp())
 			}
 			reqs := make([]*request.Request, len(open))
 			for i, p := range open {

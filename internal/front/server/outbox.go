@@ -207,7 +207,7 @@ func (c *session) beginWriting() {
 		turn := make(chan struct{})
 		o.turn = turn
 		o.mu.Unlock()
-		<-turn
+		c.waitForClient(func() { <-turn })
 		o.mu.Lock()
 	}
 	o.busy, o.ready = true, false
@@ -215,7 +215,7 @@ func (c *session) beginWriting() {
 	o.mu.Unlock()
 	c.writing = true
 	for n > 0 && c.broken == nil {
-		n -= c.sendNext()
+		c.waitForClient(func() { n -= c.sendNext() })
 	}
 }
 
@@ -252,10 +252,36 @@ func (c *session) write(p []byte) error {
 	c.sending.SetPassive(true)
 	defer c.sending.SetPassive(false)
 	c.beginWriting()
-	return c.send(p)
+	for c.broken == nil && len(p) > 0 {
+		part, sent := p[:min(len(p), chunk)], 0
+		p = p[len(part):]
+		if c.raw != nil {
+			sent = c.direct.Write(c.raw, part)
+			c.out.Add(int64(sent))
+			c.srv.counted.bytesOut.Add(uint64(sent))
+		}
+		if sent < len(part) {
+			c.waitForClient(func() { _ = c.send(part[sent:]) }) // an error is in c.broken, too
+		}
+	}
+	return c.broken
 }
 
-// send writes p to the connection. The client must receive each chunk within WriteTimeout, counted from now, so long
+// waitForClient calls a function that waits until the client reads. The client may wait to write the rest of its pipeline,
+// so the session reads ahead. A client without the password gets no such memory, and only AuthTimeout.
+func (c *session) waitForClient(wait func()) {
+	if !c.authenticated {
+		defer time.AfterFunc(c.srv.cfg.AuthTimeout, c.disconnect).Stop()
+		wait()
+		return
+	}
+	c.input.Start()
+	wait()
+	c.input.Stop()
+	c.pipeline.Waited()
+}
+
+// send writes p to the connection. The client must receive each chunk within any WriteTimeout, counted from now, so long
 // commands do not reduce its time. When the server closes, there is one CloseTimeout for everything. Only the goroutine
 // that may write calls it.
 func (c *session) send(p []byte) error {
@@ -278,7 +304,7 @@ func (c *session) send(p []byte) error {
 func (c *session) setWriteDeadline() {
 	// Setting a deadline costs as much as a short command, so one deadline serves all writes of about a second.
 	now, timeout := time.Now(), c.srv.cfg.WriteTimeout
-	if !c.isDraining() && c.writeDeadline.Sub(now) >= timeout {
+	if !c.isDraining() && (timeout == 0 || c.writeDeadline.Sub(now) >= timeout) {
 		return
 	}
 	c.mu.Lock()

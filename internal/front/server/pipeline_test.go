@@ -516,7 +516,7 @@ func TestFailedRequestsAreNotUsedAgain(t *testing.T) {
 		stream = resp.AppendCommand(stream, "SCAN", "0", "MATCH", fmt.Sprintf("key:%d*", i))
 		c.send(stream)
 		for range 12 {
-			if got := c.reply(); got != "(error) TRYAGAIN timeout" {
+			if got := c.reply(); !strings.HasPrefix(got, "(error) TRYAGAIN ") {
 				t.Fatal(got)
 			}
 		}

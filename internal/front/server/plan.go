@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -105,7 +106,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 			k = c.finishEarlier(b)
 		}
 		c.last.Store(k.entry)
-		b.publish(c.srv, k, cmd.Args)
+		if !b.refuses(k, slot.Range{}, true) {
+			b.publish(c.srv, k, cmd.Args)
+		}
 		return
 	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
 		k.rejected = true
@@ -126,9 +129,15 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		k = c.finishEarlier(b)
 	}
 	c.last.Store(k.entry) // CLIENT LIST shows the current command
+	if k.entry.asksTablets && b.refuses(k, slot.All, spec.IsWrite()) {
+		return
+	}
 	b.inline = k.entry.handle(c, cmd.Args, b.inline)
+	if k.entry.asksTablets {
+		b.noteReply(k, slot.All, spec.IsWrite())
+	}
 	// CLIENT REPLY obeys its own setting, and subscribers always get their confirmations.
-	k.muted = (c.silent || c.skip > 0) && !k.entry.confirms
+	k.muted = (c.silent || c.skip > 0) && !k.entry.confirms || c.gaveUp
 }
 
 // pass waits if CLIENT PAUSE holds the last command of the batch. It returns the command's call, and false if the client or the
@@ -140,10 +149,11 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec) (*call, bool) {
 	}
 	k = c.finishEarlier(b)
 	if c.waitForPause(spec) {
+		c.pipeline.Waited()
 		return k, true
 	}
-	k.rejected, c.quit = true, true
-	b.inline = resp.AppendError(b.inline, "TRYAGAIN the connection or the node is closing")
+	k.rejected, k.muted = true, true
+	b.inline = resp.AppendError(b.inline, c.giveUp())
 	return k, false
 }
 
@@ -193,15 +203,23 @@ func (c *session) finishEarlier(b *batch) *call {
 	}
 	start := time.Now()
 	b.calls = b.calls[:n]
+	b.rest.next = last.args
 	b.execute()
 	if c.emit(b, start) != nil || c.flush(b) != nil {
 		c.quit = true
 	}
 	c.endWriting()
 	b.clear()
-	b.calls = append(b.calls, last)
+	b.calls, b.rest = append(b.calls, last), rest{}
 	b.mark = len(b.inline)
 	return &b.calls[0]
+}
+
+// giveUp ends a command that waits, because the client has gone or the node stops. The connection closes without a reply,
+// as with Redis, and so clients connect again and repeat the command. The result is an error for the metrics.
+func (c *session) giveUp() string {
+	c.quit, c.gaveUp = true, true
+	return "TRYAGAIN the connection or the node is closing"
 }
 
 // mute reports whether the next command gets no reply.

@@ -70,6 +70,7 @@ func (b *batch) publish(s *Server, k *call, args [][]byte) {
 
 // send sends a message to the subscribers on all nodes.
 func (b *batch) send(s *Server, kind pubsub.Kind, channel, payload []byte) {
+	b.session.pipeline.NoteWrite()
 	p := b.published.add()
 	p.Message = pubsub.Message{Kind: kind, Channel: channel, Payload: payload, Patterns: p.Patterns[:0]}
 	p.Owner, p.Clients = &b.published, 0

@@ -17,9 +17,11 @@ import (
 
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // chunk is the maximum number of bytes written under one deadline.
@@ -33,10 +35,11 @@ const (
 
 // session is one client connection. Fields without a note belong to the session's goroutine.
 type session struct {
-	srv  *Server
-	conn net.Conn
-	raw  syscall.RawConn // of conn, or nil
-	rd   *resp.Reader
+	srv   *Server
+	conn  net.Conn
+	raw   syscall.RawConn // of conn, or nil
+	input *input.Reader   // of conn
+	rd    *resp.Reader    // of input
 
 	id            int64
 	from          netip.Prefix // client address, to delay password checks
@@ -50,6 +53,7 @@ type session struct {
 	silent        bool      // CLIENT REPLY OFF
 	skip          int       // remaining commands without reply after CLIENT REPLY SKIP, including the current one
 	quit          bool      // close after writing all replies
+	gaveUp        bool      // the last command gets no reply, see giveUp
 	expect        int       // expected size of a reply, so that the replies of a batch stay within MaxOutput
 	writing       bool      // the session may write to the connection; see outbox
 	readDeadline  time.Time // deadline for the rest of a command; zero if none is set
@@ -57,6 +61,8 @@ type session struct {
 
 	servedAtOnce bool // the last command that may wait for data has found some at once
 
+	pipeline      pipeline.Connection
+	direct        socket.Writer
 	subscriptions subscriptions
 	transaction   transaction
 	outbox        outbox
@@ -97,14 +103,21 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 	c.resp.Store(2)
 	c.queued.Store(-1)
 	c.active.Store(c.since.UnixNano())
-	c.rd = resp.NewReader(conn, s.cfg.limits(c.authenticated))
+	c.input = input.NewReader(conn, input.Config{
+		Budget: s.input,
+		Claim: &budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.out, Drop: func(held int64) {
+			c.dropSlow(&s.counted.slow, "the replies to a long pipeline", held, s.input)
+		}},
+		Resume: func() bool { c.setReadDeadline(time.Time{}); return !c.isDraining() },
+	})
+	c.rd = resp.NewReader(c.input, s.cfg.limits(c.authenticated))
 	c.rd.Reserve = c.reserve
 	c.rd.Spare = func(n int) bool {
 		ok := s.input.Take(&c.receiving, int64(n))
 		c.receiving.SetPassive(true)
 		return ok
 	}
-	c.rd.Waiting = func() int { return socket.Readable(conn) }
+	c.rd.Waiting = c.input.Waiting
 	c.receiving = budget.Claim{From: c.from, Gone: c.disconnected, Transferred: &c.in, Drop: func(held int64) {
 		c.dropSlow(&s.counted.slowCommands, "its command", held, s.input)
 	}}
@@ -136,7 +149,7 @@ func (c *session) dropSlow(count *atomic.Uint64, what string, held int64, b *bud
 		return
 	}
 	count.Add(1)
-	c.srv.cfg.Log.Warn("closed a connection whose client is too slow, because others wait for memory", "client", c.addr,
+	c.srv.cfg.Log.Warn("closed a connection whose client is too slow, because the memory for clients is used up", "client", c.addr,
 		"slow_with", what, "held_bytes", held, "limit_bytes", b.Limit())
 	c.disconnect()
 }
@@ -157,6 +170,7 @@ func sortSessions(list []*session) {
 
 // serve runs the session until the connection ends.
 func (c *session) serve() {
+	defer c.input.Release()
 	defer c.conn.Close()
 	defer c.rd.Release()
 	if !c.authenticated {
@@ -260,6 +274,7 @@ func (c *session) batches() error {
 			failure = err
 			b.out = resp.AppendError(b.out, "ERR "+err.Error())
 		}
+		b.plan.End(!c.rd.Partial() && c.input.CaughtUp())
 		if e := c.flush(b); e != nil && failure == nil {
 			failure = e
 		}
@@ -305,7 +320,7 @@ func (c *session) done(b *batch, now time.Time) {
 		c.rd.Abandon()
 	}
 	b.clear()
-	b.bytes, b.largest, b.failed, b.out = 0, 0, false, shrink(b.out)
+	b.session, b.bytes, b.largest, b.failed, b.out = nil, 0, 0, false, shrink(b.out)
 	c.srv.batches.Put(b)
 }
 
@@ -315,6 +330,8 @@ func (c *session) ended(failure error) {
 	var protocol resp.ProtocolError
 	var w writeError
 	switch {
+	case failure == nil && c.isDraining() && c.input.Waiting() > 0:
+		c.linger() // the client repeats the commands whose replies it misses
 	case failure == nil || c.isDraining() || c.killed.Load():
 	case errors.As(failure, &protocol):
 		n.protocol.Add(1)
@@ -347,7 +364,7 @@ func (c *session) linger() {
 	if !can || half.CloseWrite() != nil {
 		return
 	}
-	c.setReadDeadline(time.Now().Add(lingerFor))
+	_ = c.conn.SetReadDeadline(time.Now().Add(lingerFor)) // also while the server closes; an error shows in the read
 	_, _ = io.CopyN(io.Discard, c.conn, lingerBytes)
 }
 

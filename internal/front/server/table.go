@@ -18,6 +18,8 @@ type entry struct {
 	handle handler
 	// barrier makes the command wait for all earlier commands of the pipeline.
 	barrier bool
+	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
+	asksTablets bool
 	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
 	// confirms: its reply is a push.
 	publishes, forSubscribers, confirms bool
@@ -105,6 +107,7 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 	add := func(parent, spec *command.Spec) error {
 		e := &entry{spec: spec, name: spec.FullName()}
 		e.barrier = spec.Where == command.Cluster || barriers[e.name]
+		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || e.name == "watch" || e.name == "wait"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms

@@ -57,8 +57,7 @@ func (c *session) wait(args [][]byte, out []byte) []byte {
 		}
 		timer.Stop()
 		if c.abandoned() {
-			c.quit = true
-			return resp.AppendError(out, "TRYAGAIN the connection or the node is closing")
+			return resp.AppendError(out, c.giveUp())
 		}
 	}
 }

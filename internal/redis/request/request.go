@@ -44,8 +44,8 @@ type Request struct {
 	// Layout is the version of the layout in which the front end has found the slots of the keys, or AnyLayout for a command
 	// without keys. The request ends with Moved if the tablet has a newer one.
 	Layout uint64
-	// Deadline is when the request ends at the latest, on the clock of the node, which sets it. A request in place of one that
-	// has ended with Moved gets its Deadline, so that the client does not wait longer.
+	// Deadline is when the request ends at the latest, on the clock of the node, which sets it to its timeout unless it is
+	// earlier. A request in place of one that has ended with Moved gets its Deadline, so that the client does not wait longer.
 	Deadline time.Duration
 	Write    bool
 	Level    Level // of a read

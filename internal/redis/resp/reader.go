@@ -89,6 +89,9 @@ func (r *Reader) SetLimits(lim Limits) { r.lim = lim.withDefaults() }
 // Buffered returns the number of bytes that have been read but not returned by Next.
 func (r *Reader) Buffered() int { return r.w - r.r }
 
+// Unread returns these bytes. They are valid until the next Fill.
+func (r *Reader) Unread() []byte { return r.buf[r.r:r.w] }
+
 // Partial reports whether an incomplete command has been received.
 func (r *Reader) Partial() bool { return r.w > r.r || r.inCommand() || r.skip > 0 }
 

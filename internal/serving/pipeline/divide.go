@@ -40,16 +40,6 @@ type part struct {
 	keys []int32 // the numbers of its keys in the whole command
 }
 
-// due returns the run of the first part without a reply, or nil.
-func (d *divided) due() *Run {
-	for _, p := range d.parts {
-		if !p.done() {
-			return p.run
-		}
-	}
-	return nil
-}
-
 // divide places one command for each tablet with keys of cmd. If cmd is a part itself, numbers holds its part.keys.
 func (p *Plan) divide(cmd request.Command, numbers []int32, o Options) []part {
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)

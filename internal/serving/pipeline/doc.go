@@ -5,12 +5,13 @@
 // has no goroutine and sends nothing itself. It does not know the commands of the session, such as SELECT or PUBLISH,
 // nor how much memory there is for replies.
 //
-//	plan.Begin(slots)
+//	plan.Begin(slots, connection)
 //	call, ok := plan.Add(command, size, options)     for each command
 //	runs := plan.Next()                              until there are none:
 //	    run.Request()                                    send it, and wait for all requests
 //	    plan.Ended(run)
 //	plan.Reply(call)                                 for each command
+//	plan.End(caughtUp)
 //	plan.Clear()
 //
 // # Runs and waves
@@ -28,8 +29,11 @@
 //     There is no such promise across tablets.
 //   - If a command is divided over tablets, each part is atomic. If only some parts of a write are known to be applied,
 //     the reply is UNCERTAIN. TRYAGAIN and CLUSTERDOWN mean that no part was applied.
+//   - No pipeline has both an applied write and the reply TRYAGAIN or CLUSTERDOWN. After a failure, the pipeline writes no
+//     more to that tablet. Connection has the reasons.
 //   - A request that has ended with a Failure is never used again, because the node may still read it.
 //
 // The files: plan groups the commands; run has the requests and their ends; divide cuts a command by tablets, and
-// reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts.
+// reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts; connection has
+// the rules for failures and timeouts.
 package pipeline

@@ -2,10 +2,12 @@ package pipeline
 
 import (
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -16,13 +18,18 @@ import (
 
 // cluster is a Host with all keys in memory. Each tablet has its own scripts.
 type cluster struct {
-	plan    *Plan
-	slots   *slot.Map
-	view    memview.View
-	scripts map[uint32]map[script.Digest][]byte
-	uses    Uses
-	effects []string
-	sent    []string // a line for each step, with its requests
+	plan      *Plan
+	conn      Connection
+	now       time.Duration
+	more      bool              // the client has sent further commands
+	following []request.Command // those of them that the host can see
+	backlog   bool              // the host has not caught up with the client
+	slots     *slot.Map
+	view      memview.View
+	scripts   map[uint32]map[script.Digest][]byte
+	uses      Uses
+	effects   []string
+	sent      []string // a line for each step, with its requests
 
 	chance *rand.Rand // if not nil, requests end in any order, and with replies to some commands only
 	// before, if not nil, is called before each request, and may end it with a failure.
@@ -36,9 +43,13 @@ func newCluster(tablets int) *cluster {
 }
 
 func (c *cluster) Ended(*request.Request)       {}
+func (c *cluster) Now() time.Duration           { return c.now }
+func (c *cluster) More() bool                   { return c.more }
 func (c *cluster) Slots() *slot.Map             { return c.slots }
 func (c *cluster) CountUse(d script.Digest) int { return c.uses.Count(d) }
 func (c *cluster) Effect(words [][]byte)        { c.effects = append(c.effects, fmt.Sprintf("%s", words)) }
+
+func (c *cluster) Following() iter.Seq[request.Command] { return slices.Values(c.following) }
 
 func (c *cluster) Hold(q *request.Request) int {
 	if c.chance != nil && !q.Write {
@@ -56,8 +67,15 @@ func (c *cluster) key(name string, position int) string {
 	}
 }
 
+// timeout is the default of the node.
+const timeout = 4 * time.Second
+
 // serve ends a request as its tablet would.
 func (c *cluster) serve(q *request.Request) {
+	if c.now >= q.Deadline {
+		q.Failure = &request.Failure{Outcome: request.Busy, Message: "late"}
+		return
+	}
 	if c.before != nil {
 		if q.Failure = c.before(q); q.Failure != nil {
 			return
@@ -99,7 +117,7 @@ func parse(line string) request.Command {
 // run executes commands together, and returns their replies, each in one line.
 func (c *cluster) run(lines ...string) []string {
 	p := c.plan
-	p.Begin(c.slots)
+	p.Begin(c.slots, &c.conn)
 	calls := make([]Call, len(lines))
 	for i, line := range lines {
 		var ok bool
@@ -126,6 +144,7 @@ func (c *cluster) run(lines ...string) []string {
 			replies[i] = strings.Join(strings.Fields(string(p.AppendReply(nil, call))), " ")
 		}
 	}
+	p.End(!c.backlog)
 	p.Clear(nil)
 	return replies
 }
@@ -136,6 +155,7 @@ func (c *cluster) step(runs []*Run) {
 		c.chance.Shuffle(len(runs), func(i, j int) { runs[i], runs[j] = runs[j], runs[i] })
 	}
 	var shown []string
+	begun, ended := c.now, c.now
 	for _, r := range runs {
 		q := r.Request()
 		position, _ := c.slots.Index(q.Tablet)
@@ -144,8 +164,14 @@ func (c *cluster) step(runs []*Run) {
 			text += " " + cmd.Spec.Name
 		}
 		shown = append(shown, text)
+		if q.Deadline == 0 {
+			q.Deadline = begun + timeout
+		}
+		c.now = begun
 		c.serve(q)
+		ended = max(ended, c.now)
 	}
+	c.now = ended
 	for _, r := range runs {
 		c.plan.Ended(r)
 	}

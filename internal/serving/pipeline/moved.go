@@ -1,11 +1,10 @@
 package pipeline
 
 import (
-	"time"
-
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // A tablet may be split, or the layout of the keys change, between the planning of a command and its execution. The
@@ -23,12 +22,6 @@ func (p *Plan) redirected(q *request.Request) bool {
 	return q.Failure != nil && q.Failure.Outcome == request.Moved && Outdated(p.host.Slots(), q)
 }
 
-// noteMove decides whether the commands of a failed run are planned anew. Otherwise they keep the failure.
-func (p *Plan) noteMove(r *Run) {
-	r.moved = p.redirected(&r.request)
-	p.moved = p.moved || r.moved
-}
-
 // open reports whether a command is still to be executed.
 func (p place) open() bool {
 	return p.at >= len(p.run.answers) && (p.run.request.Failure == nil || p.run.moved)
@@ -36,14 +29,6 @@ func (p place) open() bool {
 
 // replan moves all open commands to new runs. No request is under way.
 func (p *Plan) replan() {
-	var deadline time.Duration
-	for _, wave := range p.waves[p.wave:p.depth] {
-		for _, r := range wave {
-			if r.moved {
-				deadline = max(deadline, r.request.Deadline)
-			}
-		}
-	}
 	p.clearWaves()
 	p.slots, p.moved = p.host.Slots(), false
 	for i := range p.calls {
@@ -52,11 +37,6 @@ func (p *Plan) replan() {
 			k.divided.parts = p.replanParts(k.divided.parts)
 		case k.open():
 			*k = p.replanCall(k.place)
-		}
-	}
-	if p.depth > 0 {
-		for _, r := range p.waves[0] {
-			r.request.Deadline = deadline // the client does not wait longer because of the split
 		}
 	}
 }
@@ -76,7 +56,7 @@ func (p *Plan) replanCall(old place) call {
 		return call{divided: &divided{spec: cmd.Spec, parts: p.divide(cmd, nil, o)}}
 	case !one:
 		r := p.spare()
-		p.Fail(r, &request.Failure{Outcome: request.Moved, Message: "the keys have moved to several tablets; nothing was applied"})
+		r.answers = [][]byte{resp.AppendError(nil, CrossSlot)} // as if the command had come a moment later
 		return call{place: place{run: r}}
 	}
 	return call{place: p.place(tablet, &cmd, sizeOf(cmd), o)}

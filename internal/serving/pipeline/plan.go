@@ -1,7 +1,9 @@
 package pipeline
 
 import (
+	"iter"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -22,6 +24,12 @@ type Host interface {
 	request.Owner
 	// Slots returns the tablets that the node knows now.
 	Slots() *slot.Map
+	// Now returns the time on the clock of request.Request.Deadline.
+	Now() time.Duration
+	// More reports whether the client has sent commands after those of the plan, and Following returns the first of them.
+	// Both are called only after a failure, and may wait for a moment.
+	More() bool
+	Following() iter.Seq[request.Command]
 	// Hold reserves memory for the replies of a request, and returns for how many of the first ones there is some. The
 	// other commands are repeated. A write cannot be repeated, so Hold keeps all its replies.
 	Hold(r *request.Request) int
@@ -44,7 +52,9 @@ type Call int
 // need no allocation. Only one goroutine may use it.
 type Plan struct {
 	host  Host
-	slots *slot.Map // by which the commands were grouped
+	conn  *Connection
+	given *slot.Map // by Begin
+	slots *slot.Map // by which the commands were grouped; newer after a split
 
 	calls []call
 	texts map[script.Digest][]byte // of the scripts in place of which the tablets get the SHA1
@@ -79,8 +89,12 @@ type place struct {
 // New returns an empty plan.
 func New(host Host) *Plan { return &Plan{host: host} }
 
-// Begin sets the tablets by which an empty plan groups its commands. The host adds all commands before it executes any.
-func (p *Plan) Begin(slots *slot.Map) { p.slots = slots }
+// Begin prepares an empty plan for the next commands of a connection, which it groups by the given tablets. The host adds
+// all commands before it executes any.
+func (p *Plan) Begin(slots *slot.Map, c *Connection) {
+	p.given, p.slots, p.conn = slots, slots, c
+	c.late = c.failed && p.host.Now() >= c.failedAt+aftermath
+}
 
 // Empty reports whether the plan has no commands.
 func (p *Plan) Empty() bool { return len(p.calls) == 0 }
@@ -195,7 +209,7 @@ func (p *Plan) indexOf(tablet uint32) *int32 {
 	return &p.lastOf[i]
 }
 
-func (p *Plan) newRun() *Run { return &Run{request: request.Request{Owner: p.host}} }
+func (p *Plan) newRun() *Run { return &Run{plan: p, request: request.Request{Owner: p.host}} }
 
 // spare returns an empty run that belongs to no wave.
 func (p *Plan) spare() *Run {
@@ -210,7 +224,7 @@ func (p *Plan) spare() *Run {
 func (p *Plan) begin(tablet uint32, write bool, wave int, o Options) *Run {
 	r := p.spare()
 	q := &r.request
-	q.Write, q.Level, q.Copies, q.Deadline, q.Named, q.ByQuorum = write, o.Level, o.Copies, 0, false, false
+	q.Write, q.Level, q.Copies, q.Named, q.ByQuorum = write, o.Level, o.Copies, false, false
 	r.aim(p.slots, tablet)
 	r.wave = wave
 	if wave == len(p.waves) {
@@ -224,10 +238,15 @@ func (p *Plan) begin(tablet uint32, write bool, wave int, o Options) *Run {
 // Next returns the runs whose requests may be sent now, together, or none if all commands have their replies. The host
 // need not send all of them. It calls Next again when those that it has sent have ended.
 func (p *Plan) Next() []*Run {
-	if p.moved {
-		p.replan()
-	}
+	p.prepare()
 	for ; p.wave < p.depth; p.wave++ {
+		if p.conn.failed {
+			for _, r := range p.waves[p.wave] {
+				if !r.done() {
+					p.admit(r)
+				}
+			}
+		}
 		if p.begun {
 			p.waves[p.wave] = slices.DeleteFunc(p.waves[p.wave], (*Run).done)
 		}
@@ -238,23 +257,50 @@ func (p *Plan) Next() []*Run {
 	return nil
 }
 
-// Due returns a run that a command still waits for, or nil if the command has its reply. If all earlier commands have
-// theirs, the host may send this run alone instead of its wave, and so hold few replies.
-func (p *Plan) Due(c Call) *Run {
+// prepare draws the conclusions from the requests that have ended.
+func (p *Plan) prepare() {
+	if p.conn.step != (step{}) {
+		p.conn.endStep(p.host)
+	}
 	if p.moved {
 		p.replan()
 	}
-	k := &p.calls[c]
-	if k.divided != nil {
-		return k.divided.due()
-	}
-	if k.done() {
-		return nil
-	}
-	return k.run
 }
 
-// Clear removes all commands. It calls release with each value that Drop has not released.
+// Due returns a run that a command still waits for, or nil if the command has its reply. If all earlier commands have
+// theirs, the host may send this run alone instead of its wave, and so hold few replies.
+func (p *Plan) Due(c Call) *Run {
+	p.prepare()
+	k := &p.calls[c]
+	for {
+		r := k.due()
+		if r == nil {
+			return nil
+		}
+		p.admit(r)
+		if !r.done() {
+			return r
+		}
+	}
+}
+
+// due returns the run of the first part of the command without a reply, or nil.
+func (k *call) due() *Run {
+	if k.divided == nil {
+		if k.done() {
+			return nil
+		}
+		return k.run
+	}
+	for _, p := range k.divided.parts {
+		if !p.done() {
+			return p.run
+		}
+	}
+	return nil
+}
+
+// Clear removes all commands; the plan is then as after Begin. It calls release with each value that Drop has not released.
 func (p *Plan) Clear(release func(value []byte)) {
 	p.clearWaves()
 	clear(p.calls)
@@ -271,7 +317,7 @@ func (p *Plan) Clear(release func(value []byte)) {
 		}
 		r.clear()
 	}
-	p.used = 0
+	p.used, p.slots = 0, p.given
 }
 
 // clearWaves forgets the order of the runs.

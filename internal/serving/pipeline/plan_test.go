@@ -125,7 +125,7 @@ func TestErrorsOfParts(t *testing.T) {
 		for _, reply := range []string{c.first, c.second} {
 			d.parts = append(d.parts, part{place: place{run: &Run{answers: [][]byte{[]byte(reply)}}}})
 		}
-		if got := d.merge(nil); string(got) != c.want {
+		if got := "-" + d.problem() + "\r\n"; got != c.want {
 			t.Errorf("%q and %q: %q, want %q", c.first, c.second, got, c.want)
 		}
 	}
@@ -136,7 +136,7 @@ func TestRepliesThatDoNotFit(t *testing.T) {
 	for _, n := range []int{0, 3} {
 		c := newCluster(1)
 		p := c.plan
-		p.Begin(c.slots)
+		p.Begin(c.slots, &c.conn)
 		incr := parse("INCR a")
 		first, _ := p.Add(&incr, 0, Options{})
 		p.Add(&incr, 0, Options{})

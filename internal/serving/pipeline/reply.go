@@ -30,11 +30,14 @@ func (p *Plan) Answer(c Call) (reply, value []byte) {
 func (p *Plan) AppendReply(out []byte, c Call) []byte {
 	k := &p.calls[c]
 	if k.divided != nil {
+		if problem := k.divided.problem(); problem != "" {
+			return p.AppendFailure(out, resp.AppendError(nil, problem))
+		}
 		return k.divided.merge(out)
 	}
 	reply, failure := k.reply()
 	if failure != nil {
-		return resp.AppendError(out, failure.Error())
+		return p.AppendFailure(out, resp.AppendError(nil, failure.Error()))
 	}
 	out = append(out, reply...)
 	if value := k.value(); value != nil {
@@ -93,11 +96,8 @@ func (p place) value() []byte {
 	return nil
 }
 
-// merge appends the reply to the command, combined from the replies of its parts.
+// merge appends the reply to the command, combined from the replies of its parts, which have all succeeded.
 func (d *divided) merge(out []byte) []byte {
-	if problem := d.problem(); problem != "" {
-		return resp.AppendError(out, problem)
-	}
 	switch d.spec.Split {
 	case command.Sum:
 		var sum int64

@@ -12,6 +12,7 @@ const LongReply = 16 << 10
 
 // Run is a sequence of commands on one tablet, all reads or all writes.
 type Run struct {
+	plan        *Plan
 	request     request.Request // the current request: the commands without a reply so far
 	commands    []request.Command
 	answers     [][]byte // replies to the first commands
@@ -35,7 +36,7 @@ func (r *Run) Request() *request.Request {
 	} else {
 		q.Commands = r.commands[len(r.answers):]
 	}
-	q.Replies, q.Values, r.offered = nil, nil, false
+	q.Deadline, q.Replies, q.Values, r.offered = r.plan.conn.deadline, nil, nil, false
 	return q
 }
 
@@ -80,13 +81,17 @@ func (r *Run) done() bool { return r.request.Failure != nil || len(r.answers) ==
 func (p place) done() bool { return p.at < len(p.run.answers) || p.run.request.Failure != nil }
 
 // Fail ends a run without a request. Its commands without a reply were not executed.
-func (p *Plan) Fail(r *Run, f *request.Failure) { r.request.Failure, r.supply, p.begun = f, nil, true }
+func (p *Plan) Fail(r *Run, f *request.Failure) {
+	r.request.Failure, r.request.Deadline, r.supply, p.begun = f, 0, nil, true
+	p.conn.failure(&r.request, p.host.Now())
+}
 
 // Ended takes over the result of a run's request. If the number of replies does not fit the commands, the run fails, so
 // that no client gets the reply to another command.
 func (p *Plan) Ended(r *Run) {
 	p.begun = true
 	if r.supply != nil {
+		p.conn.waitedFor(r.supply.request)
 		p.supplied(r)
 		return
 	}
@@ -98,15 +103,26 @@ func (p *Plan) Ended(r *Run) {
 		}
 	}
 	if q.Failure != nil {
-		p.noteMove(r)
+		r.moved = p.redirected(q)
+		if r.moved {
+			p.moved, p.conn.step.moved = true, true
+			p.conn.waitedFor(q)
+		} else {
+			p.conn.failure(q, p.host.Now())
+		}
 		return
 	}
 	if r.offered {
 		r.own = q.Replies
 	}
-	q.Deadline = 0 // the rest of the commands has its own
 	if slices.ContainsFunc(q.Replies, fromScript) {
 		p.resolve(r)
+	}
+	if len(q.Replies) == 0 {
+		p.conn.waitedFor(q)
+	} else {
+		p.conn.step.progress = true
+		p.conn.wrote = p.conn.wrote || q.Write && slices.ContainsFunc(q.Commands[:len(q.Replies)], ofClient)
 	}
 	held := p.host.Hold(q)
 	if held < len(q.Replies) {
@@ -115,6 +131,9 @@ func (p *Plan) Ended(r *Run) {
 	r.keep(q.Replies[:held], q.Values)
 	q.Replies, q.Values = nil, nil
 }
+
+// ofClient reports whether a command is the client's, and was not added by the plan.
+func ofClient(cmd request.Command) bool { return cmd.Spec != specLoad }
 
 // keep appends replies to the answers of the run.
 func (r *Run) keep(replies, values [][]byte) {

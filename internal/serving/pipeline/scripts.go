@@ -137,7 +137,7 @@ func (p *Plan) seek(r *Run, cmd request.Command, key []byte) (problem []byte) {
 	case r.sought && len(r.request.Replies) == 1:
 		return command.AppendElsewhere(nil, key)
 	case slots.Layout().Moves(cmd.Database, key):
-		return resp.AppendError(nil, request.Busy.Word()+" the keyspace of a key that the script needs is being changed; the script has changed nothing")
+		p.Fail(r, &request.Failure{Outcome: request.Busy, Message: "the keyspace of a key that a script needs is being changed; nothing was applied"})
 	case r.alone:
 		r.aim(slots, slots.TabletOf(cmd.Database, key))
 	}

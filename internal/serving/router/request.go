@@ -271,7 +271,7 @@ func (r *Router) deny(q *pendingRequest, f *request.Failure) {
 
 // timedOut ends a request at its deadline, with the most exact outcome known.
 func (r *Router) timedOut(q *pendingRequest) {
-	after, name := r.cfg.Timeout, r.tablets.Name(q.route.tablet)
+	after, name := max(q.deadline-q.begun-q.patience, 0).Round(time.Millisecond), r.tablets.Name(q.route.tablet)
 	f := &request.Failure{}
 	switch {
 	case q.req.Write && (q.maybeExecuted || q.underWay()):

@@ -130,7 +130,7 @@ func (r *Router) Submit(req *request.Request) {
 	case req.Write && len(t.sequence.inFlight) >= maxInFlight:
 		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d writes to one tablet under way, its bound", maxInFlight)}
 	case req.Deadline > 0 && r.now >= req.Deadline:
-		refusal = &request.Failure{Outcome: request.Busy, Message: "the keys have moved to another tablet; nothing was applied in time"}
+		refusal = &request.Failure{Outcome: request.Busy, Message: "earlier requests of the client have used up its time; nothing was applied"}
 	case req.Write:
 		refusal = checkSize(encodedSize(req.Commands))
 	}
@@ -144,8 +144,8 @@ func (r *Router) Submit(req *request.Request) {
 		q.timeouts, q.patience = &r.patient, MaxWait
 		r.patients++
 	}
-	if req.Deadline == 0 {
-		req.Deadline = r.now + r.cfg.Timeout + q.patience
+	if latest := r.now + r.cfg.Timeout + q.patience; req.Deadline == 0 || req.Deadline > latest {
+		req.Deadline = latest
 	}
 	q.deadline = req.Deadline
 	if req.Write {
