@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -45,6 +46,45 @@ func TestHistoryUnderKills(t *testing.T) {
 	wg.Wait()
 	must(t, err)
 	t.Log(h.Summary())
+	must(t, h.Check(2*time.Minute, filepath.Join(c.Dir, "history.html")))
+}
+
+// Clients with their default retries see the same, at a node that stays up. The other nodes fail one at a time, and then
+// together for longer than a client waits.
+func TestHistoryWithDefaultRetries(t *testing.T) {
+	c := newCluster(t, cluster.Config{Nodes: 3})
+	stays := c.Nodes[0]
+	nodes := workload.NewDefaultNodes(stays.Addr)
+	t.Cleanup(func() { must(t, nodes.Close()) })
+	h, counters := workload.NewHistory(nodes, "h:", 12), workload.NewCounters(nodes, "c:", 12)
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	var errs [2]error
+	wg.Go(func() { errs[0] = h.Run(ctx, 4) })
+	wg.Go(func() { errs[1] = counters.Run(ctx, 4) })
+
+	must(t, c.Nodes[1].Kill())
+	awaitWrites(t, stays, "after a kill")
+	must(t, c.Nodes[1].Start())
+	healthy(t, c, stays, 3, time.Minute)
+	must(t, c.Nodes[1].Pause())
+	awaitWrites(t, stays, "during a pause")
+	must(t, c.Nodes[2].Pause())
+	probe := workload.NewClient(stays.Addr, 1)
+	defer probe.Close()
+	for i := range 2 { // each takes the node's timeout
+		if probe.Set(ctx, key("minority", i), "x", 0).Err() == nil {
+			t.Error("a write is acknowledged without a majority")
+		}
+	}
+	must(t, c.Nodes[1].Resume())
+	must(t, c.Nodes[2].Resume())
+	awaitWrites(t, stays, "after the pauses")
+	cancel()
+	wg.Wait()
+	must(t, errors.Join(errs[:]...))
+	t.Log(h.Summary(), counters.Tally())
+	must(t, counters.Verify(within(t, time.Minute, "reading the counters"), stays.Addr))
 	must(t, h.Check(2*time.Minute, filepath.Join(c.Dir, "history.html")))
 }
 

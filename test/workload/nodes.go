@@ -27,7 +27,7 @@ func newClient(addr string, connections int, reply time.Duration) *redis.Client 
 
 // Nodes is the set of nodes that a workload uses, with one client each. It may change while the workload runs.
 type Nodes struct {
-	reply time.Duration
+	connect func(addr string) *redis.Client
 
 	mu      sync.RWMutex
 	clients map[string]*redis.Client // guarded by mu
@@ -40,7 +40,17 @@ func NewNodes(addrs ...string) *Nodes { return NewNodesWithin(replyTimeout, addr
 // NewNodesWithin is like NewNodes, but with another timeout for replies. A command that exceeds it has an unknown
 // outcome.
 func NewNodesWithin(reply time.Duration, addrs ...string) *Nodes {
-	n := &Nodes{reply: reply, clients: map[string]*redis.Client{}}
+	return newNodes(func(addr string) *redis.Client { return newClient(addr, 32, reply) }, addrs)
+}
+
+// NewDefaultNodes is like NewNodes, but its clients have the default settings of go-redis, and so repeat commands. They also
+// do so after a broken connection, which no node can prevent. So these nodes must not fail; all others may.
+func NewDefaultNodes(addrs ...string) *Nodes {
+	return newNodes(func(addr string) *redis.Client { return redis.NewClient(&redis.Options{Addr: addr}) }, addrs)
+}
+
+func newNodes(connect func(addr string) *redis.Client, addrs []string) *Nodes {
+	n := &Nodes{connect: connect, clients: map[string]*redis.Client{}}
 	for _, addr := range addrs {
 		n.Add(addr)
 	}
@@ -52,7 +62,7 @@ func (n *Nodes) Add(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.clients[addr] == nil {
-		n.clients[addr] = newClient(addr, 32, n.reply)
+		n.clients[addr] = n.connect(addr)
 		n.addrs = append(n.addrs, addr)
 	}
 }
