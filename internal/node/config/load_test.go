@@ -44,7 +44,7 @@ func TestDefaults(t *testing.T) {
 	want := Serve{
 		Dir: "./quord-data", Addr: "127.0.0.1:6379", ClusterAddr: "127.0.0.1:8379", PeerAddr: "127.0.0.1:16379", HTTPAddr: "127.0.0.1:7379",
 		Weight: 1, Tokens: 64, Replicas: 3, Tablets: 1, ReplaceAfter: 5 * time.Minute,
-		RequestTimeout: 5 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
+		RequestTimeout: 4 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("defaults (-want +got):\n%s", d)
@@ -72,7 +72,7 @@ max-value: 1048576
 	want := Serve{
 		Dir: "./quord-data", Addr: "[::1]:3000", ClusterAddr: "[::1]:5000", PeerAddr: "[::1]:13000", HTTPAddr: "", Advertise: "::1",
 		Zone: "env", Weight: 1.5, Tokens: 100, Replicas: 3, Tablets: 16, ReplaceAfter: 90 * time.Second,
-		RequestTimeout: 5 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory,
+		RequestTimeout: 4 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory,
 		Join: []string{"10.0.0.1:1", "10.0.0.2:2"}, Password: "007", Insecure: true, Config: "q.yaml",
 	}
 	if d := cmp.Diff(want, got); d != "" {

@@ -135,7 +135,7 @@ var settings = []setting{
 		},
 	},
 	{
-		key: "request-timeout", kind: "DURATION", def: "5s", usage: "maximum time that a request waits until it can be served",
+		key: "request-timeout", kind: "DURATION", def: "4s", usage: "maximum time that a request waits until it can be served",
 		set: func(s *Serve, v string) error {
 			return setDuration(&s.RequestTimeout, v, minRequestTimeout, maxRequestTimeout)
 		},
