@@ -94,6 +94,7 @@ var layout = map[string]struct {
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
+	"internal/serving/pipeline":     {pure, "command request resp script slot"},
 	"internal/serving/router":       {pure, "ident request slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
@@ -111,10 +112,11 @@ var layout = map[string]struct {
 	"internal/front/auth":     {shell, ""},
 	"internal/front/budget":   {shell, ""},
 	"internal/front/socket":   {shell, ""},
-	"internal/front/fanout":   {shell, "request slot"},
+	"internal/front/input":    {shell, "budget socket"},
+	"internal/front/fanout":   {shell, "pipeline request slot"},
 	"internal/front/operator": {shell, "admin command duration fanout format jointoken policy request resp slot upgrade"},
 	"internal/front/topology": {pure, "resp slot"},
-	"internal/front/server":   {shell, "auth budget command fanout operator policy pubsub record request resp script slot socket topology"},
+	"internal/front/server":   {shell, "auth budget command fanout input operator pipeline policy pubsub record request resp script slot socket topology"},
 	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "duration jointoken slot"},
