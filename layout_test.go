@@ -128,8 +128,8 @@ var layout = map[string]struct {
 
 	"internal/sim": {
 		pure,
-		`admin command core eventlog ident kv membership placement pubsub record recovery registry request
-		ring slot statemachine store/memstore tablet`,
+		`admin command core eventlog ident kv membership pipeline placement pubsub record recovery registry request
+		resp ring script slot statemachine store/memstore tablet`,
 	},
 
 	"internal/cli/keycopy": {pure, "rdb"},

@@ -56,6 +56,13 @@ func (r *run) miscounted() string {
 		count += int(l.proc.core.Replica(t).Keys())
 	}
 	most += r.load.unjudged
+	for _, c := range r.load.pipeliners {
+		for _, k := range c.keys {
+			if k != nil && k.value > 0 {
+				least, most = least+1, most+1
+			}
+		}
+	}
 	if r.w.levels != nil {
 		for _, k := range r.w.levels.counters {
 			most++

@@ -38,6 +38,9 @@ type Load struct {
 	copies uint8
 	short  int
 
+	pipeliners []*pipeliner
+	pipelines  Pipelines
+
 	runs int // requests so far
 	// clockBehind is set while a wall clock is behind: a TTL that begins now may be cut short.
 	clockBehind bool
@@ -45,7 +48,7 @@ type Load struct {
 	moments bool
 
 	histories []*keyHistory // of all keys so far
-	unjudged  int           // keys that attackers may have left
+	unjudged  int           // keys that attackers and pipeliners may have left
 	ops       int
 	since     time.Duration // failed counts the operations that began after it
 	failed    int
@@ -470,5 +473,5 @@ func (l *Load) idle() bool {
 			return false
 		}
 	}
-	return true
+	return !slices.ContainsFunc(l.pipeliners, func(c *pipeliner) bool { return c.busy || !c.last })
 }

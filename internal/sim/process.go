@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -20,6 +21,7 @@ type Process struct {
 	core *core.Core
 	// messages is nil in a world without subscribers.
 	messages *messaging
+	scripts  pipeline.Uses
 
 	waiting bool // waits for the disk
 	paused  bool // stopped by a signal, without noticing

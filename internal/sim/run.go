@@ -36,6 +36,9 @@ type Options struct {
 	// Copies lets clients wait until all replicas have some of their writes. It needs faults that neither change the number of
 	// replicas nor lose disks.
 	Copies bool
+	// Pipeliners is the number of clients that send pipelines with scripts, and with commands over several tablets.
+	// Default 1.
+	Pipeliners int
 	// Attackers is the number of clients that send the most expensive commands. Default 0.
 	Attackers int
 	// Subscribers is the number of clients that subscribe to channels; half as many publish messages. Default 0.
@@ -64,6 +67,7 @@ func (o Options) withDefaults() Options {
 	set(&o.Nodes, 5)
 	set(&o.Length, 10*time.Minute)
 	set(&o.Clients, 8)
+	set(&o.Pipeliners, 1)
 	set(&o.Think, 100*time.Millisecond)
 	set(&o.ValueBytes, usualValue)
 	return o
@@ -79,6 +83,7 @@ type Result struct {
 	Refused    int
 	Direct     int // reads that a session answered without its node's worker
 	Messages   int // published messages, each counted for every subscriber that received it
+	Pipelines  Pipelines
 	Faults     map[string]int
 	Violations []Violation
 	Plan       []Fault
@@ -151,6 +156,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	}
 	if l != nil {
 		res.Ops, res.OK, res.Uncertain, res.Refused, res.Direct = l.ops, l.OK, l.Uncertain, l.Refused, l.direct
+		res.Pipelines = l.pipelines
 	}
 	if w.levels != nil {
 		res.Direct += w.levels.Direct
@@ -181,6 +187,7 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 		r.load.copies = uint8(w.cfg.Replicas)
 	}
 	r.load.attack(r.opts.Attackers)
+	r.load.pipeline(r.opts.Pipeliners)
 	w.ReadLevels()
 	r.phase = "filling"
 	filled := r.load.fill(r.opts.Fill, r.opts.Fleeting, r.opts.Length)

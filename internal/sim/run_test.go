@@ -35,7 +35,7 @@ func newRun(t *testing.T, opts Options) *Result {
 // Whole clusters survive the faults of their seeds. When this test fails, a user loses an acknowledged write, reads an
 // overwritten value, or waits forever for a reply; `quordsim world --seed N` shows the details.
 func TestWorlds(t *testing.T) {
-	ringChecks := 0
+	ringChecks, scripts, supplied, divided := 0, 0, 0, 0
 	for i := range uint64(*seeds) {
 		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, "swarm"), Length: time.Duration(*minutes * float64(time.Minute))}
 		opts.Nodes = 3 + int(i)%3
@@ -60,10 +60,14 @@ func TestWorlds(t *testing.T) {
 				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v%s", v, res.Faults, opts.Seed, opts.Nodes, *minutes, flags)
 			}
 			ringChecks += res.RingChecks
+			scripts, supplied, divided = scripts+res.Pipelines.Scripts, supplied+res.Pipelines.Supplied, divided+res.Pipelines.Divided
 			if res.OK < res.Ops/4 || res.Ops == 0 {
 				t.Errorf("of %d operations only %d had an answer: too few for a useful run", res.Ops, res.OK)
 			}
 		})
+	}
+	if scripts == 0 || supplied == 0 || divided == 0 {
+		t.Errorf("these worlds have judged %d scripts, supplied %d, and divided %d commands", scripts, supplied, divided)
 	}
 	if ringChecks == 0 {
 		t.Error("the ring was never checked in these worlds")

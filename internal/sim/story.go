@@ -18,6 +18,7 @@ type Story struct {
 	w     *World
 	names map[string]*Machine
 	asked map[string][]*Call
+	plans map[string]*Pipeline
 	heals []func()
 }
 
@@ -40,6 +41,9 @@ type Story struct {
 //	asks A N 300 COMMAND KEY    answers A               the same as burst in two steps
 //	tablet KEY    agree    rings                        the replicas of a tablet; whether replicas are equal; the
 //	                                                    number of rings
+//	pipeline N COMMAND ... ; COMMAND ...                commands on any keys of database 0, and their replies
+//	plan P N COMMAND ... ; COMMAND ...    send P        the same in two steps: the node groups them by tablets; it sends them
+//	divide KEY                                          split the tablet of a key
 //	changing KEY                                        wait until the replicas of a tablet are changing
 func (s *Story) Do(line string) (string, error) {
 	f := strings.Fields(line)
@@ -77,7 +81,7 @@ func (s *Story) begin(args []string) (string, error) {
 			return "", err
 		}
 	}
-	*s = Story{w: New(cfg), names: map[string]*Machine{}, asked: map[string][]*Call{}}
+	*s = Story{w: New(cfg), names: map[string]*Machine{}, asked: map[string][]*Call{}, plans: map[string]*Pipeline{}}
 	first := s.w.Found()
 	for range nodes - 1 {
 		m := s.w.Add()
@@ -157,6 +161,10 @@ func (s *Story) do(f []string) (string, error) {
 		return s.count(s.asked[arg(f, 1)])
 	case "rings":
 		return plural(w.Rings(), "ring"), nil
+	case "pipeline", "plan", "send":
+		return s.pipeline(f)
+	case "divide":
+		return s.divide(arg(f, 1))
 	case "let":
 		return s.let(f)
 	case "ask":

@@ -58,7 +58,10 @@
 //   - The session does not change a Request or the bytes of its Commands between Submit and Ended. After a request
 //     with replies it reuses both, so the Backend must not keep references to them. It never reuses a request that
 //     ended with a Failure: after a timeout, the request may still be in a queue of the node.
-//   - A connection can block only itself. It has one goroutine, and a second one while messages are sent. The memory for
+//   - pipeline.Connection has the rules for timeouts and failures within a pipeline. They also hold for the commands that the
+//     session executes itself (failures.go).
+//   - A connection can block only itself. It has one goroutine, a second one while messages are sent, and a third one that reads
+//     ahead while the client does not read (package input). The memory for
 //     commands, replies and messages of all connections is bounded (budget). A connection waits while there is no memory, and slow clients are disconnected.
 //   - A client with the password can always connect, even if attackers without it use up connections or guess
 //     passwords (admission.go, auth.Throttle).

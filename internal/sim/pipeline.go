@@ -1,0 +1,146 @@
+package sim
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+)
+
+// Pipeline is a sequence of commands on any keys that a client sends to one process together. It executes them with the
+// plan of the server's sessions.
+type Pipeline struct {
+	// Replies has the reply to each command, when the pipeline has ended.
+	Replies []string
+	// Redirected counts the requests that ended because of a split, Supplied those for the text of a script, and Divided
+	// the commands with keys in several tablets.
+	Redirected, Supplied, Divided int
+
+	p        *Process
+	plan     *pipeline.Plan
+	conn     pipeline.Connection
+	calls    []pipeline.Call // -1 for a command that the plan has refused
+	sent     []*pipeline.Run
+	open     int           // requests without an end
+	stepped  time.Duration // when the latest requests were sent
+	homeless bool          // a request for the text of a script has failed
+}
+
+// Plan groups commands by the tablets that the machine's node knows now. They concern database 0. SCRIPT LOAD is sent to
+// the home of the script.
+func (m *Machine) Plan(commands [][]string) *Pipeline {
+	q := &Pipeline{p: m.proc}
+	q.plan = pipeline.New(q)
+	slots := q.Slots()
+	q.plan.Begin(slots, &q.conn)
+	for _, args := range commands {
+		line := strings.Join(args, " ")
+		m.w.note('P', m.index, len(args), []byte(line))
+		cmd := Command(args...)
+		cmd.Database = 0
+		if args[0] == "SCRIPT" {
+			text := cmd.Args[len(args)-1]
+			q.calls = append(q.calls, q.plan.AddTo(pipeline.Home(slots, script.DigestOf(text)), pipeline.LoadScript(text), len(line), pipeline.Options{}))
+			continue
+		}
+		call, ok := q.plan.Add(&cmd, len(line), pipeline.Options{})
+		if !ok {
+			call = -1
+		} else if q.plan.Divided(call) {
+			q.Divided++
+		}
+		q.calls = append(q.calls, call)
+	}
+	return q
+}
+
+// Send begins to execute the commands.
+func (q *Pipeline) Send() {
+	q.stepped = q.p.w.now
+	q.p.post(q.step)
+}
+
+// Over reports whether the pipeline has its replies, or its process has ended.
+func (q *Pipeline) Over() bool { return q.Replies != nil || q.p.m.proc != q.p }
+
+// step passes the ended requests to the plan, and sends the next ones.
+func (q *Pipeline) step() {
+	for _, r := range q.sent {
+		q.plan.Ended(r)
+	}
+	q.sent, q.stepped = append(q.sent[:0], q.plan.Next()...), q.p.w.now
+	if len(q.sent) == 0 {
+		q.end()
+		return
+	}
+	q.open = len(q.sent)
+	var submit []*request.Request
+	for _, r := range q.sent {
+		if r.Supplies() {
+			q.Supplied++
+		}
+		if !r.Writes() {
+			if req := r.Offer(); q.p.core.TryRead(q.Now(), req) {
+				q.Ended(req)
+				continue
+			}
+		}
+		submit = append(submit, r.Request())
+	}
+	q.p.core.Submit(submit)
+}
+
+func (q *Pipeline) end() {
+	w := q.p.w
+	for _, call := range q.calls {
+		reply := resp.AppendError(nil, pipeline.CrossSlot)
+		if call >= 0 {
+			reply = q.plan.AppendReply(nil, call)
+		}
+		w.note('A', q.p.m.index, len(q.Replies), reply)
+		q.Replies = append(q.Replies, string(reply))
+	}
+}
+
+// Ended implements request.Owner.
+func (q *Pipeline) Ended(r *request.Request) {
+	switch {
+	case r.Failure == nil:
+	case r.Failure.Outcome == request.Moved:
+		q.Redirected++
+	case r.Layout == request.AnyLayout:
+		q.homeless = true
+	}
+	if q.open--; q.open == 0 {
+		q.p.w.after(0, func() { q.p.post(q.step) }) // not during a turn
+	}
+}
+
+// Slots implements pipeline.Host.
+func (q *Pipeline) Slots() *slot.Map { return q.p.core.Slots() }
+
+// Now implements pipeline.Host.
+func (q *Pipeline) Now() time.Duration { return q.p.m.now().Mono }
+
+// More implements pipeline.Host: the client sends nothing before it has all replies.
+func (q *Pipeline) More() bool { return false }
+
+// Following implements pipeline.Host.
+func (q *Pipeline) Following() iter.Seq[request.Command] {
+	return slices.Values([]request.Command(nil))
+}
+
+// Hold implements pipeline.Host: there is memory for all replies.
+func (q *Pipeline) Hold(r *request.Request) int { return len(r.Replies) }
+
+// Effect implements pipeline.Host: the scripts of the clients have none.
+func (q *Pipeline) Effect(words [][]byte) { q.p.w.violate("a script has the effect %q", words) }
+
+// CountUse implements pipeline.Host.
+func (q *Pipeline) CountUse(d script.Digest) int { return q.p.scripts.Count(d) }
