@@ -132,17 +132,24 @@ func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
 }
 
 // EachTablet sends the same command to each of the tablets in next, InFlight at a time. It calls fn with each group of ended
-// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile.
+// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile. After a
+// timeout, all further groups together get only pipeline.Grace, so that the client does not repeat the command.
 func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
 	tablets = len(next)
+	var deadline time.Duration
 	for len(next) > 0 {
 		var reqs, ended []*request.Request
 		for _, t := range next[:min(InFlight, len(next))] {
-			reqs = append(reqs, About(t, write, cmd))
+			r := About(t, write, cmd)
+			r.Deadline = deadline
+			reqs = append(reqs, r)
 		}
 		next = next[len(reqs):]
 		f.Ask(reqs)
 		for _, r := range reqs {
+			if deadline == 0 && r.Failure != nil && r.Deadline > 0 && f.node.Now() >= r.Deadline {
+				deadline = f.node.Now() + pipeline.Grace
+			}
 			if now := f.Divided(r); now != nil {
 				next = append(next, now...)
 				tablets += len(now) - 1

@@ -155,3 +155,17 @@ func TestFailureBeforeFurtherInput(t *testing.T) {
 		})
 	}
 }
+
+// FUNCTION LOAD asks for no retry when its library stands in one tablet: the retry would find that it exists.
+func TestHalfCopiedLibraryIsUncertain(t *testing.T) {
+	node := newFakeNode(t, 2)
+	node.remote = func(uint32) bool { return true }
+	node.fail = func(r *request.Request) *request.Failure {
+		if r.Commands[0].Spec.Name == "_function" {
+			return nil
+		}
+		return &request.Failure{Outcome: request.NotLeader, Message: "no leader"}
+	}
+	newTestServer(t, Config{}, node).dial().wantPrefix("(error) UNCERTAIN the libraries have been changed",
+		"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 1 end)")
+}

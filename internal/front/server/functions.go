@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // functionRead executes a subcommand of FUNCTION that changes nothing.
@@ -22,6 +23,9 @@ func (c *session) functionWrite(args [][]byte, out []byte) []byte {
 		return out
 	}
 	problem := c.copyLibraries()
+	if pipeline.Repeatable([]byte("-" + problem)) { // the change stands in one tablet
+		problem = request.Unknown.Word() + " the libraries have been changed, but not copied to all tablets: " + problem
+	}
 	if problem != "" {
 		return resp.AppendError(out[:before], problem)
 	}

@@ -22,9 +22,9 @@ import (
 //     if its first reply is TRYAGAIN or CLUSTERDOWN. Such a failure answers UNCERTAIN instead, which no client repeats.
 
 const (
-	// grace is the timeout for the other tablets after a request has timed out. With the default of 4 s, both together
+	// Grace is the timeout for the other tablets after a request has timed out. With the default of 4 s, both together
 	// end before the 5 s of go-redis.
-	grace = 700 * time.Millisecond
+	Grace = 700 * time.Millisecond
 	// aftermath is how long the timeout stays that short. After this time, a pipeline with a failure also ends when the
 	// session has merely caught up with its client: the input of a connection that many callers share may never pause.
 	aftermath = time.Second
@@ -37,8 +37,8 @@ type Connection struct {
 
 	deadline time.Duration // of the next requests; 0 lets the node set it
 	step     step
-	hurry    time.Duration // until then, requests have only the grace
-	spent    bool          // there was no progress since the latest grace began
+	hurry    time.Duration // until then, requests have only the Grace
+	spent    bool          // there was no progress since the latest Grace began
 
 	failed     bool
 	failedAt   time.Duration
@@ -142,12 +142,12 @@ func (c *Connection) endStep(host Host) {
 	switch {
 	case s.timedOut && !c.spent:
 		now := host.Now()
-		c.deadline, c.hurry, c.spent = now+grace, now+aftermath, true
+		c.deadline, c.hurry, c.spent = now+Grace, now+aftermath, true
 	case s.progress && !s.moved:
 		c.deadline = 0
 		if c.hurry > 0 {
 			if now := host.Now(); now < c.hurry {
-				c.deadline = now + grace
+				c.deadline = now + Grace
 			}
 		}
 	case c.deadline == 0:

@@ -46,8 +46,8 @@ func TestWavesShareOneTimeout(t *testing.T) {
 	for _, position := range []int{0, 2, 3, 4} { // a plan for each tablet that is down
 		c.run("GET " + c.key("d", position))
 	}
-	if c.now != timeout+grace {
-		t.Errorf("four plans without a reply take %v, want %v", c.now, timeout+grace)
+	if c.now != timeout+Grace {
+		t.Errorf("four plans without a reply take %v, want %v", c.now, timeout+Grace)
 	}
 }
 
