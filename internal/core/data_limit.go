@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/membership"
@@ -24,7 +25,8 @@ type dataLimit struct {
 	registry *registry.Registry // its parameters are in force
 	bytes    int64              // 0 means no limit
 	evicts   bool
-	soonest  bool // only keys with an expiry are evicted, in the order of their expiry
+	full     atomic.Bool // see OutOfMemory
+	soonest  bool        // only keys with an expiry are evicted, in the order of their expiry
 
 	own      membership.DataSize // in the tablets led here
 	reported int64               // own.Bytes in the last status
@@ -70,6 +72,7 @@ func (c *Core) adoptLimit(r *registry.Registry) {
 		l.moved = membership.DataSize{}
 	}
 	c.evictAll()
+	c.noteFull()
 }
 
 // measure updates the size of a tablet after it may have changed.
@@ -95,9 +98,23 @@ func (c *Core) measure(p *tabletState) {
 	}
 	freed := p.group.Freed() - d.seen
 	d.size, d.seen, d.freed, l.freed = size, p.group.Freed(), d.freed+freed, l.freed+freed
-	if change := l.own.Bytes - l.reported; max(change, -change) > l.step {
+	if change := l.own.Bytes - l.reported; c.noteFull() || max(change, -change) > l.step {
 		c.members.StatusSoon()
 	}
+}
+
+// OutOfMemory reports whether writes that need space are refused because of maxmemory, as far as this node knows. Any goroutine
+// may call it.
+func (c *Core) OutOfMemory() bool { return c.limit.full.Load() }
+
+// noteFull updates the result of OutOfMemory, and reports whether it has changed.
+func (c *Core) noteFull() (changed bool) {
+	l, full := &c.limit, false
+	if l.bytes > 0 {
+		all := c.stored()
+		full = all.Bytes > l.bytes && (!l.evicts || l.soonest && all.Expiring == 0)
+	}
+	return full != l.full.Load() && l.full.CompareAndSwap(!full, full)
 }
 
 // unreported is the part of the limit by which the data of all nodes together may change without another status.

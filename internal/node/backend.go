@@ -45,6 +45,9 @@ func (b *backend) TryRead(at time.Duration, r *request.Request) bool {
 	return b.node.worker.core.TryRead(at, r)
 }
 
+// OutOfMemory implements server.Backend.
+func (b *backend) OutOfMemory() bool { return b.node.worker.core.OutOfMemory() }
+
 // Slots implements server.Backend.
 func (b *backend) Slots() *slot.Map { return b.node.worker.core.Slots() }
 

@@ -37,6 +37,8 @@ type Backend interface {
 	TryRead(at time.Duration, r *request.Request) bool
 	// Slots returns the current tablets of the cluster and their slots. It only loads a pointer.
 	Slots() *slot.Map
+	// OutOfMemory reports whether the data exceeds maxmemory, and no keys are evicted. It only loads a flag.
+	OutOfMemory() bool
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
 	// SessionToken returns a token for the state that this node's clients may have seen. AdoptSession makes the reads of this node at

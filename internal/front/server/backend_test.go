@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ type fakeNode struct {
 	stored func(at, out []byte) []byte // answers how many replicas have a tablet on disk
 	onRead func(*request.Request)      // is called for each read
 	slots  *slot.Map
+	full   atomic.Bool // the data exceeds maxmemory
 	// policies are those of keyspaces.
 	policies policy.Policies
 	// parameters are those of CONFIG SET, and configure passes them to the server.
@@ -90,6 +92,8 @@ func (n *fakeNode) Policies() policy.Policies {
 	defer n.mu.Unlock()
 	return n.policies
 }
+
+func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
 
 func (n *fakeNode) Replicas() int { return 3 }
 

@@ -94,13 +94,6 @@ var barriers = map[string]bool{"info": true, "wait": true, "hello": true, "reset
 // immediate are the commands that MULTI does not queue.
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
 
-// notInTransaction are the commands that are not allowed after MULTI, and so are SUBSCRIBE and its relatives. Their replies, and
-// those to CLIENT REPLY and MONITOR, are no elements of an array. The commands of operators may take hours.
-var notInTransaction = map[string]bool{
-	"client|reply": true, "monitor": true, "quord.leave": true, "quord.remove": true, "quord.replace": true,
-	"quord.recover": true, "quord.setting": true, "quord.token": true,
-}
-
 // newTable returns an entry for every command, and one more for unknown commands.
 func newTable() (map[*command.Spec]*entry, *entry, error) {
 	table := map[*command.Spec]*entry{}
@@ -111,7 +104,8 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
-		e.immediate, e.unqueueable = immediate[e.name], notInTransaction[e.name] || e.confirms || spec.Flags&command.NoMulti != 0
+		noElement := e.confirms || e.name == "client|reply" || e.name == "monitor" // the reply is no element of an array
+		e.immediate, e.unqueueable = immediate[e.name], noElement || spec.Flags&command.NoMulti != 0
 		e.forSubscribers = e.confirms || e.name == "ping" || e.name == "quit" || e.name == "reset"
 		if spec.Where != command.Tablet && len(spec.Subcommands) == 0 {
 			e.handle = handlers[e.name]

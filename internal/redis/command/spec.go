@@ -264,7 +264,7 @@ const (
 	NoMandatoryKeys
 	// NoAsyncLoading: not while a node loads data in the background, which it never does here.
 	NoAsyncLoading
-	// NoMulti: not after MULTI.
+	// NoMulti: not after MULTI, for example because it may take hours.
 	NoMulti
 	// WaitsForData: "blocking" in Redis; see Spec.Blocking.
 	WaitsForData

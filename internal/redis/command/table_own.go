@@ -58,28 +58,28 @@ var ownCommands = []Spec{
 	{
 		Name: "quord.leave", Summary: "Makes this node hand everything over and stop.",
 		Since: "0.1.0", Complexity: "O(N) where N is the amount of data that the node holds.",
-		Arity: -1, Flags: operator, Where: Cluster, Arguments: []Argument{dryRunArg},
+		Arity: -1, Flags: operator | NoMulti, Where: Cluster, Arguments: []Argument{dryRunArg},
 	},
 	{
 		Name: "quord.remove", Summary: "Declares that a dead node is gone for good.",
 		Since: "0.1.0", Complexity: "O(N) where N is the amount of data that the node held.",
-		Arity: -2, Flags: operator, Where: Cluster, Arguments: []Argument{nodeArg, dryRunArg, forceArg},
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster, Arguments: []Argument{nodeArg, dryRunArg, forceArg},
 	},
 	{
 		Name: "quord.replace", Summary: "Gives the place of a dead node to this one.",
 		Since: "0.1.0", Complexity: "O(N) where N is the amount of data that the node held.",
-		Arity: -2, Flags: operator, Where: Cluster, Arguments: []Argument{nodeArg, dryRunArg, forceArg},
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster, Arguments: []Argument{nodeArg, dryRunArg, forceArg},
 	},
 	{
 		Name: "quord.setting", Summary: "Changes a setting of the running cluster.",
 		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets.",
-		Arity: -3, Flags: operator, Where: Cluster,
+		Arity: -3, Flags: operator | NoMulti, Where: Cluster,
 		Arguments: []Argument{{Name: "name", Type: "string"}, {Name: "value", Type: "string"}, dryRunArg},
 	},
 	{
 		Name: "quord.token", Summary: "Lists the tokens with which new nodes join, adds one or revokes one.",
 		Since: "0.1.0", Complexity: constant,
-		Arity: -2, Flags: operator, Where: Cluster,
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster,
 		Arguments: []Argument{
 			{Name: "operation", Type: "oneof", Arguments: []Argument{word("LIST"), word("ADD"), word("REVOKE")}},
 			{Name: "argument", Type: "string", Optional: true, Multiple: true},
@@ -88,7 +88,7 @@ var ownCommands = []Spec{
 	{
 		Name: "quord.keyspace", Summary: "Lists the keyspaces with policies of their own, sets policies of one, or ends them.",
 		Since: "0.1.0", Complexity: "O(1); to keep keys together or apart, O(N) where N is the number of keys.",
-		Arity: -2, Flags: operator, Where: Cluster,
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster,
 		Arguments: []Argument{
 			{Name: "operation", Type: "oneof", Arguments: []Argument{word("LIST"), word("SET"), word("DELETE")}},
 			{Name: "argument", Type: "string", Optional: true, Multiple: true},
@@ -97,12 +97,12 @@ var ownCommands = []Spec{
 	{
 		Name: "quord.split", Summary: "Splits a tablet in two.",
 		Since: "0.1.0", Complexity: "O(N) where N is the number of keys in the tablet.",
-		Arity: -2, Flags: operator, Where: Cluster, Arguments: []Argument{{Name: "tablet", Type: "integer"}, dryRunArg},
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster, Arguments: []Argument{{Name: "tablet", Type: "integer"}, dryRunArg},
 	},
 	{
 		Name: "quord.recover", Summary: "Makes this node's replica the only one of a tablet that lost its majority.",
 		Since: "0.1.0", Complexity: "O(N) where N is the length of the log that is not applied yet.",
-		Arity: -2, Flags: operator, Where: Cluster, Arguments: []Argument{{Name: "tablet", Type: "integer"}, dryRunArg},
+		Arity: -2, Flags: operator | NoMulti, Where: Cluster, Arguments: []Argument{{Name: "tablet", Type: "integer"}, dryRunArg},
 	},
 }
 
