@@ -59,7 +59,7 @@ func (c *session) planExec(b *batch, k *call) {
 		return
 	}
 	cmd := c.command(p.content.Encode(p.write)...)
-	k, ok := c.pass(b, k, cmd.Spec)
+	k, ok := c.pass(b, k, cmd.Spec, cmd.Args)
 	if !ok {
 		return
 	}

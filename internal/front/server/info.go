@@ -86,7 +86,7 @@ func (p *infoText) writeServer() {
 		"os", runtime.GOOS+" "+runtime.GOARCH, "arch_bits", 64, "go_version", runtime.Version(),
 		"process_id", os.Getpid(), "run_id", p.srv.runID, "tcp_port", p.port,
 		"server_time_usec", now.UnixMicro(), "uptime_in_seconds", int64(up.Seconds()),
-		"uptime_in_days", int64(up.Hours()/24), "hz", 0, "executable", "quord", "config_file", "",
+		"uptime_in_days", int64(up.Hours()/24), "hz", 0, "executable", "quord", "config_file", "", "availability_zone", id.Zone,
 	)
 }
 
@@ -98,6 +98,7 @@ func (p *infoText) writeClients() {
 		"watching_clients", p.srv.watching.Load(),
 		"tracking_clients", p.srv.readers.clients.Load(), "pubsub_clients", p.srv.subscribers.Load(), "client_input_bytes", m.InputBytes, "max_client_input_bytes", m.MaxInputBytes,
 		"client_reply_bytes", m.ReplyBytes, "max_client_reply_bytes", m.MaxReplyBytes, "clients_waiting_for_memory", m.Waiting)
+	p.writePause()
 }
 
 // writeMemory shows the live objects of Go's heap as used_memory; the store's block cache may lie outside of it.

@@ -1,14 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
 )
 
 // pauseParameter is the name of the pause in the registry. Its value is "UNTIL LENGTH MODE": the end in milliseconds since
@@ -56,25 +61,80 @@ func (s *Server) setPause(value string) {
 }
 
 // holds reports whether a command has to wait. Commands of operators never wait, because one of them ends the pause.
-func (p *pause) holds(spec *command.Spec) bool {
-	return spec.Flags&command.Admin == 0 && (p.all || spec.IsWrite() || spec.Name == "publish" || spec.Name == "spublish")
+func (s *Server) holds(p *pause, spec *command.Spec, args [][]byte) bool {
+	return p != nil && spec.Flags&command.Admin == 0 && p.until.After(s.cfg.Now()) && (p.all || s.mayWrite(spec, args))
+}
+
+// mayWrite reports whether a command may change data or publish a message. For a script it may have to ask a tablet.
+func (s *Server) mayWrite(spec *command.Spec, args [][]byte) (writes bool) {
+	switch {
+	case !spec.IsWrite():
+		return spec.Name == "publish" || spec.Name == "spublish"
+	case spec.Flags&command.Nested != 0:
+		spec.EachNested(args, func(inner *command.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
+		return writes
+	case spec.Name == "eval":
+		return !declaresNoWrites(args[1])
+	case spec.Name == "evalsha":
+		text, _ := s.scriptText(args[1])
+		return !declaresNoWrites(text)
+	case spec.Name == "fcall":
+		return !s.functionDeclaresNoWrites(args[1])
+	}
+	return true
+}
+
+func declaresNoWrites(text []byte) bool {
+	if !bytes.HasPrefix(text, []byte("#!")) {
+		return false
+	}
+	p, err := script.Compile(text)
+	return err == nil && p.Flags&script.NoWrites != 0
+}
+
+// functionDeclaresNoWrites returns false also if the function is unknown, or if its tablet does not answer.
+func (s *Server) functionDeclaresNoWrites(name []byte) bool {
+	reply, _ := fanout.Answer(s.askSlot(0, request.NewCommand([]byte("_functionread"), []byte("list"))))
+	libraries, _, _ := resp.Parse(reply)
+	for _, library := range libraries.Elems {
+		functions, _ := library.Lookup("functions")
+		for _, f := range functions.Elems {
+			if its, _ := f.Lookup("name"); bytes.EqualFold(its.Text, name) {
+				flags, _ := f.Lookup("flags")
+				return slices.ContainsFunc(flags.Elems, func(flag resp.Value) bool { return string(flag.Text) == "no-writes" })
+			}
+		}
+	}
+	return false
+}
+
+// writePause writes the lines of INFO about the pause.
+func (p *infoText) writePause() {
+	reason, actions, left := "none", "none", time.Duration(0)
+	if now, pause := p.srv.cfg.Now(), p.srv.pause.Load(); pause != nil && pause.until.After(now) {
+		reason, actions, left = "client_pause", "write", pause.until.Sub(now)
+		if pause.all {
+			actions = "all"
+		}
+	}
+	p.lines("paused_reason", reason, "paused_actions", actions, "paused_timeout_milliseconds", left.Milliseconds())
 }
 
 // pauseCheck is how often a paused session checks whether its client is still there.
 const pauseCheck = time.Second
 
 // waitForPause waits until no pause holds the command. It returns false if the client or the server has gone.
-func (c *session) waitForPause(spec *command.Spec) bool {
+func (c *session) waitForPause(spec *command.Spec, args [][]byte) bool {
+	c.blocked.Store(&blocked{}) // without a channel, because CLIENT UNBLOCK does not end a pause
+	c.srv.blocked.Add(1)
+	defer c.srv.blocked.Add(-1)
+	defer c.blocked.Store(nil)
 	for {
 		p := c.srv.pause.Load()
-		if p == nil || !p.holds(spec) {
+		if !c.srv.holds(p, spec, args) {
 			return true
 		}
-		left := p.until.Sub(c.srv.cfg.Now())
-		if left <= 0 {
-			return true
-		}
-		timer := time.NewTimer(min(left, pauseCheck))
+		timer := time.NewTimer(min(p.until.Sub(c.srv.cfg.Now()), pauseCheck))
 		select {
 		case <-timer.C:
 		case <-p.over:

@@ -90,7 +90,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 			return
 		}
 	}
-	k, ok := c.pass(b, k, spec)
+	k, ok := c.pass(b, k, spec, cmd.Args)
 	if !ok {
 		return
 	}
@@ -142,13 +142,12 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 
 // pass waits if CLIENT PAUSE holds the last command of the batch. It returns the command's call, and false if the client or the
 // server has gone.
-func (c *session) pass(b *batch, k *call, spec *command.Spec) (*call, bool) {
-	pause := c.srv.pause.Load()
-	if pause == nil || !pause.holds(spec) {
+func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*call, bool) {
+	if pause := c.srv.pause.Load(); pause == nil || !c.srv.holds(pause, spec, args) {
 		return k, true
 	}
 	k = c.finishEarlier(b)
-	if c.waitForPause(spec) {
+	if c.waitForPause(spec, args) {
 		c.pipeline.Waited()
 		return k, true
 	}

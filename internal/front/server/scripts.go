@@ -75,6 +75,17 @@ func (c *session) scriptLoad(args [][]byte, out []byte) []byte {
 	return append(out, reply...)
 }
 
+// scriptText returns the text of the script with a SHA1, or nil. problem is the text of an error.
+func (s *Server) scriptText(name []byte) (text []byte, problem string) {
+	d, ok := script.ParseDigest(name)
+	if !ok {
+		return nil, ""
+	}
+	reply, problem := fanout.Answer(s.askHome(d, request.NewCommand([]byte("_script"), []byte(d.String()))))
+	text, _, _ = resp.BulkAt(reply) // nil for a null
+	return text, problem
+}
+
 // scriptExists implements SCRIPT EXISTS.
 func (c *session) scriptExists(args [][]byte, out []byte) []byte {
 	known, problem := c.srv.knownScripts(args[2:])
