@@ -28,6 +28,20 @@ func checkNoLoop(t *testing.T, nodes []*Redis) {
 				send(t, own, "MULTI")
 				send(t, own, "APPEND", mine, "x")
 				send(t, own, "EXEC")
+				send(t, own, "GET", mine)
+				send(t, own, "MULTI") // with a command of the session
+				send(t, own, "PING")
+				send(t, own, "DEL", mine)
+				send(t, own, "EXEC")
+				send(t, own, "RPUSH", mine, "x")
+				send(t, own, "LLEN", mine)
+				send(t, own, "BLPOP", mine, "1")
+				if round == 1 {
+					for range 100 { // each write is a request of its own
+						send(t, own, "INCR", mine)
+						send(t, own, "GET", mine)
+					}
+				}
 				send(t, own, "SET", both, "1")
 				send(t, own, "GET", both)
 				send(t, own, "PING", "written")

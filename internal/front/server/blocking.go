@@ -92,6 +92,11 @@ const soon = 2 * time.Millisecond
 // inOneTablet executes a command on the tablet of its keys, and returns the reply or the text of an error. yields is that of the
 // request.Request.
 func (c *session) inOneTablet(cmd request.Command, yields bool) (reply []byte, problem string) {
+	named := c.caching != nil && c.caching.noLoop && cmd.Spec.IsWrite()
+	if named { // the message about the write may arrive before its origin is known
+		c.srv.readers.hold(c.caching)
+		defer c.releaseHeld()
+	}
 	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request {
 		tablet, ok := pipeline.TabletOf(slots, cmd)
 		if !ok {
@@ -99,10 +104,14 @@ func (c *session) inOneTablet(cmd request.Command, yields bool) (reply []byte, p
 		}
 		r := fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
 		r.Yields, r.Copies = yields, c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
+		r.Named = named
 		return r
 	})
 	if r == nil {
 		return nil, errCrossSlot
+	}
+	if named {
+		c.srv.readers.noteOwn(c.caching, r.Origin)
 	}
 	return fanout.Answer(r)
 }

@@ -19,8 +19,8 @@ import (
 const (
 	// maxHeld is the number of messages that wait for the replies of a batch. Beyond it, the client is told to forget all keys.
 	maxHeld = 1024
-	// maxOwn is the number of its own writes that a client with NOLOOP is not told of, if the messages come late.
-	maxOwn = 64
+	// maxOwn is the number of its latest writes that a client with NOLOOP is certainly not told of, if the messages come late.
+	maxOwn = 1024
 	// maxOrigins bounds readers.numbers. Beyond it, the next message of each origin makes clients forget all keys.
 	maxOrigins = 4096
 )
@@ -64,9 +64,21 @@ type caching struct {
 	holds bool                  // guarded by readers.mu: messages wait for the replies of the batch
 	held  [][]pubsub.ChangedKey // guarded by readers.mu: their keys; nil stands for all keys
 
-	// own holds the latest writes of a session with NOLOOP, and ownNext the place of the next one; both are guarded by readers.mu.
-	own     [maxOwn]uint64
-	ownNext int
+	own ownWrites // guarded by readers.mu: of a session with NOLOOP
+}
+
+// ownWrites holds the origins of the latest writes of a client: at least maxOwn, and at most twice as many.
+type ownWrites struct{ latest, earlier map[uint64]bool }
+
+func (w *ownWrites) add(origin uint64) {
+	if w.latest == nil || len(w.latest) >= maxOwn {
+		w.latest, w.earlier = map[uint64]bool{}, w.latest
+	}
+	w.latest[origin] = true
+}
+
+func (w *ownWrites) has(origin uint64) bool {
+	return origin != 0 && (w.latest[origin] || w.earlier[origin])
 }
 
 // totals returns the number of keys that clients may have in their caches, of their readers, and of prefixes in the mode BCAST.
@@ -152,8 +164,14 @@ func (t *caching) covers(key []byte) bool {
 func (r *readers) noteOwn(t *caching, origin uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.own[t.ownNext%maxOwn] = origin
-	t.ownNext++
+	t.own.add(origin)
+}
+
+// hold makes the messages to a client wait until releaseHeld.
+func (r *readers) hold(t *caching) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.holds = true
 }
 
 // tellChanged tells a client to forget keys, or all of them if keys is nil. readers.mu is held.
@@ -168,7 +186,7 @@ func (t *caching) tellChanged(keys []pubsub.ChangedKey) {
 	}
 	if t.noLoop && keys != nil {
 		keys = slices.DeleteFunc(keys, func(k pubsub.ChangedKey) bool {
-			own := k.Origin != 0 && slices.Contains(t.own[:], k.Origin)
+			own := t.own.has(k.Origin)
 			if own && !t.broadcast {
 				c.srv.readers.add(k.Name, t) // the client may have read the key since its write
 			}

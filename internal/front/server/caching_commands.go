@@ -79,7 +79,7 @@ func (c *session) clientTracking(args [][]byte, out []byte) []byte {
 		wanted.number = c.caching.number
 		r.caches[wanted.number] = &wanted
 		wanted.holds, wanted.held = c.caching.holds, c.caching.held
-		wanted.own, wanted.ownNext = c.caching.own, c.caching.ownNext
+		wanted.own = c.caching.own
 	}
 	wanted.prefixes = prefixes
 	c.caching = &wanted

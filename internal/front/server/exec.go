@@ -71,7 +71,9 @@ func (c *session) planExec(b *batch, k *call) {
 		k.kind, k.planned = plannedCall, b.plan.AddTo(p.tablet, cmd, t.size, o)
 		return
 	}
+	noLoop := b.caching
 	k = c.finishEarlier(b)
+	b.caching = noLoop
 	if slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.entry.publishes }) && b.refuses(k, slot.Range{}, true) {
 		return
 	}
