@@ -62,6 +62,17 @@ func (c *session) clientFlag(args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
+// clientCapa implements CLIENT CAPA. It ignores unknown capabilities, as Valkey does. REDIRECT has no effect, because every node
+// accepts writes.
+func (c *session) clientCapa(args [][]byte, out []byte) []byte {
+	if slices.ContainsFunc(args[2:], func(a []byte) bool { return is(a, "redirect") }) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.capabilities = "r"
+	}
+	return resp.AppendOK(out)
+}
+
 func (c *session) clientReply(args [][]byte, out []byte) []byte {
 	switch {
 	case is(args[2], "on"):
@@ -86,7 +97,7 @@ func (c *session) clientInfo(_ [][]byte, out []byte) []byte {
 // describe returns the session's line in CLIENT LIST. Any goroutine may call it.
 func (c *session) describe(now time.Time) string {
 	c.mu.Lock()
-	name, libName, libVer := c.name, c.libName, c.libVer
+	name, libName, libVer, capabilities := c.name, c.libName, c.libVer, c.capabilities
 	c.mu.Unlock()
 	last := "NULL"
 	if e := c.last.Load(); e != nil {
@@ -116,55 +127,21 @@ func (c *session) describe(now time.Time) string {
 	idle := now.Sub(time.Unix(0, c.active.Load()))
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=%d omem=%d tot-mem=0 events=r cmd=%s user=default "+
-		"redir=%d resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d",
+		"redir=%d resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d capa=%s",
 		c.id, c.addr, c.laddr, name, int64(max(0, now.Sub(c.since)).Seconds()), int64(max(0, idle).Seconds()), cmp.Or(flags, "N"), c.database.Load(),
 		counts[pubsub.Channel].Load(), counts[pubsub.Pattern].Load(), counts[pubsub.Shard].Load(), queued, waiting, bytes, last,
-		redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load())
+		redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load(), capabilities)
 }
 
-// clientTypes are the client types of Redis, and whether a session is of this type. Quord has no replicas as clients.
-var clientTypes = map[string]func(*session) bool{
-	"normal":  func(c *session) bool { return !c.isSubscriber() },
-	"pubsub":  (*session).isSubscriber,
-	"master":  func(*session) bool { return false },
-	"replica": func(*session) bool { return false },
-	"slave":   func(*session) bool { return false },
-}
-
-func clientType(b []byte) func(*session) bool { return clientTypes[strings.ToLower(string(b))] }
-
+// clientList implements CLIENT LIST, with filters that must all match.
 func (c *session) clientList(args [][]byte, out []byte) []byte {
-	list := c.srv.all()
-	switch {
-	case len(args) == 2:
-	case len(args) == 4 && is(args[2], "type"):
-		ofType := clientType(args[3])
-		if ofType == nil {
-			return resp.AppendError(out, fmt.Sprintf("ERR Unknown client type '%.128s'", args[3]))
-		}
-		list = slices.DeleteFunc(list, func(o *session) bool { return !ofType(o) })
-	case len(args) > 3 && is(args[2], "id"):
-		wanted := map[int64]bool{}
-		for _, a := range args[3:] {
-			id, isInt := resp.ParseInt(a)
-			if !isInt || id < 1 {
-				return resp.AppendError(out, "ERR Invalid client ID")
-			}
-			wanted[id] = true
-		}
-		var some []*session
-		for _, o := range list {
-			if wanted[o.id] {
-				some = append(some, o)
-			}
-		}
-		list = some
-	default:
-		return resp.AppendError(out, errSyntax)
+	f := clientFilter{asking: c, badID: "ERR Invalid client ID"}
+	if problem := f.parse(args[2:]); problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	var text strings.Builder
 	now := c.srv.cfg.Now()
-	for _, o := range list {
+	for _, o := range f.find(now) {
 		text.WriteString(o.describe(now))
 		text.WriteByte('\n')
 	}
@@ -182,19 +159,15 @@ func (c *session) clientKill(args [][]byte, out []byte) []byte {
 		}
 		return resp.AppendError(out, "ERR No such client")
 	}
-	f := killFilter{skipMe: true}
+	f := clientFilter{asking: c, skipMe: true, badID: "ERR client-id should be greater than 0"}
 	if problem := f.parse(args[2:]); problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	now := c.srv.cfg.Now()
-	var n int64
-	for _, o := range c.srv.all() {
-		if f.meets(o, now) && (o != c || !f.skipMe) {
-			c.end(o)
-			n++
-		}
+	found := f.find(c.srv.cfg.Now())
+	for _, o := range found {
+		c.end(o)
 	}
-	return resp.AppendInt(out, n)
+	return resp.AppendInt(out, int64(len(found)))
 }
 
 // end closes another session immediately, and the current one after its reply.
@@ -204,67 +177,4 @@ func (c *session) end(o *session) {
 		return
 	}
 	o.kill()
-}
-
-// killFilter selects the sessions that CLIENT KILL closes. Empty fields match every session.
-type killFilter struct {
-	id          int64
-	addr, laddr string
-	minAge      time.Duration
-	types       []func(*session) bool
-	skipMe      bool
-}
-
-func (f *killFilter) parse(words [][]byte) string {
-	if len(words)%2 != 0 {
-		return errSyntax
-	}
-	for ; len(words) > 0; words = words[2:] {
-		value := words[1]
-		switch {
-		case is(words[0], "id"):
-			id, isInt := resp.ParseInt(value)
-			if !isInt || id < 1 {
-				return "ERR client-id should be greater than 0"
-			}
-			f.id = id
-		case is(words[0], "addr"):
-			f.addr = string(value)
-		case is(words[0], "laddr"):
-			f.laddr = string(value)
-		case is(words[0], "maxage"):
-			age, isInt := resp.ParseInt(value)
-			if !isInt || age < 1 || age > int64(1<<31) {
-				return "ERR maxage is not an integer or out of range"
-			}
-			f.minAge = time.Duration(age) * time.Second
-		case is(words[0], "type"):
-			ofType := clientType(value)
-			if ofType == nil {
-				return fmt.Sprintf("ERR Unknown client type '%.128s'", value)
-			}
-			f.types = append(f.types, ofType)
-		case is(words[0], "user"):
-			if string(value) != "default" {
-				return fmt.Sprintf("ERR No such user '%.128s'", value)
-			}
-		case is(words[0], "skipme") && is(value, "yes"):
-			f.skipMe = true
-		case is(words[0], "skipme") && is(value, "no"):
-			f.skipMe = false
-		default:
-			return errSyntax
-		}
-	}
-	return ""
-}
-
-func (f *killFilter) meets(o *session, now time.Time) bool {
-	for _, ofType := range f.types {
-		if !ofType(o) {
-			return false
-		}
-	}
-	return (f.id == 0 || f.id == o.id) && (f.addr == "" || f.addr == o.addr) &&
-		(f.laddr == "" || f.laddr == o.laddr) && now.Sub(o.since) >= f.minAge
 }

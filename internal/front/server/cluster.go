@@ -15,6 +15,14 @@ func clusterOnly(describe func(t *topology.Topology, out []byte) []byte) handler
 	}
 }
 
+// clusterReplicas implements CLUSTER REPLICAS and CLUSTER SLAVES.
+func (c *session) clusterReplicas(args [][]byte, out []byte) []byte {
+	if !c.clusterAware {
+		return c.clusterDisabled(out)
+	}
+	return c.srv.topology(topologyAge).AppendReplicas(out, string(args[2]))
+}
+
 func (c *session) clusterDisabled(out []byte) []byte {
 	where := "the address for cluster-aware clients is switched off (--cluster-addr)"
 	if addr := c.srv.backend.Identity().ClusterAddr; addr != "" {

@@ -191,6 +191,10 @@ func TestReplicasAreNamed(t *testing.T) {
 	}
 	c.want(`[["slots" [(integer) 0 (integer) 16383] "nodes" [`+member("a", 1, "master")+" "+member("b", 2, "replica")+" "+member("c", 3, "replica")+"]]]",
 		"CLUSTER", "SHARDS")
+	c.want(`"a"`, "CLUSTER", "MYSHARDID")
+	c.want(`["b h:2@12 slave a 0 0 1 connected" "c h:3@13 myself,slave a 0 0 1 connected"]`, "CLUSTER", "REPLICAS", "a")
+	c.want("(error) ERR The specified node is not a master", "CLUSTER", "SLAVES", "b")
+	c.want("(error) ERR Unknown node x", "CLUSTER", "REPLICAS", "x")
 }
 
 // A replica answers for its master, as in Redis. So a client that still takes it for the master misses no key.

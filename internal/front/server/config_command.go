@@ -19,7 +19,7 @@ func (c *session) configParams() map[string]string {
 		"save": "", "appendonly": "yes", "appendfsync": "always", "databases": strconv.Itoa(record.Databases), "cluster-enabled": "no",
 		"io-threads":         "1",
 		"proto-max-bulk-len": strconv.Itoa(cfg.MaxValue), "maxclients": strconv.Itoa(cfg.MaxClients),
-		"tcp-keepalive": "60", "dir": id.Dir,
+		"tcp-keepalive": "60", "dir": id.Dir, "availability-zone": id.Zone,
 		"client-output-buffer-limit": fmt.Sprintf("normal 0 0 0 slave 0 0 0 pubsub %d 0 0", cfg.MaxPushed),
 		"client-query-buffer-limit":  strconv.Itoa(cfg.limits(true).MaxCommand), "loglevel": "notice",
 		"lfu-log-factor": "10", "lazyfree-lazy-user-flush": "yes",

@@ -75,6 +75,18 @@ func (c *session) scriptLoad(args [][]byte, out []byte) []byte {
 	return append(out, reply...)
 }
 
+// scriptShow implements SCRIPT SHOW.
+func (c *session) scriptShow(args [][]byte, out []byte) []byte {
+	text, problem := c.srv.scriptText(args[2])
+	switch {
+	case problem != "":
+		return resp.AppendError(out, problem)
+	case text == nil:
+		return resp.AppendError(out, "NOSCRIPT No matching script.")
+	}
+	return resp.AppendBulk(out, text)
+}
+
 // scriptText returns the text of the script with a SHA1, or nil. problem is the text of an error.
 func (s *Server) scriptText(name []byte) (text []byte, problem string) {
 	d, ok := script.ParseDigest(name)

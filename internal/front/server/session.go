@@ -90,6 +90,7 @@ type session struct {
 	mu              sync.Mutex
 	name            string      // guarded by mu
 	libName, libVer string      // guarded by mu
+	capabilities    string      // guarded by mu: the letters for CLIENT CAPA
 	closeDeadline   time.Time   // guarded by mu: deadline for all further writes while draining
 	draining        atomic.Bool // changed under mu: the server is closing
 }

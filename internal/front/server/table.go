@@ -41,7 +41,7 @@ var handlers = map[string]handler{
 	"client|id": (*session).clientID, "client|setname": (*session).clientSetName,
 	"client|getname": (*session).clientGetName, "client|setinfo": (*session).clientSetInfo,
 	"client|info": (*session).clientInfo, "client|list": (*session).clientList, "client|kill": (*session).clientKill,
-	"client|reply": (*session).clientReply, "client|no-evict": (*session).clientFlag,
+	"client|capa": (*session).clientCapa, "client|reply": (*session).clientReply, "client|no-evict": (*session).clientFlag,
 	"client|tracking": (*session).clientTracking, "client|caching": (*session).clientCaching,
 	"client|getredir": (*session).clientGetRedir, "client|trackinginfo": (*session).clientTrackingInfo,
 	"client|no-touch": (*session).clientFlag, "client|pause": (*session).clientPause,
@@ -49,7 +49,7 @@ var handlers = map[string]handler{
 
 	"multi": (*session).multi, "discard": (*session).discard, "watch": (*session).watch, "unwatch": (*session).unwatch,
 
-	"info": (*session).info, "monitor": (*session).monitor, "time": (*session).time, "wait": (*session).wait,
+	"info": (*session).info, "monitor": (*session).monitor, "time": (*session).time, "wait": (*session).wait, "waitaof": (*session).waitAOF,
 	"config|get": (*session).configGet, "config|set": (*session).configSet,
 	"config|rewrite": (*session).configRewrite, "config|resetstat": (*session).configResetStat,
 	"slowlog|get": (*session).slowlogGet, "slowlog|len": (*session).slowlogLen, "slowlog|reset": (*session).slowlogReset,
@@ -59,7 +59,7 @@ var handlers = map[string]handler{
 	"memory|doctor": (*session).memoryDoctor, "memory|malloc-stats": (*session).memoryMallocStats,
 	"memory|stats": (*session).memoryStats, "memory|purge": (*session).memoryPurge,
 	"script|load": (*session).scriptLoad, "script|exists": (*session).scriptExists, "script|flush": (*session).scriptFlush,
-	"script|kill": (*session).scriptKill, "script|debug": (*session).scriptDebug,
+	"script|kill": (*session).scriptKill, "script|debug": (*session).scriptDebug, "script|show": (*session).scriptShow,
 	"function|load": (*session).functionWrite, "function|delete": (*session).functionWrite,
 	"function|flush": (*session).functionWrite, "function|restore": (*session).functionWrite,
 	"function|list": (*session).functionRead, "function|dump": (*session).functionRead, "function|stats": (*session).functionRead,
@@ -67,6 +67,8 @@ var handlers = map[string]handler{
 	"cluster|keyslot": (*session).clusterKeySlot, "cluster|myid": clusterOnly((*topology.Topology).AppendID),
 	"cluster|info": clusterOnly((*topology.Topology).AppendInfo), "cluster|nodes": clusterOnly((*topology.Topology).AppendNodes),
 	"cluster|slots": clusterOnly((*topology.Topology).AppendSlots), "cluster|shards": clusterOnly((*topology.Topology).AppendShards),
+	"cluster|myshardid": clusterOnly((*topology.Topology).AppendShardID),
+	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
 	"quord.session": (*session).quordSession,
 	"asking":        clusterOnly(acceptMode),
@@ -89,7 +91,7 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "wait": true, "hello": true, "reset": true, "monitor": true, "watch": true, "quord.session": true}
+var barriers = map[string]bool{"info": true, "wait": true, "waitaof": true, "hello": true, "reset": true, "monitor": true, "watch": true, "quord.session": true}
 
 // immediate are the commands that MULTI does not queue.
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
@@ -100,7 +102,7 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 	add := func(parent, spec *command.Spec) error {
 		e := &entry{spec: spec, name: spec.FullName()}
 		e.barrier = spec.Where == command.Cluster || barriers[e.name]
-		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || e.name == "watch" || e.name == "wait"
+		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || e.name == "watch" || e.name == "wait" || e.name == "waitaof"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms

@@ -78,8 +78,11 @@ func (c *session) aclGenPass(args [][]byte, out []byte) []byte {
 	return resp.AppendBulk(out, hex.EncodeToString(random[:])[:(bits+bitsPerDigit-1)/bitsPerDigit])
 }
 
-// bgSave implements BGSAVE [SCHEDULE].
+// bgSave implements BGSAVE [SCHEDULE | CANCEL].
 func (c *session) bgSave(args [][]byte, out []byte) []byte {
+	if len(args) == 2 && is(args[1], "cancel") {
+		return resp.AppendError(out, "ERR Background saving is currently not in progress or scheduled")
+	}
 	if len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "schedule") {
 		return resp.AppendError(out, errSyntax)
 	}

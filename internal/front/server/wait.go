@@ -22,12 +22,42 @@ func (c *session) wait(args [][]byte, out []byte) []byte {
 	if !isInt {
 		return resp.AppendError(out, errNotInteger)
 	}
-	ms, isInt := resp.ParseInt(args[2])
+	n, problem := c.awaitReplicas(want, args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendInt(out, n)
+}
+
+// waitAOF implements WAITAOF local replicas timeout. WAIT counts copies on disk already, and no write is acknowledged before it
+// is on disk, so the local count is always 1.
+func (c *session) waitAOF(args [][]byte, out []byte) []byte {
+	local, isInt := resp.ParseInt(args[1])
+	want, alsoInt := resp.ParseInt(args[2])
 	switch {
 	case !isInt:
-		return resp.AppendError(out, "ERR timeout is not an integer or out of range")
+		return resp.AppendError(out, errNotInteger)
+	case local < 0 || local > 1:
+		return resp.AppendError(out, "ERR value is out of range, value must between 0 and 1")
+	case !alsoInt || want < 0:
+		return resp.AppendError(out, "ERR value is out of range, must be positive")
+	}
+	n, problem := c.awaitReplicas(want, args[3])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendInt(resp.AppendInt(resp.AppendArray(out, 2), 1), n)
+}
+
+// awaitReplicas waits until want replicas besides the leader have all writes of the client on disk, and returns their number.
+// problem is the text of an error.
+func (c *session) awaitReplicas(want int64, timeout []byte) (n int64, problem string) {
+	ms, isInt := resp.ParseInt(timeout)
+	switch {
+	case !isInt:
+		return 0, "ERR timeout is not an integer or out of range"
 	case ms < 0:
-		return resp.AppendError(out, "ERR timeout is negative")
+		return 0, "ERR timeout is negative"
 	}
 	var until time.Time
 	if ms > 0 {
@@ -37,27 +67,27 @@ func (c *session) wait(args [][]byte, out []byte) []byte {
 	defer end()
 	positions := map[uint32]int64{}
 	for pause := firstWaitCheck; ; pause = min(2*pause, lastWaitCheck) {
-		n, problem := c.srv.storedBy(positions)
+		n, problem = c.srv.storedBy(positions)
 		switch {
 		case problem != "":
-			return resp.AppendError(out, problem)
+			return 0, problem
 		case n >= want || c.transaction.executing || !until.IsZero() && !c.srv.cfg.Now().Before(until):
-			return resp.AppendInt(out, n)
+			return n, ""
 		}
 		timer := time.NewTimer(pause)
 		select {
 		case <-timer.C:
 		case problem = <-w.unblock:
 			if problem != "" {
-				return resp.AppendError(out, problem)
+				return 0, problem
 			}
-			return resp.AppendInt(out, n)
+			return n, ""
 		case <-c.disconnected:
 		case <-c.srv.stopping.Done():
 		}
 		timer.Stop()
 		if c.abandoned() {
-			return resp.AppendError(out, c.giveUp())
+			return 0, c.giveUp()
 		}
 	}
 }

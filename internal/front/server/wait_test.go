@@ -25,6 +25,11 @@ func TestWaitForReplicas(t *testing.T) {
 		t.Errorf("the leaders were asked for these positions: %v", asked)
 	}
 	c.want("(integer) 2", "WAIT", "3", "5")
+	c.want("[(integer) 1 (integer) 2]", "WAITAOF", "1", "2", "0")
+	c.want("[(integer) 1 (integer) 2]", "WAITAOF", "0", "3", "5")
+	c.wantPrefix("(error) ERR value is out of range", "WAITAOF", "2", "0", "0")
+	c.wantPrefix("(error) ERR value is out of range", "WAITAOF", "0", "-1", "0")
+	c.want("(error) ERR timeout is negative", "WAITAOF", "0", "0", "-1")
 	c.want(`"OK"`, "MULTI")
 	c.want(`"QUEUED"`, "WAIT", "9", "0")
 	c.want("[(integer) 2]", "EXEC")

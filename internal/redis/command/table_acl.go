@@ -36,7 +36,7 @@ var saveCommands = []Spec{
 	{Name: "save", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: constant, Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti},
 	{
 		Name: "bgsave", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: constant, Arity: -1,
-		Flags: Admin | NoScript | NoAsyncLoading, Arguments: []Argument{optional(word("SCHEDULE"))},
+		Flags: Admin | NoScript | NoAsyncLoading, Arguments: []Argument{choice("operation", word("SCHEDULE"), word("CANCEL"))},
 	},
 	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: constant, Arity: 1, Flags: Admin | NoScript | NoAsyncLoading},
 	{

@@ -1,5 +1,9 @@
 package command
 
+import (
+	"github.com/quorddb/quord/internal/base/format"
+)
+
 // scriptFlags are the flags of the commands that execute scripts.
 const scriptFlags = NoScript | Stale | SkipMonitor | NoMandatoryKeys | MovableKeys
 
@@ -49,6 +53,10 @@ var scriptingCommands = []Spec{
 				Arity:      -3, Flags: NoScript, Where: Cluster, Categories: ScriptingCategory,
 				Tips:      []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
 				Arguments: []Argument{{Name: "sha1", Type: "string", Multiple: true}},
+			},
+			{
+				Name: "show", Summary: "Returns the text of a script.", Since: "8.0.0", Complexity: constant, Format: format.Two,
+				Arity: 3, Flags: NoScript | Stale, Where: Cluster, Categories: ScriptingCategory, Arguments: []Argument{digestArg},
 			},
 			{
 				Name: "flush", Summary: "Forgets all scripts.", Since: "2.6.0", Complexity: "O(N) where N is the number of tablets.",

@@ -1,5 +1,12 @@
 package command
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
+
 // Flags of commands that concern a connection, not data.
 const (
 	always    = Loading | Stale
@@ -98,7 +105,7 @@ var clientSubcommands = []*Spec{
 		Name: "list", Summary: "Describes the connections of this node.", Since: "2.4.0",
 		Complexity: "O(N) where N is the number of connections.",
 		Arity:      -2, Flags: operator, Categories: ConnectionCategory, Tips: tipUnordered,
-		Arguments: []Argument{clientTypeArg, optional(after("ID", clientIDsArg))},
+		Arguments: clientFilters(clientTypeArg),
 	},
 	{
 		Name: "kill", Summary: "Closes connections of this node.", Since: "2.4.0",
@@ -106,15 +113,13 @@ var clientSubcommands = []*Spec{
 		Arity:      -3, Flags: operator, Categories: ConnectionCategory,
 		Arguments: []Argument{{Name: "filter", Type: "oneof", Arguments: []Argument{
 			{Name: "old-format", Type: "string"},
-			{Name: "new-format", Type: "oneof", Multiple: true, Arguments: []Argument{
-				optional(after("ID", Argument{Name: "client-id", Type: "integer"})),
-				clientTypeArg,
-				optional(after("USER", Argument{Name: "username", Type: "string"})),
-				optional(after("ADDR", Argument{Name: "addr", Type: "string"})),
-				optional(after("LADDR", Argument{Name: "laddr", Type: "string"})),
-				optional(after("SKIPME", Argument{Name: "skipme", Type: "string"})),
-			}},
+			{Name: "new-format", Type: "oneof", Multiple: true, Arguments: clientFilters(clientTypeArg, word("PRIMARY"), word("SLAVE"))},
 		}}},
+	},
+	{
+		Name: "capa", Summary: "Tells what the client library can do.", Since: "8.0.0", Complexity: constant, Format: format.Two,
+		Arity: -3, Flags: onClient | AllowBusy, Categories: ConnectionCategory,
+		Arguments: []Argument{{Name: "capability", Type: "string", Multiple: true}},
 	},
 	{
 		Name: "reply", Summary: "Switches the replies of this connection on or off.", Since: "3.2.0", Complexity: constant,
@@ -171,6 +176,21 @@ var clientSubcommands = []*Spec{
 		Arity: 3, Flags: onClient, Categories: ConnectionCategory, Arguments: []Argument{onOffArg},
 	},
 	withConnection(helpFor("5.0.0")),
+}
+
+// clientFilters returns the arguments of CLIENT LIST and CLIENT KILL. ofType may have further types.
+func clientFilters(ofType Argument, further ...Argument) []Argument {
+	ofType.Arguments = slices.Concat(ofType.Arguments, further)
+	filters := []Argument{ofType, optional(after("ID", clientIDsArg)), optional(after("DB", Argument{Name: "db", Type: "integer"}))}
+	for _, name := range []string{"user", "addr", "laddr", "ip", "name", "flags", "lib-name", "lib-ver", "capa"} {
+		filters = append(filters, optional(after(strings.ToUpper(name), Argument{Name: name, Type: "string"})))
+	}
+	for _, f := range filters {
+		f.Name, f.Token = "not-"+f.Name, "NOT-"+f.Token
+		filters = append(filters, f)
+	}
+	return append(filters, after("SKIPME", choice("skipme", word("YES"), word("NO"))),
+		optional(after("MAXAGE", Argument{Name: "maxage", Type: "integer"})), optional(after("IDLE", Argument{Name: "idle", Type: "integer"})))
 }
 
 func withConnection(s *Spec) *Spec {
@@ -299,6 +319,15 @@ var replicationCommands = []Spec{
 			{Name: "numreplicas", Type: "integer"}, {Name: "timeout", Type: "integer"},
 		},
 	},
+	{
+		Name: "waitaof", Summary: "Returns 1, and how many other replicas have the writes of this connection on disk.",
+		Since: "7.2.0", Complexity: constant, Format: format.Two,
+		Arity: 4, Flags: NoScript, Categories: ConnectionCategory,
+		Tips: []string{"request_policy:all_shards", "response_policy:agg_min"},
+		Arguments: []Argument{
+			{Name: "numlocal", Type: "integer"}, {Name: "numreplicas", Type: "integer"}, {Name: "timeout", Type: "integer"},
+		},
+	},
 }
 
 var latencySubcommands = []*Spec{
@@ -416,6 +445,12 @@ var clusterCommands = []Spec{
 			clusterView("slots", "Lists slots and the nodes that serve them."),
 			clusterView("shards", "Lists the groups of nodes and their slots."),
 			clusterView("myid", "Returns the identifier of this node."),
+			{
+				Name: "myshardid", Summary: "Returns the identifier of this node's master, which may be this node.", Since: "7.2.0",
+				Complexity: constant, Format: format.Two, Arity: 2, Flags: always, Tips: tipUnordered,
+			},
+			clusterReplicas("replicas", "5.0.0"),
+			clusterReplicas("slaves", "3.0.0"),
 			helpFor("5.0.0"),
 		},
 	},
@@ -429,6 +464,14 @@ var clusterCommands = []Spec{
 func clusterMode(name, summary string, flags Flags) Spec {
 	return Spec{
 		Name: name, Summary: summary, Since: "3.0.0", Complexity: constant, Arity: 1, Flags: flags | Fast, Categories: ConnectionCategory,
+	}
+}
+
+// clusterReplicas returns CLUSTER REPLICAS under one of its names.
+func clusterReplicas(name, since string) *Spec {
+	return &Spec{
+		Name: name, Summary: "Lists the replicas of a master.", Since: since, Complexity: "O(N) where N is the number of nodes.", Format: format.Two,
+		Arity: 3, Flags: Admin | Stale, Tips: tipUnordered, Arguments: []Argument{{Name: "node-id", Type: "string"}},
 	}
 }
 

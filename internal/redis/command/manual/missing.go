@@ -6,7 +6,7 @@ import "strings"
 var missing = []struct{ reason, commands string }{
 	{
 		"Replicas follow the leader by Raft; nobody configures them.",
-		"failover psync replconf replicaof slaveof sync cluster|replicas cluster|slaves",
+		"failover psync replconf replicaof slaveof sync",
 	},
 	{
 		"`quord serve --join`, `quord leave` and `quord remove` change the members, and the slots are distributed by themselves.",
@@ -24,7 +24,6 @@ var missing = []struct{ reason, commands string }{
 	{"`quord ring` shows the load of each tablet.", "cluster|slot-stats"},
 	{"SLOWLOG has the slow commands; large ones are not recorded.", "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset"},
 	{"Keys also expire during an import.", "client|import-source"},
-	{"Not built yet.", "client|capa cluster|myshardid script|show waitaof"},
 	{"SIGTERM stops a node.", "shutdown"},
 }
 

@@ -11,11 +11,6 @@ import (
 // missingOptions lists options of Valkey 9.1 that Quord lacks.
 var missingOptions = []struct{ commands, options, reason string }{
 	{"geosearch geosearchstore", "BYPOLYGON", "Not built yet. Search BYBOX around the polygon, and filter WITHCOORD in the program."},
-	{"client|kill client|list", "CAPA DB FLAGS IDLE IP LIB-NAME LIB-VER MAXAGE NAME NO YES NOT-ADDR NOT-CAPA NOT-DB NOT-FLAGS NOT-ID NOT-IP NOT-LADDR " +
-		"NOT-LIB-NAME NOT-LIB-VER NOT-NAME NOT-TYPE NOT-USER", "Not built yet. Filter the reply of CLIENT LIST, and use ID."},
-	{"client|list", "ADDR LADDR SKIPME USER", "Not built yet."},
-	{"client|kill", "PRIMARY SLAVE", "No client is a primary or a replica."},
-	{"bgsave", "CANCEL", "BGSAVE starts nothing."},
 }
 
 // MissingOption reports whether doc/commands.md gives a reason why a command lacks an option of Valkey.
