@@ -135,9 +135,11 @@ type Core struct {
 	expiringToken bool // the end of a join token is being recorded
 	recording     bool // new tablets are being recorded in the registry
 
-	closing   bool   // the node is shutting down: it takes no leadership
-	expired   uint64 // expired keys deleted in tablets led here
-	turnBytes int    // maxTurnBytes; tests lower it
+	closing bool   // the node is shutting down: it takes no leadership
+	expired uint64 // expired keys deleted in tablets led here
+	// lookupsForOthers are the keys that reads have looked up here, and that other nodes count.
+	lookupsForOthers wire.Lookups
+	turnBytes        int // maxTurnBytes; tests lower it
 }
 
 var (

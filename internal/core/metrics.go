@@ -18,7 +18,7 @@ type Metrics struct {
 	Keys, Expired, Sequence uint64
 	// DataBytes is the size of all data of the cluster. Evicted counts the keys that this node has evicted from its tablets.
 	DataBytes, Evicted uint64
-	// Found and Missed count the keys that reads have looked up on this node, and that existed or did not.
+	// Found and Missed count the keys that the reads of this node's clients have looked up, and that existed or did not.
 	Found, Missed         uint64
 	Pending, PendingLimit int
 	Sending, SendingLimit int
@@ -62,6 +62,8 @@ func (c *Core) Metrics() Metrics {
 		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
+	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers
+	f.Found, f.Missed = f.Found+elsewhere.Found-forOthers.Found, f.Missed+elsewhere.Missed-forOthers.Missed
 	if c.members.Registry() == nil {
 		return f
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -131,6 +132,12 @@ type remoteWaiter struct {
 	tablet *tabletState
 	// applied is the position of another replica that has given the replies to a quorum read, or 0.
 	applied uint64
+	lookups wire.Lookups
+}
+
+// LookedUp implements tablet.CountingWaiter.
+func (w *remoteWaiter) LookedUp(found, missed uint64) {
+	w.lookups.Add(wire.Lookups{Found: found, Missed: missed})
 }
 
 // Ended implements tablet.Waiter.
@@ -150,6 +157,9 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	case len(m.Replies) > maxReplies:
 		m = wire.Response{ID: w.id, Outcome: request.Invalid, Text: fmt.Sprintf(
 			"the reply takes %d bytes, and one node sends another %d at most: ask for fewer keys at a time", len(m.Replies), maxReplies)}
+	case w.core.Format() >= format.Two: // the node of the client counts them
+		m.Lookups = w.lookups
+		w.core.lookupsForOthers.Add(w.lookups)
 	}
 	if !w.write {
 		w.core.deferred.replyBytes += len(m.Replies)

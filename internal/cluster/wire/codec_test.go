@@ -32,6 +32,7 @@ func someMessages() []Message {
 		&ReplicaReply{ID: 1 << 40, Outcome: request.Done, Replica: 3, Epoch: 4, Applied: 300, Pending: 301, Replies: []byte("r")},
 		&Request{ID: 304, Tablet: 9, Write: true, ForwardedFor: ident.NodeID{7}, Copies: 3, Yields: true, Boot: 1, Number: 2, Low: 1, Commands: []byte("c")},
 		&Response{ID: 300, Outcome: request.Done, Leader: nodeID(1), Epoch: 4, Applied: 1000, Replies: []byte("replies")},
+		&Response{ID: 299, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Lookups: Lookups{Found: 300, Missed: 1}},
 		&Response{ID: 301, Outcome: request.Invalid, Text: "why"},
 		Ring{&ring.Message{Kind: 1, Seq: 300}},
 		&NodeStatus{Wall: 1_700_000_000_000, Revision: 1, Leads: 3, Holds: 4, UnderReplicated: 5, Moving: 6, Keys: 700, ClockSteady: 90, TimeOffset: -70_000, TabletsOff: 3, ClockSynced: true, Closing: true, DiskFull: true, LeadsSystem: true, Corrupt: 8, Disputed: 9, Oversized: 2, Disconnected: []ident.NodeID{{1}, {2}}, SlowScript: "f", ScriptMicros: 900, Tablets: []byte("t"), Kept: KeptSlot{7, 8, 900}, Lanes: 8, Idle: 350, Collection: Collection{"k", 1, 2, 300, 4000}},

@@ -14,7 +14,9 @@
 //	                    (1 byte), the number that the write needs (1 byte), boot, number, low, then commands (package
 //	                    tablet)
 //	Response            id, status (1 byte), leader (16 bytes, zero: unknown), epoch, then by status: Done: index of
-//	                    the last applied entry, replies (package tablet); Moved: the slot after the last one of the tablet; otherwise a text
+//	                    the last applied entry, replies (package tablet); Moved: the slot after the last one of the tablet; otherwise a text.
+//	                    Since format 2, bit 7 of the status Done means that the numbers of keys that a read has found and
+//	                    missed precede the index
 //	Ring                a ring message (package ring)
 //	NodeStatus          sent to all other nodes once a second: wall clock in milliseconds (8 bytes, big endian), revision
 //	                    of the registry, numbers of tablets led, held, under-replicated, moving and pending, keys, keys

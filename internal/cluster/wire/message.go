@@ -92,7 +92,18 @@ type Response struct {
 	Text    string
 	End     uint16
 	Layout  *slot.Layout
+	// Lookups are those of a read with request.Done. They must be zero before format 2.
+	Lookups Lookups
 }
+
+// Lookups counts keys that reads have looked up, and that existed or did not.
+type Lookups struct{ Found, Missed uint64 }
+
+// Add adds other lookups.
+func (l *Lookups) Add(other Lookups) { l.Found, l.Missed = l.Found+other.Found, l.Missed+other.Missed }
+
+// doneWithLookups is the status of a Response with request.Done and Lookups.
+const doneWithLookups = 0x80 | request.Done
 
 // Ring carries a message of the ring.
 type Ring struct{ Message *ring.Message }
@@ -301,11 +312,18 @@ func (m *Request) append(b []byte) []byte {
 }
 
 func (m *Response) append(b []byte) []byte {
+	status := m.Outcome
+	if status == request.Done && m.Lookups != (Lookups{}) {
+		status = doneWithLookups
+	}
 	b = binary.AppendUvarint(b, m.ID)
-	b = append(b, byte(m.Outcome))
+	b = append(b, byte(status))
 	b = append(b, m.Leader[:]...)
 	b = binary.AppendUvarint(b, m.Epoch)
-	switch m.Outcome {
+	switch status {
+	case doneWithLookups:
+		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Lookups.Found), m.Lookups.Missed)
+		fallthrough
 	case request.Done:
 		return append(binary.AppendUvarint(b, m.Applied), m.Replies...)
 	case request.Moved:
@@ -460,6 +478,9 @@ func decode(kind Kind, body []byte) (any, error) {
 	case KindResponse:
 		p := &Response{ID: r.Uvarint(), Outcome: request.Outcome(r.Byte()), Leader: decodeNode(&r), Epoch: r.Uvarint()}
 		switch p.Outcome {
+		case doneWithLookups:
+			p.Outcome, p.Lookups = request.Done, Lookups{Found: r.Uvarint(), Missed: r.Uvarint()}
+			fallthrough
 		case request.Done:
 			p.Applied, p.Replies = r.Uvarint(), r.Rest()
 		case request.Moved:

@@ -101,7 +101,7 @@ type NodeMetrics struct {
 	DataBytes uint64
 	// ExpiredKeys counts the expired keys that this node has deleted, EvictedKeys the keys that it has evicted.
 	ExpiredKeys, EvictedKeys uint64
-	// KeysFound and KeysMissed count the keys that reads have looked up on this node, and that existed or did not.
+	// KeysFound and KeysMissed count the keys that the reads of this node's clients have looked up, and that existed or did not.
 	KeysFound, KeysMissed uint64
 	// Fault is the reason why the node refuses requests; empty while it serves.
 	Fault string

@@ -167,7 +167,7 @@ func (p *infoText) writePersistence() {
 }
 
 func (p *infoText) writeStats() {
-	m, f := p.srv.Metrics(), p.srv.backend.Metrics()
+	m, f := p.srv.Metrics(), p.srv.nodeStats()
 	var errors uint64
 	for _, n := range m.Errors {
 		errors += n

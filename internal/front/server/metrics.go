@@ -170,8 +170,20 @@ func (m *Metrics) add(e *entry) {
 	}
 }
 
+// nodeStats returns the metrics of the node, with its counters since the last CONFIG RESETSTAT.
+func (s *Server) nodeStats() NodeMetrics {
+	at, f := s.atReset.Load(), s.backend.Metrics()
+	if at != nil {
+		f.KeysFound, f.KeysMissed = f.KeysFound-min(at.KeysFound, f.KeysFound), f.KeysMissed-min(at.KeysMissed, f.KeysMissed)
+		f.ExpiredKeys, f.EvictedKeys = f.ExpiredKeys-at.ExpiredKeys, f.EvictedKeys-at.EvictedKeys
+	}
+	return f
+}
+
 // resetStats implements CONFIG RESETSTAT.
 func (s *Server) resetStats() {
+	node := s.backend.Metrics()
+	s.atReset.Store(&node)
 	c := &s.counted
 	for _, n := range []*atomic.Uint64{
 		&c.accepted, &c.rejected, &c.killed, &c.slow, &c.protocol, &c.authFailed, &c.authTimeouts,

@@ -46,6 +46,7 @@ type Server struct {
 	input         *budget.Budget // memory of input buffers, without the free part of each connection
 	replies       *budget.Budget // memory of unsent replies, without the free part of each connection
 	counted       counters
+	atReset       atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
 	errors        errorCounts
 	keys          keyCountCache
 	topologyCache topologyCache

@@ -151,7 +151,8 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 		replies = append(replies, reply)
 		size += len(reply)
 	}
-	r.Lookups.add(v.lookedUp-v.missed, v.missed)
+	r.Found, r.Missed = v.lookedUp-v.missed, v.missed
+	r.Lookups.add(r.Found, r.Missed)
 	return replies, v.expired
 }
 

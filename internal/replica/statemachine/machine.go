@@ -144,6 +144,8 @@ type ReadContext struct {
 	Sizes     *Sizes
 	// Lookups counts the keys that are looked up; it may be nil.
 	Lookups *Lookups
+	// Found and Missed are set by Read to what it has added to Lookups.
+	Found, Missed uint64
 	// Removed is State.Removed. It is unknown if Sizes is nil.
 	Removed uint64
 	// Swaps is State.Swaps.

@@ -222,10 +222,19 @@ func (e *evaluation) run(m statemachine.Machine, commands []request.Command) {
 	e.replies, e.expired = m.Read(e.context, commands, nil)
 }
 
+// CountingWaiter is a Waiter that is told how many keys each evaluation of its read has found and missed.
+type CountingWaiter interface {
+	Waiter
+	LookedUp(found, missed uint64)
+}
+
 // endRead answers a read after its evaluation, or proposes the Expiry entry for which the read has to wait.
 func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 	for _, reply := range e.replies {
 		size += len(reply)
+	}
+	if w, counts := rd.waiter.(CountingWaiter); counts {
+		w.LookedUp(e.context.Found, e.context.Missed)
 	}
 	if e.context.CrossSlot {
 		g.recordCrossSlot(now)

@@ -140,6 +140,13 @@ func (r *longRead) Due(due *tablet.LongRead) {
 	r.reads.startLongReads()
 }
 
+// LookedUp implements tablet.CountingWaiter.
+func (r *longRead) LookedUp(found, missed uint64) {
+	if w, counts := r.waiter.(tablet.CountingWaiter); counts {
+		w.LookedUp(found, missed)
+	}
+}
+
 // Ended implements tablet.Waiter.
 func (r *longRead) Ended(o request.Outcome, replies [][]byte) {
 	delete(r.reads.all, r.longReadID)

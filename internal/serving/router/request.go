@@ -208,6 +208,7 @@ func (r *Router) finishReplies(q *pendingRequest, m *wire.Response) {
 		r.retryLater(q)
 		return
 	}
+	r.lookups.Add(m.Lookups)
 	switch {
 	case q.askedReplicas, q.patience > 0: // perhaps not from a leader with a majority
 		r.tablets.Seen(q.route.tablet, m.Applied)

@@ -92,6 +92,7 @@ type Router struct {
 	timeouts  timeouts                   // of all requests but conditions
 	patient   timeouts                   // of conditions, which may take MaxWait longer
 	patients  int                        // number of conditions in pending
+	lookups   wire.Lookups               // that other nodes have done for the requests of this one
 	forwarded forwardTable
 }
 
@@ -235,6 +236,9 @@ func (r *Router) Stop(f *request.Failure) {
 		}
 	}
 }
+
+// Lookups returns the keys that other nodes have looked up for the requests of this one.
+func (r *Router) Lookups() wire.Lookups { return r.lookups }
 
 // Pending returns the number of requests of this node's clients that are under way.
 func (r *Router) Pending() int { return len(r.pending) }
