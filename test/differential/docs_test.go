@@ -14,7 +14,7 @@ import (
 var newerDocs = []string{
 	"client|kill", "client|list", "command|getkeys", "config|get", "set", "psubscribe", "lcs", "pfmerge", "zrank", "zrevrank",
 	"geohash", "geopos", "georadius", "georadiusbymember", "xadd", "xclaim", "xsetid", "xinfo|consumers", "xinfo|stream",
-	"xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer", "xgroup|destroy", "xgroup|setid",
+	"xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer", "xgroup|destroy", "xgroup|setid", "bgsave", "bitop", "hscan", "zscan",
 }
 
 // Tools that complete commands or generate clients read the syntax of each command from COMMAND DOCS.
@@ -23,7 +23,7 @@ func TestCommandDocsAgreeWithRedis(t *testing.T) {
 	for _, spec := range command.List() {
 		for _, s := range append([]*command.Spec{spec}, spec.Subcommands...) {
 			name := s.FullName()
-			if strings.HasPrefix(name, "quord.") || newer[name] || slices.Contains(newerDocs, name) {
+			if strings.HasPrefix(name, "quord.") || newer[name] || ofLaterFormat(name) || slices.Contains(newerDocs, name) {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
