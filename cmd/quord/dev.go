@@ -81,6 +81,7 @@ func (a *app) dev() *cobra.Command {
 	f.IntVar(&d.replicas, "replicas", 3, "nodes that store each key")
 	f.IntVar(&d.tablets, "tablets", 1, "number of parts of the data, which are split as it grows")
 	f.DurationVar(&d.replaceAfter, "replace-after", 5*time.Minute, "time after which the replicas of an unreachable node are copied to other nodes")
+	config.AcceptDays(f)
 	f.StringVar(&d.logLevel, "log-level", "warn", "debug, info, warn or error")
 	jsonFlag(cmd, &asJSON)
 	return cmd

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 func (a *app) status() *cobra.Command {
@@ -26,6 +27,7 @@ func (a *app) status() *cobra.Command {
 	t := a.targetFlags(cmd)
 	cmd.Flags().StringVar(&wait, "wait", "", "return once the cluster is in this `state`: healthy")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "how long --wait waits; 0 is without end")
+	config.AcceptDays(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case cmd.Flags().Changed("wait") && wait != "healthy":

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // newToken is the output of token new with --json.
@@ -48,6 +49,7 @@ func (a *app) tokenNew() *cobra.Command {
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long nodes can join with it; 0 means until it is revoked")
+	config.AcceptDays(cmd.Flags())
 	cmd.Flags().IntVar(&uses, "uses", 0, "how many nodes can join with it; 0 means any number")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if ttl < 0 || ttl > 0 && ttl < time.Second || uses < 0 {
