@@ -59,6 +59,9 @@ type Config struct {
 	Background func(read func(now time.Duration), done func())
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
+	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
+	// knows. It may be nil.
+	OutOfMemory func(bool)
 	// Growth determines when tablets are split without an operator. The zero value never splits any.
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.

@@ -3,7 +3,6 @@ package core
 import (
 	"errors"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/membership"
@@ -25,8 +24,8 @@ type dataLimit struct {
 	registry *registry.Registry // its parameters are in force
 	bytes    int64              // 0 means no limit
 	evicts   bool
-	full     atomic.Bool // see OutOfMemory
-	soonest  bool        // only keys with an expiry are evicted, in the order of their expiry
+	full     bool // the last value for Config.OutOfMemory
+	soonest  bool // only keys with an expiry are evicted, in the order of their expiry
 
 	own      membership.DataSize // in the tablets led here
 	reported int64               // own.Bytes in the last status
@@ -72,7 +71,7 @@ func (c *Core) adoptLimit(r *registry.Registry) {
 		l.moved = membership.DataSize{}
 	}
 	c.evictAll()
-	c.noteFull()
+	l.noteFull(c.stored(), c.cfg.OutOfMemory)
 }
 
 // measure updates the size of a tablet after it may have changed.
@@ -98,23 +97,20 @@ func (c *Core) measure(p *tabletState) {
 	}
 	freed := p.group.Freed() - d.seen
 	d.size, d.seen, d.freed, l.freed = size, p.group.Freed(), d.freed+freed, l.freed+freed
-	if change := l.own.Bytes - l.reported; c.noteFull() || max(change, -change) > l.step {
+	crossed := l.noteFull(c.stored(), c.cfg.OutOfMemory)
+	if change := l.own.Bytes - l.reported; crossed || max(change, -change) > l.step {
 		c.members.StatusSoon()
 	}
 }
 
-// OutOfMemory reports whether writes that need space are refused because of maxmemory, as far as this node knows. Any goroutine
-// may call it.
-func (c *Core) OutOfMemory() bool { return c.limit.full.Load() }
-
-// noteFull updates the result of OutOfMemory, and reports whether it has changed.
-func (c *Core) noteFull() (changed bool) {
-	l, full := &c.limit, false
-	if l.bytes > 0 {
-		all := c.stored()
-		full = all.Bytes > l.bytes && (!l.evicts || l.soonest && all.Expiring == 0)
+// noteFull tells Config.OutOfMemory if the data of the cluster has crossed the limit, and reports whether it has.
+func (l *dataLimit) noteFull(all membership.DataSize, tell func(bool)) (crossed bool) {
+	full := l.bytes > 0 && all.Bytes > l.bytes && (!l.evicts || l.soonest && all.Expiring == 0)
+	crossed, l.full = full != l.full, full
+	if crossed && tell != nil {
+		tell(full)
 	}
-	return full != l.full.Load() && l.full.CompareAndSwap(!full, full)
+	return crossed
 }
 
 // unreported is the part of the limit by which the data of all nodes together may change without another status.

@@ -97,7 +97,9 @@ func (c *Core) Apply() *kv.Write {
 // BeforeSync calls send for each frame that need not wait for the fsync. send must not retain the frame.
 func (c *Core) BeforeSync(send func(to ident.NodeID, frame []byte)) {
 	c.handleMembership()
-	c.noteFull() // other nodes may have reported their data
+	if c.limit.bytes > 0 { // other nodes may have reported their data
+		c.limit.noteFull(c.stored(), c.cfg.OutOfMemory)
+	}
 	c.out.BeforeSync(send)
 }
 

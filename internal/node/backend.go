@@ -46,7 +46,7 @@ func (b *backend) TryRead(at time.Duration, r *request.Request) bool {
 }
 
 // OutOfMemory implements server.Backend.
-func (b *backend) OutOfMemory() bool { return b.node.worker.core.OutOfMemory() }
+func (b *backend) OutOfMemory() bool { return b.node.outOfMemory.Load() }
 
 // Slots implements server.Backend.
 func (b *backend) Slots() *slot.Map { return b.node.worker.core.Slots() }

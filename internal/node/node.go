@@ -42,8 +42,10 @@ type Node struct {
 	publisher *publisher
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *console.Server
-	self      ident.NodeID
-	addrs     registry.Addresses
+
+	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
+	self        ident.NodeID
+	addrs       registry.Addresses
 
 	ctx    context.Context // ends when the node stops
 	cancel context.CancelFunc
@@ -206,7 +208,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind,
-		Growth: growth, Version: n.build.Version,
+		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store,
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)
