@@ -132,10 +132,11 @@ var layout = map[string]struct {
 		resp ring script slot statemachine store/memstore tablet`,
 	},
 
-	"internal/cli/keycopy": {pure, "rdb"},
-	"internal/cli/bench":   {shell, "resp"},
-	"internal/cli/client":  {shell, "resp"},
-	"internal/cli/migrate": {shell, "client keycopy"},
+	"internal/cli/keycopy":    {pure, "rdb"},
+	"internal/cli/bench":      {shell, "resp"},
+	"internal/cli/client":     {shell, "resp"},
+	"internal/cli/deployment": {shell, "client keycopy slot"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy"},
 }
 
 // commands may import any package of the module except those for tests.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/cli/bench"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -28,6 +30,7 @@ func (a *app) bench() *cobra.Command {
 		Args: args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
+	t.databaseFlag(cmd, 0, "the keys' database, a `number`")
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&addrs, "addrs", "", "several servers, `host:port,...` (default the one of --addr)")
@@ -51,11 +54,10 @@ func (a *app) bench() *cobra.Command {
 		if err := checkLevel(c.Level); err != nil {
 			return err
 		}
-		c.Addrs = []string{t.addr}
-		if addrs != "" {
-			c.Addrs = strings.Split(addrs, ",")
+		if c.Addrs, err = benchAddrs(t, addrs); err != nil {
+			return err
 		}
-		c.Password = t.password
+		c.Password, c.Database = t.password, t.database
 		c.Distribution = bench.Distribution(dist)
 		for _, zero := range []string{"clients", "pipeline", "keys", "timeout", "requests", "duration", "seed"} {
 			// In package bench, zero means the default. On the command line it is an error.
@@ -76,6 +78,7 @@ func (a *app) bench() *cobra.Command {
 		if err := c.Validate(); err != nil {
 			return usageError{err}
 		}
+		avoidRedirections(cmd.Context(), t, c.Addrs)
 		p := newProgress(a.err)
 		c.Progress = func(now bench.Progress) { p.show(benchProgress(now, c.Duration)) }
 		rep, err := bench.Run(cmd.Context(), c)
@@ -83,6 +86,39 @@ func (a *app) bench() *cobra.Command {
 		return a.printBench(cmd, t, rep, err)
 	}
 	return cmd
+}
+
+// benchAddrs returns the addresses in the value of --addrs, or else that of --addr.
+func benchAddrs(t *target, list string) (addrs []string, err error) {
+	if t.url.TLS != nil || t.url.User != "" && t.url.User != "default" || strings.HasPrefix(t.addr, "/") {
+		return nil, usagef("--addr: bench connects by TCP, without TLS, as the default user")
+	}
+	if list == "" {
+		return []string{t.addr}, nil
+	}
+	if strings.Contains(list, "/") {
+		return nil, usagef("--addrs: want host:port with commas between them, and the password in --password")
+	}
+	for text := range strings.SplitSeq(list, ",") {
+		l, _, err := client.ParseAddress(text)
+		if err != nil {
+			return nil, usagef("--addrs: %w", err)
+		}
+		addrs = append(addrs, l.Addr)
+	}
+	return addrs, nil
+}
+
+// avoidRedirections replaces each address by that of the server behind it, such as a node's --cluster-addr by its --addr.
+// The load itself reports servers that do not answer.
+func avoidRedirections(ctx context.Context, t *target, addrs []string) {
+	for i, addr := range addrs {
+		data := t.at(addr).data()
+		if masters, err := data.Masters(ctx); err == nil && len(masters) == 1 {
+			addrs[i] = masters[0].Addr
+		}
+		data.Close()
+	}
 }
 
 func (a *app) printBench(cmd *cobra.Command, t *target, rep bench.Report, runErr error) error {

@@ -1,63 +1,45 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 )
 
-const (
-	// maxImportLine is the maximum length of a line of import. A value in base64 takes a third more than its own size.
-	maxImportLine = 2 * int(maxInput)
-)
-
-func (t *target) server() *migrate.Server {
-	return migrate.NewServer(client.Login{Addr: t.addr, Password: t.password, Protocol: 2})
-}
-
 func (a *app) export() *cobra.Command {
-	var match string
-	var database int
+	var from migrate.Source
 	cmd := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Write keys to a file as JSON Lines; - is standard output",
 		Long: "Write all keys with their values to a file, one JSON object per line; - is standard output. `quord import` reads them.\n" +
+			"The libraries of functions follow the keys, except with --match.\n" +
 			"Clients may go on writing: each value is one that the key had meanwhile, but large collections are read in parts.\n" +
-			"With --addr of a Redis server, its keys are written.",
-		Args: args(cobra.ExactArgs(1)),
+			"With --addr of a Redis server, a Redis Cluster or a Sentinel, its keys are written.",
+		Example: "  quord export keys.jsonl\n  quord export - --db 3 --match 'user:*'",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
-	cmd.Flags().StringVar(&match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
-	cmd.Flags().IntVar(&database, "db", -1, "only the keys of this database, a `number` (-1: all)")
+	t.databaseFlag(cmd, migrate.AllDatabases, "only the keys of this database, a `number` (-1: all)")
+	cmd.Flags().StringVar(&from.Match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	noFunctionsFlag(cmd, &from.NoFunctions)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		status := newProgress(a.err)
-		s, p := t.server(), migrate.NewProgress(status, status.show)
-		defer s.Close()
 		defer status.show("")
-		write := func(out io.Writer) error {
-			w := bufio.NewWriter(out)
-			var line []byte
-			err := s.Each(cmd.Context(), database, match, p, func(k *keycopy.Key) (err error) {
-				if k.Refused != nil {
-					return p.Refuse(cmd.Context(), k.Database, k.Name, k.Refused)
-				}
-				if line, err = keycopy.AppendLine(line[:0], k); err == nil {
-					_, err = w.Write(line)
-				}
-				return err
-			})
-			return errors.Join(err, w.Flush())
-		}
+		p := migrate.NewProgress(status, status.show)
+		from.Deployment, from.Database = deployment.New(t.login(2)), t.database
+		from.Waits = status
+		defer from.Close()
+		write := func(out io.Writer) error { return migrate.Export(cmd.Context(), &from, out, p) }
 		if args[0] == "-" {
 			if err := write(a.out); err != nil {
 				return err
@@ -71,6 +53,10 @@ func (a *app) export() *cobra.Command {
 		return a.copied(t, "exported", p, false)
 	}
 	return cmd
+}
+
+func noFunctionsFlag(cmd *cobra.Command, into *bool) {
+	cmd.Flags().BoolVar(into, "no-functions", false, "leave out the libraries of functions")
 }
 
 // writeFile creates a file, or replaces it once write has succeeded. Only its owner may read it, because it holds data.
@@ -93,15 +79,17 @@ func writeFile(path string, write func(io.Writer) error) error {
 
 // copied prints the result of export and import. It returns an error if keys are missing.
 func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) error {
-	copied := p.Keys - p.Same - p.Refused
+	copied := p.Copied()
 	if t.asJSON {
 		err := printJSON(a.out, struct {
-			Keys    int64 `json:"keys"`
-			Same    int64 `json:"same"`
-			Deleted int64 `json:"deleted"`
-			Refused int64 `json:"refused"`
-			DryRun  bool  `json:"dry_run"`
-		}{copied, p.Same, p.Deleted, p.Refused, dryRun})
+			Keys      int64 `json:"keys"`
+			Same      int64 `json:"same"`
+			Deleted   int64 `json:"deleted"`
+			Refused   int64 `json:"refused"`
+			Expired   int64 `json:"expired,omitempty"`
+			Libraries int64 `json:"libraries,omitempty"`
+			DryRun    bool  `json:"dry_run"`
+		}{copied, p.Same, p.Deleted, p.Refused, p.Expired, p.Libraries, dryRun})
 		return errors.Join(err, p.Missing())
 	}
 	would := ""
@@ -109,6 +97,12 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 		would = "would have "
 	}
 	line := would + what + " " + plural(copied, "key")
+	if p.Libraries > 0 {
+		line += " and " + strings.Replace(plural(p.Libraries, "library"), "ys", "ies", 1) + " of functions"
+	}
+	if p.Expired > 0 {
+		line += fmt.Sprintf("; %s had expired", plural(p.Expired, "key"))
+	}
 	if p.Same > 0 {
 		line += fmt.Sprintf("; %s had the same value already", plural(p.Same, "key"))
 	}
@@ -122,47 +116,65 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 func (a *app) importKeys() *cobra.Command {
 	var from string
 	var skip int
-	var dryRun, follow bool
+	var dryRun, follow, noFunctions bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Store keys from a file of `quord export`, or from a running Redis server",
-		Long: "Store the keys from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that exist already are\n" +
-			"replaced, and other keys stay.\n\n" +
-			"With --from, copy the keys of a running Redis server instead. A second copy writes only the keys that differ, and deletes\n" +
-			"those that an earlier one has copied and the server does not have any more.",
+		Long: "Store the keys and functions from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
+			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out.\n\n" +
+			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +
+			"Sentinel for its master. A second copy writes only the keys that differ, and deletes those that an earlier one has\n" +
+			"copied and the server does not have any more.\n\n" +
+			"The URL takes these options after a ?, with & between them:\n" +
+			"  master_name=NAME            the master, if a Sentinel has several\n" +
+			"  sentinel_password=PASSWORD  if it differs from the master's\n" +
+			"  cacert=FILE                 with rediss://: a private CA\n" +
+			"  cert=FILE, key=FILE         with rediss://: a client certificate",
 		Example: "  quord import keys.jsonl\n" +
-			"  quord import --from redis://10.0.0.5:6379             all databases\n" +
+			"  quord import --from redis://10.0.0.5:6379              all databases\n" +
 			"  quord import --from redis://:PASSWORD@10.0.0.5:6379/3  only database 3\n" +
-			"  quord import --from redis://10.0.0.5:6379 --follow            until programs use the cluster",
+			"  quord import --from redis://10.0.0.5:6379/0 --db 3     database 0 into database 3\n" +
+			"  quord import --from redis://10.0.0.5:6379 --follow     until programs use the cluster\n" +
+			"  quord import --from 'rediss://cache:6379?cacert=ca.pem&cert=me.pem&key=me.key'",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	t := a.targetFlags(cmd)
+	t.databaseFlag(cmd, migrate.AllDatabases, "store the keys in this database, a `number`; they are those of the file's only database, "+
+		"or of the one that --from names, or else of this one (-1: each key keeps its database)")
 	cmd.Flags().StringVar(&from, "from", "", "copy the keys of this server, a `URL` such as redis://user:password@host:port/database")
 	cmd.Flags().IntVar(&skip, "skip", 0, "skip this `number` of lines, to continue an import that has failed")
 	cmd.Flags().BoolVar(&follow, "follow", false, "with --from: go on copying what changes there, until Ctrl-C or SIGTERM")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only compare and count the keys")
+	noFunctionsFlag(cmd, &noFunctions)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if (from == "") == (len(args) == 0) {
+		switch {
+		case (from == "") == (len(args) == 0):
 			return usagef("want either a file or --from")
-		}
-		if skip < 0 || skip > 0 && from != "" {
+		case from == "" && strings.Contains(args[0], "://"):
+			return usagef("the argument is a URL: want --from before it")
+		case skip < 0 || skip > 0 && from != "":
 			return usagef("--skip %d: want 0 or more, and a file", skip)
-		}
-		if follow && (from == "" || dryRun) {
+		case follow && (from == "" || dryRun):
 			return usagef("--follow: want --from too, and no --dry-run")
 		}
 		status := newProgress(a.err)
-		p, to := migrate.NewProgress(status, status.show), t.server()
-		defer to.Close()
 		defer status.show("")
-		w := &keycopy.Writer{Ask: to.Ask, Refused: p.Refuse}
-		if dryRun {
-			w.Ask = func(context.Context, int, [][]any) ([]any, error) { return nil, nil }
+		p := migrate.NewProgress(status, status.show)
+		to := &migrate.Target{Deployment: deployment.New(t.login(2)), Database: t.database, DryRun: dryRun}
+		defer to.Close()
+		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
+			to.Database = migrate.AllDatabases
 		}
-		if from != "" {
-			err = importServer(cmd.Context(), from, to, follow, p, w)
+		if from == "" {
+			err = a.importFile(cmd.Context(), args[0], migrate.File{Skip: skip, NoFunctions: noFunctions}, to, p)
 		} else {
-			err = a.importFile(cmd.Context(), args[0], skip, p, w)
+			var source *migrate.Source
+			if source, err = sourceAt(from, to.Database); err != nil {
+				return err
+			}
+			defer source.Close()
+			source.Waits, source.NoFunctions = status, noFunctions
+			err = importServer(cmd.Context(), source, to, follow, p)
 		}
 		status.show("")
 		if err != nil {
@@ -173,18 +185,22 @@ func (a *app) importKeys() *cobra.Command {
 	return cmd
 }
 
-// importServer copies the keys of the server at a URL.
-func importServer(ctx context.Context, url string, to *migrate.Server, follow bool, p *migrate.Progress, w *keycopy.Writer) error {
-	l, named, err := client.ParseURL(url)
+// sourceAt returns the source at a URL. database is the one to copy if the URL names none.
+func sourceAt(url string, database int) (*migrate.Source, error) {
+	l, named, err := client.ParseAddress(url)
 	if err != nil {
-		return usagef("--from: %w", err)
+		return nil, usagef("--from: %w", err)
 	}
-	from, database := migrate.NewServer(l), -1
-	defer from.Close()
 	if named {
 		database = l.Database
 	}
-	m, err := migrate.New(ctx, from, to, database, w, p)
+	l.Foreign = true
+	return &migrate.Source{Deployment: deployment.New(l), Database: database}, nil
+}
+
+// importServer copies the keys of a running server.
+func importServer(ctx context.Context, from *migrate.Source, to *migrate.Target, follow bool, p *migrate.Progress) error {
+	m, err := migrate.New(ctx, from, to, p)
 	if err != nil {
 		return err
 	}
@@ -194,73 +210,16 @@ func importServer(ctx context.Context, url string, to *migrate.Server, follow bo
 	return m.Run(ctx)
 }
 
-// importFile stores the keys in a file. Its error tells with which line the import can continue.
-func (a *app) importFile(ctx context.Context, path string, skip int, p *migrate.Progress, w *keycopy.Writer) error {
-	in := a.in
+// importFile stores the keys in the file at a path.
+func (a *app) importFile(ctx context.Context, path string, from migrate.File, to *migrate.Target, p *migrate.Progress) error {
+	from.In = a.in
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		in = f
+		from.In = f
 	}
-	lines := bufio.NewReaderSize(in, 1<<16)
-	done, first := skip, 0 // stored lines; the first line of the present key, from 0
-	failed := func(number int, err error) error {
-		return fmt.Errorf("line %d: %w\nlines 1 to %d are imported: continue with --skip %d", number+1, err, done, done)
-	}
-	for number := 0; ; number++ {
-		b, err := readLine(lines)
-		if errors.Is(err, io.EOF) {
-			if err := w.Flush(ctx); err != nil {
-				return failed(number, err)
-			}
-			return nil
-		}
-		if err != nil {
-			return failed(number, err)
-		}
-		if number < skip || len(b) == 0 {
-			continue
-		}
-		k, err := keycopy.ParseLine(b)
-		if err != nil {
-			if w.Flush(ctx) == nil {
-				done = first
-			}
-			return failed(number, err)
-		}
-		if !k.More {
-			first = number
-		}
-		p.Count(k)
-		if err := w.Write(ctx, k); err != nil {
-			return failed(number, err)
-		}
-		if !w.Pending() {
-			done = first // the key may go on in the next line
-		}
-	}
-}
-
-// readLine returns the next line without its end. It returns io.EOF after the last one.
-func readLine(r *bufio.Reader) (line []byte, err error) {
-	for {
-		part, err := r.ReadSlice('\n')
-		if len(line)+len(part) > maxImportLine {
-			return nil, fmt.Errorf("longer than %d bytes", maxImportLine)
-		}
-		line = append(line, part...)
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-			continue
-		case err != nil && (!errors.Is(err, io.EOF) || len(line) == 0):
-			return nil, err
-		}
-		for len(line) > 0 && (line[len(line)-1] == '\n' || line[len(line)-1] == '\r') {
-			line = line[:len(line)-1]
-		}
-		return line, nil
-	}
+	return migrate.Import(ctx, from, to, p)
 }

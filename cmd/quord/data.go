@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -46,28 +44,31 @@ func (a *app) get() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
-		Long:  "Print the value of a key, byte for byte; a newline follows only on a terminal. If the key does not exist, the exit code is 1.",
-		Args:  args(cobra.ExactArgs(1)),
+		Long: "Print the value of a key, byte for byte. On a terminal a newline follows, and a value with control characters is quoted.\n" +
+			"If the key does not exist, the exit code is 1.",
+		Example: "  quord get greeting --db 3",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
+	t.databaseFlag(cmd, 0, "the key's database, a `number`")
 	level := cmd.Flags().String("level", "", "`level` of the read: "+request.LevelSyntax+" (default that of the keyspace)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkLevel(*level); err != nil {
 			return err
 		}
-		c := t.dial(client.ReplyTimeout)
-		defer c.Close()
+		data := t.data()
+		defer data.Close()
 		if *level != "" {
-			if _, err := c.Do(cmd.Context(), "QUORD.LEVEL", *level); err != nil {
+			if _, err := data.Do(cmd.Context(), t.database, "QUORD.LEVEL", *level); err != nil {
 				return err
 			}
 		}
-		reply, err := c.Do(cmd.Context(), "GET", args[0])
-		if errors.Is(err, client.ErrAbsent) {
-			return fmt.Errorf("no such key: %s", printable(args[0]))
-		}
+		reply, err := data.Do(cmd.Context(), t.database, "GET", args[0])
 		if err != nil {
 			return err
+		}
+		if reply == nil {
+			return fmt.Errorf("no such key: %s", printable(args[0]))
 		}
 		value, ok := reply.(string)
 		if !ok {
@@ -80,7 +81,7 @@ func (a *app) get() *cobra.Command {
 			return printJSON(a.out, p)
 		}
 		if isTerminal(a.out) {
-			value += "\n"
+			value = printable(value) + "\n"
 		}
 		_, err = io.WriteString(a.out, value)
 		return err
@@ -101,11 +102,13 @@ func checkLevel(name string) error {
 
 func (a *app) put() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "put KEY VALUE",
-		Short: "Store a value; - reads it from standard input",
-		Args:  args(cobra.ExactArgs(2)),
+		Use:     "put KEY VALUE",
+		Short:   "Store a value; - reads it from standard input",
+		Example: "  quord put greeting hello\n  quord put logo - < logo.png",
+		Args:    args(cobra.ExactArgs(2)),
 	}
 	t := a.targetFlags(cmd)
+	t.databaseFlag(cmd, 0, "the key's database, a `number`")
 	replicas := replicasFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var value any = args[1]
@@ -120,13 +123,13 @@ func (a *app) put() *cobra.Command {
 			}
 			value, size = b, len(b)
 		}
-		c := t.dial(client.ReplyTimeout)
-		defer c.Close()
+		data := t.data()
+		defer data.Close()
 		command := []any{"SET", args[0], value}
 		if *replicas > 0 {
 			command = []any{"QUORD.PUT", args[0], value, "W", *replicas}
 		}
-		reply, err := c.Do(cmd.Context(), command...)
+		reply, err := data.Do(cmd.Context(), t.database, command...)
 		if err != nil {
 			return err
 		}
@@ -152,80 +155,8 @@ func replicasFlag(cmd *cobra.Command) *uint8 {
 
 func newPair(key string) (p pair) { p.setKey(key); return p }
 
-// delBatch is the maximum number of keys in one DEL.
-const delBatch = 1000
-
-func (a *app) del() *cobra.Command {
-	var dryRun bool
-	cmd := &cobra.Command{
-		Use:   "del KEY...",
-		Short: "Delete keys",
-		Args:  args(cobra.MinimumNArgs(1)),
-	}
-	t := a.targetFlags(cmd)
-	replicas := replicasFlag(cmd)
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show how many keys would be deleted")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c := t.dial(client.ReplyTimeout)
-		defer c.Close()
-		name, said := "DEL", "deleted"
-		if dryRun {
-			name, said = "EXISTS", "would delete"
-			args = distinct(args) // EXISTS counts a repeated key several times
-		}
-		most, total := delBatch, int64(0)
-		if *replicas > 0 && !dryRun {
-			name, most = "QUORD.DEL", 1
-		}
-		for len(args) > 0 {
-			batch := args[:min(most, len(args))]
-			args = args[len(batch):]
-			command := []any{name}
-			for _, key := range batch {
-				command = append(command, key)
-			}
-			if name == "QUORD.DEL" {
-				command = append(command, "W", *replicas)
-			}
-			reply, err := c.Do(cmd.Context(), command...)
-			if err != nil {
-				if total > 0 {
-					return fmt.Errorf("%s %s, then: %w", said, plural(total, "key"), err)
-				}
-				return err
-			}
-			n, ok := reply.(int64)
-			if !ok {
-				return fmt.Errorf("%s answered %s with a %T", t.addr, name, reply)
-			}
-			total += n
-		}
-		if t.asJSON {
-			return printJSON(a.out, struct {
-				Deleted int64 `json:"deleted"`
-				DryRun  bool  `json:"dry_run"`
-			}{total, dryRun})
-		}
-		fmt.Fprintf(a.out, "%s %s\n", said, plural(total, "key"))
-		return nil
-	}
-	return cmd
-}
-
-func distinct(list []string) []string {
-	seen := make(map[string]bool, len(list))
-	var out []string
-	for _, s := range list {
-		if !seen[s] {
-			seen[s] = true
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
-// scanPage is the COUNT of each SCAN.
-const scanPage = 1000
+// errEnough ends a scan at its --count.
+var errEnough = errors.New("enough keys")
 
 func (a *app) scan() *cobra.Command {
 	var match string
@@ -233,77 +164,49 @@ func (a *app) scan() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scan",
 		Short: "Print the keys, one a line",
-		Long: "Print all keys of the cluster, one per line, in no particular order. A key that exists during the whole\n" +
+		Long: "Print all keys of a database, one per line, in no particular order. A key that exists during the whole\n" +
 			"scan is printed at least once; other keys may be missing. While nodes join or leave, a key may be printed twice.\n" +
-			"With --json each line is an object, which supports binary keys.",
-		Args: args(cobra.NoArgs),
+			"With --json each line is an object, which supports binary keys. On a terminal, keys with control characters are quoted.",
+		Example: "  quord scan --match 'user:*' --count 10",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
+	t.databaseFlag(cmd, 0, "the keys' database, a `number`")
 	cmd.Flags().StringVar(&match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
 	cmd.Flags().IntVar(&count, "count", 0, "print at most this `number` of keys (0: all)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if count < 0 {
 			return usagef("--count %d: want 0 or more", count)
 		}
-		c := t.dial(client.ReplyTimeout)
-		defer c.Close()
+		data := t.data()
+		defer data.Close()
 		printed := 0
-		for cursor := "0"; ; {
-			page := scanPage
-			if count > 0 {
-				page = min(page, count-printed)
-			}
-			command := []any{"SCAN", cursor, "COUNT", strconv.Itoa(page)}
-			if match != "" {
-				command = append(command, "MATCH", match)
-			}
-			reply, err := c.Do(cmd.Context(), command...)
-			if err != nil {
-				return err
-			}
-			next, keys, err := scanReply(reply)
-			if err != nil {
-				return fmt.Errorf("%s answered SCAN with something else than expected: %w", t.addr, err)
-			}
+		err := data.Scan(cmd.Context(), t.database, match, func(keys []string) error {
 			for _, key := range keys {
-				if t.asJSON {
-					err = printJSON(a.out, newPair(key))
-				} else {
-					_, err = fmt.Fprintln(a.out, key)
-				}
-				if err != nil {
+				if err := a.printKey(key, t.asJSON); err != nil {
 					return err
 				}
-				printed++
-				if printed == count {
-					return nil
+				if printed++; printed == count {
+					return errEnough
 				}
 			}
-			cursor = next
-			if cursor == "0" {
-				return nil
-			}
+			return nil
+		})
+		if errors.Is(err, errEnough) {
+			return nil
 		}
+		return err
 	}
 	return cmd
 }
 
-func scanReply(reply any) (cursor string, keys []string, err error) {
-	list, ok := reply.([]any)
-	if !ok || len(list) != 2 {
-		return "", nil, errors.New("want a cursor and keys")
+func (a *app) printKey(key string, asJSON bool) error {
+	if asJSON {
+		return printJSON(a.out, newPair(key))
 	}
-	cursor, ok = list[0].(string)
-	found, ok2 := list[1].([]any)
-	if !ok || !ok2 {
-		return "", nil, errors.New("want a cursor and keys")
+	if isTerminal(a.out) {
+		key = printable(key)
 	}
-	for _, k := range found {
-		key, ok := k.(string)
-		if !ok {
-			return "", nil, fmt.Errorf("a key that is a %T", k)
-		}
-		keys = append(keys, key)
-	}
-	return cursor, keys, nil
+	_, err := fmt.Fprintln(a.out, key)
+	return err
 }

@@ -27,6 +27,9 @@ const (
 
 func main() {
 	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode}
+	if isTerminal(a.out) {
+		a.out = &terminal{w: a.out}
+	}
 	os.Exit(a.run(os.Args[1:]))
 }
 
@@ -59,6 +62,9 @@ func (a *app) run(args []string) int {
 	context.AfterFunc(ctx, func() { time.AfterFunc(secondSignal, stop) })
 
 	root := a.root()
+	if cmd, err := hostAfterH(root, args); err != nil {
+		return a.report(cmd, err)
+	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	return a.report(cmd, err)
@@ -70,7 +76,7 @@ func (a *app) report(cmd *cobra.Command, err error) int {
 		return exitDone
 	}
 	for line := range strings.Lines(err.Error()) {
-		fmt.Fprintf(a.err, "quord: %s\n", strings.TrimRight(line, "\n"))
+		fmt.Fprintf(a.err, "quord: %s\n", escaped(strings.TrimRight(line, "\n")))
 	}
 	if !isUsage(err) {
 		return exitFailed
@@ -101,6 +107,9 @@ func (a *app) root() *cobra.Command {
 			if len(args) == 0 {
 				return nil
 			}
+			if strings.Contains(args[0], "://") { // which may contain a password
+				return usagef("a verb is missing before the URL: want, for example, `quord status --addr URL`")
+			}
 			hint := ""
 			if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
 				hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(like, " or "))
@@ -111,6 +120,8 @@ func (a *app) root() *cobra.Command {
 			return usagef("a verb is missing: allowed are %s", verbs(cmd))
 		},
 	}
+	root.Version = thisBuild().Version // for --version
+	root.SetVersionTemplate(thisBuild().String())
 	root.SuggestionsMinimumDistance = 2
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), secondUsage, "", 1))
@@ -138,13 +149,16 @@ func flagError(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	switch {
 	case errors.As(err, &unknown):
+		if err := habit(cmd, typedFlag(unknown)); err != nil {
+			return err
+		}
 		var allowed []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { allowed = append(allowed, "--"+f.Name) })
 		hint := ""
 		if near := config.Nearest("--"+unknown.GetSpecifiedName(), allowed); near != "" {
 			hint = ": did you mean " + near + "?"
 		}
-		return usagef("%w: allowed are %s%s", err, strings.Join(allowed, " "), hint)
+		return usagef("unknown flag: %s: allowed are %s%s", typedFlag(unknown), strings.Join(allowed, " "), hint)
 	case errors.As(err, &missing):
 		return usagef("--%s: want %s after it", missing.GetFlag().Name, wanted(missing.GetFlag()))
 	case errors.Is(err, strconv.ErrRange) && errors.As(err, &invalid):

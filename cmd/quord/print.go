@@ -38,6 +38,9 @@ func table(w io.Writer, rows [][]string) error {
 }
 
 func isTerminal(stream any) bool {
+	if _, ok := stream.(*terminal); ok {
+		return true
+	}
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
@@ -46,7 +49,7 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 
 // printable returns data for output on a terminal. It quotes data with control characters.
 func printable(data string) string {
-	if data == "" || !utf8.ValidString(data) || strings.ContainsFunc(data, func(r rune) bool { return r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 }) {
+	if data == "" || !utf8.ValidString(data) || strings.ContainsFunc(data, isControl) {
 		return fmt.Sprintf("%q", data)
 	}
 	return data
@@ -88,7 +91,7 @@ func (p *progress) show(line string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.live && line != p.line {
-		fmt.Fprintf(p.w, "\r\x1b[K%s", line)
+		fmt.Fprintf(p.w, "\r\x1b[K%s", escaped(line))
 		p.line = line
 	}
 }
@@ -97,10 +100,11 @@ func (p *progress) show(line string) {
 func (p *progress) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.line == "" {
-		return p.w.Write(b)
+	text := appendEscaped(nil, b)
+	if p.line != "" {
+		text = fmt.Appendf(nil, "\r\x1b[K%s%s", text, escaped(p.line))
 	}
-	if _, err := fmt.Fprintf(p.w, "\r\x1b[K%s%s", b, p.line); err != nil {
+	if _, err := p.w.Write(text); err != nil {
 		return 0, err
 	}
 	return len(b), nil

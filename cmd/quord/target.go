@@ -1,38 +1,69 @@
 package main
 
 import (
-	"net"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
 )
 
 // target is the node that a subcommand talks to, and the output format.
 type target struct {
-	addr     string
+	addr     string // host:port, once the flags are checked
 	password string
 	asJSON   bool
+
+	url      client.Login // all that --addr says
+	named    bool         // --addr names a database
+	database int          // see databaseFlag
 }
 
 // targetFlags adds the flags for talking to a node to cmd.
 func (a *app) targetFlags(cmd *cobra.Command) *target {
 	t := &target{}
-	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients, `host:port`")
+	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, or a redis:// URL")
 	cmd.Flags().StringVar(&t.password, "password", "", "the default user's password (default QUORD_PASSWORD)")
 	jsonFlag(cmd, &t.asJSON)
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if _, _, err := net.SplitHostPort(t.addr); err != nil {
-			return usagef("--addr %q: want host:port", t.addr)
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if t.url, t.named, err = client.ParseAddress(t.addr); err != nil {
+			return usagef("--addr: %w", err) // without the value, which may contain a password
 		}
-		if !cmd.Flags().Changed("password") {
+		t.addr = t.url.Addr
+		switch given := cmd.Flags().Changed("password"); {
+		case given && t.url.Password != "" && t.url.Password != t.password:
+			return usagef("--addr and --password have different passwords: want one")
+		case t.url.Password != "":
+			t.password = t.url.Password
+		case !given:
 			t.password = a.variable("QUORD_PASSWORD")
 		}
 		return nil
 	}
 	return t
+}
+
+// databaseFlag adds --db to a subcommand that has the target's flags. Without it, t.database is the database that --addr
+// names, or else the default. A default of -1 stands for all databases.
+func (t *target) databaseFlag(cmd *cobra.Command, byDefault int, usage string) {
+	cmd.Flags().IntVar(&t.database, "db", byDefault, usage)
+	checkTarget := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkTarget(cmd, args); err != nil {
+			return err
+		}
+		switch given := cmd.Flags().Changed("db"); {
+		case t.database < byDefault:
+			return usagef("--db %d: want the number of a database, from 0", t.database)
+		case t.named && given && t.database != t.url.Database:
+			return usagef("--db %d: --addr names the database %d: want one", t.database, t.url.Database)
+		case t.named:
+			t.database = t.url.Database
+		}
+		return nil
+	}
 }
 
 func (a *app) variable(name string) string {
@@ -45,7 +76,15 @@ func (a *app) variable(name string) string {
 	return value
 }
 
-// dial returns a client for the node. within is the timeout for a reply; 0 means none.
-func (t *target) dial(within time.Duration) *client.Client {
-	return client.New(client.Login{Addr: t.addr, Password: t.password, Protocol: 3}, within)
+// login returns how to log in at the node, with a version of the protocol.
+func (t *target) login(protocol int) client.Login {
+	l := t.url
+	l.Addr, l.Password, l.Protocol = t.addr, t.password, protocol
+	return l
 }
+
+// dial returns a client for the node. within is the timeout for a reply; 0 means none.
+func (t *target) dial(within time.Duration) *client.Client { return client.New(t.login(3), within) }
+
+// data returns the servers that hold the keys.
+func (t *target) data() *deployment.Deployment { return deployment.New(t.login(3)) }

@@ -48,6 +48,10 @@ func thisBuild() build {
 	return b
 }
 
+func (b build) String() string {
+	return fmt.Sprintf("quord %s\ncommit %s\n%s %s/%s\nformat %d\n", b.Version, b.Commit, b.Go, runtime.GOOS, runtime.GOARCH, b.Format)
+}
+
 // vcsCommit returns the commit from the build information, with a mark if files had been changed since.
 func vcsCommit(settings []debug.BuildSetting) string {
 	revision, changed := "", ""
@@ -76,9 +80,8 @@ func (a *app) version() *cobra.Command {
 			if asJSON {
 				return printJSON(a.out, b)
 			}
-			fmt.Fprintf(a.out, "quord %s\ncommit %s\n%s %s/%s\n", b.Version, b.Commit, b.Go, runtime.GOOS, runtime.GOARCH)
-			fmt.Fprintf(a.out, "format %d\n", b.Format)
-			return nil
+			_, err := fmt.Fprint(a.out, b)
+			return err
 		},
 	}
 	jsonFlag(cmd, &asJSON)

@@ -35,6 +35,8 @@ type Config struct {
 	Addrs []string
 	// Password authenticates every connection; "" disables authentication.
 	Password string
+	// Database is the number of the database that has the keys.
+	Database int
 	// Clients is the number of connections (50).
 	Clients int
 	// Pipeline is the number of operations that a connection sends in one batch (1).

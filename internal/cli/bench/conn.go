@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -26,7 +27,7 @@ type conn struct {
 	r    *resp.ReplyReader
 }
 
-// connect connects to a server, authenticates and sets the level of reads.
+// connect connects to a server, authenticates, and sets the database and the level of reads.
 func connect(ctx context.Context, c *Config, addr string) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -35,7 +36,11 @@ func connect(ctx context.Context, c *Config, addr string) (*conn, error) {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
 	k := &conn{Conn: nc, addr: addr, r: resp.NewReplyReader(nc, maxReply)}
-	for _, command := range [][]string{{"AUTH", c.Password}, {"QUORD.LEVEL", c.Level}} {
+	database := ""
+	if c.Database != 0 {
+		database = strconv.Itoa(c.Database)
+	}
+	for _, command := range [][]string{{"AUTH", c.Password}, {"SELECT", database}, {"QUORD.LEVEL", c.Level}} {
 		if command[1] == "" {
 			continue
 		}

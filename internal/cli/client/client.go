@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +25,8 @@ const (
 // commands; Close may be called from others.
 type Client struct {
 	Login
-	within time.Duration // for each reply; 0 means that there is no limit
+	within   time.Duration // for each reply; 0 means that there is no limit
+	answered bool          // the server has answered a command
 
 	mu     sync.Mutex
 	conn   *Connection // guarded by mu
@@ -94,6 +96,7 @@ func (c *Client) Exchange(ctx context.Context, commands [][]any) ([]any, error) 
 		c.disconnect()
 		return nil, c.Explain(ctx, err)
 	}
+	c.answered = true
 	return replies, nil
 }
 
@@ -136,20 +139,31 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	if errors.As(err, &answer) {
 		text := answer.Error()
 		switch {
+		case strings.HasPrefix(text, "NOAUTH") && c.Foreign:
+			return fmt.Errorf("%s asks for a password: give it as in redis://:PASSWORD@host:port (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "NOAUTH"):
-			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%s)", c.Addr, text)
+			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "WRONGPASS"):
-			return fmt.Errorf("%s refuses the password (%s)", c.Addr, text)
+			return fmt.Errorf("%s refuses the password (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "TRYAGAIN"):
 			return unreachable{fmt.Sprintf("%s answered: %s", c.Addr, text)}
 		case strings.HasPrefix(text, "ERR unknown command") && strings.Contains(strings.ToUpper(text), "QUORD."):
 			return fmt.Errorf("%s is not a Quord node, or one too old for this (%s)", c.Addr, text)
 		}
-		return refused{fmt.Sprintf("%s answered: %s", c.Addr, text)}
+		return refused{fmt.Errorf("%s answered: %w", c.Addr, answer)}
 	}
 	var op *net.OpError
 	var dns *net.DNSError
+	var certificate *tls.CertificateVerificationError
 	switch {
+	case errors.As(err, &certificate):
+		return fmt.Errorf("the certificate of %s is not accepted: %w; for a private CA, add ?cacert=FILE to the URL", c.Addr, certificate.Err)
+	case errors.As(err, &op) && op.Op == "remote error":
+		return fmt.Errorf("%s refuses the connection: %w; %s", c.Addr, op.Err, certificateAdvice)
+	case errors.Is(err, errHandshake):
+		return unreachable{fmt.Sprintf("%s: %v; for a server without TLS, write redis://", c.Addr, err)}
+	case errors.As(err, &op) && op.Op == "dial" && c.Foreign && !errors.As(err, &dns):
+		return unreachable{fmt.Sprintf("cannot reach %s: %s", c.Addr, cause(op))}
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return fmt.Errorf("cannot reach %s: no such host", c.Addr)
 	case errors.As(err, &dns):
@@ -159,9 +173,24 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
 		return unreachable{fmt.Sprintf("%s did not answer in time", c.Addr)}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return fmt.Errorf("%s closed the connection before it had answered: %w", c.Addr, ErrClosed)
+		return fmt.Errorf("%s closed the connection before it had answered: %w%s", c.Addr, ErrClosed, c.closedAdvice())
+	case c.Foreign:
+		return fmt.Errorf("talk to %s: %w; is that a Redis server?", c.Addr, err)
 	}
 	return fmt.Errorf("talk to %s: %w; is that a Quord node?", c.Addr, err)
+}
+
+const certificateAdvice = "if it wants a client certificate, add ?cert=FILE&key=FILE to the URL"
+
+// closedAdvice names the mistake in a URL for which a server closes a connection without a word.
+func (c *Client) closedAdvice() string {
+	switch {
+	case !c.Foreign || c.answered:
+		return ""
+	case c.TLS == nil:
+		return "; if it wants TLS, write rediss://"
+	}
+	return "; " + certificateAdvice
 }
 
 // ErrClosed is wrapped by the error if the node closed the connection before its reply.
@@ -179,10 +208,10 @@ func (e unreachable) Is(target error) bool { return target == ErrUnreachable }
 // ErrRefused matches errors with which a node has answered a command, other than those that ask for another try.
 var ErrRefused = errors.New("refused")
 
-// refused is an error with a fixed text that matches ErrRefused.
-type refused struct{ text string }
+// refused is an error that matches ErrRefused.
+type refused struct{ error }
 
-func (e refused) Error() string        { return e.text }
+func (e refused) Unwrap() error        { return e.error }
 func (e refused) Is(target error) bool { return target == ErrRefused }
 
 // cause returns the innermost cause of a failed dial, without the addresses, which the message already contains.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -22,60 +21,11 @@ type Login struct {
 	Database       int
 	Protocol       int         // 2 or 3
 	TLS            *tls.Config // nil without TLS
-}
 
-// errURL is returned for a text that is no URL. It does not contain the text, because that may contain a password.
-var errURL = errors.New("not a URL: want redis://user:password@host:port/database, with special characters as %XX")
-
-// ParseURL parses redis://user:password@host:port/database, and the same with rediss:// for TLS, where ?skip_verify=true accepts any
-// certificate. unix://user:password@/path?db=3 names a Unix socket. named is true if the URL names a database.
-func ParseURL(text string) (l Login, named bool, err error) {
-	u, err := url.Parse(text)
-	if err != nil || u.Fragment != "" || u.Scheme != "unix" && strings.Contains(u.Path+u.RawQuery, "@") { // an unescaped password
-		return Login{}, false, errURL
-	}
-	l.Protocol = 2
-	if u.User != nil {
-		l.User = u.User.Username()
-		l.Password, _ = u.User.Password() // empty if there is none
-	}
-	database := strings.Trim(u.Path, "/")
-	switch u.Scheme {
-	case "redis", "rediss":
-		host, port := u.Hostname(), u.Port()
-		if host == "" {
-			host = "localhost"
-		}
-		if port == "" {
-			port = "6379"
-		}
-		l.Addr = net.JoinHostPort(host, port)
-		if u.Scheme == "rediss" {
-			l.TLS = &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
-		}
-	case "unix":
-		if l.Addr, database = u.Path, ""; l.Addr == "" || u.Host != "" {
-			return Login{}, false, errors.New("want unix://user:password@/path/of/the/socket, with special characters as %XX")
-		}
-	default:
-		return Login{}, false, fmt.Errorf("unknown scheme %q: want redis, rediss or unix", u.Scheme)
-	}
-	for name, values := range u.Query() {
-		switch {
-		case name == "db":
-			database = values[0]
-		case name == "skip_verify" && l.TLS != nil:
-			l.TLS.InsecureSkipVerify = values[0] == "true" || values[0] == "1"
-		default:
-			return Login{}, false, fmt.Errorf("unknown option %q: want db, or with rediss skip_verify", name)
-		}
-	}
-	if database != "" {
-		if l.Database, err = strconv.Atoi(database); err != nil || l.Database < 0 {
-			return Login{}, false, fmt.Errorf("%q is no number of a database", database)
-		}
-	}
-	return l, database != "", nil
+	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.
+	Master, SentinelPassword string
+	// Foreign is set for the source of an import. Errors then give no advice about Quord's nodes and flags.
+	Foreign bool
 }
 
 // maxReply bounds the size of a reply. A value of Redis has at most 512 MiB.
@@ -92,6 +42,16 @@ type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
 
+// Code returns the first word of the server's error that err wraps, such as "BUSY". It returns "" for other errors.
+func Code(err error) string {
+	var answer ReplyError
+	if !errors.As(err, &answer) {
+		return ""
+	}
+	code, _, _ := strings.Cut(string(answer), " ")
+	return code
+}
+
 // Connect connects to the server and logs in.
 func (l *Login) Connect(ctx context.Context) (*Connection, error) {
 	network := "tcp"
@@ -104,7 +64,9 @@ func (l *Login) Connect(ctx context.Context) (*Connection, error) {
 		return nil, err
 	}
 	if l.TLS != nil {
-		nc = tls.Client(nc, l.TLS)
+		if nc, err = handshake(ctx, nc, l.TLS); err != nil {
+			return nil, err
+		}
 	}
 	c := &Connection{Conn: nc, replies: resp.NewReplyReader(nc, maxReply)}
 	if err := c.logIn(l); err != nil {
@@ -112,6 +74,21 @@ func (l *Login) Connect(ctx context.Context) (*Connection, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+// errHandshake is wrapped by the error if a connection does not get TLS.
+var errHandshake = errors.New("the TLS handshake failed")
+
+// handshake begins TLS on a connection. It closes the connection after an error.
+func handshake(ctx context.Context, nc net.Conn, config *tls.Config) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, ReplyTimeout)
+	defer cancel()
+	secure := tls.Client(nc, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = nc.Close() // returns the first error
+		return nil, fmt.Errorf("%w: %w", errHandshake, err)
+	}
+	return secure, nil
 }
 
 func (c *Connection) logIn(l *Login) error {
@@ -132,13 +109,23 @@ func (c *Connection) logIn(l *Login) error {
 	if l.Database != 0 {
 		commands = append(commands, []any{"SELECT", l.Database})
 	}
-	replies, err := c.Exchange(commands, DialTimeout)
+	within := DialTimeout
+	if l.Protocol == 2 {
+		within = ReplyTimeout // Redis lets a script run for 5 s before it answers BUSY
+	}
+	replies, err := c.Exchange(commands, within)
 	for _, reply := range replies {
 		if refusal, ok := reply.(ReplyError); ok && err == nil {
-			err = refusal
+			err = withoutArguments(refusal)
 		}
 	}
 	return err
+}
+
+// withoutArguments cuts off the password, which a server repeats if it does not know HELLO or AUTH.
+func withoutArguments(refusal ReplyError) ReplyError {
+	text, _, _ := strings.Cut(string(refusal), ", with args beginning with")
+	return ReplyError(text)
 }
 
 // Exchange sends commands at once and returns their replies: nil, string, int64, float64, bool, []any, map[any]any or ReplyError.

@@ -68,8 +68,8 @@ func (c *Copied) write(ctx context.Context, commands ...[]any) error {
 	return nil
 }
 
-// contains returns those of the named keys that were copied.
-func (c *Copied) contains(ctx context.Context, database int, names []string) (copied []string, err error) {
+// Contains returns those of the named keys that were copied.
+func (c *Copied) Contains(ctx context.Context, database int, names []string) (copied []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
 	}

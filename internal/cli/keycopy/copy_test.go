@@ -29,7 +29,7 @@ func (s script) ask(_ context.Context, commands [][]any) (replies []any, err err
 }
 
 // A key that gets another type while it is read is read again, and one that is deleted meanwhile is left out. A server without
-// MEMORY USAGE or HPTTL can be read.
+// MEMORY USAGE or HPEXPIRETIME can be read.
 func TestKeysChangeWhileTheyAreRead(t *testing.T) {
 	wrong := errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
 	s := script{
@@ -47,7 +47,7 @@ func TestKeysChangeWhileTheyAreRead(t *testing.T) {
 	var got []string
 	r := Reader{Ask: s.ask}
 	err := r.Each(t.Context(), func(k *Key) error {
-		got = append(got, fmt.Sprint(k.Name, k.Type, k.Elements, k.TTL, k.More))
+		got = append(got, fmt.Sprint(k.Name, k.Type, k.Elements, k.ExpiresAt, k.More))
 		return nil
 	})
 	want := []string{"eset[m] 0 false", "ahash[f 1] 0 false", "ahash[g 2] 0 true", "estring[s] 0 false", "dlist[x y] 1 false"}
@@ -64,10 +64,10 @@ func TestTemporaryErrorsEndACopy(t *testing.T) {
 		return script{"TYPE l": {"list"}, "PTTL l": {int64(-1)}, "LRANGE l 0 999": {[]any{"a"}}, "LLEN l": {int64(2)}}
 	}
 	hash := func() script {
-		return script{"TYPE h": {"hash"}, "PTTL h": {int64(-1)}, "HSCAN h 0 COUNT 1000": {[]any{"0", []any{"f", "1"}}}, "HPTTL h FIELDS 1 f": {[]any{int64(9)}}}
+		return script{"TYPE h": {"hash"}, "PTTL h": {int64(-1)}, "HSCAN h 0 COUNT 1000": {[]any{"0", []any{"f", "1"}}}, "HPEXPIRETIME h FIELDS 1 f": {[]any{int64(9)}}}
 	}
 	for failing, s := range map[string]script{
-		"TYPE l": list(), "PTTL l": list(), "MEMORY USAGE l": list(), "LRANGE l 0 999": list(), "HSCAN h 0 COUNT 1000": hash(), "HPTTL h FIELDS 1 f": hash(),
+		"TYPE l": list(), "PTTL l": list(), "MEMORY USAGE l": list(), "LRANGE l 0 999": list(), "HSCAN h 0 COUNT 1000": hash(), "HPEXPIRETIME h FIELDS 1 f": hash(),
 	} {
 		s[failing] = []any{again}
 		name := "l"
@@ -137,15 +137,16 @@ func TestLargeValuesDoNotStayInMemory(t *testing.T) {
 // Only keys that differ are written again. The order of a set, the notation of a score and the time between two readings are no
 // difference.
 func TestOnlyDifferentKeysAreCopied(t *testing.T) {
+	d := Differ{From: &Reader{noExpireTime: true}, To: &Reader{}}
 	for _, c := range []struct {
 		a, b Key
 		same bool
 	}{
 		{Key{Type: String, Elements: []string{"1"}}, Key{Type: String, Elements: []string{"1"}}, true},
 		{Key{Type: String, Elements: []string{"1"}}, Key{Type: String, Elements: []string{"1.0"}}, false},
-		{Key{Type: String, Elements: []string{"1"}, TTL: 5000}, Key{Type: String, Elements: []string{"1"}, TTL: 4000}, true},
-		{Key{Type: String, Elements: []string{"1"}, TTL: 5000}, Key{Type: String, Elements: []string{"1"}}, false},
-		{Key{Type: String, Elements: []string{"1"}, TTL: 5000}, Key{Type: String, Elements: []string{"1"}, TTL: 9000}, false},
+		{Key{Type: String, Elements: []string{"1"}, ExpiresAt: 5000}, Key{Type: String, Elements: []string{"1"}, ExpiresAt: 4000}, true},
+		{Key{Type: String, Elements: []string{"1"}, ExpiresAt: 5000}, Key{Type: String, Elements: []string{"1"}}, false},
+		{Key{Type: String, Elements: []string{"1"}, ExpiresAt: 5000}, Key{Type: String, Elements: []string{"1"}, ExpiresAt: 9000}, false},
 		{Key{Type: Set, Elements: []string{"1", "2"}}, Key{Type: Set, Elements: []string{"2", "1"}}, true},
 		{Key{Type: List, Elements: []string{"1", "2"}}, Key{Type: List, Elements: []string{"2", "1"}}, false},
 		{Key{Type: List, Elements: []string{"1", "2"}}, Key{Type: Set, Elements: []string{"1", "2"}}, false},
@@ -154,11 +155,31 @@ func TestOnlyDifferentKeysAreCopied(t *testing.T) {
 		{Key{Type: SortedSet, Elements: []string{"a", "1"}}, Key{Type: SortedSet, Elements: []string{"a", "2"}}, false},
 		{Key{Type: Hash, Elements: []string{"a", "1", "b", "2"}}, Key{Type: Hash, Elements: []string{"b", "2", "a", "1"}}, true},
 		{Key{Type: Hash, Elements: []string{"a", "1", "b", "2"}}, Key{Type: Hash, Elements: []string{"a", "2", "b", "1"}}, false},
-		{Key{Type: Hash, Elements: []string{"a", "1"}, FieldTTL: map[string]int64{"a": 5000}}, Key{Type: Hash, Elements: []string{"a", "1"}}, false},
+		{Key{Type: Hash, Elements: []string{"a", "1"}, FieldExpiresAt: map[string]int64{"a": 5000}}, Key{Type: Hash, Elements: []string{"a", "1"}}, false},
 	} {
-		if got := same(&c.a, &c.b); got != c.same {
+		if got := d.same(&c.a, &c.b); got != c.same {
 			t.Errorf("%+v and %+v: same %t", c.a, c.b, got)
 		}
+	}
+}
+
+// The expiry of a key is exact if the server has PEXPIRETIME. Otherwise it is the end of the TTL.
+func TestExpiriesAreAbsolute(t *testing.T) {
+	for want, s := range map[int64]script{
+		now + 77:   {"PEXPIRETIME k": {int64(now + 77)}},
+		now + 1500: {"PTTL k": {int64(1500)}},
+		now + 9:    {"PEXPIRETIME k": {errors.New("NOPERM no")}, "PTTL k": {int64(9)}},
+	} {
+		s["TYPE k"], s["GET k"] = []any{"string"}, []any{"v"}
+		r := Reader{Ask: s.ask, Now: func() int64 { return now }}
+		var got []int64
+		err := r.readAll(t.Context(), []string{"k"}, func(k *Key) error { got = append(got, k.ExpiresAt); return nil })
+		if err != nil || !reflect.DeepEqual(got, []int64{want}) {
+			t.Errorf("expires at %d, %v, want %d", got, err, want)
+		}
+	}
+	if d := (Differ{From: &Reader{}, To: &Reader{}}); d.sameExpiry(now, now+1) {
+		t.Error("exact expiries that differ count as equal")
 	}
 }
 

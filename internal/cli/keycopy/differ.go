@@ -28,9 +28,6 @@ type Differ struct {
 	quick bool   // compare only the ends of large lists, see Renew
 }
 
-// sameTTL is the largest difference between equal expiries in milliseconds, because they are read one after the other.
-const sameTTL = 2000
-
 // Add compares a key of From, or the next part of a large one, now or in a later call. The caller must not change the key. Add
 // returns ErrSkip if it does not need the other parts.
 func (d *Differ) Add(ctx context.Context, k *Key) error {
@@ -85,7 +82,7 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 	if err := d.finish(ctx); err != nil {
 		return err
 	}
-	copied, err := d.Copied.contains(ctx, d.From.Database, slices.Sorted(maps.Keys(gone)))
+	copied, err := d.Copied.Contains(ctx, d.From.Database, slices.Sorted(maps.Keys(gone)))
 	if err != nil {
 		return err
 	}
@@ -167,7 +164,7 @@ func (d *Differ) compare(ctx context.Context) error {
 			several[other.Name] = true
 			return ErrSkip
 		}
-		equal[other.Name] = same(keys[other.Name], other)
+		equal[other.Name] = d.same(keys[other.Name], other)
 		return nil
 	})
 	if err != nil {
@@ -194,22 +191,18 @@ func (d *Differ) compare(ctx context.Context) error {
 }
 
 // same reports whether two keys have equal values and expiries.
-func same(a, b *Key) bool {
-	if a.Refused != nil || a.Type != b.Type || !near(a.TTL, b.TTL) || len(a.FieldTTL) != len(b.FieldTTL) {
+func (d *Differ) same(a, b *Key) bool {
+	if a.Refused != nil || a.Type != b.Type || !d.sameExpiry(a.ExpiresAt, b.ExpiresAt) {
 		return false
 	}
-	for field, ttl := range a.FieldTTL {
-		if !near(ttl, b.FieldTTL[field]) {
-			return false
-		}
+	if !maps.Equal(a.FieldExpiresAt, b.FieldExpiresAt) {
+		return false
 	}
 	if a.Type == Stream {
 		return samePayload(a.Elements[0], b.Elements[0])
 	}
 	return slices.Equal(ordered(a), ordered(b))
 }
-
-func near(a, b int64) bool { return (a == 0) == (b == 0) && max(a-b, b-a) <= sameTTL }
 
 // ordered returns the elements in an order that depends only on the value.
 func ordered(k *Key) []string {

@@ -6,17 +6,22 @@
 //
 // A file has one JSON object per line (JSON Lines):
 //
-//	{"key":"greeting","value":"hello","ttl":12.5}
+//	{"key":"greeting","value":"hello","ttl":12.5,"expires_at_ms":1800000012500}
 //	{"db":1,"key":"queue","type":"list","value":["first","second"]}
 //	{"key":"tags","type":"set","value":["a","b"]}
-//	{"key":"user:1","type":"hash","value":{"name":"Ada"},"field_ttl":{"name":60}}
+//	{"key":"user:1","type":"hash","value":{"name":"Ada"},"field_expires_at_ms":{"name":1800000060000}}
 //	{"key":"scores","type":"zset","value":{"ada":1.5,"bob":"inf"}}
 //	{"key":"events","type":"stream","dump":"FQMQ..."}
 //	{"key_base64":"/w==","value_base64":"/v8="}
+//	{"library":"locks","code":"#!lua name=locks\n..."}
+//
+// expires_at_ms is a Unix time in milliseconds. ttl has the seconds that were left when the line was written. In a line
+// without expires_at_ms, they count from the import. field_expires_at_ms and field_ttl are the same for the fields of a
+// hash. In all four, -1 means never. A line with "library" has the code of a library of functions.
 //
 // Numbers of seconds have up to three decimals. Text that is not valid UTF-8 is encoded in base64, in fields with the suffix
 // _base64; value_base64 has the shape of value, and all its strings are encoded, also the names of fields and members, and those
-// in field_ttl. A stream is a payload of DUMP, which includes its consumer groups. A large one has a value: the commands that build it,
+// in the expiries. A stream is a payload of DUMP, which includes its consumer groups. A large one has a value: the commands that build it,
 // without the key, such as ["XADD","1-1","name","Ada"].
 //
 // A large collection takes several lines. All except the first one have "more":true, and add to the elements before them. So

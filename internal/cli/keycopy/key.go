@@ -12,10 +12,10 @@ type Key struct {
 	Elements []string
 	// Build holds a part of a large stream instead: the words of the commands that build it, without the key.
 	Build [][]string
-	// TTL is the number of milliseconds until the key expires; 0 means never. FieldTTL has those of the fields that expire by
-	// themselves.
-	TTL      int64
-	FieldTTL map[string]int64
+	// ExpiresAt is the Unix time in milliseconds at which the key expires; 0 means never. FieldExpiresAt has the times
+	// of the fields that expire by themselves.
+	ExpiresAt      int64
+	FieldExpiresAt map[string]int64
 	// More is set if the elements belong to the key before this one.
 	More bool
 	// Refused is set instead of the value if the key cannot be copied. It has the reason.

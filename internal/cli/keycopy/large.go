@@ -56,22 +56,22 @@ func (d *Differ) begin(ctx context.Context, k *Key) error {
 		return err
 	}
 	d.large = &large{key: *k}
-	d.large.key.Elements, d.large.key.Build, d.large.key.FieldTTL = nil, nil, nil
-	replies, err := d.To.Ask(ctx, [][]any{{"TYPE", k.Name}, {"PTTL", k.Name}})
+	d.large.key.Elements, d.large.key.Build, d.large.key.FieldExpiresAt = nil, nil, nil
+	replies, err := d.To.ask(ctx, [][]any{{"TYPE", k.Name}, {"PEXPIRETIME", k.Name}})
 	if err != nil {
 		return err
 	}
 	if err := cmp.Or(problem(replies[0]), problem(replies[1])); err != nil && !isRefusal(err) {
-		return fmt.Errorf("key %q: answer to TYPE and PTTL: %w", k.Name, err)
+		return fmt.Errorf("key %q: answer to TYPE and PEXPIRETIME: %w", k.Name, err)
 	}
-	ttl, ok := replies[1].(int64)
-	if d.large.there = ok && replies[0] == string(k.Type); !d.large.there || near(max(ttl, 0), k.TTL) {
+	expiry, ok := replies[1].(int64)
+	if d.large.there = ok && replies[0] == string(k.Type); !d.large.there || d.sameExpiry(max(expiry, 0), k.ExpiresAt) {
 		return nil
 	}
 	d.large.changed = true
 	expire := []any{"PERSIST", k.Name}
-	if k.TTL > 0 {
-		expire = []any{"PEXPIRE", k.Name, k.TTL}
+	if k.ExpiresAt > 0 {
+		expire = []any{"PEXPIREAT", k.Name, k.ExpiresAt}
 	}
 	if err := d.Writer.do(ctx, k, expire...); err != nil {
 		return err
@@ -185,21 +185,21 @@ func (d *Differ) differentElements(ctx context.Context, k *Key) (*Key, error) {
 	}
 	other := &Key{Name: k.Name, Elements: k.Elements}
 	if k.Type == Hash {
-		if err := d.To.readFieldTTL(ctx, []*Key{other}); err != nil {
+		if err := d.To.readFieldExpiries(ctx, []*Key{other}); err != nil {
 			return nil, err
 		}
-		d.large.fieldsExpire = d.large.fieldsExpire || len(k.FieldTTL) > 0
+		d.large.fieldsExpire = d.large.fieldsExpire || len(k.FieldExpiresAt) > 0
 	}
 	out := *k
-	out.Elements, out.FieldTTL, out.More = nil, map[string]int64{}, true
+	out.Elements, out.FieldExpiresAt, out.More = nil, map[string]int64{}, true
 	for i, v := range values {
 		e := k.element(i)
-		ttl := k.FieldTTL[e[0]]
-		if k.sameValue(e, v) && near(ttl, other.FieldTTL[e[0]]) {
+		expiry := k.FieldExpiresAt[e[0]]
+		if k.sameValue(e, v) && expiry == other.FieldExpiresAt[e[0]] {
 			continue
 		}
-		if out.Elements = append(out.Elements, e...); ttl > 0 {
-			out.FieldTTL[e[0]] = ttl
+		if out.Elements = append(out.Elements, e...); expiry > 0 {
+			out.FieldExpiresAt[e[0]] = expiry
 		}
 	}
 	if len(out.Elements) == 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -16,24 +17,26 @@ import (
 
 // line is the JSON of a Key.
 type line struct {
-	Database int                `json:"db,omitempty"`
-	Key      *string            `json:"key,omitempty"`
-	KeyB64   []byte             `json:"key_base64,omitempty"`
-	Type     Type               `json:"type,omitempty"`
-	Value    json.RawMessage    `json:"value,omitempty"`
-	ValueB64 json.RawMessage    `json:"value_base64,omitempty"`
-	Dump     []byte             `json:"dump,omitempty"`
-	TTL      float64            `json:"ttl,omitempty"`
-	FieldTTL map[string]float64 `json:"field_ttl,omitempty"`
-	More     bool               `json:"more,omitempty"`
+	Database       int                `json:"db,omitempty"`
+	Key            *string            `json:"key,omitempty"`
+	KeyB64         []byte             `json:"key_base64,omitempty"`
+	Type           Type               `json:"type,omitempty"`
+	Value          json.RawMessage    `json:"value,omitempty"`
+	ValueB64       json.RawMessage    `json:"value_base64,omitempty"`
+	Dump           []byte             `json:"dump,omitempty"`
+	TTL            float64            `json:"ttl,omitempty"`
+	FieldTTL       map[string]float64 `json:"field_ttl,omitempty"`
+	ExpiresAt      int64              `json:"expires_at_ms,omitempty"`
+	FieldExpiresAt map[string]int64   `json:"field_expires_at_ms,omitempty"`
+	More           bool               `json:"more,omitempty"`
 }
 
-// AppendLine appends a key as one line of JSON.
-func AppendLine(dst []byte, k *Key) ([]byte, error) {
+// AppendLine appends a key as one line of JSON. now is the Unix time in milliseconds.
+func AppendLine(dst []byte, k *Key, now int64) ([]byte, error) {
 	if k.Refused != nil {
 		return dst, fmt.Errorf("key %q: %w", k.Name, k.Refused)
 	}
-	l := line{Database: k.Database, TTL: float64(k.TTL) / 1000, More: k.More}
+	l := line{Database: k.Database, TTL: secondsUntil(k.ExpiresAt, now), ExpiresAt: k.ExpiresAt, More: k.More}
 	if k.Type != String {
 		l.Type = k.Type
 	}
@@ -55,11 +58,11 @@ func AppendLine(dst []byte, k *Key) ([]byte, error) {
 		return nil, fmt.Errorf("key %q: %w", k.Name, err)
 	}
 	*into = value
-	for field, ttl := range k.FieldTTL {
+	for field, at := range k.FieldExpiresAt {
 		if l.FieldTTL == nil {
-			l.FieldTTL = map[string]float64{}
+			l.FieldTTL, l.FieldExpiresAt = map[string]float64{}, map[string]int64{}
 		}
-		l.FieldTTL[text(field)] = float64(ttl) / 1000
+		l.FieldTTL[text(field)], l.FieldExpiresAt[text(field)] = secondsUntil(at, now), at
 	}
 	return appendJSON(dst, &l)
 }
@@ -122,8 +125,9 @@ func appendJSON(dst []byte, v any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// ParseLine parses a line of JSON. Its errors name the wrong field and the allowed values.
-func ParseLine(b []byte) (*Key, error) {
+// ParseLine parses a line of JSON. Its errors name the wrong field and the allowed values. A TTL without a time of
+// expiry counts from now, the Unix time in milliseconds.
+func ParseLine(b []byte, now int64) (*Key, error) {
 	if !utf8.Valid(b) {
 		return nil, errors.New("the line is not valid UTF-8: want such data in key_base64 and value_base64")
 	}
@@ -155,17 +159,17 @@ func ParseLine(b []byte) (*Key, error) {
 		return nil, fmt.Errorf("more: a %s has only one line", k.Type)
 	}
 	var err error
-	if k.TTL, err = milliseconds(l.TTL); err != nil {
-		return nil, fmt.Errorf("ttl: %w", err)
+	if k.ExpiresAt, err = expiry(l.ExpiresAt, l.TTL, now); err != nil {
+		return nil, err
 	}
-	if err := l.parseValue(k); err != nil {
+	if err := l.parseValue(k, now); err != nil {
 		return nil, err
 	}
 	return k, nil
 }
 
-// parseValue parses the value, and the TTL of fields.
-func (l *line) parseValue(k *Key) error {
+// parseValue parses the value, and the expiries of fields.
+func (l *line) parseValue(k *Key, now int64) error {
 	if k.Type == Stream && l.Dump != nil && l.Value == nil && l.ValueB64 == nil {
 		if len(l.Dump) == 0 {
 			return errors.New("dump is empty")
@@ -193,19 +197,22 @@ func (l *line) parseValue(k *Key) error {
 	} else if k.Elements, err = elements(k.Type, value, text); err != nil {
 		return fmt.Errorf("%s of a %s: %w", name, k.Type, err)
 	}
-	for encoded, seconds := range l.FieldTTL {
+	for _, encoded := range slices.AppendSeq(slices.Collect(maps.Keys(l.FieldTTL)), maps.Keys(l.FieldExpiresAt)) {
 		field, err := text(encoded)
 		if err != nil {
-			return fmt.Errorf("field_ttl: %w", err)
+			return fmt.Errorf("the expiry of the field %q: %w", encoded, err)
 		}
-		ttl, err := milliseconds(seconds)
-		if err != nil || ttl == 0 || k.Type != Hash {
-			return fmt.Errorf("field_ttl of %q: want seconds above 0, and a hash", field)
+		at, err := expiry(l.FieldExpiresAt[encoded], l.FieldTTL[encoded], now)
+		if err != nil || at == 0 && l.FieldTTL[encoded] != noExpiry && l.FieldExpiresAt[encoded] != noExpiry || k.Type != Hash {
+			return fmt.Errorf("field_ttl or field_expires_at_ms of %q: want a number above 0 or -1, and a hash", field)
 		}
-		if k.FieldTTL == nil {
-			k.FieldTTL = map[string]int64{}
+		if at == 0 {
+			continue
 		}
-		k.FieldTTL[field] = ttl
+		if k.FieldExpiresAt == nil {
+			k.FieldExpiresAt = map[string]int64{}
+		}
+		k.FieldExpiresAt[field] = at
 	}
 	return nil
 }
@@ -302,14 +309,28 @@ func (s *score) UnmarshalJSON(b []byte) error {
 // maxTTL is about the longest TTL that Redis accepts, in milliseconds.
 const maxTTL = 9.3e15
 
-// milliseconds converts seconds. Every positive number becomes at least a millisecond.
-func milliseconds(seconds float64) (int64, error) {
-	if seconds < 0 || seconds > maxTTL/1000 {
-		return 0, fmt.Errorf("%v: want seconds from 0 to %.0f", seconds, maxTTL/1000)
+// noExpiry is what TTL and PEXPIRETIME return for a key that does not expire.
+const noExpiry = -1
+
+// expiry returns the Unix time in milliseconds that a line gives, or else the end of its TTL; 0 means never.
+func expiry(at int64, seconds float64, now int64) (int64, error) {
+	switch {
+	case at < noExpiry:
+		return 0, fmt.Errorf("expires_at_ms: %d: want milliseconds since 1970, or -1 for never", at)
+	case at != 0:
+		return max(at, 0), nil
+	case seconds == 0 || seconds == noExpiry:
+		return 0, nil
+	case seconds < 0 || seconds > maxTTL/1000:
+		return 0, fmt.Errorf("ttl: %v: want seconds from 0 to %.0f, or -1 for never", seconds, maxTTL/1000)
 	}
-	ms := int64(math.Round(seconds * 1000))
-	if ms == 0 && seconds > 0 {
-		ms = 1
+	return now + max(int64(math.Round(seconds*1000)), 1), nil
+}
+
+// secondsUntil returns the TTL for an expiry. It is at least a millisecond, because 0 means never.
+func secondsUntil(at, now int64) float64 {
+	if at == 0 {
+		return 0
 	}
-	return ms, nil
+	return float64(max(at-now, 1)) / 1000
 }

@@ -10,6 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
+// now is the time at which the tests write and read lines.
+const now = 1_800_000_000_000
+
 // byPairs sorts the pairs of a hash or a sorted set, which have no order.
 func byPairs(k *Key) {
 	if k.Type != Hash && k.Type != SortedSet {
@@ -25,7 +28,7 @@ func TestALineRestoresTheKey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.String(), rapid.Map(rapid.SliceOf(rapid.Byte()), func(b []byte) string { return string(b) }))
 		ttl := rapid.Int64Range(0, 1<<50)
-		k := &Key{Database: rapid.IntRange(0, 15).Draw(t, "db"), Name: text.Draw(t, "name"), TTL: ttl.Draw(t, "ttl")}
+		k := &Key{Database: rapid.IntRange(0, 15).Draw(t, "db"), Name: text.Draw(t, "name"), ExpiresAt: ttl.Draw(t, "ttl")}
 		k.Type = rapid.SampledFrom([]Type{String, List, Set, Hash, SortedSet, Stream}).Draw(t, "type")
 		switch k.Type {
 		case String:
@@ -44,22 +47,22 @@ func TestALineRestoresTheKey(t *testing.T) {
 				if k.Type == SortedSet {
 					value = rapid.SampledFrom([]string{"1", "-0.5", "inf", "-inf", "1e+20", "0.10000000000000001"}).Draw(t, "score")
 				} else if d := ttl.Draw(t, "field's ttl"); d > 0 {
-					if k.FieldTTL == nil {
-						k.FieldTTL = map[string]int64{}
+					if k.FieldExpiresAt == nil {
+						k.FieldExpiresAt = map[string]int64{}
 					}
-					k.FieldTTL[name] = d
+					k.FieldExpiresAt[name] = d
 				}
 				k.Elements = append(k.Elements, name, value)
 			}
 		}
-		b, err := AppendLine(nil, k)
+		b, err := AppendLine(nil, k, now)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if bytes.IndexByte(b, '\n') != len(b)-1 {
 			t.Fatalf("not one line: %q", b)
 		}
-		got, err := ParseLine(b)
+		got, err := ParseLine(b, now)
 		if err != nil {
 			t.Fatalf("%s: %v", b, err)
 		}
@@ -81,7 +84,7 @@ func TestAWrongLineIsExplained(t *testing.T) {
 		`{"key":"a","value":null}`:                                        "want",
 		`{"key":"a","value":"b"} {}`:                                      "one JSON object",
 		`{"key":"a","vale":"b"}`:                                          "vale",
-		`{"key":"a","value":"b","ttl":-1}`:                                "ttl: -1: want seconds",
+		`{"key":"a","value":"b","ttl":-2}`:                                "ttl: -2: want seconds",
 		`{"key":"a","value":"b","ttl":1e300}`:                             "want seconds",
 		`{"key":"a","value":"b","db":-1}`:                                 "db -1",
 		`{"key":"a","value":"b","more":true}`:                             "only one line",
@@ -101,10 +104,48 @@ func TestAWrongLineIsExplained(t *testing.T) {
 		`{"key":"a","value":"b","field_ttl":{"b":1}}`:                     "a hash",
 		`{"key":"a","type":"hash","value":{"f":"v"},"field_ttl":{"f":0}}`: "above 0",
 	} {
-		if _, err := ParseLine([]byte(line)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseLine([]byte(line), now); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want an error with %q", line, err, want)
 		}
 	}
+}
+
+// A time of expiry holds however old the file is. Files that have only a TTL still load.
+func TestExpiriesOfALine(t *testing.T) {
+	for fields, want := range map[string][2]int64{
+		`"ttl":12.5,"field_ttl":{"f":0.0001}`:                                            {now + 12500, now + 1},
+		`"ttl":12.5,"expires_at_ms":7,"field_ttl":{"f":1},"field_expires_at_ms":{"f":8}`: {7, 8},
+		`"expires_at_ms":7,"field_expires_at_ms":{"f":8}`:                                {7, 8},
+		`"ttl":-1,"field_ttl":{"f":-1}`:                                                  {0, 0},
+		`"expires_at_ms":-1,"field_expires_at_ms":{"f":-1}`:                              {0, 0},
+		`"ttl":null`: {0, 0},
+	} {
+		k, err := ParseLine([]byte(`{"key":"k","type":"hash","value":{"f":"v"},`+fields+`}`), now)
+		if err != nil || [2]int64{k.ExpiresAt, k.FieldExpiresAt["f"]} != want {
+			t.Errorf("%s: %+v, %v, want %d", fields, k, err, want)
+		}
+	}
+	b, err := AppendLine(nil, &Key{Name: "k", Type: String, Elements: []string{"v"}, ExpiresAt: now + 1500}, now)
+	if want := `{"key":"k","value":"v","ttl":1.5,"expires_at_ms":1800000001500}` + "\n"; string(b) != want || err != nil {
+		t.Errorf("wrote %s, %v, want %s", b, err, want)
+	}
+}
+
+// A library that can be parsed can be written, and means the same again.
+func FuzzParseLibrary(f *testing.F) {
+	f.Fuzz(func(t *testing.T, b []byte) {
+		l, err := ParseLibrary(b)
+		if err != nil {
+			return
+		}
+		again, err := AppendLibrary(nil, l)
+		if err != nil {
+			t.Fatalf("%q: %v", b, err)
+		}
+		if got, err := ParseLibrary(again); got != l || err != nil {
+			t.Fatalf("%q: %+v became %+v, %v", b, l, got, err)
+		}
+	})
 }
 
 // A line that can be parsed can be written, and means the same again.
@@ -121,15 +162,15 @@ func FuzzParseLine(f *testing.F) {
 		f.Add([]byte(l))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		k, err := ParseLine(b)
+		k, err := ParseLine(b, now)
 		if err != nil {
 			return
 		}
-		again, err := AppendLine(nil, k)
+		again, err := AppendLine(nil, k, now)
 		if err != nil {
 			t.Fatalf("%q: %v", b, err)
 		}
-		got, err := ParseLine(again)
+		got, err := ParseLine(again, now)
 		if err != nil {
 			t.Fatalf("%q became %q: %v", b, again, err)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // These constants bound one request of a Reader.
@@ -25,9 +24,13 @@ const (
 type Reader struct {
 	Ask      Ask
 	Database int
-	Match    string // a pattern as in SCAN; "" means all keys
+	// Names, if not nil, calls yield for the names of the keys to read. By default, SCAN lists all keys.
+	Names func(ctx context.Context, yield func(names []string) error) error
+	// Now returns the Unix time in milliseconds. Only servers before Redis 7 need it.
+	Now func() int64
 
-	noFieldTTL bool // the server has no HPTTL
+	noFieldExpiry bool // the server has no HPEXPIRETIME
+	noExpireTime  bool // the server has no PEXPIRETIME
 }
 
 // ErrSkip is returned by the function that takes the keys of a Reader, to leave out the other parts of a key.
@@ -35,11 +38,15 @@ var ErrSkip = errors.New("skip the other parts of this key")
 
 // Each calls yield for each key, in no particular order. A key that exists all the time is read at least once.
 func (r *Reader) Each(ctx context.Context, yield func(*Key) error) error {
-	return eachPage(ctx, r.Ask, r.Match, func(names []string) error { return r.readAll(ctx, names, yield) })
+	read := func(names []string) error { return r.readAll(ctx, names, yield) }
+	if r.Names != nil {
+		return r.Names(ctx, read)
+	}
+	return Scan(ctx, r.Ask, "", read)
 }
 
-// eachPage calls yield for the names of the keys that match a pattern, some at a time.
-func eachPage(ctx context.Context, ask Ask, match string, yield func(names []string) error) error {
+// Scan calls yield for the names of the keys that match a pattern, some at a time. The pattern "" matches all keys.
+func Scan(ctx context.Context, ask Ask, match string, yield func(names []string) error) error {
 	for cursor := "0"; ; {
 		scan := []any{"SCAN", cursor, "COUNT", scanCount}
 		if match != "" {
@@ -140,9 +147,9 @@ const longName = 64 << 10
 func (r *Reader) describe(ctx context.Context, names []string) (all []found, err error) {
 	var commands [][]any
 	for _, name := range names {
-		commands = append(commands, []any{"TYPE", name}, []any{"PTTL", name}, []any{"MEMORY", "USAGE", name})
+		commands = append(commands, []any{"TYPE", name}, []any{"PEXPIRETIME", name}, []any{"MEMORY", "USAGE", name})
 	}
-	replies, err := r.Ask(ctx, commands)
+	replies, err := r.ask(ctx, commands)
 	if err != nil {
 		return nil, err
 	}
@@ -152,23 +159,23 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 			continue
 		}
 		if err := cmp.Or(problem(replies[3*i]), problem(replies[3*i+1])); err != nil {
-			return nil, fmt.Errorf("key %q: answer to TYPE and PTTL: %w", name, err)
+			return nil, fmt.Errorf("key %q: answer to TYPE and PEXPIRETIME: %w", name, err)
 		}
 		kind, ok := replies[3*i].(string)
-		ttl, ok2 := replies[3*i+1].(int64)
+		expiry, ok2 := replies[3*i+1].(int64)
 		if !ok || !ok2 {
-			return nil, fmt.Errorf("key %q: answers to TYPE and PTTL: %v, %v", name, replies[3*i], replies[3*i+1])
+			return nil, fmt.Errorf("key %q: answers to TYPE and PEXPIRETIME: %v, %v", name, replies[3*i], replies[3*i+1])
 		}
-		if kind == "none" || ttl == -2 {
+		if kind == "none" || expiry == -2 {
 			continue
 		}
 		f := found{key: Key{Database: r.Database, Name: name, Type: Type(kind)}, cursor: "0", count: partElements}
-		f.key.setTTL(ttl)
+		f.key.setExpiry(expiry)
 		if f.read() == nil {
 			f.key.Refused = fmt.Errorf("the type %s cannot be copied", kind)
 		}
 		if f.bytes, ok = replies[3*i+2].(int64); !ok {
-			if err := problem(replies[3*i+2]); err != nil && !isRefusal(err) && !strings.HasPrefix(err.Error(), "NOPERM") {
+			if err := problem(replies[3*i+2]); err != nil && !isUnavailable(err) {
 				return nil, fmt.Errorf("key %q: answer to MEMORY USAGE: %w", name, err)
 			}
 			f.bytes = unknownBytes
@@ -179,16 +186,6 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 		all = append(all, f)
 	}
 	return all, nil
-}
-
-// setTTL sets the expiry from the reply to PTTL. If the key is gone by now, its parts keep their expiry, so that they expire, too.
-func (k *Key) setTTL(reply any) {
-	if ttl, ok := reply.(int64); ok && ttl >= -1 {
-		k.TTL = 0
-		if ttl >= 0 {
-			k.TTL = max(ttl, 1)
-		}
-	}
 }
 
 // readBatch reads keys and calls yield for them. It returns the names of the keys that have another type by then.
@@ -218,7 +215,7 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 			hashes = append(hashes, &f.key)
 		}
 	}
-	if err := r.readFieldTTL(ctx, hashes); err != nil {
+	if err := r.readFieldExpiries(ctx, hashes); err != nil {
 		return nil, err
 	}
 	for i := range batch {
@@ -254,11 +251,11 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 		}
 		f.key.More = f.key.More || len(f.key.Elements) > 0
 		f.count = f.nextCount()
-		replies, err := r.Ask(ctx, [][]any{f.read(), {"PTTL", f.key.Name}}) // reading a large key takes a while
+		replies, err := r.ask(ctx, [][]any{f.read(), {"PEXPIRETIME", f.key.Name}}) // reading a large key takes a while
 		if err != nil {
 			return false, err
 		}
-		f.key.setTTL(replies[1])
+		f.key.setExpiry(replies[1])
 		reply, err := r.askFewer(ctx, f, replies[0])
 		if err != nil {
 			return false, err
@@ -270,7 +267,7 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 			return false, fmt.Errorf("key %q: the next part: %w", f.key.Name, err)
 		}
 		if f.key.Type == Hash && len(f.key.Elements) > 0 {
-			if err := r.readFieldTTL(ctx, []*Key{&f.key}); err != nil {
+			if err := r.readFieldExpiries(ctx, []*Key{&f.key}); err != nil {
 				return false, err
 			}
 		}
@@ -311,7 +308,7 @@ func (f *found) read() []any {
 
 // take sets the elements from the reply to read.
 func (f *found) take(reply any) error {
-	f.key.Elements, f.key.FieldTTL, f.cursor = nil, nil, "0"
+	f.key.Elements, f.key.FieldExpiresAt, f.cursor = nil, nil, "0"
 	if f.key.Type == Stream && f.tooLong(reply) {
 		return nil
 	}
@@ -340,14 +337,14 @@ func (f *found) take(reply any) error {
 	return err
 }
 
-// readFieldTTL asks for the expiries of the fields of hashes.
-func (r *Reader) readFieldTTL(ctx context.Context, hashes []*Key) error {
-	if r.noFieldTTL || len(hashes) == 0 {
+// readFieldExpiries asks for the expiries of the fields of hashes.
+func (r *Reader) readFieldExpiries(ctx context.Context, hashes []*Key) error {
+	if r.noFieldExpiry || len(hashes) == 0 {
 		return nil
 	}
 	commands := make([][]any, len(hashes))
 	for i, k := range hashes {
-		commands[i] = []any{"HPTTL", k.Name, "FIELDS", len(k.Elements) / 2}
+		commands[i] = []any{"HPEXPIRETIME", k.Name, "FIELDS", len(k.Elements) / 2}
 		for f := 0; f < len(k.Elements); f += 2 {
 			commands[i] = append(commands[i], k.Elements[f])
 		}
@@ -359,19 +356,19 @@ func (r *Reader) readFieldTTL(ctx context.Context, hashes []*Key) error {
 	for i, reply := range replies {
 		err := problem(reply)
 		if err != nil && isRefusal(err) { // an unknown command; proxies say so in other words
-			r.noFieldTTL = true
+			r.noFieldExpiry = true
 			return nil
 		}
 		if err != nil && !isWrongType(err) { // the key may have another type by now
-			return fmt.Errorf("key %q: answer to HPTTL: %w", hashes[i].Name, err)
+			return fmt.Errorf("key %q: answer to HPEXPIRETIME: %w", hashes[i].Name, err)
 		}
-		ttls, _ := reply.([]any)
-		for f, ttl := range ttls {
-			if ms, ok := ttl.(int64); ok && ms >= 0 && 2*f < len(hashes[i].Elements) {
-				if hashes[i].FieldTTL == nil {
-					hashes[i].FieldTTL = map[string]int64{}
+		times, _ := reply.([]any)
+		for f, at := range times {
+			if ms, ok := at.(int64); ok && ms >= 0 && 2*f < len(hashes[i].Elements) {
+				if hashes[i].FieldExpiresAt == nil {
+					hashes[i].FieldExpiresAt = map[string]int64{}
 				}
-				hashes[i].FieldTTL[hashes[i].Elements[2*f]] = max(ms, 1)
+				hashes[i].FieldExpiresAt[hashes[i].Elements[2*f]] = max(ms, 1)
 			}
 		}
 	}

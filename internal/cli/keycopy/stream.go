@@ -40,7 +40,7 @@ type streamReader struct {
 
 // readStream calls yield for the parts of a large stream. changed is true if the key has another type by now.
 func (r *Reader) readStream(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
-	s := streamReader{ask: r.Ask, key: f.key, yield: yield}
+	s := streamReader{ask: r.ask, key: f.key, yield: yield}
 	s.key.partial = true
 	reply, err := s.do(ctx, "XLEN", f.key.Name)
 	if errors.Is(err, errGone) {
@@ -86,12 +86,12 @@ func (s *streamReader) part(ctx context.Context, build [][]string) error {
 	if len(build) == 0 {
 		return nil
 	}
-	if s.key.TTL > 0 { // reading a large stream takes a while
-		ttl, err := s.do(ctx, "PTTL", s.key.Name)
+	if s.key.ExpiresAt > 0 { // reading a large stream takes a while
+		expiry, err := s.do(ctx, "PEXPIRETIME", s.key.Name)
 		if err != nil {
 			return err
 		}
-		s.key.setTTL(ttl)
+		s.key.setExpiry(expiry)
 	}
 	k := s.key
 	k.Build, s.key.More = build, true

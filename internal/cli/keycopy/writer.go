@@ -16,6 +16,8 @@ type Writer struct {
 	// Refused, if not nil, is called for each key that cannot be stored. The server then does not have the key: neither an earlier
 	// value nor a part of the new one. If Refused is nil, such a key is an error.
 	Refused func(ctx context.Context, database int, name string, reason error) error
+	// NoPXAT is for servers before Redis 6.2, whose SET lacks that option.
+	NoPXAT bool
 
 	written  []string // names of the keys that Before does not know yet
 	last     string   // the latest of them; the other parts of a large key follow
@@ -201,14 +203,21 @@ func (w *Writer) add(k *Key) {
 	switch k.Type {
 	case String:
 		set := []any{"SET", k.Name, k.Elements[0]}
-		if k.TTL > 0 {
-			set = append(set, "PX", k.TTL)
+		switch {
+		case k.ExpiresAt == 0:
+			w.send(k, set...)
+		case w.NoPXAT:
+			w.send(k, "MULTI")
+			w.send(k, set...)
+			w.send(k, "PEXPIREAT", k.Name, k.ExpiresAt)
+			w.send(k, "EXEC")
+		default:
+			w.send(k, append(set, "PXAT", k.ExpiresAt)...)
 		}
-		w.send(k, set...)
 		return
 	case Stream:
 		if k.Build == nil {
-			w.send(k, "RESTORE", k.Name, k.TTL, k.Elements[0], "REPLACE")
+			w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
 			return
 		}
 		if !k.More {
@@ -217,8 +226,8 @@ func (w *Writer) add(k *Key) {
 		for _, words := range k.Build {
 			w.send(k, k.build(words)...)
 		}
-		if k.TTL > 0 {
-			w.send(k, "PEXPIRE", k.Name, k.TTL)
+		if k.ExpiresAt > 0 {
+			w.send(k, "PEXPIREAT", k.Name, k.ExpiresAt)
 		}
 		return
 	}
@@ -227,15 +236,15 @@ func (w *Writer) add(k *Key) {
 		w.send(k, "DEL", k.Name)
 	}
 	w.send(k, k.store()...)
-	if k.TTL > 0 {
-		w.send(k, "PEXPIRE", k.Name, k.TTL)
+	if k.ExpiresAt > 0 {
+		w.send(k, "PEXPIREAT", k.Name, k.ExpiresAt)
 	}
 	fields := map[int64][]any{}
-	for field, ttl := range k.FieldTTL {
-		fields[ttl] = append(fields[ttl], field)
+	for field, at := range k.FieldExpiresAt {
+		fields[at] = append(fields[at], field)
 	}
-	for ttl, names := range fields {
-		w.send(k, append([]any{"HPEXPIRE", k.Name, ttl, "FIELDS", len(names)}, names...)...)
+	for at, names := range fields {
+		w.send(k, append([]any{"HPEXPIREAT", k.Name, at, "FIELDS", len(names)}, names...)...)
 	}
 	w.send(k, "EXEC")
 }

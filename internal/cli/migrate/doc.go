@@ -1,8 +1,12 @@
-// Package migrate moves the keys of a running Redis server to another server.
+// Package migrate moves keys and libraries of functions between Redis servers and files.
 //
-// A Server is one side of a copy. Migration.Run copies the keys that differ, and begins again after a temporary error.
-// Migration.Follow also copies the keys that change afterwards, which it learns from keyspace notifications. Package keycopy
+// Export writes those of a deployment to a file, and Import stores those of a file in a Target. A Migration copies them
+// from a running deployment: Run copies the keys that differ, and begins again after a temporary error. Follow also
+// copies the keys that change afterwards, which it learns from the keyspace notifications of each master. Package keycopy
 // reads, compares and writes the keys. A Progress counts them.
 //
-// Concurrency: one goroutine uses a Migration. Follow starts another one that receives the notifications, and waits for its end.
+// If these functions return nil and Progress.Missing does, too, everything is copied.
+//
+// Concurrency: one goroutine uses a Migration. Follow starts one for each master that receives its notifications, and
+// waits for their end.
 package migrate

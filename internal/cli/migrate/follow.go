@@ -3,267 +3,150 @@ package migrate
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
 )
 
 const (
-	// maxChanged bounds the changed keys that wait to be copied. Beyond it, all keys are compared again.
-	maxChanged = 1 << 20
 	// renewAtOnce is the number of changed keys that are copied together.
 	renewAtOnce = 1000
 	// renewEvery is the shortest interval at which changed keys are copied. A key that changes more often is copied once.
 	renewEvery = 100 * time.Millisecond
-	// subscribeAgain is the pause before the next attempt to subscribe.
-	subscribeAgain = time.Second
-	// notifySetting makes a server publish the changes of its keys.
-	notifySetting = "notify-keyspace-events"
+	// checkEvery is the shortest interval at which a follower checks that it watches the right servers.
+	checkEvery = time.Second
+	// pollPause is the ratio of the pause to the duration of a comparison, if a follower has to repeat them.
+	pollPause = 4
+	// quietFor is the shortest time at the end in which no program may write to the source.
+	quietFor = time.Second
 )
 
-// Follow copies all keys, and afterwards those that change, until ctx ends. Then it compares all keys once more, because a server may
-// lose notifications, and has none for FLUSHALL or XACK. m.p then holds the counts of this last comparison.
+// follower copies the changes of a source.
+type follower struct {
+	*Migration
+	feed     *feed
+	followed int64     // changed keys that were copied
+	checkAt  time.Time // of the feed
+	pollAt   time.Time // of the next comparison, if the feed is not reliable
+}
+
+// Follow copies all keys, and afterwards those that change, until ctx ends. It compares all keys again whenever it may
+// have missed a notification, and at the end, because servers have none for FLUSHALL, XACK or FUNCTION LOAD. The Progress
+// then holds the counts of this last comparison. Follow returns an error if programs still write to the source.
 func (m *Migration) Follow(ctx context.Context) error {
-	restore := m.from.notifyChanges(ctx, m.p.log)
-	defer restore()
-	w, err := m.from.watch(ctx, m.database)
-	if err != nil {
+	f := follower{Migration: m, feed: newFeed(m.from.Database, m.p.log)}
+	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
+	defer f.feed.close(rest)
+	if err := m.retry(ctx, func() error { return f.compare(ctx) }); err != nil {
 		return err
 	}
-	defer w.close()
-	if err := m.Run(ctx); err != nil {
-		return err
-	}
+	m.reached = true
 	if err := m.p.Missing(); err != nil {
 		fmt.Fprintln(m.p.log, err)
 	}
-	fmt.Fprintf(m.p.log, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Addr)
-	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
+	fmt.Fprintf(m.p.log, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Name())
 	pause := renewEvery
 	for ended := false; !ended; {
 		select {
 		case <-ctx.Done():
 			ended = true
-			w.catchUp() // otherwise the messages of earlier writes would arrive during the last comparison
+			f.feed.catchUp() // otherwise the messages of earlier writes would arrive during the last comparison
 		case <-time.After(pause):
 		}
 		begin := time.Now()
-		if err := m.renew(rest, w); err != nil {
+		if err := f.renew(rest); err != nil {
 			return err
 		}
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
-	if err := m.Run(rest); err != nil {
-		return err
-	}
-	if w.written() {
-		return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", m.from.Addr)
-	}
-	return nil
+	return m.retry(rest, func() error { return f.finish(rest) })
 }
 
-// renew copies the keys that have changed, or all keys that differ if it does not know or an error has interrupted it.
-func (m *Migration) renew(ctx context.Context, w *watcher) error {
-	keys, all := w.take()
-	if !all {
-		err := m.renewKeys(ctx, keys)
-		if !isTemporary(err) {
-			return err
-		}
-		if err := m.pause(ctx, err); err != nil {
-			return err
-		}
-	}
-	return m.Run(ctx)
-}
-
-func (m *Migration) renewKeys(ctx context.Context, keys map[int][]string) error {
-	for database, names := range keys {
-		d := m.differ(database)
-		for some := range slices.Chunk(names, renewAtOnce) {
-			if err := d.Renew(ctx, some); err != nil {
-				return err
-			}
-		}
-		m.followed += int64(len(names))
-	}
-	m.p.show(fmt.Sprintf("following %s: %s copied", m.from.Addr, plural(m.followed, "change")))
-	return nil
-}
-
-// notifyChanges makes the server publish all changes of its keys. restore restores the setting.
-func (s *Server) notifyChanges(ctx context.Context, log io.Writer) (restore func()) {
-	c := s.in(s.Database)
-	reply, err := c.Do(ctx, "CONFIG", "GET", notifySetting)
-	pair, _ := reply.([]any)
-	if err == nil && len(pair) == 2 {
-		before, _ := pair[1].(string)
-		if strings.Contains(before, "E") && strings.Contains(before, "A") {
-			return func() {}
-		}
-		if _, err = c.Do(ctx, "CONFIG", "SET", notifySetting, before+"EA"); err == nil {
-			return func() {
-				again := client.New(s.Login, client.ReplyTimeout) // the other client is closed if the command was interrupted
-				defer again.Close()
-				if _, err := again.Do(context.WithoutCancel(ctx), "CONFIG", "SET", notifySetting, before); err != nil {
-					fmt.Fprintf(log, "quord: %s has %s still set to %q, before it was %q: %v\n", s.Addr, notifySetting, before+"EA", before, err)
-				}
-			}
-		}
-	}
-	fmt.Fprintf(log, "quord: cannot set %s at %s; changes are followed only if it contains E and A: %v\n", notifySetting, s.Addr, err)
-	return func() {}
-}
-
-// watcher collects the keys that change on a server.
-type watcher struct {
-	server  client.Login
-	pattern string
-	done    chan struct{}
-
-	mu    sync.Mutex
-	conn  *client.Connection      // guarded by mu; only run receives from it
-	keys  map[changedKey]struct{} // guarded by mu
-	all   bool                    // guarded by mu: any key may have changed
-	wrote bool                    // guarded by mu: not all keys have only expired
-	ended bool                    // guarded by mu
-	pong  chan struct{}           // guarded by mu: closed when the reply to catchUp arrives
-	// fieldsExpired is the hash of which fields have expired according to the last message; guarded by mu.
-	fieldsExpired changedKey
-}
-
-type changedKey struct {
-	database int
-	name     string
-}
-
-// watch subscribes to the changes of a database, or of all if it is negative.
-func (s *Server) watch(ctx context.Context, database int) (*watcher, error) {
-	w := &watcher{server: s.Login, pattern: "__keyevent@*__:*", done: make(chan struct{}), keys: map[changedKey]struct{}{}}
-	if database >= 0 {
-		w.pattern = fmt.Sprintf("__keyevent@%d__:*", database)
-	}
-	if err := w.subscribe(ctx); err != nil {
-		return nil, s.in(s.Database).Explain(ctx, err)
-	}
-	go w.run()
-	return w, nil
-}
-
-// subscribe connects to the server and subscribes.
-func (w *watcher) subscribe(ctx context.Context) error {
-	c, err := w.server.Connect(ctx)
+// compare makes sure that the feed watches the present masters, and then copies all keys that differ.
+func (f *follower) compare(ctx context.Context) error {
+	masters, err := f.look(ctx)
 	if err != nil {
 		return err
 	}
-	replies, err := c.Exchange([][]any{{"PSUBSCRIBE", w.pattern}}, client.ReplyTimeout)
-	if err == nil {
-		if refusal, ok := replies[0].(client.ReplyError); ok {
-			err = refusal
-		}
+	if err := f.feed.attach(ctx, masters); err != nil {
+		return err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.conn = c; err != nil || w.ended {
-		_ = c.Close() // returns the first error
-	}
+	begin := time.Now()
+	err = f.run(ctx)
+	f.pollAt = time.Now().Add(max(checkEvery, pollPause*time.Since(begin)))
 	return err
 }
 
-// run receives messages. After an error it connects again. Messages may have been lost meanwhile.
-func (w *watcher) run() {
-	defer close(w.done)
-	for {
-		message, err := w.conn.Receive(0)
-		w.mu.Lock()
-		if w.ended {
-			w.mu.Unlock()
-			return
-		}
-		m, _ := message.([]any)
-		switch {
-		case len(m) == 4 && err == nil:
-			w.note(fmt.Sprint(m[2]), fmt.Sprint(m[3]))
-		case len(m) == 2 && err == nil && w.pong != nil: // to a subscriber, PING replies with two words
-			close(w.pong)
-			w.pong = nil
-		default:
-			w.all = true
-		}
-		w.mu.Unlock()
-		if err != nil {
-			time.Sleep(subscribeAgain)
-			_ = w.subscribe(context.Background()) // after an error, receive fails again
-		}
-	}
-}
-
-// catchUp waits until the messages of all writes so far have arrived. If the server does not answer, they may be missing.
-func (w *watcher) catchUp() {
-	pong := make(chan struct{})
-	w.mu.Lock()
-	w.pong = pong
-	err := w.conn.SetWriteDeadline(time.Now().Add(client.ReplyTimeout))
-	if err == nil {
-		_, err = w.conn.Write([]byte("*1\r\n$4\r\nPING\r\n"))
-	}
-	w.mu.Unlock()
+// complete reports whether the feed has had the notifications of all masters since the latest comparison began.
+func (f *follower) complete(ctx context.Context) (bool, error) {
+	f.checkAt = time.Now().Add(checkEvery)
+	masters, err := f.look(ctx)
 	if err != nil {
-		return // run notices, too
+		return false, err
 	}
-	select {
-	case <-pong:
-	case <-time.After(client.ReplyTimeout):
-	}
+	return f.feed.covers(ctx, masters)
 }
 
-// note records the key that a message names. w.mu is held.
-func (w *watcher) note(channel, name string) {
-	key := changedKey{name: name}
-	var event string
-	_, err := fmt.Sscanf(channel, "__keyevent@%d__:%s", &key.database, &event)
-	w.keys[key] = struct{}{}
-	// hexpired is for fields of hashes. If none is left, del follows.
-	expired := strings.HasSuffix(event, "expired") || event == "del" && key == w.fieldsExpired
-	w.wrote = w.wrote || !expired
-	w.fieldsExpired = changedKey{}
-	if event == "hexpired" {
-		w.fieldsExpired = key
+// renew copies the keys that have changed, or all keys that differ if it does not know or an error has interrupted it.
+func (f *follower) renew(ctx context.Context) error {
+	done, err := f.renewKnown(ctx)
+	if isTemporary(err) {
+		err = f.pause(ctx, err)
 	}
-	if err != nil || len(w.keys) > maxChanged {
-		w.all = true
-		clear(w.keys)
+	if done || err != nil {
+		return err
 	}
+	return f.retry(ctx, func() error { return f.compare(ctx) })
 }
 
-// take returns the keys that have changed since the last call, by database.
-func (w *watcher) take() (keys map[int][]string, all bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	keys, all = map[int][]string{}, w.all
-	for k := range w.keys {
-		keys[k.database] = append(keys[k.database], k.name)
+// renewKnown copies the keys that the feed names. It returns false if others may have changed.
+func (f *follower) renewKnown(ctx context.Context) (done bool, err error) {
+	keys, all := f.feed.take()
+	if all || !f.feed.reliable() && time.Now().After(f.pollAt) {
+		return false, nil
 	}
-	clear(w.keys)
-	w.all, w.wrote = false, false
-	return keys, all
+	if time.Now().After(f.checkAt) {
+		if complete, err := f.complete(ctx); !complete {
+			return false, err
+		}
+	}
+	for database, names := range keys {
+		d := f.differ(database)
+		for some := range slices.Chunk(names, renewAtOnce) {
+			if err := d.Renew(ctx, some); err != nil {
+				return false, err
+			}
+		}
+		f.followed += int64(len(names))
+	}
+	f.p.show(fmt.Sprintf("following %s: %s copied", f.from.Name(), plural(f.followed, "change")))
+	return true, nil
 }
 
-// written reports whether keys may have changed since the last call of take, other than by their expiry.
-func (w *watcher) written() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.all || w.wrote
-}
-
-func (w *watcher) close() {
-	w.mu.Lock()
-	w.ended = true
-	_ = w.conn.Close() // ends receive
-	w.mu.Unlock()
-	<-w.done
+// finish compares all keys for the last time. It returns an error unless the source has stayed the same meanwhile.
+func (f *follower) finish(ctx context.Context) error {
+	quiet := time.After(quietFor)
+	if err := f.compare(ctx); err != nil {
+		return err
+	}
+	<-quiet
+	differs := false
+	if !f.feed.reliable() { // only a second comparison can show a write
+		if err := f.run(ctx); err != nil {
+			return err
+		}
+		differs = f.p.Copied() > 0 || f.p.Deleted > 0
+	}
+	f.feed.catchUp()
+	complete, err := f.complete(ctx)
+	switch {
+	case err != nil:
+		return err
+	case differs || f.feed.written():
+		return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", f.from.Name())
+	case !complete:
+		return fmt.Errorf("%w during the last comparison with %s", deployment.ErrChanged, f.from.Name())
+	}
+	return nil
 }

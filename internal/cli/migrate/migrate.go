@@ -5,46 +5,77 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
-// Migration copies the keys of a running server to another one.
+// Migration copies the keys and libraries of a running deployment to another one.
 type Migration struct {
-	from, to *Server
-	database int // -1: all
-	p        *Progress
-	writer   *keycopy.Writer
-	copied   *keycopy.Copied // by this import and earlier ones from the same server
-	reached  bool            // keys of the source were read
-	followed int64           // changed keys that were copied, see Follow
+	from    *Source
+	to      *Target
+	p       *Progress
+	writer  *keycopy.Writer
+	copied  *keycopy.Copied // by this import and earlier ones from the same source
+	reached bool            // keys of the source were read
+	sizes   map[string]size // of the source's masters at the latest look, by address
 }
 
-// New returns the migration of a database, or of all databases if it is negative. w writes to the target.
-func New(ctx context.Context, from, to *Server, database int, w *keycopy.Writer, p *Progress) (*Migration, error) {
-	m := &Migration{from: from, to: to, database: database, p: p, writer: w}
-	return m, m.remember(ctx)
+// size is the number of keys that one run of a server had.
+type size struct {
+	run  string
+	keys int64
 }
 
-// remember finds the keys that earlier imports from the same server have copied. Their names are a set in the last database of the
-// target, where programs hardly see it.
-func (m *Migration) remember(ctx context.Context) error {
-	n, err := m.to.countDatabases(ctx)
+// New returns a migration. The keys that earlier ones from the same source have copied are a set in the last database of
+// the target, where programs hardly see it.
+func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration, error) {
+	n, err := countDatabases(ctx, to.Deployment)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	m := &Migration{from: from, to: to, p: p, sizes: map[string]size{}}
+	if m.writer, err = to.writer(ctx, p); err != nil {
+		return nil, err
 	}
 	last := max(n-1, 0)
 	m.copied = &keycopy.Copied{
-		Name:  "quord:imported:" + m.from.Addr,
-		Read:  m.to.in(last).Exchange,
-		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return m.writer.Ask(ctx, last, commands) },
+		Name:  "quord:imported:" + from.Name(),
+		Read:  to.In(last),
+		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return to.write(ctx, last, commands) },
+	}
+	if to.place(from.Database) != from.Database {
+		m.copied.Name += fmt.Sprintf(":into:%d", to.Database)
 	}
 	m.writer.Before = m.copied.Add
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
-		return errors.Join(m.p.Refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
+		return errors.Join(p.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
+	}
+	return m, m.compareClocks(ctx)
+}
+
+// maxClockOffset is the difference between the clocks of the source and the target above which a migration warns.
+const maxClockOffset = 2 * time.Second
+
+// compareClocks warns if copied keys would expire too early or too late. It says nothing if a server refuses TIME.
+func (m *Migration) compareClocks(ctx context.Context) error {
+	var times [3]time.Duration // the source's time lies between two of the target
+	for i, d := range []*deployment.Deployment{m.to.Deployment, m.from.Deployment, m.to.Deployment} {
+		replies, err := d.Ask(ctx, 0, [][]any{{"TIME"}})
+		if err != nil {
+			return err
+		}
+		var seconds, micros time.Duration
+		if _, err := fmt.Sscanf(fmt.Sprint(replies[0]), "[%d %d]", &seconds, &micros); err != nil {
+			return nil
+		}
+		times[i] = seconds*time.Second + micros*time.Microsecond
+	}
+	if offset := max(times[0]-times[1], times[1]-times[2]); offset > maxClockOffset {
+		fmt.Fprintf(m.p.log, "the clocks of %s and %s differ by %v: copied keys expire that much earlier or later\n",
+			m.from.Name(), m.to.Name(), offset.Round(time.Second))
 	}
 	return nil
 }
@@ -55,19 +86,54 @@ const (
 	tryAgain = time.Second
 )
 
-// Run calls run, and again after a temporary error. It then only compares the keys that it has copied already.
+// Run copies the keys that differ. After a temporary error it begins again, and then only compares the keys that it has
+// copied already.
 func (m *Migration) Run(ctx context.Context) error {
+	return m.retry(ctx, func() error {
+		if _, err := m.look(ctx); err != nil {
+			return err
+		}
+		return m.run(ctx)
+	})
+}
+
+// retry calls attempt, and again after a temporary error. A server that fails from the start is more likely a wrong
+// address, so retry reports that at once.
+func (m *Migration) retry(ctx context.Context, attempt func() error) error {
 	for try := 1; ; try++ {
-		m.p.reset()
-		err := m.run(ctx)
+		err := attempt()
 		m.reached = m.reached || m.p.Keys > 0
-		if try == maxTries || !m.reached || !isTemporary(err) {
+		if try == maxTries || !m.reached && !errors.Is(err, deployment.ErrChanged) || !isTemporary(err) {
 			return err
 		}
 		if err := m.pause(ctx, err); err != nil {
 			return err
 		}
 	}
+}
+
+// look returns the present masters of the source. It returns an error if one has lost most of its keys in a restart,
+// because the target may have their only copies.
+func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
+	masters, err := m.from.Refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, master := range masters {
+		if master.Run == "" {
+			continue
+		}
+		_, keys, err := keyspace(ctx, master)
+		if err != nil {
+			return nil, err
+		}
+		if before := m.sizes[master.Addr]; before.run != master.Run && keys < before.keys/2 {
+			return nil, fmt.Errorf("%s has restarted with %d of its %s: the copies of the others stay; another import would delete them",
+				master.Addr, keys, plural(before.keys, "key"))
+		}
+		m.sizes[master.Addr] = size{master.Run, keys}
+	}
+	return masters, nil
 }
 
 // pause prints an error and waits before the next attempt.
@@ -83,18 +149,21 @@ func (m *Migration) pause(ctx context.Context, err error) error {
 
 // isTemporary reports whether an error may be caused by a server that fails or starts. A write may have been applied nevertheless.
 func isTemporary(err error) bool {
-	var answer client.ReplyError
-	if errors.As(err, &answer) {
-		code, _, _ := strings.Cut(answer.Error(), " ")
-		return slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING"}, code)
+	if slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN"}, client.Code(err)) {
+		return true
 	}
-	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed)
+	kinds := []error{client.ErrUnreachable, client.ErrClosed, deployment.ErrChanged, deployment.ErrIncomplete}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// run copies the keys that differ, and deletes the copied keys that the source does not have any more.
+// run copies the keys and libraries that differ, and deletes the copied ones that the source does not have any more.
 func (m *Migration) run(ctx context.Context) error {
+	m.p.reset()
+	if _, err := m.to.Refresh(ctx); err != nil {
+		return err
+	}
 	var d *keycopy.Differ
-	err := m.from.Each(ctx, m.database, "", m.p, func(k *keycopy.Key) error {
+	err := m.from.each(ctx, m.p, func(k *keycopy.Key) error {
 		if d == nil || d.From.Database != k.Database {
 			if err := flush(ctx, d); err != nil {
 				return err
@@ -109,24 +178,28 @@ func (m *Migration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.copied.Each(ctx, func(database int, names []string) error {
-		if m.database >= 0 && database != m.database {
+	err = m.copied.Each(ctx, func(database int, names []string) error {
+		if database == libraryDatabase || m.from.Database != AllDatabases && database != m.from.Database {
 			return nil
 		}
 		if m.p.Keys == 0 {
-			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.Addr)
+			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.Name())
 		}
 		n, err := m.differ(database).RemoveGone(ctx, names)
 		m.p.Deleted += int64(n)
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	return m.copyLibraries(ctx)
 }
 
 // differ returns the comparison of a database.
 func (m *Migration) differ(database int) *keycopy.Differ {
 	return &keycopy.Differ{
-		From:   &keycopy.Reader{Ask: m.from.in(database).Exchange, Database: database},
-		To:     &keycopy.Reader{Ask: m.to.in(database).Exchange, Database: database},
+		From:   reader(m.from.In(database), database),
+		To:     reader(m.to.In(m.to.place(database)), database),
 		Writer: m.writer,
 		Copied: m.copied,
 		Same:   func() { m.p.Same++ },

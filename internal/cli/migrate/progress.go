@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -22,6 +23,9 @@ type Progress struct {
 	Same, Deleted int64    // those that the target had already, and those that the source has no more
 	Refused       int64    // those that cannot be copied
 	refusals      []string // the first of them, with the reasons
+	Expired       int64    // keys of a file that have expired since it was written; Keys does not include them
+	Libraries     int64    // libraries of functions that were written
+	lacking       []error  // the reasons why libraries are not copied
 	start, shown  time.Time
 }
 
@@ -44,8 +48,8 @@ const (
 	maxShownName = 100
 )
 
-// Refuse counts a key that cannot be copied.
-func (p *Progress) Refuse(_ context.Context, database int, name string, reason error) error {
+// refuse counts a key that cannot be copied.
+func (p *Progress) refuse(_ context.Context, database int, name string, reason error) error {
 	if p.Refused++; p.Refused <= maxRefusals {
 		if len(name) > maxShownName {
 			name = name[:maxShownName] + "..."
@@ -55,8 +59,16 @@ func (p *Progress) Refuse(_ context.Context, database int, name string, reason e
 	return nil
 }
 
-// Missing returns an error that lists the keys that could not be copied, or nil if there are none.
-func (p *Progress) Missing() error {
+// lack records why a library is not copied.
+func (p *Progress) lack(reason error) { p.lacking = append(p.lacking, reason) }
+
+// Copied returns the number of keys that were written.
+func (p *Progress) Copied() int64 { return p.Keys - p.Same - p.Refused }
+
+// Missing returns an error that lists the keys and libraries that could not be copied, or nil if there are none.
+func (p *Progress) Missing() error { return errors.Join(p.missingKeys(), errors.Join(p.lacking...)) }
+
+func (p *Progress) missingKeys() error {
 	if p.Refused == 0 {
 		return nil
 	}
@@ -67,8 +79,8 @@ func (p *Progress) Missing() error {
 	return fmt.Errorf("%s cannot be copied; all others are copied:%s%s", plural(p.Refused, "key"), strings.Join(p.refusals, ""), more)
 }
 
-// Count counts a key that was read.
-func (p *Progress) Count(k *keycopy.Key) {
+// count counts a key that was read.
+func (p *Progress) count(k *keycopy.Key) {
 	if !k.More {
 		p.Keys++
 	}

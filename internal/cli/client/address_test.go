@@ -43,3 +43,37 @@ func TestParseURL(t *testing.T) {
 		t.Errorf("redis://h/0 means all databases, %v", err)
 	}
 }
+
+// --addr and --from take what people give to redis-cli.
+func TestParseAddress(t *testing.T) {
+	for text, want := range map[string]string{
+		"h": "h:6379", "h:7": "h:7", " h:7 ": "h:7", ":7": ":7", "10.0.0.1": "10.0.0.1:6379", "::1": "[::1]:6379", "[::1]": "[::1]:6379",
+		"[::1]:7": "[::1]:7", "redis://:secret@h:7/0": "h:7", "valkey://h": "h:6379", "redis://h:7?master_name=m": "h:7",
+	} {
+		if got, _, err := ParseAddress(text); got.Addr != want || err != nil {
+			t.Errorf("%q: %q, %v, want %q", text, got.Addr, err, want)
+		}
+	}
+	for _, text := range []string{
+		"", "6379", "h:", "h:65536", "h:secret", "h:7:secret", "secret@h", "secret:x@h", "h:7,password=secret", "redis://h/secret",
+		"redis://h?password=secret", "redis://h?cacert=secret", "rediss://:secret@h?cacert=missing", "rediss://:secret@h?cert=missing",
+	} {
+		if _, _, err := ParseAddress(text); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: the error is %v", text, err)
+		}
+	}
+}
+
+// No error repeats the password of an address.
+func FuzzParseAddress(f *testing.F) {
+	const password = "Zq8Zq8Zq8"
+	f.Fuzz(func(t *testing.T, rest string) {
+		if strings.Contains(rest, password) || strings.Contains(rest, "%") {
+			return
+		}
+		_, _, _ = ParseAddress(rest) // must not panic
+		if _, _, err := ParseAddress("redis://:" + password + rest + "@h"); err != nil && strings.Contains(err.Error(), password) {
+			t.Errorf("%q: %v", rest, err)
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
+)
+
+// notifySetting makes a server publish the changes of its keys. A restart resets it.
+const notifySetting = "notify-keyspace-events"
+
+// feed collects the changed keys of all masters of a source.
+type feed struct {
+	database int
+	log      io.Writer
+	watched  []watched
+	before   map[*deployment.Server]string // the values of notifySetting that the feed has replaced
+	warned   bool                          // about a master that may not publish its changes
+}
+
+// watched is a master with its subscription.
+type watched struct {
+	deployment.Master
+	*watcher
+	publishes bool // notifySetting is known to include all changes
+}
+
+func newFeed(database int, log io.Writer) *feed {
+	return &feed{database: database, log: log, before: map[*deployment.Server]string{}}
+}
+
+func publishesAll(value string) bool {
+	return strings.Contains(value, "E") && strings.Contains(value, "A")
+}
+
+// covers reports whether the feed has watched exactly these masters without a gap.
+func (f *feed) covers(ctx context.Context, masters []deployment.Master) (bool, error) {
+	same := func(w watched, m deployment.Master) bool {
+		return w.Server == m.Server && w.Run == m.Run && !w.broken()
+	}
+	if !slices.EqualFunc(f.watched, masters, same) {
+		return false, nil
+	}
+	for _, w := range f.watched {
+		if !w.publishes {
+			continue
+		}
+		if value, _, err := setting(ctx, w.Server, notifySetting); !publishesAll(value) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// attach watches these masters from now on, unless the feed covers them already.
+func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
+	if covered, err := f.covers(ctx, masters); covered || err != nil {
+		return err
+	}
+	f.detach()
+	for _, m := range masters {
+		publishes, err := f.enable(ctx, m.Server)
+		if err != nil {
+			return err
+		}
+		w, err := watch(ctx, m.Server, f.database)
+		if err != nil {
+			return fmt.Errorf("subscribe to the changes of keys: %w", err)
+		}
+		f.watched = append(f.watched, watched{m, w, publishes})
+	}
+	if !f.reliable() && !f.warned {
+		f.warned = true
+		fmt.Fprintf(f.log, "the source refuses to tell or set %s, so all keys are compared again and again; "+
+			"changes arrive sooner if it contains E and A\n", notifySetting)
+	}
+	return nil
+}
+
+// enable makes a server publish all changes of its keys. It returns false if the server refuses.
+func (f *feed) enable(ctx context.Context, s *deployment.Server) (bool, error) {
+	value, known, err := setting(ctx, s, notifySetting)
+	if !known || publishesAll(value) {
+		return known, err
+	}
+	f.before[s] = value // the command may be applied although it fails
+	_, err = s.Do(ctx, "CONFIG", "SET", notifySetting, value+"EA")
+	if client.Code(err) != "" && !isTemporary(err) {
+		delete(f.before, s)
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// reliable reports whether all masters are known to publish their changes.
+func (f *feed) reliable() bool {
+	return !slices.ContainsFunc(f.watched, func(w watched) bool { return !w.publishes })
+}
+
+// take returns the keys that have changed since the last call, by database. all is true if others may have changed, too.
+func (f *feed) take() (keys map[int][]string, all bool) {
+	keys = map[int][]string{}
+	for _, w := range f.watched {
+		all = w.take(keys) || w.broken() || all
+	}
+	return keys, all
+}
+
+// written reports whether programs have written since the last call of take.
+func (f *feed) written() bool {
+	return slices.ContainsFunc(f.watched, func(w watched) bool { return w.written() })
+}
+
+// catchUp waits until the messages of all writes so far have arrived.
+func (f *feed) catchUp() {
+	for _, w := range f.watched {
+		w.catchUp()
+	}
+}
+
+func (f *feed) detach() {
+	for _, w := range f.watched {
+		w.close()
+	}
+	f.watched = nil
+}
+
+// close ends the subscriptions and restores the servers' settings.
+func (f *feed) close(ctx context.Context) {
+	f.detach()
+	for s, value := range f.before {
+		if _, err := s.Do(ctx, "CONFIG", "SET", notifySetting, value); err != nil {
+			fmt.Fprintf(f.log, "%s may have %s still set to %q, before it was %q: %v\n", s.Addr, notifySetting, value+"EA", value, err)
+		}
+	}
+}

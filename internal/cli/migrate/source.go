@@ -1,0 +1,166 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+)
+
+// AllDatabases stands for the number of a database if none is chosen.
+const AllDatabases = -1
+
+// maxDatabases bounds the databases without keys in INFO that are read all the same.
+const maxDatabases = 64
+
+// Source is a deployment from which keys are copied, and the choice of them.
+type Source struct {
+	*deployment.Deployment
+	Database    int    // or AllDatabases
+	Match       string // a pattern as in SCAN; "" means all keys
+	NoFunctions bool
+}
+
+// reader returns the reader of a database, through a function that sends commands there.
+func reader(ask keycopy.Ask, database int) *keycopy.Reader {
+	return &keycopy.Reader{Ask: ask, Database: database, Now: now}
+}
+
+// now returns the Unix time in milliseconds.
+func now() int64 { return time.Now().UnixMilli() }
+
+// keyspace returns about how many keys a master has in each database, and in all. The numbers of Quord may be some
+// seconds old, so a database without keys there may have some by now.
+func keyspace(ctx context.Context, m deployment.Master) (keys map[int]int64, total int64, err error) {
+	info, err := m.Info(ctx, "keyspace")
+	keys = map[int]int64{}
+	for name, value := range info {
+		var database int
+		var n int64
+		if _, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d,", &database, &n); err == nil {
+			keys[database], total = n, total+n
+		}
+	}
+	return keys, total, err
+}
+
+// countDatabases returns the number of databases, or 0 if it is unknown, because some providers refuse CONFIG.
+func countDatabases(ctx context.Context, d *deployment.Deployment) (int, error) {
+	masters, err := d.Masters(ctx)
+	if err != nil || d.Sharded() {
+		return 1, err
+	}
+	value, _, err := setting(ctx, masters[0].Server, "databases")
+	n, _ := strconv.Atoi(value)
+	return n, err
+}
+
+// setting returns the value of a setting. known is false if the server does not tell it.
+func setting(ctx context.Context, s *deployment.Server, name string) (value string, known bool, err error) {
+	reply, err := s.Do(ctx, "CONFIG", "GET", name)
+	if client.Code(err) != "" && !isTemporary(err) {
+		return "", false, nil
+	}
+	pair, _ := reply.([]any)
+	if len(pair) != 2 {
+		return "", false, err
+	}
+	value, known = pair[1].(string)
+	return value, known, nil
+}
+
+// databases returns the chosen databases that may have keys, and about how many keys they have.
+func (s *Source) databases(ctx context.Context) (databases []int, total int64, err error) {
+	masters, err := s.Masters(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	all := map[int]int64{}
+	for _, m := range masters {
+		keys, _, err := keyspace(ctx, m)
+		if err != nil {
+			return nil, 0, err
+		}
+		for database, n := range keys {
+			all[database], total = all[database]+n, total+n
+		}
+	}
+	if s.Database != AllDatabases {
+		return []int{s.Database}, all[s.Database], nil
+	}
+	n, err := countDatabases(ctx, s.Deployment)
+	for database := range min(max(n, 1), maxDatabases) {
+		all[database] += 0
+	}
+	return slices.Sorted(maps.Keys(all)), total, err
+}
+
+// each calls yield for all chosen keys.
+func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key) error) error {
+	databases, keys, err := s.databases(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Match == "" {
+		p.total = keys
+	}
+	for _, db := range databases {
+		r := reader(s.In(db), db)
+		r.Names = func(ctx context.Context, yield func([]string) error) error { return s.Scan(ctx, db, s.Match, yield) }
+		var refused error // by yield
+		err := r.Each(ctx, func(k *keycopy.Key) error {
+			p.count(k)
+			refused = yield(k)
+			return refused
+		})
+		if err != nil && !errors.Is(err, refused) {
+			return fmt.Errorf("read %s: %w", s.Name(), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// libraries returns the libraries of all masters, ordered by name. complete is false if they are not wanted, or if some
+// cannot be copied; p then has the reasons.
+func (s *Source) libraries(ctx context.Context, p *Progress) (all []keycopy.Library, complete bool, err error) {
+	if s.NoFunctions || s.Match != "" {
+		return nil, false, nil
+	}
+	masters, err := s.Masters(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	codes, differ := map[string]string{}, map[string]bool{}
+	for _, m := range masters {
+		some, err := keycopy.ReadLibraries(ctx, m.In(0))
+		if client.Code(err) == "NOPERM" {
+			p.lack(fmt.Errorf("the functions of %s cannot be read (--no-functions leaves them out): %w", m.Addr, err))
+			return nil, false, nil
+		}
+		if err != nil {
+			return nil, false, fmt.Errorf("read %s: %w", m.Addr, err)
+		}
+		for _, l := range some {
+			differ[l.Name] = differ[l.Name] || codes[l.Name] != "" && codes[l.Name] != l.Code
+			codes[l.Name] = l.Code
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(codes)) {
+		if differ[name] {
+			p.lack(fmt.Errorf("the library %q cannot be copied: the masters have different versions of it", name))
+			continue
+		}
+		all = append(all, keycopy.Library{Name: name, Code: codes[name]})
+	}
+	return all, len(all) == len(codes), nil
+}

@@ -1,0 +1,108 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+)
+
+// Target is a deployment to which keys are copied.
+type Target struct {
+	*deployment.Deployment
+	// Database gets all keys. With AllDatabases, each key keeps the number of its database.
+	Database int
+	// DryRun drops all writes.
+	DryRun bool
+}
+
+// place returns the database that gets the keys of a database of the source.
+func (t *Target) place(database int) int {
+	if t.Database == AllDatabases {
+		return database
+	}
+	return t.Database
+}
+
+// write is like Ask, but sends nothing in a dry run.
+func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]any, error) {
+	if t.DryRun {
+		return nil, nil
+	}
+	return t.Ask(ctx, database, commands)
+}
+
+// writer returns the writer of keys, which tells p of those that the target refuses.
+func (t *Target) writer(ctx context.Context, p *Progress) (*keycopy.Writer, error) {
+	w := &keycopy.Writer{Refused: p.refuse}
+	w.Ask = func(ctx context.Context, database int, commands [][]any) ([]any, error) {
+		return t.write(ctx, t.place(database), commands)
+	}
+	if t.DryRun {
+		return w, nil
+	}
+	masters, err := t.Masters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var major, minor int
+	_, unknown := fmt.Sscanf(masters[0].Version, "%d.%d", &major, &minor)
+	w.NoPXAT = unknown != nil || major < 6 || major == 6 && minor < 2
+	return w, nil
+}
+
+// libraries returns the libraries of each master.
+func (t *Target) libraries(ctx context.Context) (all [][]keycopy.Library, err error) {
+	masters, err := t.Masters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range masters {
+		some, err := keycopy.ReadLibraries(ctx, m.In(0))
+		if err != nil && client.Code(err) != "NOPERM" { // storing a library would fail, too
+			return nil, fmt.Errorf("read %s: %w", m.Addr, err)
+		}
+		all = append(all, some)
+	}
+	return all, nil
+}
+
+// store stores a library on all masters, in place of one with the same name. p counts it, or gets the reason why the
+// target refuses it.
+func (t *Target) store(ctx context.Context, l keycopy.Library, p *Progress) error {
+	err := t.writeToMasters(ctx, "FUNCTION", "LOAD", "REPLACE", l.Code)
+	switch code := client.Code(err); {
+	case code == "ERR" || code == "NOPERM":
+		p.lack(fmt.Errorf("the library %q cannot be copied: %w", l.Name, err))
+		return nil
+	case err != nil:
+		return fmt.Errorf("store the library %q: %w", l.Name, err)
+	}
+	p.Libraries++
+	return nil
+}
+
+// writeToMasters sends a command to each master, unless this is a dry run.
+func (t *Target) writeToMasters(ctx context.Context, command ...any) error {
+	if t.DryRun {
+		return nil
+	}
+	masters, err := t.Masters(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range masters {
+		if _, err := m.Do(ctx, command...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// allHave reports whether each master has a library.
+func allHave(masters [][]keycopy.Library, l keycopy.Library) bool {
+	return !slices.ContainsFunc(masters, func(own []keycopy.Library) bool { return !slices.Contains(own, l) })
+}
