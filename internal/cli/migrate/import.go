@@ -33,9 +33,6 @@ func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	lines := from.lines()
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
-		if done == 0 {
-			return fmt.Errorf("line %d: %w", lines.number, err)
-		}
 		return fmt.Errorf("line %d: %w\nlines 1 to %d are imported: continue with --skip %d", lines.number, err, done, done)
 	}
 	for {
