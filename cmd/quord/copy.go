@@ -18,28 +18,39 @@ import (
 
 func (a *app) export() *cobra.Command {
 	var from migrate.Source
+	var format string
 	cmd := &cobra.Command{
 		Use:   "export FILE",
-		Short: "Write keys to a file as JSON Lines; - is standard output",
+		Short: "Write keys to a file as JSON Lines or RDB; - is standard output",
 		Long: "Write all keys with their values to a file, one JSON object per line; - is standard output. `quord import` reads them.\n" +
 			"The libraries of functions follow the keys, except with --match.\n" +
 			"Clients may go on writing: each value is one that the key had meanwhile, but large collections are read in parts.\n" +
 			"With --addr of a Redis server, a Redis Cluster or a Sentinel, its keys are written.",
-		Example: "  quord export keys.jsonl\n  quord export - --db 3 --match 'user:*'",
+		Example: "  quord export keys.jsonl\n  quord export - --db 3 --match 'user:*'\n  quord export dump.rdb --format rdb",
 		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, migrate.AllDatabases, "only the keys of this database, a `number` (-1: all)")
 	cmd.Flags().StringVar(&from.Match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	cmd.Flags().StringVar(&format, "format", "jsonl", "the file's `format`: jsonl, or rdb, which Redis 7 and Valkey load as their dump.rdb")
 	noFunctionsFlag(cmd, &from.NoFunctions)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		export := migrate.Export
+		switch {
+		case format == "rdb":
+			export = migrate.ExportRDB
+		case format != "jsonl":
+			return usagef("--format %q: want jsonl or rdb", format)
+		case filepath.Ext(args[0]) == ".rdb" && !cmd.Flags().Changed("format"):
+			fmt.Fprintln(a.err, "quord: the file gets JSON Lines; for a file that Redis loads, add --format rdb")
+		}
 		status := newProgress(a.err)
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
 		from.Deployment, from.Database = deployment.New(t.login(2)), t.database
 		from.Waits = status
 		defer from.Close()
-		write := func(out io.Writer) error { return migrate.Export(cmd.Context(), &from, out, p) }
+		write := func(out io.Writer) error { return export(cmd.Context(), &from, out, p) }
 		if args[0] == "-" {
 			if err := write(a.out); err != nil {
 				return err
@@ -119,9 +130,11 @@ func (a *app) importKeys() *cobra.Command {
 	var dryRun, follow, noFunctions bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Store keys from a file of `quord export`, or from a running Redis server",
+		Short: "Store keys from a file of `quord export` or of Redis, or from a running Redis server",
 		Long: "Store the keys and functions from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
 			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out.\n\n" +
+			"FILE may also be an RDB file, an append-only file or its directory, of Redis or Valkey. Nothing is stored if it is\n" +
+			"damaged. Any file may be compressed with gzip.\n\n" +
 			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +
 			"Sentinel for its master. A second copy writes only the keys that differ, and deletes those that an earlier one has\n" +
 			"copied and the server does not have any more.\n\n" +
@@ -131,6 +144,8 @@ func (a *app) importKeys() *cobra.Command {
 			"  cacert=FILE                 with rediss://: a private CA\n" +
 			"  cert=FILE, key=FILE         with rediss://: a client certificate",
 		Example: "  quord import keys.jsonl\n" +
+			"  quord import dump.rdb\n" +
+			"  quord import /var/lib/redis/appendonlydir\n" +
 			"  quord import --from redis://10.0.0.5:6379              all databases\n" +
 			"  quord import --from redis://:PASSWORD@10.0.0.5:6379/3  only database 3\n" +
 			"  quord import --from redis://10.0.0.5:6379/0 --db 3     database 0 into database 3\n" +
@@ -166,7 +181,7 @@ func (a *app) importKeys() *cobra.Command {
 			to.Database = migrate.AllDatabases
 		}
 		if from == "" {
-			err = a.importFile(cmd.Context(), args[0], migrate.File{Skip: skip, NoFunctions: noFunctions}, to, p)
+			err = migrate.Import(cmd.Context(), migrate.File{Path: args[0], Stdin: a.in, Skip: skip, NoFunctions: noFunctions}, to, p)
 		} else {
 			var source *migrate.Source
 			if source, err = sourceAt(from, to.Database); err != nil {
@@ -208,18 +223,4 @@ func importServer(ctx context.Context, from *migrate.Source, to *migrate.Target,
 		return m.Follow(ctx)
 	}
 	return m.Run(ctx)
-}
-
-// importFile stores the keys in the file at a path.
-func (a *app) importFile(ctx context.Context, path string, from migrate.File, to *migrate.Target, p *migrate.Progress) error {
-	from.In = a.in
-	if path != "-" {
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		from.In = f
-	}
-	return migrate.Import(ctx, from, to, p)
 }

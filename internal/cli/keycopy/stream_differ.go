@@ -24,16 +24,25 @@ func samePayload(a, b string) bool {
 	return errX == nil && errY == nil && x.Kind == rdb.Stream && y.Kind == rdb.Stream && slices.EqualFunc(buildOf(x), buildOf(y), sameWords)
 }
 
-// buildOf returns the commands that build a stream, as streamReader does. The times of deliveries are missing.
+// buildOf returns the commands that build a stream, as streamReader does.
 func buildOf(v *rdb.Value) (build [][]string) {
 	for e := range v.Entries() {
-		words := []string{"XADD", formatID(e.ID)}
-		for _, field := range e.Fields {
-			words = append(words, string(field))
-		}
-		build = append(build, words)
+		build = append(build, BuildEntry(e))
 	}
-	s := v.Stream()
+	return append(build, BuildState(v.Stream())...)
+}
+
+// BuildEntry returns the command of Key.Build that adds an entry to a stream.
+func BuildEntry(e rdb.StreamEntry) []string {
+	words := []string{"XADD", formatID(e.ID)}
+	for _, field := range e.Fields {
+		words = append(words, string(field))
+	}
+	return words
+}
+
+// BuildState returns the commands of Key.Build that follow the entries of a stream.
+func BuildState(s *rdb.StreamInfo) (build [][]string) {
 	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
 	for _, g := range s.Groups {
 		name := string(g.Name)
@@ -47,7 +56,8 @@ func buildOf(v *rdb.Value) (build [][]string) {
 				consumer = string(g.Consumers[p.Consumer].Name)
 			}
 			build = append(build, []string{
-				"XCLAIM", name, consumer, "0", formatID(p.ID), "IDLE", "", "RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",
+				"XCLAIM", name, consumer, "0", formatID(p.ID), "TIME", strconv.FormatInt(p.Delivered, 10),
+				"RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",
 			})
 		}
 	}
@@ -59,8 +69,8 @@ func buildOf(v *rdb.Value) (build [][]string) {
 func sameWords(a, b []string) bool {
 	switch a[0] {
 	case "XCLAIM":
-		const idle = 6
-		return len(a) == len(b) && slices.Equal(a[:idle], b[:idle]) && slices.Equal(a[idle+1:], b[idle+1:])
+		const idle = 5 // IDLE or TIME, and its value
+		return len(a) == len(b) && slices.Equal(a[:idle], b[:idle]) && slices.Equal(a[idle+2:], b[idle+2:])
 	case "XSETID", "XGROUP":
 		n := min(len(a), len(b))
 		return slices.Equal(a[:n], b[:n])

@@ -1,6 +1,7 @@
 // Package migrate moves keys and libraries of functions between Redis servers and files.
 //
-// Export writes those of a deployment to a file, and Import stores those of a file in a Target. A Migration copies them
+// Export and ExportRDB write those of a deployment to a file. Import stores those of a file in a Target.
+// A Migration copies them
 // from a running deployment: Run copies the keys that differ, and begins again after a temporary error. Follow also
 // copies the keys that change afterwards, which it learns from the keyspace notifications of each master. Package keycopy
 // reads, compares and writes the keys. A Progress counts them.

@@ -7,31 +7,54 @@ import (
 	"io"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/redisfile"
 )
 
 // Export writes the keys of a source as JSON Lines, and then its libraries.
-func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
+func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) error {
 	w := bufio.NewWriter(out)
-	defer func() { err = errors.Join(err, w.Flush()) }()
 	var line []byte
-	err = from.each(ctx, p, func(k *keycopy.Key) (err error) {
+	write := func(b []byte, err error) error {
+		if line = b; err == nil {
+			_, err = w.Write(b)
+		}
+		return err
+	}
+	err := from.visit(ctx, p, redisfile.Visitor{
+		Key:     func(k *keycopy.Key) error { return write(keycopy.AppendLine(line[:0], k, now())) },
+		Library: func(l keycopy.Library) error { return write(keycopy.AppendLibrary(line[:0], l)) },
+	})
+	return errors.Join(err, w.Flush())
+}
+
+// ExportRDB writes the keys and libraries of a source as an RDB file.
+func ExportRDB(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
+	w, err := redisfile.NewWriter()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	if err := from.visit(ctx, p, w.Visitor(ctx)); err != nil {
+		return err
+	}
+	p.show("writing " + plural(p.Keys, "key"))
+	return w.Finish(ctx, out, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
+}
+
+// visit passes the keys and libraries that can be copied to v, and the others to p.
+func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) error {
+	err := s.each(ctx, p, func(k *keycopy.Key) error {
 		if k.Refused != nil {
 			return p.refuse(ctx, k.Database, k.Name, k.Refused)
 		}
-		if line, err = keycopy.AppendLine(line[:0], k, now()); err == nil {
-			_, err = w.Write(line)
-		}
-		return err
+		return v.Key(k)
 	})
 	if err != nil {
 		return err
 	}
-	libraries, _, err := from.libraries(ctx, p)
+	libraries, _, err := s.libraries(ctx, p)
 	for _, l := range libraries {
-		if line, err = keycopy.AppendLibrary(line[:0], l); err == nil {
-			_, err = w.Write(line)
-		}
-		if err != nil {
+		if err := v.Library(l); err != nil {
 			return err
 		}
 		p.Libraries++

@@ -1,38 +1,70 @@
 package migrate
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/redisfile"
 )
 
-// File is a file from which keys are copied.
+// File is a file from which keys are copied: JSON Lines, or what package redisfile reads. It may be compressed.
 type File struct {
-	In          io.Reader
+	Path        string // "-" stands for Stdin
+	Stdin       io.Reader
 	Skip        int // the number of lines that an earlier import has stored
 	NoFunctions bool
 }
 
-// Import stores the keys and libraries of a file. It leaves out keys that have expired since they were written. Its
-// error tells with which line the import can continue.
+// Import stores the keys and libraries of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
-	if to.Database != AllDatabases {
+	in, again := from.Stdin, false // again: the file can be read another time
+	if from.Path != "-" {
+		f, err := os.Open(from.Path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		if info.IsDir() {
+			return importDump(ctx, from, to, p)
+		}
+		in, again = f, info.Mode().IsRegular()
+	}
+	r, err := redisfile.Uncompressed(in)
+	switch {
+	case err != nil:
+		return err
+	case redisfile.Recognizes(r) && again:
+		return importDump(ctx, from, to, p)
+	case redisfile.Recognizes(r):
+		return importPipedDump(ctx, r, from, to, p)
+	case again && to.Database != AllDatabases:
 		if err := from.checkOneDatabase(); err != nil {
 			return err
 		}
 	}
+	return importLines(ctx, &lineReader{r: r, skip: from.Skip}, from, to, p)
+}
+
+// importLines stores JSON Lines. Its error tells with which line the import can continue.
+func importLines(ctx context.Context, lines *lineReader, from File, to *Target, p *Progress) error {
 	w, err := to.writer(ctx, p)
 	if err != nil {
 		return err
 	}
 	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions}
-	lines := from.lines()
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
+		if done == 0 {
+			return fmt.Errorf("line %d: %w\nrepeat the whole import", lines.number, err)
+		}
 		return fmt.Errorf("line %d: %w\nlines 1 to %d are imported: continue with --skip %d", lines.number, err, done, done)
 	}
 	for {
@@ -61,33 +93,28 @@ func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	}
 }
 
-func (f File) lines() *lineReader {
-	return &lineReader{r: bufio.NewReaderSize(f.In, 1<<16), skip: f.Skip}
-}
-
-// checkOneDatabase reads a file ahead of its import, if it can be read twice, and returns an error if it has several
-// databases. The import reports all other mistakes.
+// checkOneDatabase reads JSON Lines ahead of their import, and returns an error if they have several databases. The
+// import reports all other mistakes.
 func (f File) checkOneDatabase() error {
-	file, ok := f.In.(io.Seeker)
-	if !ok {
-		return nil
-	}
-	start, err := file.Seek(0, io.SeekCurrent)
+	file, err := os.Open(f.Path)
 	if err != nil {
-		return nil // a pipe
+		return err
+	}
+	defer file.Close()
+	r, err := redisfile.Uncompressed(file)
+	if err != nil {
+		return err
 	}
 	var one oneDatabase
-	for lines := f.lines(); ; {
+	for lines := (lineReader{r: r, skip: f.Skip}); ; {
 		it, err := lines.next()
 		if err != nil {
-			break
+			return nil
 		}
 		if err := one.check(it); err != nil {
 			return err
 		}
 	}
-	_, err = file.Seek(start, io.SeekStart)
-	return err
 }
 
 // oneDatabase prevents that the keys of several databases replace each other in one.

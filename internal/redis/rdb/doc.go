@@ -6,6 +6,7 @@
 //     allocate nothing for each element, so a large value is never held in memory a second time.
 //   - AppendString, AppendList, AppendSet, AppendSortedSet, AppendHash and AppendStream append a payload. They take the
 //     elements one by one as well.
+//   - File reads a whole RDB file from a stream of bytes, and FileWriter writes one. file.go describes the format.
 //
 // # Versions
 //

@@ -29,6 +29,8 @@ type reader struct {
 	// left is how many bytes further texts may take.
 	left int
 	err  error
+	// source has the bytes after b, if they are those of a file.
+	source *source
 }
 
 func (r *reader) fail(err error) {
@@ -40,7 +42,7 @@ func (r *reader) fail(err error) {
 
 // take returns the next n bytes.
 func (r *reader) take(n int) []byte {
-	if n < 0 || n > len(r.b) {
+	if n < 0 || n > len(r.b) && !r.has(uint64(n)) {
 		r.fail(ErrFormat)
 		return nil
 	}
@@ -100,7 +102,7 @@ func (r *reader) number() uint64 {
 // count decodes the number of elements that follow, of at least size bytes each.
 func (r *reader) count(size int) int {
 	n := r.number()
-	if n > uint64(len(r.b)/size) {
+	if n > uint64(len(r.b)/size) && !r.mayHave(n, size) {
 		r.fail(ErrFormat)
 		return 0
 	}
@@ -147,7 +149,7 @@ func (r *reader) text(t *text) {
 		}
 	case compressedText:
 		from, to := r.number(), r.number()
-		if from > uint64(len(r.b)) || to > maxExpansion*from {
+		if !r.has(from) || to > maxExpansion*from {
 			r.fail(ErrFormat)
 			return
 		}

@@ -307,6 +307,12 @@ func (r *reader) skipProducers() {
 		for range r.count(3) {
 			r.text(&t)
 			r.streamID()
+			if r.err != nil { // the counts of a file are not bounded by its length
+				return
+			}
+		}
+		if r.err != nil {
+			return
 		}
 	}
 	r.number() // ids added

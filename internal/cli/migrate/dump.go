@@ -1,0 +1,67 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/redisfile"
+)
+
+// importDump stores the content of Redis's own files. It stores nothing if they are damaged.
+func importDump(ctx context.Context, from File, to *Target, p *Progress) (err error) {
+	if from.Skip > 0 {
+		return errors.New("--skip is for JSON Lines, and this is a file of Redis: repeat the whole import")
+	}
+	w, err := to.writer(ctx, p)
+	if err != nil {
+		return err
+	}
+	p.show("reading " + from.Path)
+	d, err := redisfile.Open(ctx, from.Path)
+	if err != nil {
+		return fmt.Errorf("%w\nnothing is imported", err)
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if to.Database != AllDatabases && len(d.Databases) > 1 {
+		return fmt.Errorf("--db wants the keys of one database, and the file has those of %v: leave out --db", slices.Sorted(maps.Keys(d.Databases)))
+	}
+	if len(d.Modules) > 0 {
+		fmt.Fprintf(p.log, "the data of modules that belongs to no key is left out: %s\n", strings.Join(slices.Sorted(maps.Keys(d.Modules)), ", "))
+	}
+	p.reset()
+	p.total = d.Keys
+	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions}
+	err = d.Each(ctx, redisfile.Visitor{
+		Key:     func(k *keycopy.Key) error { return im.store(ctx, item{key: k}) },
+		Library: func(l keycopy.Library) error { return im.store(ctx, item{library: l}) },
+	})
+	if err == nil {
+		err = w.Flush(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nsome keys may be imported: repeat the import", err)
+	}
+	return nil
+}
+
+// importPipedDump is importDump for a stream of bytes. It keeps them in a temporary file, because they are read twice.
+func importPipedDump(ctx context.Context, in io.Reader, from File, to *Target, p *Progress) (err error) {
+	f, err := os.CreateTemp("", "quord-input-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.Remove(f.Name())) }()
+	_, err = io.Copy(f, in)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return fmt.Errorf("copy the input to a temporary file: %w", err)
+	}
+	from.Path = f.Name()
+	return importDump(ctx, from, to, p)
+}

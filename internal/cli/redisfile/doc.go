@@ -1,0 +1,11 @@
+// Package redisfile reads and writes the files of Redis as keys and libraries of package keycopy.
+//
+// Open takes an RDB file, an append-only file, or the manifest or the directory of one in several parts. Each file may be
+// compressed with gzip. Open reads everything once, so a damaged file is refused before any of its keys is stored.
+//
+// The commands of an append-only file never go to the target, where FLUSHALL or INCR would meet other data. They run in a
+// server of package scratch, and its keys are the result. A Writer collects its keys in such a server, too, because Redis
+// refuses an RDB file that has a key or an element twice.
+//
+// Memory holds a part of one collection at a time. Only the Writer holds a whole stream.
+package redisfile

@@ -1,0 +1,218 @@
+package redisfile
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// Visitor takes the content of a file.
+type Visitor struct {
+	// Key takes a key, a part of a large one, or a key that is refused. It may have expired.
+	Key     func(*keycopy.Key) error
+	Library func(keycopy.Library) error
+}
+
+// Dump is the content of files that are known to be whole.
+type Dump struct {
+	// Databases has the numbers of the databases with keys.
+	Databases map[int]bool
+	// Keys is about the number of keys.
+	Keys int64
+	// Modules has the names of the types of modules' data that belongs to no key, such as indexes. It is left out.
+	Modules map[string]bool
+
+	rdb    string  // the path of the only file with content, if that is an RDB file
+	replay *replay // otherwise
+}
+
+// Uncompressed returns a reader of the content of a file that may be compressed with gzip.
+func Uncompressed(in io.Reader) (*bufio.Reader, error) {
+	r := bufio.NewReaderSize(in, 1<<16)
+	if magic, _ := r.Peek(2); !bytes.Equal(magic, []byte{0x1f, 0x8b}) { // the next read repeats an error
+		return r, nil
+	}
+	z, err := gzip.NewReader(r)
+	if err != nil {
+		return nil, fmt.Errorf("read the compressed file: %w", err)
+	}
+	return bufio.NewReaderSize(z, 1<<16), nil
+}
+
+// Recognizes reports whether a reader begins with an RDB file, with the commands of an append-only file, or with a manifest.
+func Recognizes(r *bufio.Reader) bool {
+	b, _ := r.Peek(9)
+	return rdb.IsFile(b) || isManifest(b) || bytes.HasPrefix(b, []byte("#TS:")) || len(b) > 1 && b[0] == '*' && b[1] >= '1' && b[1] <= '9'
+}
+
+func isManifest(b []byte) bool { return bytes.HasPrefix(b, []byte("file ")) }
+
+// Open checks the files at a path. The caller must close the result.
+func Open(ctx context.Context, path string) (*Dump, error) {
+	paths, err := parts(path)
+	if err != nil {
+		return nil, err
+	}
+	d := &Dump{Databases: map[int]bool{}, Modules: map[string]bool{}, rdb: paths[0]}
+	count := func(k *keycopy.Key) error {
+		if d.Databases[k.Database] = true; !k.More {
+			d.Keys++
+		}
+		if ctx.Err() != nil {
+			return errors.New("interrupted")
+		}
+		return nil
+	}
+	// The usual file has no commands, and needs no scratch server.
+	errCommands := errors.New("the file has commands")
+	err = d.read(paths, Visitor{Key: count, Library: func(keycopy.Library) error { return nil }}, func(io.Reader) error { return errCommands })
+	if !errors.Is(err, errCommands) {
+		return d, err
+	}
+	if d.replay, err = newReplay(); err != nil {
+		return nil, err
+	}
+	err = d.read(paths, d.replay.visitor(ctx), func(commands io.Reader) error { return d.replay.execute(ctx, commands) })
+	if err == nil {
+		d.Databases, d.Keys, err = d.replay.count(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Each passes the content to a visitor.
+func (d *Dump) Each(ctx context.Context, v Visitor) error {
+	if d.replay != nil {
+		return d.replay.each(ctx, v)
+	}
+	return d.read([]string{d.rdb}, v, func(io.Reader) error { return errors.New("the file has changed") })
+}
+
+// Close removes the temporary files.
+func (d *Dump) Close() error {
+	if d.replay == nil {
+		return nil
+	}
+	return d.replay.server.Close()
+}
+
+// read passes the keys of files to v, and their commands to execute.
+func (d *Dump) read(paths []string, v Visitor, execute func(commands io.Reader) error) error {
+	for i, path := range paths {
+		if err := d.readFile(path, i == 0, v, execute); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// readFile reads one part. Only the first one may begin with an RDB file.
+func (d *Dump) readFile(path string, first bool, v Visitor, execute func(commands io.Reader) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return errors.Unwrap(err) // the caller adds the path
+	}
+	defer f.Close()
+	r, err := Uncompressed(f)
+	if err != nil {
+		return err
+	}
+	if b, _ := r.Peek(9); first && rdb.IsFile(b) {
+		rest, err := readRDB(r, v, func(module string) { d.Modules[module] = true })
+		if err != nil {
+			return err
+		}
+		r = bufio.NewReader(rest)
+	}
+	if _, err := r.Peek(1); errors.Is(err, io.EOF) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return execute(r)
+}
+
+// maxManifest bounds the size of a manifest, which has a line for each part.
+const maxManifest = 1 << 20
+
+// parts returns the paths of the files that a path stands for, in their order.
+func parts(path string) ([]string, error) {
+	if entries, err := os.ReadDir(path); err == nil {
+		var manifests []string
+		for _, e := range entries {
+			if strings.HasSuffix(e.Name(), ".manifest") && !strings.HasPrefix(e.Name(), "temp-") {
+				manifests = append(manifests, e.Name())
+			}
+		}
+		if len(manifests) != 1 {
+			return nil, fmt.Errorf("the directory %s has %d manifests: want a file, or a directory such as appendonlydir", path, len(manifests))
+		}
+		path = filepath.Join(path, manifests[0])
+	}
+	if strings.HasSuffix(path, ".incr.aof") {
+		return nil, fmt.Errorf("%s has only the latest changes: want its directory", path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxManifest+1))
+	if err != nil || !isManifest(text) && !strings.HasSuffix(path, ".manifest") {
+		return []string{path}, err
+	}
+	names, err := parseManifest(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, name := range names {
+		names[i] = filepath.Join(filepath.Dir(path), name)
+	}
+	return names, nil
+}
+
+// parseManifest returns the name of the base, and then those of the increments. Lines look like
+// "file appendonly.aof.1.base.rdb seq 1 type b", where a name with special characters is quoted.
+func parseManifest(text string) (names []string, err error) {
+	if len(text) > maxManifest {
+		return nil, fmt.Errorf("a manifest of more than %d bytes", maxManifest)
+	}
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		rest, ok := strings.CutPrefix(line, "file ")
+		name, _, _ := strings.Cut(rest, " ")
+		if quoted, err := strconv.QuotedPrefix(rest); err == nil {
+			name, _ = strconv.Unquote(quoted)
+			rest = rest[len(quoted):]
+		}
+		_, kind, _ := strings.Cut(rest, " type ")
+		kind, _, _ = strings.Cut(kind, " ")
+		switch {
+		case !ok || name != filepath.Base(name) || kind != "b" && kind != "i" && kind != "h":
+			return nil, fmt.Errorf("unexpected line %.100q", line)
+		case kind == "b":
+			names = append([]string{name}, names...)
+		case kind == "i":
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, errors.New("the manifest names no files")
+	}
+	return names, nil
+}

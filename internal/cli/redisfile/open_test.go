@@ -1,0 +1,137 @@
+package redisfile
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// content returns a line for each key of a file.
+func content(t *testing.T, file string) (lines []string, err error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(t.Context(), path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
+	err = d.Each(t.Context(), Visitor{Key: func(k *keycopy.Key) error {
+		expiry := fmt.Sprint(k.ExpiresAt)
+		if k.ExpiresAt > time.Now().UnixMilli() {
+			expiry = "later"
+		}
+		lines = append(lines, fmt.Sprintf("%d %s %s %v %v", k.Database, k.Name, expiry, k.Elements, k.Refused))
+		return nil
+	}})
+	slices.Sort(lines)
+	return lines, err
+}
+
+func commands(all ...string) string {
+	var b []byte
+	for _, c := range all {
+		b = resp.AppendCommand(b, strings.Fields(c)...)
+	}
+	return string(b)
+}
+
+// These files have what the servers of the other tests cannot write: old encodings, and the data of modules.
+func TestFiles(t *testing.T) {
+	const (
+		noChecksum = "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+		jsonType   = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03" // ReJSON-RL, version 3
+		oneString  = "REDIS0009\x00\x01a\x011" + noChecksum
+	)
+	for name, c := range map[string]struct{ file, want string }{
+		"zipmap, seconds": {"REDIS0003\xfe\x02\xfd\x02\x00\x00\x00\x09\x01h\x09\x01\x01f\x01\x02v..\xff\xff", "2 h 2000 [f v] <nil>"},
+		"module": {
+			"REDIS0009\xf7" + jsonType + "\x02\x02\x00\x07\x01j" + jsonType + "\x05\x02{}\x04........\x00" + oneString[9:],
+			"0 a 0 [1] <nil>|0 j 0 [] the type ReJSON-RL of a module cannot be copied",
+		},
+		"preamble":             {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
+		"bytes after the end":  {oneString + "0123abc", "0 a 0 [1] <nil>"},
+		"relative expiry":      {commands("SET a 1 EX 5000"), "0 a later [1] <nil>"},
+		"script":               {commands("SCRIPT LOAD return", "EVAL redis.call('SET',KEYS[1],7) 1 a"), "0 a 0 [7] <nil>"},
+		"flush":                {commands("SET a 1", "FLUSHALL ASYNC", "SET b 1"), "0 b 0 [1] <nil>"},
+		"command of a module":  {commands("JSON.SET j $ 1"), `0 j 0 [] "JSON.SET" in the append-only file fails: ERR unknown command "JSON.SET"`},
+		"deleted module's key": {commands("JSON.SET j $ 1", "DEL j", "SET j 1"), "0 j 0 [1] <nil>"},
+	} {
+		if got, err := content(t, c.file); strings.Join(got, "|") != c.want || err != nil {
+			t.Errorf("%s: %q, %v, want %q", name, got, err, c.want)
+		}
+	}
+	if _, err := content(t, commands("SET a 1", "MULTI", "SET b 1")); err == nil || !strings.Contains(err.Error(), "cut off") {
+		t.Errorf("a transaction without its end: %v", err)
+	}
+}
+
+// Redis refuses a file that has a key or an element twice, and a scan may return both.
+func TestAFileHasEachKeyOnce(t *testing.T) {
+	w, err := NewWriter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, k := range []keycopy.Key{
+		{Name: "k", Type: keycopy.String, Elements: []string{"old"}},
+		{Name: "k", Type: keycopy.Set, Elements: []string{"m"}},
+		{Name: "k", Type: keycopy.Set, Elements: []string{"m"}, More: true},
+	} {
+		if err := w.Visitor(t.Context()).Key(&k); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var file bytes.Buffer
+	if err := w.Finish(t.Context(), &file, func(k *keycopy.Key) error { return k.Refused }); err != nil || w.Close() != nil {
+		t.Fatal(err)
+	}
+	if got, err := content(t, file.String()); !slices.Equal(got, []string{"0 k 0 [m] <nil>"}) || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestParseManifest(t *testing.T) {
+	got, err := parseManifest("file old seq 1 type h\nfile \"my file\" seq 2 type i startoffset 9\n# note\nfile base seq 2 type b\r\n")
+	if want := []string{"base", "my file"}; !slices.Equal(got, want) || err != nil {
+		t.Errorf("%q, %v, want %q", got, err, want)
+	}
+}
+
+// A manifest names only files of its own directory.
+func FuzzParseManifest(f *testing.F) {
+	f.Fuzz(func(t *testing.T, text string) {
+		names, _ := parseManifest(text)
+		for _, name := range names {
+			if name != "/" && strings.Contains(name, "/") {
+				t.Errorf("%q names %q", text, name)
+			}
+		}
+	})
+}
+
+// Any bytes give keys or an error. The parts of a hash or a sorted set have whole pairs.
+func FuzzReadRDB(f *testing.F) {
+	f.Fuzz(func(t *testing.T, file []byte) {
+		check := func(k *keycopy.Key) error {
+			if (k.Type == keycopy.Hash || k.Type == keycopy.SortedSet) && len(k.Elements)%2 != 0 {
+				t.Errorf("%q has the part %q", file, k.Elements)
+			}
+			return nil
+		}
+		_, _ = readRDB(bytes.NewReader(file), Visitor{Key: check, Library: func(keycopy.Library) error { return nil }}, func(string) {})
+	})
+}

@@ -1,0 +1,184 @@
+package redisfile
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// A part of a collection ends when it has this many words or bytes.
+const (
+	partWords = 2000
+	partBytes = 1 << 20
+)
+
+var types = map[rdb.Kind]keycopy.Type{
+	rdb.String: keycopy.String, rdb.List: keycopy.List, rdb.Set: keycopy.Set,
+	rdb.SortedSet: keycopy.SortedSet, rdb.Hash: keycopy.Hash, rdb.Stream: keycopy.Stream,
+}
+
+// readRDB passes the content of an RDB file to v, and returns the commands after it. It calls module for the data of a
+// module that belongs to no key.
+func readRDB(in io.Reader, v Visitor, module func(name string)) (rest io.Reader, err error) {
+	f, err := rdb.OpenFile(in)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		r, err := f.Next()
+		key := keycopy.Key{Database: r.Database, Name: string(r.Key), Type: types[r.Kind], ExpiresAt: r.ExpireAt}
+		switch {
+		case errors.Is(err, io.EOF):
+			return commandsAfter(f)
+		case err != nil:
+		case r.Kind != 0:
+			err = readValue(f, key, v.Key)
+		case r.Key != nil:
+			key.Refused = fmt.Errorf("the type %s of a module cannot be copied", r.Module)
+			err = v.Key(&key)
+		case r.Module != "":
+			module(r.Module)
+		default:
+			err = v.Library(library(string(r.Library)))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// commandsAfter returns the commands that follow an RDB file. Like Redis, it ignores other bytes after a plain snapshot.
+func commandsAfter(f *rdb.File) (io.Reader, error) {
+	rest := bufio.NewReader(f.Rest())
+	if b, _ := rest.Peek(9); rdb.IsFile(b) {
+		return nil, errors.New("another RDB file follows the first one: import each by itself")
+	}
+	if f.IsPreamble() || Recognizes(rest) {
+		return rest, nil
+	}
+	_, err := io.Copy(io.Discard, rest) // gzip has its checksum at the end
+	return rest, err
+}
+
+// library returns a library with the name in the first line of its code.
+func library(code string) keycopy.Library {
+	first, _, _ := strings.Cut(code, "\n")
+	_, name, _ := strings.Cut(first, "name=")
+	name, _, _ = strings.Cut(strings.TrimSpace(name), " ")
+	return keycopy.Library{Name: name, Code: code}
+}
+
+// value collects the parts of a key.
+type value struct {
+	key          keycopy.Key
+	yield        func(*keycopy.Key) error
+	entries      []rdb.StreamEntry
+	words, bytes int // of the present part
+	err          error
+}
+
+// readValue calls yield for the parts of the value that comes next in a file.
+func readValue(f *rdb.File, key keycopy.Key, yield func(*keycopy.Key) error) error {
+	v := value{key: key, yield: yield}
+	err := f.Value(rdb.Parts{
+		Element: func(e []byte) bool { return v.add(string(e)) },
+		Member:  func(m []byte, score float64) bool { return v.add(string(m), formatScore(score)) },
+		Field:   v.field,
+		Entry:   v.entry,
+		Stream:  v.stream,
+	})
+	if err != nil {
+		return fmt.Errorf("key %.100q: %w", key.Name, err)
+	}
+	v.flush()
+	return v.err
+}
+
+func formatScore(score float64) string {
+	if math.IsInf(score, 0) {
+		return strings.ToLower(fmt.Sprint(score))
+	}
+	return strconv.FormatFloat(score, 'g', -1, 64)
+}
+
+func (v *value) add(words ...string) bool {
+	v.key.Elements = append(v.key.Elements, words...)
+	return v.grown(words)
+}
+
+func (v *value) field(f rdb.Field) bool {
+	if f.ExpireAt > 0 {
+		if v.key.FieldExpiresAt == nil {
+			v.key.FieldExpiresAt = map[string]int64{}
+		}
+		v.key.FieldExpiresAt[string(f.Name)] = f.ExpireAt
+	}
+	return v.add(string(f.Name), string(f.Value))
+}
+
+// entry adds an entry of a stream. A small stream becomes a payload, which keeps all details of its consumer groups. A
+// large one becomes the commands that build it.
+func (v *value) entry(e rdb.StreamEntry) bool {
+	if v.key.More {
+		return v.build(keycopy.BuildEntry(e))
+	}
+	e.Fields = slices.Clone(e.Fields)
+	for i, field := range e.Fields {
+		e.Fields[i], v.bytes = slices.Clone(field), v.bytes+len(field)+entryFieldBytes
+	}
+	if v.entries = append(v.entries, e); v.bytes < partBytes {
+		return true
+	}
+	for _, e := range v.entries {
+		v.key.Build = append(v.key.Build, keycopy.BuildEntry(e))
+	}
+	v.entries = nil
+	return v.flush()
+}
+
+// entryFieldBytes is the memory that a field of an entry takes in addition to its bytes.
+const entryFieldBytes = 32
+
+func (v *value) stream(s *rdb.StreamInfo) bool {
+	if !v.key.More {
+		v.key.Elements = []string{string(rdb.AppendStream(nil, s, slices.Values(v.entries)))}
+		return true
+	}
+	for _, words := range keycopy.BuildState(s) {
+		if !v.build(words) {
+			return false
+		}
+	}
+	return true
+}
+
+func (v *value) build(words []string) bool {
+	v.key.Build = append(v.key.Build, words)
+	return v.grown(words)
+}
+
+// grown counts the words that were added, and passes on the part if it is full. It returns false after an error.
+func (v *value) grown(words []string) bool {
+	for _, w := range words {
+		v.words, v.bytes = v.words+1, v.bytes+len(w)
+	}
+	return v.words < partWords && v.bytes < partBytes || v.flush()
+}
+
+func (v *value) flush() bool {
+	if v.err == nil && len(v.key.Elements)+len(v.key.Build) > 0 {
+		part := v.key
+		v.key.Elements, v.key.Build, v.key.FieldExpiresAt, v.key.More = nil, nil, nil, true
+		v.words, v.bytes = 0, 0
+		v.err = v.yield(&part)
+	}
+	return v.err == nil
+}

@@ -1,0 +1,218 @@
+package redisfile
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// maxRefused bounds the keys of a replay that cannot be copied.
+const maxRefused = 1 << 20
+
+// replay collects keys in a scratch server.
+type replay struct {
+	server  *scratch.Server
+	writer  keycopy.Writer
+	refused map[name]error // keys whose value in the server may be wrong
+}
+
+type name struct {
+	database int
+	key      string
+}
+
+func newReplay() (*replay, error) {
+	server, err := scratch.Open()
+	if err != nil {
+		return nil, err
+	}
+	r := &replay{server: server, refused: map[name]error{}}
+	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse}
+	return r, nil
+}
+
+func (r *replay) refuse(_ context.Context, database int, key string, reason error) error {
+	if len(r.refused) >= maxRefused {
+		return fmt.Errorf("more than %d keys cannot be copied, such as %.100q: %w", maxRefused, key, reason)
+	}
+	if r.refused[name{database, key}] == nil {
+		r.refused[name{database, key}] = reason
+	}
+	return nil
+}
+
+func (r *replay) in(database int) keycopy.Ask {
+	return func(ctx context.Context, commands [][]any) ([]any, error) {
+		return r.server.Ask(ctx, database, commands)
+	}
+}
+
+// do executes a command. refusal is its error reply.
+func (r *replay) do(ctx context.Context, database int, words ...any) (reply any, refusal, err error) {
+	replies, err := r.server.Ask(ctx, database, [][]any{words})
+	if err != nil {
+		return nil, nil, err
+	}
+	refusal, _ = replies[0].(error)
+	return replies[0], refusal, nil
+}
+
+// visitor returns the visitor that stores keys and libraries.
+func (r *replay) visitor(ctx context.Context) Visitor {
+	return Visitor{
+		Key: func(k *keycopy.Key) error { return r.writer.Write(ctx, k) },
+		Library: func(l keycopy.Library) error {
+			_, refusal, err := r.do(ctx, 0, "FUNCTION", "LOAD", "REPLACE", l.Code)
+			if refusal != nil {
+				return fmt.Errorf("the library %q: %w", l.Name, refusal)
+			}
+			return err
+		},
+	}
+}
+
+// execute executes the commands of an append-only file.
+func (r *replay) execute(ctx context.Context, in io.Reader) error {
+	if err := r.writer.Flush(ctx); err != nil {
+		return err
+	}
+	const advice = "`redis-check-aof --fix` repairs a copy of the file"
+	commands := resp.NewReader(in, resp.Limits{MaxArgs: math.MaxInt32})
+	database, inTransaction := 0, false
+	for n := 1; ; {
+		c, ok, err := commands.Next()
+		if err == nil && !ok {
+			if err = commands.Fill(); err == nil {
+				continue
+			}
+		}
+		switch {
+		case errors.Is(err, io.EOF) && !inTransaction:
+			return nil
+		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+			return fmt.Errorf("the append-only file is cut off at command %d: %s", n, advice)
+		case err != nil:
+			return fmt.Errorf("the append-only file is damaged at command %d: %w: %s", n, err, advice)
+		case c.Oversize > 0:
+			return fmt.Errorf("command %d of the append-only file has more than 512 MiB", n)
+		case len(c.Args) == 0 || bytes.HasPrefix(c.Args[0], []byte("#")): // an annotation
+			continue
+		}
+		switch strings.ToLower(string(c.Args[0])) {
+		case "multi":
+			inTransaction = true
+		case "exec":
+			inTransaction = false
+		case "select":
+			if database, err = strconv.Atoi(string(c.Args[len(c.Args)-1])); err != nil || database < 0 {
+				err = errors.New("want the number of a database")
+			}
+		case "del", "unlink": // also after an expiry
+			for _, key := range c.Args[1:] {
+				delete(r.refused, name{database, string(key)})
+			}
+			fallthrough
+		default:
+			err = r.apply(ctx, database, c.Args)
+		}
+		if err != nil {
+			return fmt.Errorf("command %d of the append-only file, %.64q: %w", n, c.Args[0], err)
+		}
+		n++
+	}
+}
+
+// apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. The key of an unknown
+// command, such as that of a module, is taken to be its first argument.
+func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
+	words := make([]any, len(args))
+	for i, arg := range args {
+		words[i] = arg
+	}
+	_, refusal, err := r.do(ctx, database, words...)
+	if refusal == nil {
+		return err
+	}
+	var keys [][]byte
+	if spec := command.Resolve(args); spec == nil {
+		keys = args[1:min(len(args), 2)]
+	} else if spec.CheckArity(len(args)) {
+		spec.EachKey(0, args, func(_ uint8, key []byte) bool { keys = append(keys, key); return true })
+	}
+	if len(keys) == 0 {
+		return refusal
+	}
+	for _, key := range keys {
+		if err := r.refuse(ctx, database, string(key), fmt.Errorf("%.64q in the append-only file fails: %w", args[0], refusal)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// count returns the databases with keys, and the number of keys.
+func (r *replay) count(ctx context.Context) (databases map[int]bool, keys int64, err error) {
+	if err := r.writer.Flush(ctx); err != nil {
+		return nil, 0, err
+	}
+	databases = map[int]bool{}
+	for database := range scratch.Databases {
+		err := keycopy.Scan(ctx, r.in(database), "", func(names []string) error {
+			if keys += int64(len(names)); len(names) > 0 {
+				databases[database] = true
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+	return databases, keys, nil
+}
+
+// maxRelative is a time in 1979. An earlier expiry comes from a TTL, which old versions of Redis write for some commands,
+// and which counts from the time of loading.
+const maxRelative = 300e9
+
+// each passes the keys and libraries of the server to a visitor.
+func (r *replay) each(ctx context.Context, v Visitor) error {
+	now := time.Now().UnixMilli()
+	for database := range scratch.Databases {
+		reader := keycopy.Reader{Ask: r.in(database), Database: database}
+		err := reader.Each(ctx, func(k *keycopy.Key) error {
+			if r.refused[name{database, k.Name}] != nil {
+				return keycopy.ErrSkip
+			}
+			if k.ExpiresAt > 0 && k.ExpiresAt < maxRelative {
+				k.ExpiresAt += now
+			}
+			return v.Key(k)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for n, reason := range r.refused {
+		if err := v.Key(&keycopy.Key{Database: n.database, Name: n.key, Refused: reason}); err != nil {
+			return err
+		}
+	}
+	libraries, err := keycopy.ReadLibraries(ctx, r.in(0))
+	for _, l := range libraries {
+		if err := v.Library(l); err != nil {
+			return err
+		}
+	}
+	return err
+}

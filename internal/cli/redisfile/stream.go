@@ -1,0 +1,71 @@
+package redisfile
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// stream puts a large stream together from the commands that a keycopy.Reader returns for it.
+type stream struct {
+	key     rdb.Record
+	entries []rdb.StreamEntry
+	info    rdb.StreamInfo
+}
+
+// add applies a command. now is the Unix time in milliseconds.
+func (s *stream) add(words []string, now int64) error {
+	number := func(option string, otherwise int64) int64 {
+		// The options follow the names, which may look like them.
+		for i := len(words) - 2; i >= 2; i-- {
+			if n, err := strconv.ParseInt(words[i+1], 10, 64); words[i] == option && err == nil {
+				return n
+			}
+		}
+		return otherwise
+	}
+	switch {
+	case words[0] == "XADD" && words[1] == "MAXLEN": // creates an empty stream
+	case words[0] == "XADD":
+		e := rdb.StreamEntry{ID: streamID(words[1])}
+		for _, field := range words[2:] {
+			e.Fields = append(e.Fields, []byte(field))
+		}
+		s.entries = append(s.entries, e)
+	case words[0] == "XSETID":
+		s.info.Last, s.info.Deleted = streamID(words[1]), streamID(words[len(words)-1])
+		s.info.Added = uint64(number("ENTRIESADDED", 0))
+	case words[0] == "XGROUP" && words[1] == "CREATE":
+		s.info.Groups = append(s.info.Groups, rdb.Group{Name: []byte(words[2]), Last: streamID(words[3]), Read: number("ENTRIESREAD", -1)})
+	case words[0] == "XGROUP":
+		g := &s.info.Groups[len(s.info.Groups)-1]
+		g.Consumers = append(g.Consumers, rdb.Consumer{Name: []byte(words[3]), Seen: now})
+	case words[0] == "XCLAIM":
+		g := &s.info.Groups[len(s.info.Groups)-1]
+		g.Pending = append(g.Pending, rdb.Pending{
+			ID:        streamID(words[4]),
+			Consumer:  slices.IndexFunc(g.Consumers, func(c rdb.Consumer) bool { return string(c.Name) == words[2] }),
+			Delivered: now - number("IDLE", 0), Deliveries: uint64(number("RETRYCOUNT", 1)),
+		})
+	default:
+		return fmt.Errorf("key %q: unexpected command %s", s.key.Key, words[0])
+	}
+	return nil
+}
+
+// writeTo writes the stream, unless s is nil.
+func (s *stream) writeTo(f *rdb.FileWriter) {
+	if s != nil {
+		f.Payload(s.key, rdb.AppendStream(nil, &s.info, slices.Values(s.entries)))
+	}
+}
+
+func streamID(text string) (id rdb.StreamID) {
+	ms, number, _ := strings.Cut(text, "-")
+	id.Time, _ = strconv.ParseUint(ms, 10, 64)
+	id.Number, _ = strconv.ParseUint(number, 10, 64)
+	return id
+}

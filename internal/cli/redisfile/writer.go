@@ -1,0 +1,128 @@
+package redisfile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// errFieldExpiry is the reason why a hash is left out.
+var errFieldExpiry = errors.New("no RDB file has expiries of fields for both Redis and Valkey; JSON Lines has them")
+
+// Writer writes an RDB file that Redis 7 and Valkey load.
+type Writer struct {
+	keys      *replay
+	libraries []keycopy.Library
+	stream    *stream // the large stream whose parts are arriving
+}
+
+// NewWriter returns a writer without keys. The caller must close it.
+func NewWriter() (*Writer, error) {
+	keys, err := newReplay()
+	return &Writer{keys: keys}, err
+}
+
+// Close removes the temporary files.
+func (w *Writer) Close() error { return w.keys.server.Close() }
+
+// Visitor returns the visitor that adds to the content. A key replaces an earlier one with the same name.
+func (w *Writer) Visitor(ctx context.Context) Visitor {
+	return Visitor{
+		Key: func(k *keycopy.Key) error {
+			if len(k.FieldExpiresAt) > 0 {
+				return w.keys.refuse(ctx, k.Database, k.Name, errFieldExpiry)
+			}
+			return w.keys.writer.Write(ctx, k)
+		},
+		Library: func(l keycopy.Library) error {
+			w.libraries = append(w.libraries, l)
+			return nil
+		},
+	}
+}
+
+// Finish writes the file. It calls refused for each key that the file lacks.
+func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycopy.Key) error) error {
+	if err := w.keys.writer.Flush(ctx); err != nil {
+		return err
+	}
+	f := rdb.NewFileWriter(out)
+	for _, l := range w.libraries {
+		f.Library([]byte(l.Code))
+	}
+	err := w.keys.each(ctx, Visitor{Key: func(k *keycopy.Key) error {
+		if k.Refused != nil {
+			return refused(k)
+		}
+		if err := w.write(ctx, f, k); err != nil {
+			return err
+		}
+		return f.Err()
+	}})
+	if err != nil {
+		return err
+	}
+	w.stream.writeTo(f)
+	return f.Close()
+}
+
+// collections has the kind of each type of collection, and the command that returns its length.
+var collections = map[keycopy.Type]struct {
+	kind   rdb.Kind
+	length string
+}{
+	keycopy.List: {rdb.List, "LLEN"}, keycopy.Set: {rdb.Set, "SCARD"},
+	keycopy.Hash: {rdb.Hash, "HLEN"}, keycopy.SortedSet: {rdb.SortedSet, "ZCARD"},
+}
+
+// write writes a key of the scratch server, or a part of one.
+func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) error {
+	if !k.More {
+		w.stream.writeTo(f)
+		w.stream = nil
+	}
+	key := rdb.Record{Kind: collections[k.Type].kind, Database: k.Database, Key: []byte(k.Name), ExpireAt: k.ExpiresAt}
+	switch {
+	case k.Type == keycopy.String:
+		f.Payload(key, rdb.AppendString(nil, []byte(k.Elements[0])))
+		return nil
+	case k.Type == keycopy.Stream && k.Build == nil:
+		f.Payload(key, []byte(k.Elements[0]))
+		return nil
+	case k.Type == keycopy.Stream:
+		if !k.More {
+			w.stream = &stream{key: key}
+		}
+		for _, words := range k.Build {
+			if err := w.stream.add(words, time.Now().UnixMilli()); err != nil {
+				return err
+			}
+		}
+		return nil
+	case !k.More:
+		reply, refusal, err := w.keys.do(ctx, k.Database, collections[k.Type].length, k.Name)
+		if err := errors.Join(refusal, err); err != nil {
+			return fmt.Errorf("key %q: %w", k.Name, err)
+		}
+		length, _ := reply.(int64)
+		f.Begin(key, length)
+	}
+	for i, e := range k.Elements {
+		if k.Type != keycopy.SortedSet || i%2 == 0 {
+			f.Text([]byte(e))
+			continue
+		}
+		score, err := strconv.ParseFloat(e, 64)
+		if err != nil {
+			return fmt.Errorf("key %q: %w", k.Name, err)
+		}
+		f.Score(score)
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package rdb
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"math"
+)
+
+// FileWriter writes an RDB file of version 10. The caller gives it each key once, and each element of a key once.
+type FileWriter struct {
+	w        io.Writer
+	buffer   []byte
+	sum      uint64 // the checksum of the bytes before buffer
+	database int
+	err      error
+}
+
+// NewFileWriter begins a file.
+func NewFileWriter(w io.Writer) *FileWriter {
+	return &FileWriter{w: w, buffer: fmt.Appendf(nil, "REDIS%04d", writtenVersion), database: -1}
+}
+
+// Library writes a library of functions.
+func (f *FileWriter) Library(code []byte) { f.write(appendText(append(f.buffer, typeLibrary), code)) }
+
+// Payload writes a key with the value in a payload of this package.
+func (f *FileWriter) Payload(key Record, payload []byte) {
+	f.write(append(f.appendKey(key, payload[0]), payload[1:len(payload)-footerSize]...))
+}
+
+// Begin writes the key of a list, set, hash or sorted set. The caller then writes length elements: a Text for each, two
+// for a field, and a Text and a Score for a member of a sorted set.
+func (f *FileWriter) Begin(key Record, length int64) {
+	encoding := [...]byte{List: typeList, Set: typeSet, Hash: typeHash, SortedSet: typeSortedSet}[key.Kind]
+	f.write(appendLength(f.appendKey(key, encoding), uint64(length)))
+}
+
+// Text writes a part of an element.
+func (f *FileWriter) Text(text []byte) { f.write(appendText(f.buffer, text)) }
+
+// Score writes the score of a member.
+func (f *FileWriter) Score(score float64) {
+	f.write(binary.LittleEndian.AppendUint64(f.buffer, math.Float64bits(score)))
+}
+
+// Err returns the first error of writing.
+func (f *FileWriter) Err() error { return f.err }
+
+// Close ends the file, and returns the first error of writing.
+func (f *FileWriter) Close() error {
+	f.buffer = append(f.buffer, recordEnd)
+	f.flush()
+	f.buffer = binary.LittleEndian.AppendUint64(f.buffer, f.sum)
+	f.flush()
+	return f.err
+}
+
+func (f *FileWriter) appendKey(key Record, encoding byte) []byte {
+	b := f.buffer
+	if key.Database != f.database {
+		f.database = key.Database
+		b = appendLength(append(b, recordDatabase), uint64(key.Database))
+	}
+	if key.ExpireAt > 0 {
+		b = binary.LittleEndian.AppendUint64(append(b, recordExpiryMs), uint64(key.ExpireAt))
+	}
+	return appendText(append(b, encoding), key.Key)
+}
+
+// write takes the buffer with more bytes.
+func (f *FileWriter) write(buffer []byte) {
+	if f.buffer = buffer; len(buffer) >= readAhead {
+		f.flush()
+	}
+}
+
+func (f *FileWriter) flush() {
+	f.sum = ^crc64.Update(^f.sum, jones, f.buffer)
+	if f.err == nil {
+		_, f.err = f.w.Write(f.buffer)
+	}
+	f.buffer = f.buffer[:0]
+}
