@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// habits has our way to say what flags of redis-cli say.
+// habits maps the flags of redis-cli to ours.
 var habits = []struct {
 	flags string
 	ours  string // the flag that a verb needs for the advice

@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/redisfile"
 )
 
-// File is a file from which keys are copied: JSON Lines, or what package redisfile reads. It may be compressed.
+// File is a file from which keys are copied: JSON Lines, or a file of Redis. It may be compressed.
 type File struct {
 	Path        string // "-" stands for Stdin
 	Stdin       io.Reader
