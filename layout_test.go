@@ -136,7 +136,9 @@ var layout = map[string]struct {
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "client keycopy slot"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy"},
+	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},
+	"internal/cli/redisfile":  {shell, "command keycopy rdb resp scratch"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy redisfile"},
 }
 
 // commands may import any package of the module except those for tests.
