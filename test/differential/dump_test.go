@@ -147,7 +147,7 @@ func TestAppendOnlyFiles(t *testing.T) {
 			must(t, from.Redis, "%s", command)
 		}
 		must(t, from.Redis, "CONFIG SET appendonly no") // writes all commands to the file
-		from.kill() // the file of Redis 7.0 lacks a counter of consumer groups, so the server has to load it, too
+		from.kill()                                     // the file of Redis 7.0 lacks a counter of consumer groups, so the server has to load it, too
 		from.start(t)
 		untilReply(t, from.Redis, "EXISTS saved", ":1")
 		for _, command := range []string{"SET counter 100", "SELECT 5", "SET own 1"} {
