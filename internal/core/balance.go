@@ -46,8 +46,8 @@ func (p *tabletState) moving() bool {
 
 // undecided reports whether the replicas may have to change. That is so if the placement changed after the last
 // comparison, or if the new targets have not been stable for long enough.
-func (c *Core) undecided(p *tabletState) bool {
-	return p.target.step != tablet.Settled || p.target.checkedAt <= c.balance.changedAt
+func (b *balance) undecided(p *tabletState) bool {
+	return p.target.step != tablet.Settled || p.target.checkedAt <= b.changedAt
 }
 
 // balance is the progress of comparing the tablets with the placement.
@@ -90,7 +90,7 @@ func (b *balance) changed(now time.Duration) { b.changedAt, b.all = now, true }
 
 // enqueueBalance queues a tablet led here for comparison if its replicas may have to change.
 func (c *Core) enqueueBalance(p *tabletState) {
-	if b := &c.balance; p.led && !p.due && !p.inProgress && c.undecided(p) {
+	if b := &c.balance; p.led && !p.due && !p.inProgress && b.undecided(p) {
 		p.due = true
 		if p.target.step == tablet.Waiting {
 			b.waiting = append(b.waiting, p)

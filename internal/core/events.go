@@ -17,10 +17,10 @@ type events struct {
 }
 
 // adoptEvents adopts the setting notify-keyspace-events in a new registry.
-func (c *Core) adoptEvents(r *registry.Registry) {
+func (ev *events) adoptEvents(r *registry.Registry) {
 	classes, _ := command.ParseEvents(r.Parameters()["notify-keyspace-events"]) // none if this version does not know a letter
-	c.events.wanted.Set(classes.Published())
-	c.events.channels = classes
+	ev.wanted.Set(classes.Published())
+	ev.channels = classes
 }
 
 // publishEvents publishes events, which are now visible.

@@ -68,7 +68,7 @@ func (c *Core) handleSnapshotOffer(from ident.NodeID, m *wire.SnapshotOffer) {
 		c.out.Add(from, true, &wire.SnapshotAck{Transfer: m.Transfer, State: wire.Installed})
 		return
 	}
-	if !c.wantsSnapshot(p, sink.Position()) || p.incoming != nil && p.incoming.installing || c.overlapping(p, sink.Slots()) != nil {
+	if !p.wantsSnapshot(sink.Position()) || p.incoming != nil && p.incoming.installing || c.overlapping(p, sink.Slots()) != nil {
 		decline()
 		return
 	}
@@ -162,13 +162,13 @@ func (m *transfers) enqueue(in *incoming) {
 // starts.
 func (c *Core) stepReceive(in *incoming) {
 	p := in.tablet
-	if !c.wantsSnapshot(p, in.snapshot.Position()) {
+	if !p.wantsSnapshot(in.snapshot.Position()) {
 		state := wire.Declined
 		if p.group != nil && p.group.Contains(in.snapshot.Position()) {
 			state = wire.Installed // the replica received the entries through the log
 		}
 		c.endIncoming(in, state)
-		c.clearStage(p)
+		c.turn.clearStage(p)
 		return
 	}
 	if c.overlapping(p, in.snapshot.Slots()) != nil { // this node has applied a split since the transfer began

@@ -51,7 +51,7 @@ func (c *Core) handleMembership() {
 	}
 	if r := c.members.Registry(); r != c.limit.registry {
 		c.adoptLimit(r)
-		c.adoptEvents(r)
+		c.events.adoptEvents(r)
 		c.adoptPolicies(r)
 		c.adoptFormat(format.Number(r.Settings().Format))
 	}

@@ -62,5 +62,5 @@ func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.
 
 // servesClusterClients reports whether cluster-aware clients can be sent to a member.
 func (c *Core) servesClusterClients(m *registry.Member) bool {
-	return m.Addresses.Cluster != "" && c.stateOf(m) == registry.Up.String()
+	return m.Addresses.Cluster != "" && stateOf(c.members, m) == registry.Up.String()
 }

@@ -105,7 +105,7 @@ func (c *Core) handleRaft(from ident.NodeID, m wire.Raft) {
 		return
 	}
 	if p.group == nil || !p.group.Initialized() {
-		if whole := c.overlapping(p, c.firstSlot(p)); whole != nil {
+		if whole := c.overlapping(p, p.firstSlot()); whole != nil {
 			if whole.group != nil {
 				whole.group.HoldForSplit(p.id, from, m.Body)
 			}

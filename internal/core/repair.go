@@ -173,7 +173,7 @@ func (c *Core) handleRepairRequest(from ident.NodeID, m *wire.RepairRequest) {
 		c.sendDescriptor(from, p)
 		return
 	}
-	if c.maySend(p, maxLongAsked) && !c.sending(p, r.ID) {
+	if c.transfers.maySend(p, maxLongAsked) && !c.transfers.isSending(p, r.ID) {
 		c.sendSnapshot(p, r, true)
 	}
 }
@@ -203,12 +203,12 @@ func (c *Core) canLeadTablet(p *tabletState) func(ident.NodeID) bool {
 			return false
 		}
 		r, ok := p.group.Descriptor().Find(n)
-		return !ok || r.Role == tablet.Learner || c.now.Mono >= p.corruptNodes[n] && !c.sending(p, r.ID)
+		return !ok || r.Role == tablet.Learner || c.now.Mono >= p.corruptNodes[n] && !c.transfers.isSending(p, r.ID)
 	}
 }
 
 // wantsSnapshot reports whether this node's replica can use a snapshot at this position.
-func (c *Core) wantsSnapshot(p *tabletState, at kv.Position) bool {
+func (p *tabletState) wantsSnapshot(at kv.Position) bool {
 	if p.corrupt != nil {
 		return p.corrupt.RepairedBy(at)
 	}

@@ -138,7 +138,7 @@ func (c *Core) stepSplit(s *splitting) bool {
 		return c.giveUpSplit(s, damagedData)
 	case s.damaged:
 		return false // it can be split after the repair
-	case s.count == nil && c.countsOther(s):
+	case s.count == nil && c.splits.countsOther(s):
 		return true
 	case s.count == nil:
 		return c.beginCount(s)
@@ -169,8 +169,8 @@ func (c *Core) giveUpSplit(s *splitting, problem string) bool {
 const damagedData = "some of its data is damaged, and no other replica has it"
 
 // countsOther reports whether the keys of another tablet are being counted. Then no second snapshot of the store is opened.
-func (c *Core) countsOther(s *splitting) bool {
-	return slices.ContainsFunc(c.splits.active, func(o *splitting) bool { return o != s && o.count != nil && !o.counted })
+func (all *splits) countsOther(s *splitting) bool {
+	return slices.ContainsFunc(all.active, func(o *splitting) bool { return o != s && o.count != nil && !o.counted })
 }
 
 // beginCount has the replicas count how the number of keys changes, and opens the snapshot in which this node counts them.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
@@ -39,7 +40,7 @@ func (c *Core) RingInfo() admin.Ring {
 		m := &members[i]
 		n := admin.Node{
 			ID: m.ID.String(), Addr: m.Addresses.RESP, ClusterAddr: m.Addresses.Cluster, PeerAddr: m.Addresses.Peer,
-			HTTPAddr: m.Addresses.HTTP, Zone: m.Zone, Weight: m.Weight, State: c.stateOf(m), Tokens: len(m.Tokens),
+			HTTPAddr: m.Addresses.HTTP, Zone: m.Zone, Weight: m.Weight, State: stateOf(c.members, m), Tokens: len(m.Tokens),
 		}
 		if c.balance.placement != nil {
 			n.Share = c.balance.placement.Share(m.ID)
@@ -54,8 +55,8 @@ func (c *Core) RingInfo() admin.Ring {
 
 // stateOf returns a member's state for display. A member that the registry marks up but that is disconnected from this
 // node is "suspect".
-func (c *Core) stateOf(m *registry.Member) string {
-	if (m.State == registry.Up || m.State == registry.Joining) && !c.members.Live(m.ID) {
+func stateOf(members *membership.Membership, m *registry.Member) string {
+	if (m.State == registry.Up || m.State == registry.Joining) && !members.Live(m.ID) {
 		return "suspect"
 	}
 	return m.State.String()
@@ -95,7 +96,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000
 	c.updatePlacement()
-	wanted, clocks := c.wantedVoters(), c.medianClock()
+	wanted, clocks := wantedVoters(c.members), c.medianClock()
 	if g := c.system.group; g != nil && g.Serving() {
 		lacking := func(id ident.NodeID) bool {
 			r, ok := g.Descriptor().Find(id)
@@ -142,7 +143,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		switch {
 		case pl.moving():
 			p.Moving++
-		case c.undecided(pl):
+		case c.balance.undecided(pl):
 			p.Pending++
 		}
 	}
@@ -154,14 +155,14 @@ const maxScriptName = 64
 
 // wantedVoters returns how many voters a tablet should have: the replication factor, or the number of available members
 // if that is lower.
-func (c *Core) wantedVoters() int {
+func wantedVoters(members *membership.Membership) int {
 	n := 0
-	for _, m := range c.members.Registry().Members() {
-		if c.members.CanHold(&m) && (m.State != registry.Down) {
+	for _, m := range members.Registry().Members() {
+		if members.CanHold(&m) && (m.State != registry.Down) {
 			n++
 		}
 	}
-	return min(n, c.members.Registry().Settings().Replicas)
+	return min(n, members.Registry().Settings().Replicas)
 }
 
 // StatusInfo reports whether the cluster is healthy, and if not, why. It uses the latest status of each member.
@@ -177,7 +178,7 @@ func (c *Core) StatusInfo() admin.Status {
 	leads, pending, oversized, system := 0, 0, 0, false
 	var important []reportedTablet
 	for _, m := range c.members.Registry().Members() {
-		switch c.stateOf(&m) {
+		switch stateOf(c.members, &m) {
 		case "suspect":
 			out.Nodes.Suspect++
 		case "down":
@@ -440,24 +441,24 @@ func (c *Core) endTrace(res *ring.Result) {
 	}
 	out.Epoch = epoch
 	if reader := c.reader(p, tr.read, leader); !reader.IsZero() {
-		at := c.nodeAddr(reader)
+		at := nodeAddr(c.members, reader)
 		out.Reader = &at
 	}
 	if !leader.IsZero() {
-		at := c.nodeAddr(leader)
+		at := nodeAddr(c.members, leader)
 		out.Leader = &at
 	}
 	for _, n := range replicas {
-		out.Replicas = append(out.Replicas, c.nodeAddr(n))
+		out.Replicas = append(out.Replicas, nodeAddr(c.members, n))
 	}
 	c.updatePlacement()
 	if c.balance.placement != nil {
 		for _, n := range c.balance.placement.Targets(p.id) {
-			out.Targets = append(out.Targets, c.nodeAddr(n))
+			out.Targets = append(out.Targets, nodeAddr(c.members, n))
 		}
 	}
 	for _, h := range res.Path {
-		at := c.nodeAddr(h.Token.Node)
+		at := nodeAddr(c.members, h.Token.Node)
 		out.Path = append(out.Path, admin.Hop{ID: at.ID, Addr: at.Addr, RTTus: h.RTT.Microseconds()})
 	}
 	tr.done(out, nil)
@@ -472,7 +473,7 @@ func (c *Core) reader(p *tabletState, l request.Level, leader ident.NodeID) iden
 }
 
 // nodeAddr returns a node's identifier and client address for display.
-func (c *Core) nodeAddr(id ident.NodeID) admin.NodeAddr {
-	m, _ := c.members.Registry().Member(id)
+func nodeAddr(members *membership.Membership, id ident.NodeID) admin.NodeAddr {
+	m, _ := members.Registry().Member(id)
 	return admin.NodeAddr{ID: id.String(), Addr: m.Addresses.RESP}
 }

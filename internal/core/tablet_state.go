@@ -194,14 +194,14 @@ func (c *Core) destroy(p *tabletState) {
 func (c *Core) cancelIncoming(p *tabletState) {
 	if p.incoming != nil {
 		c.endIncoming(p.incoming, wire.Declined)
-		c.clearStage(p)
+		c.turn.clearStage(p)
 	}
 }
 
 // clearStage deletes the received part of a cancelled snapshot.
-func (c *Core) clearStage(p *tabletState) {
+func (t *Turn) clearStage(p *tabletState) {
 	lower, upper := tablet.StageRange(p.id)
-	c.turn.extra.State = append(c.turn.extra.State, kv.Op{Kind: kv.DeleteRange, Key: lower, Value: upper})
+	t.extra.State = append(t.extra.State, kv.Op{Kind: kv.DeleteRange, Key: lower, Value: upper})
 }
 
 // clearStages deletes the parts of incomplete snapshots after a crash. Complete ones were installed before.

@@ -157,7 +157,7 @@ func (c *Core) damagedSlots(p *tabletState) slot.Range {
 }
 
 // firstSlot returns the range with only the first slot of a tablet; it is empty for the system group.
-func (c *Core) firstSlot(p *tabletState) slot.Range {
+func (p *tabletState) firstSlot() slot.Range {
 	if p.id == System {
 		return slot.Range{}
 	}

@@ -114,7 +114,7 @@ func (c *Core) startTransfers(p *tabletState) {
 	if !p.group.HasLagging() || c.now.Mono < p.snapshotAfter {
 		return
 	}
-	if !c.maySend(p, maxLong) {
+	if !c.transfers.maySend(p, maxLong) {
 		if !p.inSendQueue {
 			p.inSendQueue = true
 			c.transfers.sendQueue = append(c.transfers.sendQueue, p)
@@ -122,21 +122,21 @@ func (c *Core) startTransfers(p *tabletState) {
 		return
 	}
 	for _, r := range p.group.Lagging() {
-		if c.members.Live(r.Node) && !c.sending(p, r.ID) && c.maySend(p, maxLong) {
+		if c.members.Live(r.Node) && !c.transfers.isSending(p, r.ID) && c.transfers.maySend(p, maxLong) {
 			c.sendSnapshot(p, r, false)
 		}
 	}
 }
 
 // maySend reports whether the limits permit another snapshot of a tablet, at most limit of them long.
-func (c *Core) maySend(p *tabletState, limit int) bool {
+func (m *transfers) maySend(p *tabletState, limit int) bool {
 	long := 0
-	for _, o := range c.transfers.out {
+	for _, o := range m.out {
 		if o.long {
 			long++
 		}
 	}
-	return len(c.transfers.out) < maxOutgoing && (long < limit || !isLong(p))
+	return len(m.out) < maxOutgoing && (long < limit || !isLong(p))
 }
 
 // isLong reports whether a snapshot of a tablet probably has more than one chunk.
@@ -158,9 +158,9 @@ func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
 	c.offer(o)
 }
 
-// sending reports whether a snapshot to a replica is under way.
-func (c *Core) sending(p *tabletState, replica uint64) bool {
-	for _, o := range c.transfers.out {
+// isSending reports whether a snapshot to a replica is under way.
+func (m *transfers) isSending(p *tabletState, replica uint64) bool {
+	for _, o := range m.out {
 		if o.tablet == p && o.replica == replica {
 			return true
 		}
