@@ -15,6 +15,7 @@ import (
 // The cluster behaves like one machine. Clients use registers and counters through all nodes while processes are
 // killed, paused and restarted; porcupine checks that the history is linearizable.
 func TestHistoryUnderKills(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	nodes := workload.NewNodes()
 	t.Cleanup(func() { must(t, nodes.Close()) })
