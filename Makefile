@@ -142,6 +142,7 @@ chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --se
 .PHONY: upgrade
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
 
 .PHONY: job
 job: packages ## the main job alone, with its report
