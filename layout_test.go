@@ -116,14 +116,14 @@ var layout = map[string]struct {
 	"internal/front/fanout":   {shell, "pipeline request slot"},
 	"internal/front/operator": {shell, "admin command duration fanout format jointoken policy request resp slot upgrade"},
 	"internal/front/topology": {pure, "resp slot"},
-	"internal/front/server":   {shell, "auth budget command fanout input operator pipeline policy pubsub record request resp script slot socket topology"},
+	"internal/front/server":   {shell, "auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology"},
 	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
-		`admin command config console core ident jointoken kv membership operator peer policy pubsub recovery
-		registry request resp ring server slot store topology`,
+		`admin command config console core format ident jointoken kv membership operator peer policy pubsub
+		recovery registry request resp ring server slot store topology`,
 	},
 
 	"internal/sim": {

@@ -152,11 +152,15 @@ func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error
 	if s.Format != 0 {
 		change.Format = &s.Format
 	}
-	return b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
+	err := b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
 		now := r.Settings()
 		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter) &&
 			now.Format >= s.Format
 	})
+	if err == nil && s.Format != 0 {
+		b.awaitMembers(ctx) // their clients may use the new commands at once
+	}
+	return err
 }
 
 // SetParameters implements server.Backend.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -11,6 +12,9 @@ import (
 
 // Policies implements server.Backend.
 func (b *backend) Policies() policy.Policies { return b.node.worker.core.Policies() }
+
+// Format implements server.Backend.
+func (b *backend) Format() format.Number { return b.node.worker.core.Format() }
 
 // Replicas implements server.Backend.
 func (b *backend) Replicas() int { return b.node.worker.core.Replicas() }

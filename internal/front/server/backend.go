@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -39,6 +40,8 @@ type Backend interface {
 	Slots() *slot.Map
 	// OutOfMemory reports whether the data exceeds maxmemory, and no keys are evicted. It only loads a flag.
 	OutOfMemory() bool
+	// Format returns the format of the cluster. It only loads a number.
+	Format() format.Number
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
 	// SessionToken returns a token for the state that this node's clients may have seen. AdoptSession makes the reads of this node at

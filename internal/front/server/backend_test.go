@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
@@ -31,6 +33,8 @@ import (
 
 // fakeNode is a Backend that holds all tablets in memory.
 type fakeNode struct {
+	format format.Number // 0: the newest
+
 	stored func(at, out []byte) []byte // answers how many replicas have a tablet on disk
 	onRead func(*request.Request)      // is called for each read
 	slots  *slot.Map
@@ -94,6 +98,8 @@ func (n *fakeNode) Policies() policy.Policies {
 }
 
 func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
+
+func (n *fakeNode) Format() format.Number { return cmp.Or(n.format, format.Newest) }
 
 func (n *fakeNode) Replicas() int { return 3 }
 

@@ -41,7 +41,7 @@ func TestProtocolErrors(t *testing.T) {
 func TestOversize(t *testing.T) {
 	s := newTestServer(t, Config{MaxValue: 1 << 20, MaxKey: 100}, newFakeNode(t, 16))
 	c := s.dial()
-	c.wantPrefix("(error) ERR an argument of 1048577 bytes is over the limit: at most 1048576 for a value", "SET", "k", strings.Repeat("x", 1<<20+1))
+	c.wantPrefix("(error) ERR an argument of 1048577 bytes is over the limit of 1048576 bytes for a value", "SET", "k", strings.Repeat("x", 1<<20+1))
 	c.want("(nil)", "GET", "k")
 	c.want("(error) ERR a key of 101 bytes is over the limit of 100 bytes", "SET", strings.Repeat("k", 101), "v")
 	c.want("(error) ERR a key of 101 bytes is over the limit of 100 bytes", "DEL", "a", strings.Repeat("k", 101))

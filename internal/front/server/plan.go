@@ -40,9 +40,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	if cmd.Oversize > 0 {
 		c.srv.counted.oversize.Add(1)
 		k.rejected = true
-		b.inline = resp.AppendError(b.inline, fmt.Sprintf(
-			"ERR an argument of %d bytes is over the limit: at most %d for a value, %d for all of a command",
-			cmd.Oversize, c.srv.cfg.MaxValue, c.srv.cfg.limits(true).MaxCommand))
+		b.inline = resp.AppendError(b.inline, c.srv.cfg.limits(true).Exceeded(cmd))
 		return
 	}
 	var spec *command.Spec
@@ -81,6 +79,11 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, "ERR Can't execute '"+k.entry.name+"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / "+
 			"PING / QUIT / RESET are allowed in this context")
+		return
+	}
+	if problem := c.srv.checkFormat(spec, cmd.Args); problem != "" {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, problem)
 		return
 	}
 	if spec.AnswersOption+spec.CopiesOption > 0 {

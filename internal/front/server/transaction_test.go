@@ -80,7 +80,7 @@ func TestTransactionsAnswerAsRedis(t *testing.T) {
 		"removed":           {{"SET a 1", `"OK"`}, {"WATCH a", `"OK"`}, {"FLUSHALL", `"OK"`}, {"MULTI", `"OK"`}, {"GET a", `"QUEUED"`}, {"EXEC", "(nil)"}},
 		"WATCH after MULTI": {{"MULTI", `"OK"`}, {"WATCH a", "(error) ERR WATCH inside MULTI is not allowed"}, {"GET a", `"QUEUED"`}, {"EXEC", "[(nil)]"}},
 		"long key":          {{"MULTI", `"OK"`}, {"SET " + strings.Repeat("k", 1001) + " 1", "(error) ERR a key of 1001 bytes is over the limit of 1000 bytes"}, {"EXEC", discarded}},
-		"long value":        {{"MULTI", `"OK"`}, {"SET a " + strings.Repeat("v", 70_000), "(error) ERR an argument of 70000 bytes is over the limit: at most 65536 for a value, 1179648 for all of a command"}, {"EXEC", discarded}},
+		"long value":        {{"MULTI", `"OK"`}, {"SET a " + strings.Repeat("v", 70_000), "(error) ERR an argument of 70000 bytes is over the limit of 65536 bytes for a value (--max-value)"}, {"EXEC", discarded}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newTestServer(t, Config{MaxKey: 1000, MaxValue: 64 << 10}, newFakeNode(t, 1)).dial()

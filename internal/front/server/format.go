@@ -1,0 +1,25 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// checkFormat returns the error text for a command or an option that the tablets cannot evaluate in the format of the cluster, or "".
+// The commands that a node answers by itself work in every format.
+func (s *Server) checkFormat(spec *command.Spec, args [][]byte) (problem string) {
+	if spec.Format == 0 && spec.OptionFormat == nil || spec.Eval == nil {
+		return ""
+	}
+	needs, used := spec.Needs(args), s.backend.Format()
+	if needs <= used {
+		return ""
+	}
+	what := "'" + spec.FullName() + "'"
+	if spec.Format < needs {
+		what = "an option of " + what
+	}
+	return fmt.Sprintf("ERR %s needs format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %d`",
+		what, needs, used, needs)
+}
