@@ -48,6 +48,7 @@ func (a *app) bench() *cobra.Command {
 	f.Float64Var(&c.Rate, "rate", 0, "operations due per second over all connections (0: as fast as they are answered)")
 	f.BoolVar(&c.Prefill, "prefill", true, "store every key first when the mix has gets")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Second, "how long to wait for an answer")
+	config.AcceptDays(f)
 	f.IntSliceVar(&c.PIDs, "pids", nil, "server processes on this machine; report their CPU time per operation, `pid,...`")
 	f.Uint64Var(&c.Seed, "seed", 1, "equal seeds generate the same operations")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
