@@ -24,7 +24,7 @@ type mutation struct {
 // edit replaces a text in a source file.
 type edit struct{ path, old, new string }
 
-// mutations reads the mutations whose file name matches a regular expression. It is an error if there are none.
+// mutations reads the files of testdata with a name that matches a regular expression. It is an error if there are none.
 func mutations(root, only string) ([]*mutation, error) {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
