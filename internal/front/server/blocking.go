@@ -81,6 +81,9 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 			c.servedAtOnce = c.srv.cfg.Now().Sub(since) < soon
 			b.inline = append(b.inline, reply...)
 			return
+		case !tryFirst && timeout > 0 && !c.srv.cfg.Now().Before(until): // the leader has answered, so firstAnswer does not apply
+			b.inline = c.appendUnblocked(b.inline, "")
+			return
 		}
 	}
 }

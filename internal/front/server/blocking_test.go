@@ -5,10 +5,12 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -145,5 +147,23 @@ func TestAShortTimeoutFindsData(t *testing.T) {
 	close(hold)
 	if got := waiting.reply(); got != `["q" "a"]` {
 		t.Errorf("got %s", got)
+	}
+}
+
+// The leader's answer is only a hint. A command that finds nothing after its timeout does not ask again.
+func TestAWrongHintProlongsNoTimeout(t *testing.T) {
+	var hints atomic.Int64
+	node, start := newFakeNode(t, 1), time.Now()
+	node.fail = func(r *request.Request) *request.Failure {
+		if !isCondition(r) {
+			return nil
+		}
+		hints.Add(1)
+		return &request.Failure{Outcome: request.Busy} // the session then tries its command
+	}
+	s := newTestServer(t, Config{Now: func() time.Time { return start.Add(time.Duration(hints.Load()) * 30 * time.Millisecond) }}, node)
+	s.dial().raw("XREAD BLOCK 50 STREAMS s 0\r\n", "*-1\r\n")
+	if n := hints.Load(); n != 2 {
+		t.Errorf("the session asked %d times in 50 ms, though each answer took 30 ms", n)
 	}
 }
