@@ -73,11 +73,11 @@ func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
 			return fmt.Errorf("subscribe to the changes of keys: %w", err)
 		}
 		f.watched = append(f.watched, watched{m, w, publishes})
-	}
-	if !f.reliable() && !f.warned {
-		f.warned = true
-		fmt.Fprintf(f.log, "the source refuses to tell or set %s, so all keys are compared again and again; "+
-			"changes arrive sooner if it contains E and A\n", notifySetting)
+		if !publishes && !f.warned {
+			f.warned = true
+			fmt.Fprintf(f.log, "%s refuses to tell or set %s, so all keys are compared again and again; "+
+				"changes arrive sooner if it contains E and A\n", m.Addr, notifySetting)
+		}
 	}
 	return nil
 }
@@ -97,9 +97,10 @@ func (f *feed) enable(ctx context.Context, s *deployment.Server) (bool, error) {
 	return err == nil, err
 }
 
-// reliable reports whether all masters are known to publish their changes.
+// reliable reports whether all masters are known to publish all their changes. Quord, which has no Run, is not: a
+// leader that fails loses notifications while the subscription at another node goes on.
 func (f *feed) reliable() bool {
-	return !slices.ContainsFunc(f.watched, func(w watched) bool { return !w.publishes })
+	return !slices.ContainsFunc(f.watched, func(w watched) bool { return !w.publishes || w.Run == "" })
 }
 
 // take returns the keys that have changed since the last call, by database. all is true if others may have changed, too.
