@@ -29,7 +29,7 @@ export SEED
 CHECKS ?= 100
 SEQUENCES ?= 4
 WORLDS ?= 30
-POWER_CUTS ?= 1000
+POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
 SCALE ?= 2
 FUZZTIME ?= 10000x
@@ -117,7 +117,7 @@ purego:
 
 .PHONY: sim
 sim: ## the lab's tests: the papers' figures from the production ring, small; the whole: make sim-full
-	cd lab && CGO_ENABLED=1 $(GOTEST) -race -timeout $(SOAK_TIMEOUT) $$(go list ./... | grep -v /experiment$$)
+	cd lab && CGO_ENABLED=1 $(GOTEST) -race -timeout $(SOAK_TIMEOUT) -skip Figure10Distribution ./...
 	cd lab && $(GOTEST) -timeout $(SOAK_TIMEOUT) ./experiment -args -scale $(SCALE)
 
 .PHONY: sim-full
@@ -141,12 +141,12 @@ chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --se
 
 .PHONY: upgrade
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
 
 .PHONY: job
-job: packages ## the main job alone, with its report
-	go -C test test -timeout 15m -count 1 -v -run 'TestMainJob$$' ./e2e
+job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile)
+	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e
 
 .PHONY: lint
 lint: ## gofumpt, go vet, staticcheck
