@@ -22,3 +22,6 @@ func quotesRuntime(v View) bool { return v.Format() == format.One }
 
 // popsOneByOne reports whether SPOP searches each member after it has removed the one before, however many they are.
 func popsOneByOne(v View) bool { return v.Format() == format.One }
+
+// coversAsFormat1 reports whether a search of places reads the cells of geo.Area.CoverFormat1.
+func coversAsFormat1(v View) bool { return v.Format() == format.One }

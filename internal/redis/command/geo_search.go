@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/geo"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -176,11 +175,11 @@ type foundPlace struct {
 }
 
 // search returns the places in the area. ok is false if the result would be too long.
-func (s *geoSearch) search(z *collection.SortedSet, f format.Number) (places []foundPlace, ok bool) {
+func (s *geoSearch) search(v View, z *collection.SortedSet) (places []foundPlace, ok bool) {
 	var c copies
 	size, enough := 0, false
 	cover := s.area.Cover
-	if f < format.Two {
+	if coversAsFormat1(v) {
 		cover = s.area.CoverFormat1
 	}
 	for _, r := range cover() {
@@ -211,7 +210,7 @@ func (s *geoSearch) search(z *collection.SortedSet, f format.Number) (places []f
 
 // run searches, and replies with the places or stores them.
 func (s *geoSearch) run(v View, z *collection.SortedSet, out []byte) []byte {
-	places, ok := s.search(z, v.Format())
+	places, ok := s.search(v, z)
 	if !ok {
 		return resp.AppendError(out, errResult())
 	}
