@@ -156,7 +156,7 @@ const neighbours = 16
 
 // findRandom returns keys at random positions. Each key of the tablet has about the same chance.
 func (d *Data) findRandom(r *ReadContext, random *rand.Rand, limit int) (keys KeyList, err error) {
-	for found := 0; found < limit && r.Sizes.Keys.Total() > 0; {
+	for found, size := 0, 0; found < limit && size < maxListedBytes && r.Sizes.Keys.Total() > 0; {
 		n, db := random.Int64N(r.Sizes.Keys.Total()), record.Database(0)
 		for ; n >= r.Sizes.Keys[db]; db++ {
 			n -= r.Sizes.Keys[db]
@@ -176,6 +176,7 @@ func (d *Data) findRandom(r *ReadContext, random *rand.Rand, limit int) (keys Ke
 				if bad == nil {
 					keys.add(db, key)
 					found++
+					size += len(key)
 				}
 				return bad == nil && found < wanted
 			})

@@ -25,6 +25,9 @@ func (e *KeyList) add(db record.Database, key []byte) {
 	}
 }
 
+// maxListedBytes is the size of the keys at which a search ends, so that their entry fits into a message.
+const maxListedBytes = 16 << 20
+
 // Len returns the number of keys.
 func (e KeyList) Len() (n int) {
 	for _, c := range e {
@@ -121,6 +124,7 @@ type expirySearch struct {
 	limit     int
 	budget    int // remaining range reads
 	found     int
+	bytes     int // of the keys found
 	keys      KeyList
 	// until is the latest expiry of the wanted keys. whole excludes hashes of which only fields expire.
 	until int64
@@ -190,6 +194,9 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 			if valid && !(parts && f.whole) {
 				f.keys.add(db, key)
 				f.found++
+				if f.bytes += len(key); f.bytes >= maxListedBytes {
+					f.limit, f.budget = f.found, 0
+				}
 			}
 			return bad == nil
 		})
