@@ -8,6 +8,7 @@
 //	variable QUORD_PEER_ADDR             from --help: the flags of `quord serve`, and the text
 //	json quord status .nodes.up          from the output of --json; the fields that every run shows
 //	field up                             from the source; all fields of JSON output, also those of rare cases
+//	member NodeCounts up                 from the source: the same with their types, which are not renamed
 //	command config|get                   from a running node
 //	parameter maxmemory                  from a running node (CONFIG GET)
 //	route GET /readyz                    from the source

@@ -60,7 +60,11 @@ func (s surface) addLiterals(file *ast.File) {
 }
 
 func (s surface) addFields(file *ast.File, omissible map[string]bool) {
+	var latest *ast.TypeSpec
 	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.TypeSpec); ok {
+			latest = spec
+		}
 		field, ok := node.(*ast.Field)
 		if !ok {
 			continue
@@ -68,6 +72,9 @@ func (s surface) addFields(file *ast.File, omissible map[string]bool) {
 		name, options, _ := strings.Cut(reflect.StructTag(unquote(field.Tag)).Get("json"), ",")
 		if name != "" && name != "-" {
 			s.add("field", name)
+			if latest != nil && field.End() <= latest.End() {
+				s.add("member", latest.Name.Name, name)
+			}
 			omissible[name] = omissible[name] || strings.Contains(options, "omit")
 		}
 	}
