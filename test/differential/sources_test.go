@@ -204,8 +204,25 @@ func TestFollowingASourceThatRefusesCONFIG(t *testing.T) {
 	run.interrupt(t, 1, "has changed during the last comparison")
 }
 
+// Redis sends no notification when a consumer takes a job. If the import missed it, the job would run again.
+func TestFollowingNoticesAConsumerAtTheEnd(t *testing.T) {
+	t.Parallel()
+	from, to := startProcess(t, "redis-server", ""), newTestRedis(t)
+	do(t, from.Redis, "EVAL", "for i = 1, 5000 do redis.call('xadd', 'jobs', '*', 'n', i) end", "0")
+	must(t, from.Redis, "XGROUP CREATE jobs workers 0")
+	must(t, from.Redis, "XGROUP CREATECONSUMER jobs workers one")
+	run := startFollowing(t, from.addr, addrOf(to))
+	defer keepSending(t, from.addr, "XREADGROUP GROUP workers one COUNT 1 NOACK STREAMS jobs >")()
+	run.interrupt(t, 1, "has changed during the last comparison")
+}
+
 // keepWriting increments a counter until stop is called.
 func keepWriting(t *testing.T, addr string) (stop func()) {
+	return keepSending(t, addr, "INCR counter")
+}
+
+// keepSending repeats a command until stop is called.
+func keepSending(t *testing.T, addr, write string) (stop func()) {
 	r, quit, done := dialNode(t, addr), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -215,7 +232,7 @@ func keepWriting(t *testing.T, addr string) (stop func()) {
 				return
 			default:
 			}
-			for _, command := range []string{"INCR counter", "BLPOP nothing 0.01"} { // the latter saves processor time
+			for _, command := range []string{write, "BLPOP nothing 0.01"} { // the latter saves processor time
 				if _, err := r.Do(bytes.Fields([]byte(command))); err != nil {
 					t.Error(err)
 					return

@@ -131,13 +131,10 @@ func (f *follower) finish(ctx context.Context) error {
 		return err
 	}
 	<-quiet
-	differs := false
-	if !f.feed.reliable() { // only a second comparison can show a write
-		if err := f.run(ctx); err != nil {
-			return err
-		}
-		differs = f.p.Copied() > 0 || f.p.Deleted > 0
+	if err := f.run(ctx); err != nil { // only a second comparison shows the writes without a notification
+		return err
 	}
+	differs := f.p.Copied() > 0 || f.p.Deleted > 0 || f.p.Libraries > 0
 	f.feed.catchUp()
 	complete, err := f.complete(ctx)
 	switch {
