@@ -169,3 +169,21 @@ func TestHalfCopiedLibraryIsUncertain(t *testing.T) {
 	newTestServer(t, Config{}, node).dial().wantPrefix("(error) UNCERTAIN the libraries have been changed",
 		"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 1 end)")
 }
+
+// CONFIG SET may wait as long as a write. If the two waits added up, the client would give up first, and send the write again.
+func TestConfigSetDoesNotWaitAfterATimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newFakeNode(t, 1)
+		c := newPipedServer(t, Config{}, node).patient()
+		node.fail = func(q *request.Request) *request.Failure {
+			time.Sleep(4 * time.Second)
+			q.Deadline = 1 // has passed
+			return &request.Failure{Outcome: request.NoMajority, Message: "no majority"}
+		}
+		c.send([]byte("INCR a\r\nCONFIG SET maxmemory 512Mi\r\n"))
+		c.wantReplies("CLUSTERDOWN no majority", "TRYAGAIN an earlier command")
+		time.Sleep(time.Minute)
+		c.want(`"OK"`, "CONFIG", "SET", "maxmemory", "512Mi")
+		c.want(`["maxmemory" "536870912"]`, "CONFIG", "GET", "maxmemory")
+	})
+}

@@ -96,6 +96,7 @@ var policies = []string{"volatile-ttl", "allkeys-random", "noeviction"}
 // memoryValue parses a number of bytes with an optional unit, such as 100mb. As in Redis, k is 1000 and kb is 1024.
 func memoryValue(v string) (n uint64, problem string) {
 	v = strings.ToLower(v)
+	v = strings.NewReplacer("kib", "kb", "mib", "mb", "gib", "gb", "ki", "kb", "mi", "mb", "gi", "gb").Replace(v) // 512Mi and 512MiB, as in the settings
 	digits := strings.TrimRight(v, "bkmg")
 	unit, known := map[string]uint64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}[v[len(digits):]]
 	n, err := strconv.ParseUint(digits, 10, 63)

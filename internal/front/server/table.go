@@ -91,7 +91,10 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "wait": true, "waitaof": true, "hello": true, "reset": true, "monitor": true, "watch": true, "quord.session": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true}
+
+// waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
+var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true}
 
 // immediate are the commands that MULTI does not queue.
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
@@ -101,8 +104,8 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 	table := map[*command.Spec]*entry{}
 	add := func(parent, spec *command.Spec) error {
 		e := &entry{spec: spec, name: spec.FullName()}
-		e.barrier = spec.Where == command.Cluster || barriers[e.name]
-		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || e.name == "watch" || e.name == "wait" || e.name == "waitaof"
+		e.barrier = spec.Where == command.Cluster || barriers[e.name] || waitForGroups[e.name]
+		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
