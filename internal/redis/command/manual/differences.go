@@ -18,6 +18,8 @@ var differences = map[string]string{
 	"zscan":             "NOSCORES needs format 2.",
 	"xread":             "The ID + needs format 2. It returns the last entry that exists, also if a later one was deleted.",
 	"xgroup|setid":      "The IDs - and + need format 2.",
+	"bitcount":          "A start needs an end, as in Redis 7.",
+	"eval":              "The globals `server` and `os` of Valkey do not exist: begin with `local server = redis`, and use TIME. WAIT and WAITAOF are refused.",
 	"keys":              "An error if the reply would be larger than 64 MiB.",
 	"lastsave":          "Returns the current time.",
 	"monitor":           "Shows the commands of the clients of one node, without those of operators.",
