@@ -181,7 +181,7 @@ func TestConfigSetDoesNotWaitAfterATimeout(t *testing.T) {
 			return &request.Failure{Outcome: request.NoMajority, Message: "no majority"}
 		}
 		c.send([]byte("INCR a\r\nCONFIG SET maxmemory 512Mi\r\n"))
-		c.wantReplies("CLUSTERDOWN no majority", "TRYAGAIN an earlier command")
+		c.wantReplies("CLUSTERDOWN no majority", "CLUSTERDOWN an earlier command")
 		time.Sleep(time.Minute)
 		c.want(`"OK"`, "CONFIG", "SET", "maxmemory", "512Mi")
 		c.want(`["maxmemory" "536870912"]`, "CONFIG", "GET", "maxmemory")
