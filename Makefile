@@ -43,7 +43,7 @@ help: ## lists what can be done
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
 
 .PHONY: build
-build: ## builds bin/quord and bin/quordsim
+build: lab ## builds bin/quord, bin/quordsim and bin/lab
 	@mkdir -p bin
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord ./cmd/quordsim
 

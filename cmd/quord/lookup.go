@@ -46,7 +46,8 @@ func (a *app) lookup() *cobra.Command {
 		}
 		if t.asJSON {
 			l.Replicas, l.Targets, l.Path = notNull(l.Replicas), notNull(l.Targets), notNull(l.Path)
-			return printJSON(a.out, lookupJSON{l, "strong"})
+			l.Model = admin.StrongModel // a node of format 1 does not report it
+			return printJSON(a.out, l)
 		}
 		leader, reader := "none at the moment", "no node at the moment"
 		if l.Leader != nil {
@@ -79,13 +80,6 @@ func (a *app) lookup() *cobra.Command {
 		return table(a.out, rows)
 	}
 	return cmd
-}
-
-// lookupJSON is the output of `lookup --json`.
-type lookupJSON struct {
-	admin.Lookup
-	// Model is always "strong": the replicas agree on every write by Raft. Level tells how recent reads are.
-	Model string `json:"model"`
 }
 
 func nodeText(p admin.NodeAddr) string { return short(p.ID) + " " + orDash(p.Addr) }

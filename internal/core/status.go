@@ -439,7 +439,7 @@ func (c *Core) endTrace(res *ring.Result) {
 		Key: string(tr.key), Slot: int(tr.slot), Tablet: int(p.id), Slots: [2]int{int(slots.First), int(slots.Last())}, ID: hex.EncodeToString(id[:]), Level: tr.read.String(),
 		Mode: tr.mode.String(), Hops: res.Hops, Replicas: []admin.NodeAddr{}, Targets: []admin.NodeAddr{}, Path: []admin.Hop{},
 	}
-	out.Epoch = epoch
+	out.Epoch, out.Model = epoch, admin.StrongModel
 	if reader := c.reader(p, tr.read, leader); !reader.IsZero() {
 		at := nodeAddr(c.members, reader)
 		out.Reader = &at

@@ -91,7 +91,12 @@ type Lookup struct {
 	Path     []Hop      `json:"path"`
 	// Reader is the node whose replica would answer a read through the node that was asked; nil if none would.
 	Reader *NodeAddr `json:"reader"`
+	// Model is always StrongModel.
+	Model string `json:"model"`
 }
+
+// StrongModel says that the replicas agree on every write by Raft. The Level of a Lookup tells how recent reads are.
+const StrongModel = "strong"
 
 // Status is the health of the cluster. Why lists the problems.
 type Status struct {
