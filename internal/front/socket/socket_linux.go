@@ -69,7 +69,7 @@ func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 	}
 	if w.control == nil { // made once, because it is allocated
 		w.control = func(fd uintptr) {
-			n, err := unix.Write(int(fd), w.text)
+			n, err := syscall.Write(int(fd), w.text) // like net.Conn, so the race detector sees that a reply follows its command
 			if err == nil {
 				w.sent = n
 			}
