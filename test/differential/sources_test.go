@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -101,7 +102,7 @@ func TestImportFromASentinel(t *testing.T) {
 		master, to := startProcess(t, program, "repl-diskless-sync-delay 0"), newTestRedis(t)
 		replica := startProcess(t, program, "replicaof 127.0.0.1 "+master.port)
 		fill(t, master.Redis, 100)
-		untilReply(t, replica.Redis, "INFO replication", "master_link_status:up")
+		untilReply(t, replica.Redis, "DBSIZE", ":100")
 		sentinel := startProcess(t, program, "sentinel monitor main 127.0.0.1 "+master.port+" 1", "--sentinel")
 		verb(t, 0, "imported 100 keys", "import", "--from", "redis://"+sentinel.addr, "--addr", addrOf(to))
 
@@ -120,6 +121,26 @@ func TestImportFromASentinel(t *testing.T) {
 		verb(t, 1, "the masters main, other: name one", "import", "--from", "redis://"+sentinel.addr, "--addr", addrOf(to))
 		verb(t, 0, "imported 7 keys", "import", "--from", "redis://:secret@"+sentinel.addr+"/3?master_name=other", "--addr", addrOf(to))
 	})
+}
+
+// A replica that has missed most writes may become the master. The cluster may have their only copies then.
+func TestFollowingStopsAtAMasterWithFewKeys(t *testing.T) {
+	t.Parallel()
+	master, other, to := startProcess(t, "redis-server", ""), startProcess(t, "redis-server", ""), newTestRedis(t)
+	fill(t, master.Redis, 100)
+	fill(t, other.Redis, 1)
+	sentinel := startProcess(t, "redis-server", "sentinel monitor main 127.0.0.1 "+master.port+" 1", "--sentinel")
+	run := startFollowing(t, sentinel.addr, addrOf(to))
+	if err := run.cmd.Process.Signal(syscall.SIGSTOP); err != nil { // the import never sees a Sentinel without a master
+		t.Fatal(err)
+	}
+	must(t, sentinel.Redis, "SENTINEL REMOVE main")
+	must(t, sentinel.Redis, "SENTINEL MONITOR main 127.0.0.1 %s 1", other.port)
+	if err := run.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	run.wait(t, 1, "has 1 of its 100 keys")
+	untilReply(t, to, "DBSIZE", ":100")
 }
 
 // A replica is a source only while it has the keys of its master.

@@ -21,6 +21,8 @@ type Differ struct {
 	Copied *Copied
 	// Same is called for each key that was equal already.
 	Same func()
+	// Written is called with the expiry of each small key that differed. It may be nil.
+	Written func(expiresAt int64)
 
 	small []*Key // keys of a single part that wait for their comparison
 	bytes int    // the size of their elements
@@ -179,6 +181,9 @@ func (d *Differ) compare(ctx context.Context) error {
 		case equal[k.Name]:
 			d.Same()
 		default:
+			if d.Written != nil {
+				d.Written(k.ExpiresAt)
+			}
 			err = d.Writer.Write(ctx, k)
 		}
 		if err != nil {

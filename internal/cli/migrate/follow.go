@@ -134,7 +134,8 @@ func (f *follower) finish(ctx context.Context) error {
 	if err := f.run(ctx); err != nil { // only a second comparison shows the writes without a notification
 		return err
 	}
-	differs := f.p.Copied() > 0 || f.p.Deleted > 0 || f.p.Libraries > 0
+	// Keys go on expiring. A reliable feed tells these deletions from those of a program.
+	differs := f.p.Copied() > f.p.expiring || f.p.Libraries > 0 || f.p.Deleted > 0 && !f.feed.reliable()
 	f.feed.catchUp()
 	complete, err := f.complete(ctx)
 	switch {

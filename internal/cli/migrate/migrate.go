@@ -21,6 +21,8 @@ type Migration struct {
 	copied  *keycopy.Copied // by this import and earlier ones from the same source
 	reached bool            // keys of the source were read
 	sizes   map[string]size // of the source's masters at the latest look, by address
+	masters []string        // their addresses
+	total   int64           // their keys
 }
 
 // size is the number of keys that one run of a server had.
@@ -112,13 +114,14 @@ func (m *Migration) retry(ctx context.Context, attempt func() error) error {
 	}
 }
 
-// look returns the present masters of the source. It returns an error if one has lost most of its keys in a restart,
+// look returns the present masters of the source. It returns an error if one has lost most of its keys in a restart or a failover,
 // because the target may have their only copies.
 func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
 	masters, err := m.from.Refresh(ctx)
 	if err != nil {
 		return nil, err
 	}
+	total, replaced := int64(0), false
 	for _, master := range masters {
 		if master.Run == "" {
 			continue
@@ -131,7 +134,16 @@ func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
 			return nil, fmt.Errorf("%s has restarted with %d of its %s: the copies of the others stay; another import would delete them",
 				master.Addr, keys, plural(before.keys, "key"))
 		}
+		total, replaced = total+keys, replaced || !slices.Contains(m.masters, master.Addr)
 		m.sizes[master.Addr] = size{master.Run, keys}
+	}
+	if replaced && total < m.total/2 {
+		return nil, fmt.Errorf("after a failover, %s has %d of its %s: the copies of the others stay; another import would delete them",
+			m.from.Name(), total, plural(m.total, "key"))
+	}
+	m.total, m.masters = total, m.masters[:0]
+	for _, master := range masters {
+		m.masters = append(m.masters, master.Addr)
 	}
 	return masters, nil
 }
@@ -198,11 +210,12 @@ func (m *Migration) run(ctx context.Context) error {
 // differ returns the comparison of a database.
 func (m *Migration) differ(database int) *keycopy.Differ {
 	return &keycopy.Differ{
-		From:   reader(m.from.In(database), database),
-		To:     reader(m.to.In(m.to.place(database)), database),
-		Writer: m.writer,
-		Copied: m.copied,
-		Same:   func() { m.p.Same++ },
+		From:    reader(m.from.In(database), database),
+		To:      reader(m.to.In(m.to.place(database)), database),
+		Writer:  m.writer,
+		Copied:  m.copied,
+		Same:    func() { m.p.Same++ },
+		Written: m.p.noteWritten,
 	}
 }
 

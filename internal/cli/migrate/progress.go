@@ -25,6 +25,7 @@ type Progress struct {
 	refusals      []string // the first of them, with the reasons
 	Expired       int64    // keys of a file that have expired since it was written; Keys does not include them
 	Libraries     int64    // libraries of functions that were written
+	expiring      int64    // keys that were written shortly before their expiry
 	lacking       []error  // the reasons why libraries are not copied
 	start, shown  time.Time
 }
@@ -57,6 +58,16 @@ func (p *Progress) refuse(_ context.Context, database int, name string, reason e
 		p.refusals = append(p.refusals, fmt.Sprintf("\n  %q in database %d: %v", name, database, reason))
 	}
 	return nil
+}
+
+// expiresSoon is the time before its expiry in which a key may be gone at one server and not yet at the other.
+const expiresSoon = 2 * time.Second
+
+// noteWritten counts a key that differed, if its expiry may be the reason.
+func (p *Progress) noteWritten(expiresAt int64) {
+	if expiresAt != 0 && expiresAt < now()+expiresSoon.Milliseconds() {
+		p.expiring++
+	}
 }
 
 // lack records why a library is not copied.
