@@ -51,6 +51,12 @@ func (c *Core) handleDescriptorResponse(m *wire.DescriptorResponse) {
 		c.deleteCorrupt(p, &d)
 	}
 	c.router.Learn(p.id, m.Leader, &d)
+	for _, tr := range c.traces {
+		if tr.asked == p && !m.Leader.IsZero() {
+			tr.asked = nil
+		}
+	}
+	c.tickTraces()
 }
 
 // removalCheckAfter is how long a replica has no leader before it asks whether its group has removed it.

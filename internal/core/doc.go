@@ -56,7 +56,7 @@
 //	system            the registry as a replicated state machine
 //	remove            removal of a dead node, or its replacement by this one
 //
-// For operators: policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
+// For operators: lookup finds the nodes of a key, policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
 // node's state, ready tells when it can serve, survey asks all members about their tablets, advice names the next step after an
 // outage.
 //

@@ -56,18 +56,19 @@ func TestEveryReplicaFollowsTheRaise(t *testing.T) {
 	away.Kill()
 	w.run(5 * time.Second) // the tablets become quiescent
 	var calls []*sim.Call
-	write := func() {
+	write := func(every time.Duration) {
 		for range 20 {
 			calls = append(calls, w.nodes[len(calls)%2].Ask("EVAL", callsMSetEX, "1", key(0), fmt.Sprint(len(calls))))
-			w.run(time.Millisecond)
+			w.run(every)
 		}
 	}
-	write()
+	write(time.Millisecond)
 	w.raiseFormat(w.nodes[0], 2)
 	calls = append(calls, w.nodes[0].Ask("MSETEX", "1", key(tabletSlots), "at once"))
-	write()
+	write(time.Millisecond)
+	write(100 * time.Millisecond) // a leader may hear of the raise only with the next status
 	w.answered(10*time.Second, calls...)
-	if first, direct, last := calls[0].Reply(), calls[20].Reply(), calls[40].Reply(); first[0] != '-' || direct != ":1\r\n" || last != ":1\r\n" {
+	if first, direct, last := calls[0].Reply(), calls[20].Reply(), calls[60].Reply(); first[0] != '-' || direct != ":1\r\n" || last != ":1\r\n" {
 		t.Errorf("before the raise %q, at it %q, after it %q", first, direct, last)
 	}
 	w.run(3 * time.Second)

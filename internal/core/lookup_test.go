@@ -47,12 +47,16 @@ func TestLookupDuringSplits(t *testing.T) {
 		for _, n := range w.nodes {
 			for tab := range n.Core().Slots().Tablets() {
 				if g := n.Core().Replica(tab); g != nil && g.Leading() {
-					truth[fmt.Sprintf("%s leads slots %d to %d", n.Node(), g.Slots().First, g.Slots().Last())] = w.Now()
+					_, upper := g.Slots().Halves() // until its election, a new tablet is said to have the leader of the old one
+					for _, r := range []slot.Range{g.Slots(), upper} {
+						truth[fmt.Sprintf("%s leads slots %d to %d", n.Node(), r.First, r.Last())] = w.Now()
+					}
 				}
 			}
 		}
 	}
 	const late = 250 * time.Millisecond
+	w.run(late) // the leaders before this moment were not observed
 	splits := []uint32{0, 8192, 0, 4096, 12288}
 	for _, tab := range splits {
 		done := false
@@ -72,7 +76,7 @@ func TestLookupDuringSplits(t *testing.T) {
 			}
 			last, led := truth[fmt.Sprintf("%s leads slots %d to %d", l.Leader.ID, l.Slots[0], l.Slots[1])]
 			if !led || last < w.Now()-late || int(s) < l.Slots[0] || int(s) > l.Slots[1] || l.Tablet != l.Slots[0] || len(l.Replicas) < 3 {
-				t.Errorf("at %v: %+v\nis wrong: %v", w.Now(), l, truth)
+				t.Errorf("at %v: %+v with the leader %v\nis wrong: %v", w.Now(), l, *l.Leader, truth)
 			}
 		}
 	}

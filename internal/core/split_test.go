@@ -199,7 +199,13 @@ func TestASplitMeetsAMessageForALaterReplica(t *testing.T) {
 	f := w.Follower(0)
 	f.SlowDisk(50 * time.Millisecond)
 	w.nodes[0].Do(func(c *core.Core) { c.Split(0, false, func(admin.Split, error) {}) })
-	for !f.Core().Opening(upper) {
+	for step, end := 0, w.Now()+5*time.Second; !f.Core().Opening(upper); step++ {
+		if w.Now() > end {
+			t.Fatal("the follower has not applied the split during a sync")
+		}
+		if step%1000 == 0 { // so that each of its turns has one
+			w.nodes[0].Ask("SET", keyIn(slot.Range{End: upper}), "v")
+		}
 		w.run(10 * time.Microsecond)
 	}
 	heartbeat := []byte{heartbeatType, 0, 1, later, 9, 0, 0, 0, 0, 0, 0}
