@@ -137,6 +137,9 @@ func (s *Server) forgetKeys(changed *pubsub.ChangedKeys) {
 		for _, number := range r.keys.take(string(key.Name)) {
 			if t := r.caches[number]; t != nil {
 				told[t] = append(told[t], key)
+				if t.mayHaveWritten(key) { // then it is not told, and must learn of the next change, which may follow at once
+					r.add(key.Name, t)
+				}
 			}
 		}
 	}
@@ -158,6 +161,12 @@ func (s *Server) forgetKeys(changed *pubsub.ChangedKeys) {
 // covers reports whether a client in the mode BCAST wants to know of changes of a key.
 func (t *caching) covers(key []byte) bool {
 	return len(t.prefixes) == 0 || slices.ContainsFunc(t.prefixes, func(p string) bool { return bytes.HasPrefix(key, []byte(p)) })
+}
+
+// mayHaveWritten reports whether a change may be one of which a client with NOLOOP is not told. While its messages are held, the
+// origins of its latest writes are not known yet. readers.mu is held.
+func (t *caching) mayHaveWritten(key pubsub.ChangedKey) bool {
+	return t.noLoop && key.Origin != 0 && (t.holds || t.own.has(key.Origin))
 }
 
 // noteOwn notes a write of a session that is not told of its own changes.
@@ -185,13 +194,7 @@ func (t *caching) tellChanged(keys []pubsub.ChangedKey) {
 		return
 	}
 	if t.noLoop && keys != nil {
-		keys = slices.DeleteFunc(keys, func(k pubsub.ChangedKey) bool {
-			own := t.own.has(k.Origin)
-			if own && !t.broadcast {
-				c.srv.readers.add(k.Name, t) // the client may have read the key since its write
-			}
-			return own
-		})
+		keys = slices.DeleteFunc(keys, func(k pubsub.ChangedKey) bool { return t.own.has(k.Origin) })
 		if len(keys) == 0 {
 			return
 		}

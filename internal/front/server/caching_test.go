@@ -211,3 +211,22 @@ func TestWaitingClientsAreToldOfChanges(t *testing.T) {
 	s.changed(1, "a")
 	c.told(`["invalidate" ["a"]]`)
 }
+
+// A client with NOLOOP is not told of its own write, so it keeps its value. It must learn of another write right after that one.
+func TestAChangeRightAfterTheOwnOneIsTold(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	c := s.dial()
+	c.do("HELLO", "3")
+	c.want(`"OK"`, "CLIENT", "TRACKING", "ON", "NOLOOP")
+	c.want("(nil)", "GET", "a")
+	s.readers.mu.Lock()
+	for _, tracked := range s.readers.caches {
+		tracked.own.add(1)
+	}
+	s.readers.mu.Unlock()
+	both := pubsub.ChangedKeys{Origin: 7, Number: 1, Keys: []pubsub.ChangedKey{{Name: []byte("a"), Origin: 1}, {Name: []byte("a"), Origin: 2}}}
+	m := both.Message()
+	s.Deliver(&m)
+	c.told(`["invalidate" ["a"]]`)
+	c.want(`"PONG"`, "PING")
+}
