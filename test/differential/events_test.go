@@ -123,6 +123,9 @@ func eventsUntil(t *testing.T, subscriber *Redis, mark string) (events []string)
 // A subscriber at any node gets the events of all keys, in the order of Redis, on both kinds of channels. Keys
 // without readers expire with an event, too.
 func compareRingEvents(t *testing.T, redis *Redis, nodes []*Redis) {
+	for _, server := range append([]*Redis{redis}, nodes...) {
+		do(t, server, "SELECT", "0") // generated commands may have selected another database
+	}
 	do(t, nodes[0], "CONFIG", "SET", "notify-keyspace-events", "AKE")
 	do(t, redis, "CONFIG", "SET", "notify-keyspace-events", "AKE")
 	want := do(t, redis, "CONFIG", "GET", "notify-keyspace-events")
