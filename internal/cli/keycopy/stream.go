@@ -1,12 +1,10 @@
 package keycopy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
@@ -161,18 +159,12 @@ func before(id string) string {
 }
 
 // parseID parses an ID that a server has sent. Anything else becomes 0.
-func parseID(text string) (id rdb.StreamID) {
-	ms, number, _ := strings.Cut(text, "-")
-	id.Time, _ = strconv.ParseUint(ms, 10, 64)
-	id.Number, _ = strconv.ParseUint(number, 10, 64)
+func parseID(text string) rdb.StreamID {
+	id, _ := rdb.ParseStreamID(text)
 	return id
 }
 
 func formatID(id rdb.StreamID) string { return fmt.Sprintf("%d-%d", id.Time, id.Number) }
-
-func compareIDs(a, b rdb.StreamID) int {
-	return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Number, b.Number))
-}
 
 func (s *streamReader) entries(ctx context.Context) error {
 	return s.pages(ctx, func(from string, count int) []any { return []any{"XRANGE", s.key.Name, from, "+", "COUNT", count} },

@@ -131,12 +131,12 @@ func (d *Differ) mergeStream(ctx context.Context, k *Key) (bool, error) {
 // mergeEntries removes the entries that only To has, and adds the latest ones of From. It returns false if another entry is missing
 // or differs, because XADD adds only at the end.
 func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bool, error) {
-	if from.isEntry() && compareIDs(to.id(), from.id()) < 0 { // From was trimmed
+	if from.isEntry() && to.id().Compare(from.id()) < 0 { // From was trimmed
 		d.large.changed = true
 		if err := d.Writer.do(ctx, k, "XTRIM", k.Name, "MINID", from.words[1]); err != nil {
 			return false, err
 		}
-		for compareIDs(to.id(), from.id()) < 0 {
+		for to.id().Compare(from.id()) < 0 {
 			if err := to.advance(); err != nil {
 				return false, err
 			}
@@ -145,7 +145,7 @@ func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bo
 	deleted, added := false, false
 	for from.isEntry() || to.isEntry() {
 		var err error
-		switch order := compareIDs(from.id(), to.id()); {
+		switch order := from.id().Compare(to.id()); {
 		case order > 0:
 			deleted, d.large.changed = true, true
 			err = errors.Join(d.Writer.do(ctx, k, "XDEL", k.Name, to.words[1]), to.advance())
@@ -155,7 +155,7 @@ func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bo
 			}
 			entry := &Key{Database: k.Database, Name: k.Name, Type: Stream, Build: [][]string{from.words}, More: true}
 			if !added { // To may know a later ID, because From had added the entry while it was read
-				if len(to.words) > 5 && compareIDs(from.id(), parseID(to.words[5])) <= 0 {
+				if len(to.words) > 5 && from.id().Compare(parseID(to.words[5])) <= 0 {
 					return false, nil // XSETID refuses an ID before the largest deleted one
 				}
 				entry.Build = [][]string{{"XSETID", before(from.words[1])}, from.words}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
@@ -17,7 +16,14 @@ type stream struct {
 }
 
 // add applies a command. now is the Unix time in milliseconds.
-func (s *stream) add(words []string, now int64) error {
+func (s *stream) add(words []string, now int64) (err error) {
+	streamID := func(text string) rdb.StreamID {
+		id, ok := rdb.ParseStreamID(text)
+		if !ok {
+			err = fmt.Errorf("key %q: %q is no ID of a stream entry", s.key.Key, text)
+		}
+		return id
+	}
 	number := func(option string, otherwise int64) int64 {
 		// The options follow the names, which may look like them.
 		for i := len(words) - 2; i >= 2; i-- {
@@ -53,7 +59,7 @@ func (s *stream) add(words []string, now int64) error {
 	default:
 		return fmt.Errorf("key %q: unexpected command %s", s.key.Key, words[0])
 	}
-	return nil
+	return err
 }
 
 // writeTo writes the stream, unless s is nil.
@@ -61,11 +67,4 @@ func (s *stream) writeTo(f *rdb.FileWriter) {
 	if s != nil {
 		f.Payload(s.key, rdb.AppendStream(nil, &s.info, slices.Values(s.entries)))
 	}
-}
-
-func streamID(text string) (id rdb.StreamID) {
-	ms, number, _ := strings.Cut(text, "-")
-	id.Time, _ = strconv.ParseUint(ms, 10, 64)
-	id.Number, _ = strconv.ParseUint(number, 10, 64)
-	return id
 }

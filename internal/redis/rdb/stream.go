@@ -32,24 +32,6 @@ const (
 	entrySameName = 2 // flag: the names are those of the master entry
 )
 
-// StreamID identifies an entry.
-type StreamID struct{ Time, Number uint64 }
-
-func (id StreamID) compare(o StreamID) int {
-	if id.Time != o.Time {
-		if id.Time < o.Time {
-			return -1
-		}
-		return 1
-	}
-	if id.Number < o.Number {
-		return -1
-	} else if id.Number > o.Number {
-		return 1
-	}
-	return 0
-}
-
 // StreamEntry is an entry of a stream.
 type StreamEntry struct {
 	ID StreamID
@@ -130,7 +112,7 @@ func (r *reader) entries(yield func(StreamEntry) bool) {
 		}
 		n.begin(rawID(id.bytes), node.bytes)
 		for n.next() {
-			if last != (StreamID{}) && n.entry.ID.compare(last) <= 0 {
+			if last != (StreamID{}) && n.entry.ID.Compare(last) <= 0 {
 				r.fail(ErrFormat)
 				return
 			}
@@ -250,7 +232,7 @@ func (r *reader) group(encoding byte) (g Group) {
 	g.Pending = make([]Pending, 0, r.count(leastPending))
 	for i := range cap(g.Pending) {
 		p := Pending{ID: r.rawID(), Consumer: -1, Delivered: int64(r.uint64()), Deliveries: r.number()}
-		if i > 0 && p.ID.compare(g.Pending[i-1].ID) <= 0 {
+		if i > 0 && p.ID.Compare(g.Pending[i-1].ID) <= 0 {
 			r.fail(ErrFormat)
 			return g
 		}
@@ -259,7 +241,7 @@ func (r *reader) group(encoding byte) (g Group) {
 	owned := 0
 	// own gives an entry to a consumer.
 	own := func(consumer int) {
-		i, found := slices.BinarySearchFunc(g.Pending, r.rawID(), func(p Pending, id StreamID) int { return p.ID.compare(id) })
+		i, found := slices.BinarySearchFunc(g.Pending, r.rawID(), func(p Pending, id StreamID) int { return p.ID.Compare(id) })
 		if r.err != nil || !found || g.Pending[i].Consumer >= 0 {
 			r.fail(ErrFormat)
 			return
