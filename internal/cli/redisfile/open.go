@@ -197,7 +197,7 @@ func parseManifest(text string) (names []string, err error) {
 		rest, ok := strings.CutPrefix(line, "file ")
 		name, _, _ := strings.Cut(rest, " ")
 		if quoted, err := strconv.QuotedPrefix(rest); err == nil {
-			name, _ = strconv.Unquote(quoted)
+			name, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
 			rest = rest[len(quoted):]
 		}
 		_, kind, _ := strings.Cut(rest, " type ")

@@ -56,7 +56,7 @@ func (b *batch) Following() iter.Seq[request.Command] {
 		}
 		pieces := net.Buffers(append([][]byte{c.rd.Unread()}, b.peek()...))
 		rd := resp.NewReader(io.LimitReader(&pieces, maxFollowing), b.srv.cfg.limits(true))
-		for rd.Fill() == nil { // the session reports errors when it gets there
+		for rd.Fill() == nil { // Fill also returns an error of Next; the session reports it when it gets there
 			for cmd, ok, _ := rd.Next(); ok; cmd, ok, _ = rd.Next() {
 				if cmd.Oversize > 0 {
 					continue

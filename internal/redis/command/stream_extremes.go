@@ -32,7 +32,7 @@ func readsLastEntry(args [][]byte) bool {
 func beforeLastEntry(x *collection.Stream) collection.StreamID {
 	before := x.Last
 	x.RangeDown(collection.StreamID{}, x.Last, func(id collection.StreamID, _ collection.Fields) bool {
-		before, _ = id.Previous()
+		before, _ = id.Previous() // no entry has the ID 0-0
 		return false
 	})
 	return before

@@ -106,9 +106,9 @@ func (f *File) Next() (Record, error) {
 		case recordExpiry:
 			next.ExpireAt = max(1000*int64(uint32(le(r.takeOrZeros(4)))), 1)
 		case recordSlot:
-			_, _, _ = r.number(), r.number(), r.number()
+			_, _, _ = r.number(), r.number(), r.number() // a slot and its sizes, which only help Redis to allocate
 		case recordSizes:
-			_, _ = r.number(), r.number()
+			_, _ = r.number(), r.number() // the same sizes for a database
 		case recordAux:
 			name, value := string(r.name()), string(r.name())
 			f.preamble = f.preamble || (name == "aof-preamble" || name == "aof-base") && value == "1"
