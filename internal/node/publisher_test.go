@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -101,8 +102,16 @@ func TestPostedMessagesAreBounded(t *testing.T) {
 	silent := ident.NodeID{1}
 	p.do(func(h *pubsub.Hub) { h.Connected(silent) })
 	payload := make([]byte, 1<<20)
-	for range 40 {
-		p.post([]pubsub.Message{{Channel: []byte("a"), Payload: payload}})
+	message := []pubsub.Message{{Channel: []byte("a"), Payload: payload}}
+	// The bound counts only messages that the goroutine has not taken. So it takes one, and waits for the silent node.
+	p.post(message)
+	for taken := false; !taken; runtime.Gosched() {
+		p.mu.Lock()
+		taken = len(p.posted) == 0
+		p.mu.Unlock()
+	}
+	for range 39 {
+		p.post(message)
 	}
 	if _, dropped := p.metrics(); dropped < 20 {
 		t.Errorf("%d messages were dropped", dropped)
