@@ -184,12 +184,12 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 		}
 		return // another reader was faster
 	}
+	e := &cacheEntry{key: string(key), value: value}
 	if long {
-		s.add(&cacheEntry{key: string(key), reader: weak.Make(&value[0]), size: len(value)})
-	} else {
-		s.add(&cacheEntry{key: string(key), value: value})
+		e.value, e.reader, e.size = nil, weak.Make(&value[0]), len(value)
 	}
-	s.shrink()
+	s.add(e)
+	s.shrink(e)
 }
 
 // long returns the long value of an entry, or nil if no reader holds it any more.
@@ -253,7 +253,7 @@ func (c *valueCache) hide(key string, value []byte) {
 		e.pending = true
 		s.pending = append(s.pending, e)
 	}
-	s.shrink()
+	s.shrink(e)
 }
 
 // hideRanges removes the entries with keys in the ranges, which are about to be deleted. Each list is ordered, and its ranges do
@@ -378,20 +378,21 @@ func (s *shard) remove(e *cacheEntry) {
 	s.bytes -= e.cost()
 }
 
-// shrink evicts entries until the shard is within its limit. It terminates, because the first round of the hand clears
-// used everywhere.
-func (s *shard) shrink() {
+// shrink evicts entries until the shard is within its limit. It evicts newest, the entry that needs the room, only if
+// no other is left. It terminates, because the first round of the hand clears used everywhere.
+func (s *shard) shrink(newest *cacheEntry) {
 	for s.bytes > s.limit && len(s.clock) > 0 {
 		if s.hand >= len(s.clock) {
 			s.hand = 0
 		}
-		e := s.clock[s.hand]
-		if e.used {
+		switch e := s.clock[s.hand]; {
+		case e == newest && len(s.clock) > 1:
+		case e.used:
 			e.used = false
-			s.hand++
-			continue
+		default:
+			s.remove(e) // the last entry takes its place, and stays for a whole round of the hand
 		}
-		s.remove(e)
+		s.hand++
 	}
 }
 

@@ -265,6 +265,20 @@ func TestNewKeysEvictNothing(t *testing.T) {
 	hit(t, c, "written19999", "2")
 }
 
+// A value that enters a full cache stays until the hand of the clock has gone round, whatever room it needs.
+func TestAFullCacheKeepsWhatWasReadLast(t *testing.T) {
+	c := newValueCache(minShardBytes) // one shard, so the hash plays no part
+	key := func(i int) string { return fmt.Sprintf("key%d", i) }
+	for i := range 5000 {
+		c.insert(miss(t, c, key(i)), []byte(key(i)), make([]byte, i%300))
+		for back := range min(i, 3) {
+			if c.shards[0].entries[key(i-back)] == nil {
+				t.Fatalf("key %d was evicted for key %d", i-back, i)
+			}
+		}
+	}
+}
+
 // A deleted collection may have more entries in the cache than are removed at once.
 func TestALargeRangeIsRemoved(t *testing.T) {
 	c := newValueCache(minShardBytes)
