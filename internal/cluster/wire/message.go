@@ -76,6 +76,7 @@ const (
 	flagQuorum
 	flagCopies
 	flagYields
+	flagCoordinated
 	knownRequestFlags = 1<<iota - 1
 )
 
@@ -295,6 +296,9 @@ func (m *Request) append(b []byte) []byte {
 	if m.Yields {
 		flags |= flagYields
 	}
+	if m.Known.Coordinated {
+		flags |= flagCoordinated
+	}
 	b = append(b, flags)
 	if flags&flagForwarded != 0 {
 		b = append(b, m.ForwardedFor[:]...)
@@ -464,6 +468,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			return nil, fmt.Errorf("%w: %w", ErrDamaged, format.Unknown(fmt.Sprintf("a request with the flags %#x", flags)))
 		}
 		q.Write, q.Forward, q.Yields = flags&flagWrite != 0, flags&flagForward != 0, flags&flagYields != 0
+		q.Known.Coordinated = flags&flagCoordinated != 0
 		if flags&flagForwarded != 0 {
 			q.ForwardedFor = decodeNode(&r)
 		}

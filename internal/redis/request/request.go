@@ -54,8 +54,11 @@ type Request struct {
 	Copies uint8
 	// Yields is set for the first attempt of a command that waits for data (command.Blocking). If other clients have waited longer, or
 	// if the leader is busy, the command is not executed, and the reply is NoData.
-	Yields   bool
-	Commands []Command
+	Yields bool
+	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to
+	// tablet 0 with AnyLayout. Its commands may read or write any keys, and it never ends with Moved.
+	Coordinated bool
+	Commands    []Command
 	// Named asks the node to set Origin, which identifies this write in messages about changed keys (pubsub.ChangedKeys).
 	Named  bool
 	Origin uint64
@@ -70,6 +73,8 @@ type Request struct {
 	Values [][]byte
 	// ByQuorum is set if several replicas have answered the read, and not the leader.
 	ByQuorum bool
+	// Used lists the tablets whose keys a Coordinated request has read or written.
+	Used []uint32
 	// Failure is the reason why there are no replies, or nil.
 	Failure *Failure
 }
@@ -84,10 +89,12 @@ const AnyLayout = math.MaxUint64
 type Known struct {
 	End    uint16
 	Layout uint64
+	// Coordinated is that of the Request. The other fields then have no meaning.
+	Coordinated bool
 }
 
 // Known returns what the front end knows about the tablet.
-func (r *Request) Known() Known { return Known{r.TabletEnd, r.Layout} }
+func (r *Request) Known() Known { return Known{r.TabletEnd, r.Layout, r.Coordinated} }
 
 // Owner is notified of the end of its requests. Ended must not block.
 type Owner interface{ Ended(*Request) }
