@@ -66,10 +66,11 @@ var layout = map[string]struct {
 	"internal/redis/lua":             {pure, "lua/elementary"},
 	"internal/redis/script":          {pure, "lua resp"},
 	"internal/redis/collection":      {pure, "codec format record"},
+	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "codec collection format geo hyperloglog rdb record resp script slot"},
+	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -88,7 +89,7 @@ var layout = map[string]struct {
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/statemachine": {pure, "codec collection command format ident kv record request resp script slot"},
+	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring record request resp script slot"},
 	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -100,7 +101,7 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/localread":    {pure, "kv request slot statemachine tablet"},
-	"internal/serving/longread":     {pure, "collection command ident kv record request statemachine tablet"},
+	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {

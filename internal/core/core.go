@@ -162,7 +162,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	}
 	c.groups.Out, c.groups.Lanes = c.out, cfg.Lanes
 	c.caches.origin = c.rand.Uint64()
-	c.local.Store, c.local.MaxValue = cfg.Store, cfg.MaxValue
+	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.transfers.init()
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {

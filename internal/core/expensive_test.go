@@ -17,13 +17,13 @@ func TestASmallWriteWaitsForFewLongOnes(t *testing.T) {
 	const tab, attacks, budget = 3 * tabletSlots, 50, 32 // in MiB, as is each attack
 	w := newRing(t, 310, 3)
 	l := w.Leader(tab)
+	w.must(l, "SETRANGE", key(tab), fmt.Sprint(1<<20-10), "x")
 	for _, c := range []struct {
 		at   *sim.Machine
 		args []string
 	}{
-		{l, []string{"SETRANGE", key(tab), fmt.Sprint(1<<20 - 10), "x"}},
-		{l, []string{"EXPIRE", key(tab), "1000000"}},
-		{w.Follower(tab), []string{"APPEND", key(tab), ""}},
+		{l, []string{"BITOP", "NOT", key(tab), key(tab)}},
+		{w.Follower(tab), []string{"COPY", key(tab), "{" + key(tab) + "}copy", "REPLACE"}},
 	} {
 		ended, before := 0, 0
 		var long []*sim.Call

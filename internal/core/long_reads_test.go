@@ -55,7 +55,7 @@ func TestLongReadsRunInTheBackground(t *testing.T) {
 		{[]string{"EVAL_RO", "return 7", "1", key(tab)}, ":7\r\n"},
 		{many("EXISTS", missing, 5000), ":0\r\n"},
 		{many("PFCOUNT", missing, 5000), ":0\r\n"},
-		{many("EXISTS", text, 1), ":1\r\n"},
+		{many("GET", text, 1), "$1100000\r\n" + strings.Repeat("a", 1_100_000) + "\r\n"},
 		{[]string{"BITCOUNT", text}, ":3300000\r\n"},
 	} {
 		w.run(time.Second) // the lease ends
@@ -65,14 +65,14 @@ func TestLongReadsRunInTheBackground(t *testing.T) {
 			w.must(f, "LPOS", key(tab)+"{}", "a")
 			w.run(3 * time.Second)
 			if long.Over() || len(reads) != 1 {
-				t.Errorf("%s: %s: %d reads are in the background, and the client has the reply %q", m.Name(), c.args[0], len(reads), long.Reply())
+				t.Errorf("%s: %s: %d reads are in the background, and the client has the reply %.50q", m.Name(), c.args[0], len(reads), long.Reply())
 				continue
 			}
 			reads[0]()
 			l.Do(func(*core.Core) { ends[0]() })
 			w.run(100 * time.Millisecond)
 			if !long.OK() || long.Reply() != c.reply {
-				t.Errorf("%s: %s replies %q", m.Name(), c.args[0], long.Reply())
+				t.Errorf("%s: %s replies %.50q", m.Name(), c.args[0], long.Reply())
 			}
 		}
 	}

@@ -19,7 +19,7 @@ func TestSnapshotsAreSlowWhileTheStoreIsBehind(t *testing.T) {
 			cfg.Behind = func() bool { return behind && m.Name() == "n1" }
 		}}, 1)
 		for i := range values {
-			w.must(w.nodes[0], "SET", fmt.Sprintf("{%s}%d", key(0), i), strings.Repeat("v", size))
+			w.must(w.nodes[0], "RPUSH", fmt.Sprintf("{%s}%d", key(0), i), strings.Repeat("v", size))
 		}
 		begun, left := w.Now(), int64(0)
 		n := w.join()

@@ -3,7 +3,8 @@ package command
 import (
 	"math"
 
-	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -188,7 +189,10 @@ func parseFieldOps(words [][]byte, limit int) (ops []fieldOp, size int, problem 
 }
 
 // reachOfBitField is the Reach of BITFIELD.
-func reachOfBitField(args [][]byte) int {
+func reachOfBitField(args [][]byte, f format.Number) int {
+	if !storesZeros(f) {
+		return 0
+	}
 	_, size, _ := parseFieldOps(args[2:], maxReach)
 	return size
 }
@@ -210,18 +214,22 @@ func bitField(v View, args [][]byte, readOnly bool, out []byte) []byte {
 	case readOnly && size > 0:
 		return resp.AppendError(out, errFieldRO)
 	}
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
-	value, grown, set := r.Value, size > len(r.Value), false
-	if size > 0 {
-		value = extended(r.Value, size)
+	grown, set := size > s.Len(), false
+	if grown {
+		s.Extend(size)
 	}
 	out = resp.AppendArray(out, len(ops))
 	for i := range ops {
 		op := &ops[i]
-		old := op.get(value)
+		var window [9]byte // the bytes that the field touches
+		from, to := int(op.offset>>3), op.size()
+		copy(window[:], s.Bytes(from, to))
+		op.offset &= 7
+		old := op.get(window[:])
 		reply, next, ok := old, old, true
 		switch op.kind {
 		case fieldSet:
@@ -235,13 +243,14 @@ func bitField(v View, args [][]byte, readOnly bool, out []byte) []byte {
 			continue
 		}
 		if next != old {
-			op.set(value, next)
+			op.set(window[:], next)
+			s.Write(from, window[:to-from])
 		}
 		set = set || next != old || grown && op.kind != fieldGet
 		out = resp.AppendInt(out, reply)
 	}
 	if grown || set {
-		v.Put(args[1], record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: value})
+		s.Save()
 	}
 	if set {
 		v.Notify(StringEvent, "setbit", args[1])

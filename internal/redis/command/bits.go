@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -45,11 +47,12 @@ func evalGetBit(v View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, badBitOffset(v, args[2]))
 	}
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
-	return resp.AppendInt(out, int64(bitAt(r.Value, offset)))
+	at := int(offset >> 3)
+	return resp.AppendInt(out, int64(bitAt(s.Bytes(at, at+1), offset&7)))
 }
 
 func evalSetBit(v View, args [][]byte, out []byte) []byte {
@@ -60,31 +63,26 @@ func evalSetBit(v View, args [][]byte, out []byte) []byte {
 	if len(args[3]) != 1 || args[3][0]&^1 != '0' {
 		return resp.AppendError(out, errBit)
 	}
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
-	old, bit := bitAt(r.Value, offset), args[3][0]&1
-	if old != bit || offset>>3 >= int64(len(r.Value)) {
-		value := extended(r.Value, int(offset>>3)+1)
-		value[offset>>3] ^= (old ^ bit) << (7 - offset&7)
-		v.Put(args[1], record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: value})
+	at, b := int(offset>>3), [1]byte{}
+	copy(b[:], s.Bytes(at, at+1))
+	old, bit := bitAt(b[:], offset&7), args[3][0]&1
+	if old != bit || at >= s.Len() {
+		b[0] ^= (old ^ bit) << (7 - offset&7)
+		s.Write(at, b[:])
+		s.Save()
 		v.Notify(StringEvent, "setbit", args[1])
 	}
 	return resp.AppendInt(out, int64(old))
 }
 
-// extended returns a copy of b, with zeros appended if it is shorter than size.
-func extended(b []byte, size int) []byte {
-	c := make([]byte, max(len(b), size))
-	copy(c, b)
-	return c
-}
-
 // reachOfSetBit is the Reach of SETBIT.
-func reachOfSetBit(args [][]byte) int {
+func reachOfSetBit(args [][]byte, f format.Number) int {
 	offset, ok := bitOffset(args[2], maxReach)
-	if !ok {
+	if !ok || !storesZeros(f) {
 		return 0
 	}
 	return int(offset>>3) + 1
@@ -115,6 +113,12 @@ func parseUnit(args [][]byte, i int) (bits int64, ok bool) {
 	return 0, false
 }
 
+// read returns the bytes of a string that the range touches, and the range within these.
+func (r bitRange) read(s *longstring.String) (bitRange, []byte) {
+	first := r.start &^ 7
+	return bitRange{r.start - first, r.end - first}, s.Bytes(int(r.start>>3), int((r.end+7)>>3))
+}
+
 // whole splits the range of a string into the bytes that lie in it completely and the bits before and behind them, as
 // whole bytes in which the bits outside of the range are outside.
 func (r bitRange) whole(b []byte, outside byte) (before byte, bytes []byte, behind byte) {
@@ -139,7 +143,7 @@ func (r bitRange) whole(b []byte, outside byte) (before byte, bytes []byte, behi
 }
 
 func evalBitCount(v View, args [][]byte, out []byte) []byte {
-	r, found, ok := stringAt(v, args[1])
+	s, found, ok := longstring.Open(v, args[1])
 	switch {
 	case !ok:
 		return resp.AppendError(out, errWrongType)
@@ -164,8 +168,9 @@ func evalBitCount(v View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, errSyntax)
 	}
-	part := newBitRange(start, end, unit, len(r.Value))
-	before, b, behind := part.whole(r.Value, 0)
+	part := newBitRange(start, end, unit, s.Len())
+	part, b := part.read(&s)
+	before, b, behind := part.whole(b, 0)
 	n := bits.OnesCount8(before) + bits.OnesCount8(behind)
 	for ; len(b) >= 8; b = b[8:] {
 		n += bits.OnesCount64(binary.NativeEndian.Uint64(b))
@@ -184,7 +189,7 @@ func evalBitPos(v View, args [][]byte, out []byte) []byte {
 	if bit&^1 != 0 {
 		return resp.AppendError(out, errBitSought)
 	}
-	r, found, ok := stringAt(v, args[1])
+	s, found, ok := longstring.Open(v, args[1])
 	switch {
 	case !ok:
 		return resp.AppendError(out, errWrongType)
@@ -208,15 +213,28 @@ func evalBitPos(v View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errNotInteger)
 		}
 	}
-	part := newBitRange(start, end, unit, len(r.Value))
+	part := newBitRange(start, end, unit, s.Len())
 	if part.start == part.end {
 		return resp.AppendInt(out, -1)
 	}
-	at := part.find(r.Value, byte(bit))
+	at := part.search(&s, byte(bit))
 	if at == part.end && (bit == 1 || len(args) > 4) {
 		at = -1 // without an end, the zeros behind the string count
 	}
 	return resp.AppendInt(out, at)
+}
+
+// search is like find. It reads the string in growing parts, and so at most twice as far as the bit.
+func (r bitRange) search(s *longstring.String, bit byte) int64 {
+	for step := int64(8 * longstring.PieceSize); r.start < r.end; step *= 2 {
+		end := min(r.end, (r.start/step+1)*step)
+		part, b := bitRange{r.start, end}.read(s)
+		if at := part.find(b, bit); at < part.end {
+			return r.start&^7 + at
+		}
+		r.start = end
+	}
+	return r.end
 }
 
 // find returns the position of the first bit with the given value, or r.end if there is none.
@@ -249,6 +267,9 @@ func (r bitRange) find(b []byte, bit byte) int64 {
 // takes about 100 ms for the maximum.
 const maxBitOpBytes = 256 << 20
 
+// Reading a string in pieces counts up to 1/pieceShare more than its bytes.
+const pieceShare = 8
+
 // bitOp is an operation of BITOP.
 type bitOp uint8
 
@@ -279,21 +300,25 @@ func evalBitOp(v View, args [][]byte, out []byte) []byte {
 	var value []byte
 	read := 0
 	for i, key := range args[3:] {
-		r, _, ok := stringAt(v, key)
+		s, _, ok := longstring.Open(v, key)
 		if !ok {
 			return resp.AppendError(out, errWrongType)
 		}
-		if read += len(r.Value); read > maxBitOpBytes {
+		if read += s.Len(); read > maxBitOpBytes {
 			return resp.AppendError(out, "ERR the strings have more than "+strconv.Itoa(maxBitOpBytes)+
 				" bytes together; combine fewer at a time")
 		}
-		if missing := len(r.Value) - len(value); missing > 0 {
+		if s.HasPieces() { // maxBitOpBytes bounds the bytes of the strings, however they are stored
+			v.CountRead(-s.Len() / pieceShare)
+		}
+		b := s.Bytes(0, s.Len())
+		if missing := len(b) - len(value); missing > 0 {
 			value = append(value, make([]byte, missing)...)
 		}
 		if i == 0 {
-			copy(value, r.Value)
+			copy(value, b)
 		} else {
-			op.apply(value, r.Value)
+			op.apply(value, b)
 		}
 	}
 	if op == bitNot {
@@ -303,7 +328,7 @@ func evalBitOp(v View, args [][]byte, out []byte) []byte {
 	if len(value) == 0 {
 		existed = remove(v, args[2])
 	} else {
-		v.Put(args[2], record.Record{Kind: record.String, Value: value})
+		longstring.Put(v, args[2], record.Record{Kind: record.String, Value: value})
 	}
 	notifyStored(v, StringEvent, "set", args[2], len(value), existed)
 	return resp.AppendInt(out, int64(len(value)))

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -57,7 +59,7 @@ func appendPayload(v View, key []byte, r *record.Record, out []byte) []byte {
 			})
 		})
 	}
-	return rdb.AppendString(out, r.Value)
+	return rdb.AppendString(out, wholeString(v, key, r))
 }
 
 // restoreOptions holds the options of RESTORE.
@@ -145,7 +147,7 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 func storeValue(v View, key []byte, value *rdb.Value) {
 	switch value.Kind {
 	case rdb.String:
-		v.Put(key, record.Record{Kind: record.String, Value: value.Text()})
+		longstring.Put(v, key, record.Record{Kind: record.String, Value: value.Text()})
 	case rdb.List:
 		l, _ := collection.OpenList(v, key)
 		l.Fill(copiesOf(value))
@@ -188,4 +190,4 @@ func copiesOf(value *rdb.Value) [][]byte {
 }
 
 // reachOfRestore is the Reach of RESTORE, because a payload may be compressed.
-func reachOfRestore(args [][]byte) int { return rdb.StringLen(args[3]) }
+func reachOfRestore(args [][]byte, _ format.Number) int { return rdb.StringLen(args[3]) }

@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -46,7 +47,7 @@ func expire(v View, name string, args [][]byte, unit, base int64, out []byte) []
 		return resp.AppendInt(out, 1)
 	}
 	r.ExpireAt = at
-	v.Put(args[1], r)
+	longstring.Put(v, args[1], r)
 	v.Notify(GenericEvent, "expire", args[1])
 	return resp.AppendInt(out, 1)
 }
@@ -96,7 +97,7 @@ func evalPersist(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendInt(out, 0)
 	}
 	r.ExpireAt = 0
-	v.Put(args[1], r)
+	longstring.Put(v, args[1], r)
 	v.Notify(GenericEvent, "persist", args[1])
 	return resp.AppendInt(out, 1)
 }

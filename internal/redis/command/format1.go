@@ -25,3 +25,6 @@ func popsOneByOne(v View) bool { return v.Format() == format.One }
 
 // coversAsFormat1 reports whether a search of places reads the cells of geo.Area.CoverFormat1.
 func coversAsFormat1(v View) bool { return v.Format() == format.One }
+
+// storesZeros reports whether a write behind the end of a string stores all the zeros before it.
+func storesZeros(f format.Number) bool { return f == format.One }

@@ -1,8 +1,7 @@
 package command
 
 import (
-	"bytes"
-
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -20,11 +19,11 @@ func evalDel(v View, args [][]byte, out []byte) []byte {
 
 // evalDelIfEq removes a string if it has the given value. Programs release a lock with it only if they still hold it.
 func evalDelIfEq(v View, args [][]byte, out []byte) []byte {
-	r, found, ok := stringAt(v, args[1])
+	r, found := v.Get(args[1])
 	switch {
-	case !ok:
+	case found && r.Kind != record.String:
 		return resp.AppendError(out, errWrongType)
-	case !found || !bytes.Equal(r.Value, args[2]):
+	case !found || !stringEquals(v, args[1], &r, args[2]):
 		return resp.AppendInt(out, 0)
 	}
 	v.Delete(args[1])

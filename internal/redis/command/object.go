@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -33,6 +34,9 @@ func evalObjectEncoding(v View, args [][]byte, out []byte) []byte {
 func encodingOf(v View, key []byte, r *record.Record) string {
 	switch r.Kind {
 	case record.String:
+		if longstring.HasPieces(r) {
+			return "raw"
+		}
 		if _, ok := resp.ParseInt(r.Value); ok {
 			return "int"
 		}
@@ -88,7 +92,7 @@ func evalObjectRefCount(v View, args [][]byte, out []byte) []byte {
 	if !found {
 		return resp.AppendNull(out)
 	}
-	if n, ok := resp.ParseInt(r.Value); r.Kind == record.String && ok && n >= 0 && n < sharedIntegers {
+	if n, ok := resp.ParseInt(r.Value); r.Kind == record.String && !longstring.HasPieces(&r) && ok && n >= 0 && n < sharedIntegers {
 		return resp.AppendInt(out, sharedCount)
 	}
 	return resp.AppendInt(out, 1)

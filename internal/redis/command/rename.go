@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -33,7 +34,7 @@ func rename(v View, from, to []byte) (problem string) {
 	}
 	if !bytes.Equal(from, to) {
 		r, _ := v.Take(from)
-		v.Put(to, r)
+		longstring.Put(v, to, r)
 		v.Notify(GenericEvent, "rename_from", from)
 		v.Notify(GenericEvent, "rename_to", to)
 	}
@@ -99,7 +100,7 @@ func copyRecord(v View, r record.Record, to uint8, key []byte) {
 	defer v.Select(v.Selected())
 	if r.Elements.Number == 0 {
 		v.Select(to)
-		v.Put(key, r)
+		longstring.Put(v, key, r)
 		return
 	}
 	elements := v.Elements(r.Elements)

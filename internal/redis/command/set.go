@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"math"
 
 	"github.com/quorddb/quord/internal/redis/record"
@@ -128,10 +127,10 @@ func set(v View, name string, key, value []byte, o *setOptions, out []byte) []by
 	if (o.get || o.ifeq) && found && old.Kind != record.String {
 		return resp.AppendError(out, errWrongType)
 	}
-	refused := o.nx && found || o.xx && !found || o.ifeq && !(found && bytes.Equal(old.Value, o.equals))
+	refused := o.nx && found || o.xx && !found || o.ifeq && !(found && stringEquals(v, key, &old, o.equals))
 	switch {
 	case o.get && found:
-		out = resp.AppendBulk(out, old.Value)
+		out = appendString(v, key, &old, out)
 	case o.get || refused:
 		out = resp.AppendNull(out)
 	default:
@@ -188,8 +187,8 @@ func evalGetEX(v View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, errSyntax)
 	}
-	r, found, ok := stringAt(v, args[1])
-	if !ok {
+	r, found := v.Get(args[1])
+	if found && r.Kind != record.String {
 		return resp.AppendError(out, errWrongType)
 	}
 	if !found {
@@ -199,7 +198,7 @@ func evalGetEX(v View, args [][]byte, out []byte) []byte {
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	out = resp.AppendBulk(out, r.Value)
+	out = appendString(v, args[1], &r, out)
 	if o.unit != none || (o.persist && r.ExpireAt != 0) {
 		r.ExpireAt = at
 		put(v, args[1], r)

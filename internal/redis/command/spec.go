@@ -57,12 +57,14 @@ type Spec struct {
 	Eval  Eval
 	// Copies is set if a reply holds copies of whole values, which may be long.
 	Copies bool
+	// WholeStrings is set if the command reads all of the strings at its keys.
+	WholeStrings bool
 	// Inside evaluates a command of the Session or the Cluster in a tablet, as a part of a transaction or a script. It is nil if
 	// that is impossible. Commands of the Cluster need a tablet that holds all keys.
 	Inside Eval
-	// Reach returns the length to which the command may extend the value of its key, or 0 if the arguments are invalid.
+	// Reach returns how many bytes the command may store for its key in a format, or 0 if the arguments are invalid.
 	// It is nil for commands that write no more than their arguments and the values of their keys hold.
-	Reach func(args [][]byte) int
+	Reach func(args [][]byte, f format.Number) int
 	// CopiesOption is the position of the option "W replicas", or 0 if the command has none. See WantedCopies.
 	CopiesOption int
 	// AnswersOption is the position of the option "R replicas", or 0 if the command has none. See WantedAnswers.

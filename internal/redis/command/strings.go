@@ -1,36 +1,70 @@
 package command
 
 import (
+	"bytes"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// stringAt returns the live string at key. found is false if there is no key, and ok is false if the key holds another
-// kind of value.
+// stringAt returns the live string at key as a whole, even if it is stored in pieces. found is false if there is no key, and ok is
+// false if the key holds another kind of value.
 func stringAt(v View, key []byte) (r record.Record, found, ok bool) {
 	r, found = v.Get(key)
+	if r.Kind == record.String {
+		r.Value, r.Elements = wholeString(v, key, &r), record.Elements{}
+	}
 	return r, found, !found || r.Kind == record.String
 }
 
+// wholeString returns the string in the record of key.
+func wholeString(v View, key []byte, r *record.Record) []byte {
+	if !longstring.HasPieces(r) {
+		return r.Value
+	}
+	s := longstring.Of(v, key, *r)
+	return s.Bytes(0, s.Len())
+}
+
+// appendString appends the string in the record of key as a bulk string.
+func appendString(v View, key []byte, r *record.Record, out []byte) []byte {
+	if !longstring.HasPieces(r) {
+		return resp.AppendBulk(out, r.Value)
+	}
+	s := longstring.Of(v, key, *r)
+	return appendPart(&s, 0, s.Len(), out)
+}
+
+// appendPart appends the bytes [from, to) of a string as a bulk string.
+func appendPart(s *longstring.String, from, to int, out []byte) []byte {
+	return append(s.Append(resp.AppendBulkHeader(out, to-from), from, to), '\r', '\n')
+}
+
+// stringEquals reports whether the record of key holds the string value.
+func stringEquals(v View, key []byte, r *record.Record, value []byte) bool {
+	return longstring.Len(r) == len(value) && bytes.Equal(wholeString(v, key, r), value)
+}
+
 func evalGet(v View, args [][]byte, out []byte) []byte {
-	out, _, _, _ = appendValue(v, args[1], out)
+	out, _, _ = appendValue(v, args[1], out)
 	return out
 }
 
 // appendValue appends the reply to GET. ok is false if that is an error.
-func appendValue(v View, key, out []byte) (_ []byte, r record.Record, found, ok bool) {
-	r, found, ok = stringAt(v, key)
+func appendValue(v View, key, out []byte) (_ []byte, found, ok bool) {
+	r, found := v.Get(key)
 	switch {
-	case !ok:
-		out = resp.AppendError(out, errWrongType)
 	case !found:
-		out = resp.AppendNull(out)
-	default:
-		out = appendLong(v, out, r.Value)
+		return resp.AppendNull(out), false, true
+	case r.Kind != record.String:
+		return resp.AppendError(out, errWrongType), true, false
+	case longstring.HasPieces(&r):
+		return appendString(v, key, &r, out), true, true
 	}
-	return out, r, found, ok
+	return appendLong(v, out, r.Value), true, true
 }
 
 // LongValue is the minimum length in bytes of a value that is offered to a Lender.
@@ -62,23 +96,23 @@ func evalMGet(v View, args [][]byte, out []byte) []byte {
 	start := len(out)
 	out = resp.AppendArray(out, len(args)-1)
 	for _, key := range args[1:] {
-		r, found, ok := stringAt(v, key)
-		if !found || !ok {
+		r, found := v.Get(key)
+		if !found || r.Kind != record.String {
 			out = resp.AppendNull(out)
 			continue
 		}
-		if len(out)-start+len(r.Value) > MaxReply {
+		if len(out)-start+longstring.Len(&r) > MaxReply {
 			return resp.AppendError(out[:start], "ERR the values take more than "+strconv.Itoa(MaxReply)+
 				" bytes in one tablet; ask for fewer keys at a time")
 		}
-		out = resp.AppendBulk(out, r.Value)
+		out = appendString(v, key, &r, out)
 	}
 	return out
 }
 
 func evalMSet(v View, args [][]byte, out []byte) []byte {
 	for i := 1; i+1 < len(args); i += 2 {
-		v.Put(args[i], record.Record{Kind: record.String, Value: args[i+1]})
+		longstring.Put(v, args[i], record.Record{Kind: record.String, Value: args[i+1]})
 		v.Notify(StringEvent, "set", args[i])
 	}
 	return resp.AppendOK(out)
@@ -98,22 +132,22 @@ func evalSetNX(v View, args [][]byte, out []byte) []byte {
 	if _, found := v.Get(args[1]); found {
 		return resp.AppendInt(out, 0)
 	}
-	v.Put(args[1], record.Record{Kind: record.String, Value: args[2]})
+	longstring.Put(v, args[1], record.Record{Kind: record.String, Value: args[2]})
 	v.Notify(StringEvent, "set", args[1])
 	return resp.AppendInt(out, 1)
 }
 
 func evalGetSet(v View, args [][]byte, out []byte) []byte {
-	out, _, _, ok := appendValue(v, args[1], out)
+	out, _, ok := appendValue(v, args[1], out)
 	if ok {
-		v.Put(args[1], record.Record{Kind: record.String, Value: args[2]})
+		longstring.Put(v, args[1], record.Record{Kind: record.String, Value: args[2]})
 		v.Notify(StringEvent, "set", args[1])
 	}
 	return out
 }
 
 func evalGetDel(v View, args [][]byte, out []byte) []byte {
-	out, _, found, ok := appendValue(v, args[1], out)
+	out, found, ok := appendValue(v, args[1], out)
 	if found && ok {
 		v.Delete(args[1])
 		v.Notify(GenericEvent, "del", args[1])
@@ -122,31 +156,31 @@ func evalGetDel(v View, args [][]byte, out []byte) []byte {
 }
 
 func evalStrlen(v View, args [][]byte, out []byte) []byte {
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
-	return resp.AppendInt(out, int64(len(r.Value)))
+	return resp.AppendInt(out, int64(s.Len()))
 }
 
 func evalAppend(v View, args [][]byte, out []byte) []byte {
-	r, found, ok := stringAt(v, args[1])
+	s, found, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
 	if !found {
-		v.Put(args[1], record.Record{Kind: record.String, Value: args[2]})
+		longstring.Put(v, args[1], record.Record{Kind: record.String, Value: args[2]})
 		v.Notify(StringEvent, "append", args[1])
 		return resp.AppendInt(out, int64(len(args[2])))
 	}
-	if len(r.Value) > v.MaxValue()-len(args[2]) {
+	if s.Len() > v.MaxValue()-len(args[2]) {
 		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	}
-	value := make([]byte, 0, len(r.Value)+len(args[2]))
-	value = append(append(value, r.Value...), args[2]...)
-	v.Put(args[1], record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: value})
+	length := s.Len() + len(args[2])
+	s.Write(s.Len(), args[2])
+	s.Save()
 	v.Notify(StringEvent, "append", args[1])
-	return resp.AppendInt(out, int64(len(value)))
+	return resp.AppendInt(out, int64(length))
 }
 
 func evalGetRange(v View, args [][]byte, out []byte) []byte {
@@ -155,11 +189,11 @@ func evalGetRange(v View, args [][]byte, out []byte) []byte {
 	if !ok1 || !ok2 {
 		return resp.AppendError(out, errNotInteger)
 	}
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
-	size := int64(len(r.Value))
+	size := int64(s.Len())
 	if start < 0 && end < 0 && start > end {
 		return resp.AppendBulk(out, "")
 	}
@@ -167,10 +201,11 @@ func evalGetRange(v View, args [][]byte, out []byte) []byte {
 	if start > end {
 		return resp.AppendBulk(out, "")
 	}
-	if part := r.Value[start : end+1]; len(part) < len(r.Value)/2 {
-		return resp.AppendBulk(out, part) // lending a small part would keep the whole value in memory
+	from, to := int(start), int(end)+1
+	if s.HasPieces() || to-from < s.Len()/2 { // lending a small part would keep the whole value in memory
+		return appendPart(&s, from, to, out)
 	}
-	return appendLong(v, out, r.Value[start:end+1])
+	return appendLong(v, out, s.Bytes(from, to))
 }
 
 // fromEnd converts an index that may count from the end into one from the start, at least 0.
@@ -185,10 +220,10 @@ func fromEnd(i, size int64) int64 {
 const maxReach = 64 << 20
 
 // reachOfSetRange is the Reach of SETRANGE.
-func reachOfSetRange(args [][]byte) int {
+func reachOfSetRange(args [][]byte, f format.Number) int {
 	offset, ok := resp.ParseInt(args[2])
-	if !ok || offset < 0 || offset > maxReach {
-		return 0 // evaluation will refuse it
+	if !storesZeros(f) || !ok || offset < 0 || offset > maxReach {
+		return 0
 	}
 	return int(offset)
 }
@@ -201,13 +236,13 @@ func evalSetRange(v View, args [][]byte, out []byte) []byte {
 	if offset < 0 {
 		return resp.AppendError(out, errOffset)
 	}
-	r, _, ok := stringAt(v, args[1])
+	s, _, ok := longstring.Open(v, args[1])
 	if !ok {
 		return resp.AppendError(out, errWrongType)
 	}
 	patch := args[3]
 	if len(patch) == 0 {
-		return resp.AppendInt(out, int64(len(r.Value)))
+		return resp.AppendInt(out, int64(s.Len()))
 	}
 	if offset > int64(redisMaxValue-len(patch)) {
 		return resp.AppendError(out, errTooLong)
@@ -215,10 +250,9 @@ func evalSetRange(v View, args [][]byte, out []byte) []byte {
 	if offset > int64(v.MaxValue()-len(patch)) {
 		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	}
-	value := make([]byte, max(len(r.Value), int(offset)+len(patch)))
-	copy(value, r.Value)
-	copy(value[offset:], patch)
-	v.Put(args[1], record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: value})
+	length := max(s.Len(), int(offset)+len(patch))
+	s.Write(int(offset), patch)
+	s.Save()
 	v.Notify(StringEvent, "setrange", args[1])
-	return resp.AppendInt(out, int64(len(value)))
+	return resp.AppendInt(out, int64(length))
 }

@@ -13,7 +13,7 @@ var (
 var bitmapCommands = []Spec{
 	{
 		Name: "setbit", Summary: "Sets or clears a bit of the string at a key, and returns the old bit.",
-		Since: "2.2.0", Complexity: perLength,
+		Since: "2.2.0", Complexity: "O(1)",
 		Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, offsetArg, {Name: "value", Type: "integer"}},
 		Scope:     OneRecord, Eval: evalSetBit, Reach: reachOfSetBit,
@@ -57,11 +57,11 @@ var bitmapCommands = []Spec{
 			{Name: "destkey", Type: "key"},
 			{Name: "key", Type: "key", KeySpec: 1, Multiple: true},
 		},
-		Scope: SeveralRecords, Eval: evalBitOp,
+		Scope: SeveralRecords, WholeStrings: true, Eval: evalBitOp,
 	},
 	{
 		Name: "bitfield", Summary: "Reads, sets and increments integers of any width within the string at a key.",
-		Since: "3.2.0", Complexity: perLength,
+		Since: "3.2.0", Complexity: "O(N) where N is the number of operations.",
 		Arity: -2, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update variable_flags",
 		Arguments: []Argument{keyArg, {
 			Name: "operation", Type: "oneof", Optional: true, Multiple: true, Arguments: []Argument{

@@ -103,7 +103,7 @@ var genericCommands = []Spec{
 			{Name: "destination", Type: "key", KeySpec: 1},
 			optional(after("DB", Argument{Name: "destination-db", Type: "integer"})), optional(word("REPLACE")),
 		},
-		Scope: SeveralRecords, Eval: evalCopy, Destination: copyDestination,
+		Scope: SeveralRecords, WholeStrings: true, Eval: evalCopy, Destination: copyDestination,
 	},
 	{
 		Name: "dump", Summary: "Returns a value in the format of Redis.", Since: "2.6.0",

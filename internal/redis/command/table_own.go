@@ -7,7 +7,7 @@ var ownCommands = []Spec{
 		Since: "0.1.0", Complexity: constant,
 		Arity: -2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access", AnswersOption: 2,
 		Arguments: []Argument{keyArg, optional(after("R", Argument{Name: "replicas", Type: "integer"}))},
-		Scope:     OneRecord, Eval: evalQuordGet,
+		Scope:     OneRecord, WholeStrings: true, Eval: evalQuordGet,
 	},
 	{
 		Name: "quord.put", Summary: "Stores a value at a key, on W replicas if that is given.",

@@ -22,7 +22,7 @@ var stringCommands = []Spec{
 	{
 		Name: "get", Summary: "Returns the string at a key.", Since: "1.0.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalGet,
+		Arguments: []Argument{keyArg}, Scope: OneRecord, WholeStrings: true, Eval: evalGet,
 	},
 	{
 		Name: "set", Summary: "Stores a string at a key, with conditions and an expiry if wanted.",
@@ -53,12 +53,12 @@ var stringCommands = []Spec{
 		Name: "getset", Summary: "Stores a string at a key and returns what was there.", Since: "1.0.0", Complexity: constant,
 		ReplacedBy: "`SET` with the `GET` argument", DeprecatedSince: "6.2.0",
 		Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
-		Arguments: []Argument{keyArg, valueArg}, Scope: OneRecord, Eval: evalGetSet,
+		Arguments: []Argument{keyArg, valueArg}, Scope: OneRecord, WholeStrings: true, Eval: evalGetSet,
 	},
 	{
 		Name: "getdel", Summary: "Returns the string at a key and removes the key.", Since: "6.2.0", Complexity: constant,
 		Arity: 2, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access delete",
-		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalGetDel,
+		Arguments: []Argument{keyArg}, Scope: OneRecord, WholeStrings: true, Eval: evalGetDel,
 	},
 	{
 		Name: "delifeq", Summary: "Removes a string that has the given value; a command of Valkey.", Since: "9.0.0",
@@ -69,12 +69,12 @@ var stringCommands = []Spec{
 	{
 		Name: "getex", Summary: "Returns the string at a key and changes its expiry.", Since: "6.2.0", Complexity: constant,
 		Arity: -2, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
-		Arguments: []Argument{keyArg, lifetime("PERSIST")}, Scope: OneRecord, Eval: evalGetEX,
+		Arguments: []Argument{keyArg, lifetime("PERSIST")}, Scope: OneRecord, WholeStrings: true, Eval: evalGetEX,
 	},
 	{
 		Name: "mget", Summary: "Returns the strings at several keys.", Since: "1.0.0", Complexity: perKey,
 		Arity: -2, Flags: ReadOnly | Fast, First: 1, Last: -1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keysArg}, Tips: tipShards, Split: Gather, Scope: SeveralRecords, Copies: true, Eval: evalMGet,
+		Arguments: []Argument{keysArg}, Tips: tipShards, Split: Gather, Scope: SeveralRecords, Copies: true, WholeStrings: true, Eval: evalMGet,
 	},
 	{
 		Name: "mset", Summary: "Stores strings at several keys.", Since: "1.0.1", Complexity: perKey,

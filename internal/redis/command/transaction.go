@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -259,11 +260,11 @@ func (s *Spec) UsesOtherKeys(args [][]byte) bool {
 }
 
 // reachOfTransaction returns the sum of Spec.Reach for the commands.
-func reachOfTransaction(args [][]byte) (n int) {
+func reachOfTransaction(args [][]byte, f format.Number) (n int) {
 	t, _ := decodeTransaction(args)
 	for _, c := range t.Commands {
 		if s := c.spec(); s != nil && s.Reach != nil {
-			n += s.Reach(c.Args)
+			n += s.Reach(c.Args, f)
 		}
 	}
 	return n

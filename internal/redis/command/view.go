@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -117,5 +118,5 @@ func put(v View, key []byte, r record.Record) {
 		v.Delete(key)
 		return
 	}
-	v.Put(key, r)
+	longstring.Put(v, key, r)
 }

@@ -53,7 +53,7 @@ type Record struct {
 	Version uint64
 	// Elements refers to the elements of a large collection.
 	Elements Elements
-	// Value is the value of a string, or the data that a collection stores in its head.
+	// Value is the value of a string, or the data that a collection or a string with elements (package longstring) stores in its head.
 	Value []byte
 }
 

@@ -31,7 +31,7 @@ type largeCollection struct {
 
 // Note notes the record of a stored key, whatever it holds.
 func (l *LargeCollections) Note(stored []byte, r *record.Record) {
-	if r.Elements.Number == 0 {
+	if r.Elements.Number == 0 || r.Kind == record.String {
 		return
 	}
 	size := collection.ElementBytes(r)
@@ -83,7 +83,7 @@ func (l *LargeCollections) Largest(store kv.Reader) (stored []byte, r record.Rec
 		if err != nil && !errors.Is(err, kv.ErrNotFound) && !errors.Is(err, kv.ErrCorrupt) {
 			return nil, record.Record{}, err
 		}
-		if err == nil && r.Elements.Number != 0 {
+		if err == nil && r.Elements.Number != 0 && r.Kind != record.String {
 			return first.stored, r, nil
 		}
 		l.list = slices.Delete(l.list, 0, 1)

@@ -3,7 +3,9 @@ package statemachine
 import (
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -29,8 +31,8 @@ type LongValues struct {
 	Collections LargeCollections
 }
 
-// longSizes holds sizes by the hashes of the keys, and the work of slow commands by those of their names and keys. An entry has the
-// upper half of the hash, and the size below it.
+// longSizes holds sizes by the hashes of the keys, the lengths of strings with pieces by the inverted hashes, and the work of slow
+// commands by the hashes of their names and keys. An entry has the upper half of the hash, and the size below it.
 type longSizes [longSlots]atomic.Uint64
 
 const sizeMask = 1<<32 - 1
@@ -39,6 +41,23 @@ const sizeMask = 1<<32 - 1
 func (l *LongValues) note(key []byte, size int) {
 	if l != nil && (size >= longValue || l.slots.Load() != nil) {
 		l.remember(record.HashOf(key), size, longValue)
+	}
+}
+
+// noteRecord records the size of the record of key, and the length of its string if that has pieces.
+func (l *LongValues) noteRecord(key []byte, r *record.Record) {
+	l.note(key, len(r.Value))
+	length := 0
+	if longstring.HasPieces(r) {
+		length = longstring.Len(r)
+	}
+	l.notePieces(key, length)
+}
+
+// notePieces records that the string of key has pieces with a total length.
+func (l *LongValues) notePieces(key []byte, length int) {
+	if l != nil && (length >= longValue || l.slots.Load() != nil) {
+		l.remember(^record.HashOf(key), length, longValue)
 	}
 }
 
@@ -71,8 +90,14 @@ func (l *LongValues) remember(hash uint64, size, least int) {
 	}
 }
 
-// Size returns the last known size of the value of key, or 0 if it is short or unknown.
-func (l *LongValues) Size(key []byte) int { return l.find(record.HashOf(key)) }
+// SizeFor returns the last known size of the part of the value of key that a command reads, or 0 if it is short or unknown.
+func (l *LongValues) SizeFor(s *command.Spec, key []byte) int {
+	hash := record.HashOf(key)
+	if s.WholeStrings {
+		return l.find(hash) + l.find(^hash)
+	}
+	return l.find(hash)
+}
 
 func (l *LongValues) find(hash uint64) int {
 	slots := l.slots.Load()
@@ -95,9 +120,9 @@ const (
 	keyWeight     = 512
 )
 
-// Weight estimates how many bytes each replica reads and writes to apply the commands. Commands on many keys count
+// Weight estimates how many bytes each replica reads and writes to apply the commands in a format. Commands on many keys count
 // extra.
-func (l *LongValues) Weight(commands []request.Command) int {
+func (l *LongValues) Weight(commands []request.Command, f format.Number) int {
 	weight := 0
 	for _, cmd := range commands {
 		for _, arg := range cmd.Args {
@@ -107,7 +132,7 @@ func (l *LongValues) Weight(commands []request.Command) int {
 			weight += argumentWeight(cmd)
 		}
 		if cmd.Spec != nil && cmd.Spec.Reach != nil {
-			weight += cmd.Spec.Reach(cmd.Args)
+			weight += cmd.Spec.Reach(cmd.Args, f)
 		}
 		if l.slots.Load() != nil {
 			weight += l.sizes(cmd)
@@ -139,7 +164,7 @@ func (l *LongValues) sizes(cmd request.Command) int {
 	}
 	size, work := 0, 0
 	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool {
-		size += l.Size(key)
+		size += l.SizeFor(cmd.Spec, key)
 		if cmd.Spec.Flags&command.Fast == 0 {
 			work = max(work, l.find(workHash(cmd.Spec, key)))
 		}

@@ -144,6 +144,8 @@ type ReadContext struct {
 	Sizes     *Sizes
 	// Lookups counts the keys that are looked up; it may be nil.
 	Lookups *Lookups
+	// Known learns the lengths of long strings; it may be nil.
+	Known *LongValues
 	// Found and Missed are set by Read to what it has added to Lookups.
 	Found, Missed uint64
 	// Removed is State.Removed. It is unknown if Sizes is nil.

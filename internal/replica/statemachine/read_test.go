@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -169,6 +170,7 @@ func TestAReadReadsALimitedAmount(t *testing.T) {
 		set = append(set, long[:4096]+fmt.Sprint(i))
 	}
 	for i, c := range [][]string{{"SET", "text", long}, set} {
+		p.state.raised = format.Number(1 + i) // with format 1, the string is one record
 		p.apply(Entry{Kind: Write, ID: RequestID{Number: uint64(i + 1)}, Time: someTime, MaxValue: size, Commands: []request.Command{words(c...)}})
 		p.flush()
 	}

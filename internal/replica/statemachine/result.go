@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -59,7 +59,7 @@ func (a *Applier) valueReference(cmd request.Command, reply []byte) (key []byte,
 	first := cmd.Args[spec.First]
 	key = record.AppendKey(nil, a.context.Databases.Stored(cmd.Database), a.state.layout.Slot(cmd.Database, first), first)
 	r, ok := a.stored(key)
-	if !ok || len(reply) < len(r.Value) || !bytes.Equal(reply, resp.AppendBulk(make([]byte, 0, len(reply)), r.Value)) {
+	if !ok || len(reply) < longstring.Len(&r) || !bytes.Equal(reply, a.valueReply(key, &r)) {
 		return nil, 0, false
 	}
 	return key, r.Version, true
@@ -102,7 +102,10 @@ func (a *Applier) decodeResult(b []byte) ([][]byte, error) {
 			if !ok || rec.Version != version {
 				return nil, errOverwritten
 			}
-			reply = resp.AppendBulk(nil, rec.Value)
+			reply = a.valueReply(key, &rec)
+			if a.tx.err != nil {
+				return nil, a.tx.err
+			}
 		}
 		replies = append(replies, reply)
 	}

@@ -32,7 +32,7 @@ func TestAStoppedTransactionLeavesNothing(t *testing.T) {
 	long := strings.Repeat("v", 1<<20)
 	lines := []string{"DEL a", "SET c 3 PX 1000", "SET b 4"}
 	for range 70 {
-		lines = append(lines, "SET d "+long, "APPEND d x")
+		lines = append(lines, "SET d "+long, "COPY d e REPLACE")
 	}
 	r := p.apply(Entry{Kind: Write, ID: RequestID{Number: 2}, Commands: []request.Command{transaction(lines...), words("SET", "b", "2")}})
 	p.flush()

@@ -66,7 +66,7 @@ func (v *writeView) stored(key []byte) (record.Record, bool) {
 				v.m.Tx.fail(fmt.Errorf("key %q: %w", key, err))
 				l.found = false
 			}
-			v.m.Long.note(key, len(l.record.Value))
+			v.m.Long.noteRecord(key, &l.record)
 		}
 		l.valid = v.m.Tx.err == nil
 	}
@@ -132,7 +132,7 @@ func (v *writeView) Put(key []byte, r record.Record) {
 	value := r.Append(both[len(stored):], stored)
 	v.latest.valid = false
 	v.m.Tx.Set(stored, value)
-	v.m.Long.note(key, len(r.Value))
+	v.m.Long.noteRecord(key, &r)
 	if v.m.Long != nil {
 		v.m.Long.Collections.Note(stored, &r)
 	}

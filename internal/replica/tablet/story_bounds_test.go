@@ -21,6 +21,11 @@ func (p *replyWaiter) Ended(o request.Outcome, replies [][]byte) {
 	p.replies = replies
 }
 
+// rewrite returns a short command that writes all of a string again, with one more byte. It replies like APPEND.
+func rewrite(key string) request.Command {
+	return words("EVAL", "redis.call('set', KEYS[1], redis.call('get', KEYS[1]) .. 'y') return redis.call('strlen', KEYS[1])", "1", key)
+}
+
 // A short command can rewrite a long value. Without a bound, a client could send a few hundred bytes whose entry
 // needs a huge Write and crashes every replica, again after each restart, because the entry stays in the log.
 func TestWhatAnEntryChangesIsBounded(t *testing.T) {
@@ -30,7 +35,7 @@ func TestWhatAnEntryChangesIsBounded(t *testing.T) {
 	w.ask(w.nodes[0], o, "SET", key("a"), strings.Repeat("x", size))
 	var run []request.Command
 	for range appends {
-		run = append(run, words("APPEND", key("a"), "y"))
+		run = append(run, rewrite(key("a")))
 	}
 	length, requests := size, 0
 	for len(run) > 0 {
@@ -78,7 +83,7 @@ func TestWhatOneTurnAppliesIsBounded(t *testing.T) {
 	n.do(func() {
 		for i := range asked {
 			o := statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(2 + i), Low: 2}
-			if r := n.group.Write(w.now, o, []request.Command{words("APPEND", key("a"), "y")}, &asked[i]); r != request.Accepted {
+			if r := n.group.Write(w.now, o, []request.Command{rewrite(key("a"))}, &asked[i]); r != request.Accepted {
 				w.fatalf("refused: %d", r)
 			}
 		}

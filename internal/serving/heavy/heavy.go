@@ -1,6 +1,6 @@
 // Package heavy limits the heavy writes of a node: those that make each replica read or write more than 512 KiB.
 //
-// A command of 50 bytes (an APPEND to a long value) can make every replica write 32 MiB, and all replicas apply entries
+// A command of 50 bytes (a COPY of a long value) can make every replica write 32 MiB, and all replicas apply entries
 // in log order. So a leader admits only a few such heavy writes at a time and refuses the others as busy. The node that
 // took a refused write from its client retries it until the request times out. A light write waits at most for the
 // heavy writes that are already in the log.
@@ -95,7 +95,7 @@ func (w *heavyWaiter) end() {
 // Propose proposes a write to a tablet that this node leads. It returns request.Busy if the write is heavy and the
 // budget of heavy writes is used up.
 func (b *Writes) Propose(g *tablet.Group, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
-	weight := b.Long.Weight(commands)
+	weight := b.Long.Weight(commands, g.Format())
 	if weight <= lightWrite && len(b.inFlight) == 0 {
 		return g.Write(b.now, id, commands, w)
 	}

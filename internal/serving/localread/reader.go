@@ -25,6 +25,8 @@ type Reader struct {
 	Store kv.Store
 	// MaxValue bounds the size of a value, in bytes.
 	MaxValue int
+	// Long learns the lengths of the long strings that are read. It may be nil.
+	Long *statemachine.LongValues
 
 	tablets atomic.Pointer[leaseReads] // nil once the node has stopped
 	stopped bool
@@ -129,8 +131,8 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
-		Lookups: g.lookups,
-		Seed:    uint64(l.at) ^ l.count<<40,
+		Lookups: g.lookups, Known: l.reader.Long,
+		Seed: uint64(l.at) ^ l.count<<40,
 	}
 	replies, expired := l.machine.Read(&l.reading, r.Commands, r.Replies)
 	switch {

@@ -3,6 +3,7 @@ package longread
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -38,7 +39,7 @@ func (l *Reads) elementsRead(g *tablet.Group, s *command.Spec, database uint8, a
 	case s.Flags&command.Fast != 0:
 		read := int64(len(args))
 		s.EachKey(database, args, func(_ uint8, key []byte) bool {
-			read += int64(l.cfg.Long.Size(key)) / 256
+			read += int64(l.cfg.Long.SizeFor(s, key)) / 256
 			return true
 		})
 		return read
@@ -57,7 +58,10 @@ func (l *Reads) elementsRead(g *tablet.Group, s *command.Spec, database uint8, a
 		}
 		keys++
 		read += int64(len(b)) / 256
-		if r, err := record.Decode(stored, b); err == nil && r.Kind != record.String {
+		r, err := record.Decode(stored, b)
+		if err == nil && longstring.HasPieces(&r) {
+			read += int64(longstring.Len(&r)) / 256
+		} else if err == nil && r.Kind != record.String {
 			read += collection.Len(&r) + collection.ElementBytes(&r)/256
 		}
 		return max(lookups, keys*read) < enough

@@ -230,7 +230,7 @@ func (v *View) Clear() {
 func (v *View) NoteExpired([]byte, int64) {}
 
 // CountRead implements command.View.
-func (v *View) CountRead(int) { v.Reads++ }
+func (v *View) CountRead(bytes int) { v.Reads, v.work = v.Reads+1, v.work+bytes }
 
 // Spend implements command.View.
 func (v *View) Spend(n int) int {

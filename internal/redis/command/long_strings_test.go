@@ -1,0 +1,101 @@
+package command_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/longstring"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// longStringCommand returns a random command on strings whose lengths and offsets lie near the ends of pieces.
+func longStringCommand(r *rand.Rand) string {
+	pick := func(list ...string) string { return list[r.IntN(len(list))] }
+	key := func() string { return pick("a", "b", "c") }
+	near := func() int {
+		pieces := []int{0, 1, 2, 3, 5, 31, 32, 33, 120}
+		return max(1, pieces[r.IntN(len(pieces))]*longstring.PieceSize+r.IntN(19)-9)
+	}
+	text := func(n int) string { return strings.Repeat(pick("abcdefg", "\xff", "\x00", "0123456789x"), n)[:n] }
+	index := func() int { return near() * (1 - 2*r.IntN(2)) }
+	bit := func() int { return 8*near() + r.IntN(8) }
+	field := func() string { return fmt.Sprint(pick("u1 ", "u8 ", "i17 ", "u63 ", "i64 "), bit()) }
+	k := key()
+	commands := []func() []any{
+		func() []any { return []any{"SET", k, text(near()), pick("", "GET", "KEEPTTL", "NX GET", "EX 100")} },
+		func() []any { return []any{pick("GETSET", "SETNX", "MSET", "APPEND", "APPEND"), k, text(near())} },
+		func() []any { return []any{"APPEND", k, text(1 + r.IntN(9))} },
+		func() []any { return []any{"SETRANGE", k, near(), text(near()%5000 + 1)} },
+		func() []any { return []any{"SETBIT", k, bit(), r.IntN(2)} },
+		func() []any { return []any{"GETBIT", k, bit()} },
+		func() []any { return []any{"GETRANGE", k, index(), index()} },
+		func() []any { return []any{"BITCOUNT", k, index(), index(), pick("BIT", "BYTE")} },
+		func() []any { return []any{"BITPOS", k, r.IntN(2), index(), pick("", "-1", "900001 BIT")} },
+		func() []any {
+			return []any{"BITFIELD", k, "SET", field(), r.Int64(), "GET", field(), "OVERFLOW FAIL INCRBY", field(), r.IntN(300)}
+		},
+		func() []any { return []any{"BITOP", pick("AND", "OR", "XOR"), k, key(), key()} },
+		func() []any { return []any{pick("RENAME", "RENAMENX", "COPY", "MGET", "LCS"), k, key()} },
+		func() []any { return []any{pick("EXPIRE "+k+" 50", "PERSIST "+k, "GETEX "+k+" EX 70", "TTL "+k)} },
+		func() []any {
+			return []any{pick("GET", "STRLEN", "DUMP", "TYPE", "OBJECT ENCODING", "OBJECT REFCOUNT", "INCR", "PFCOUNT", "BITCOUNT"), k}
+		},
+		func() []any { return []any{pick("DEL", "GETDEL", "GET"), k} },
+	}
+	return fmt.Sprintln(commands[r.IntN(len(commands))]()...)
+}
+
+// Format 1 keeps every string in one record, so it is the model for strings in pieces.
+func TestPiecesChangeNoReply(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	whole, pieces := &memview.View{Rules: format.One}, &memview.View{Rules: format.One}
+	withPieces := 0
+	for i := range 6000 {
+		if i == 100 {
+			pieces.Rules = format.Two // with long strings of format 1
+		}
+		line := longStringCommand(r)
+		want, got := run(whole, words(line)), run(pieces, words(line))
+		if got != want && !(want[0] == '-' && strings.HasPrefix(got, strings.TrimSpace(want))) { // format 2 names --max-value
+			t.Fatalf("command %d, %.80q: %.80q, want %.80q", i, line, got, want)
+		}
+		eachRecord(pieces, func(key []byte, r record.Record) bool {
+			if !longstring.HasPieces(&r) {
+				return true
+			}
+			withPieces++
+			var n, size int64
+			pieces.Elements(r.Elements).Scan(nil, nil, func(_, value []byte) bool {
+				n, size = n+1, size+int64(len(value))+13
+				return true
+			})
+			if collection.Len(&r) != n || collection.ElementBytes(&r) != size {
+				t.Fatalf("after %.80q, %s has %d pieces with %d bytes, and its record %x", line, key, n, size, r.Value)
+			}
+			return true
+		})
+	}
+	if withPieces < 6000 {
+		t.Errorf("only %d strings had pieces", withPieces)
+	}
+}
+
+func TestLongStringsAreCompared(t *testing.T) {
+	v, long := &memview.View{}, strings.Repeat("x", longstring.Long)
+	for _, c := range [][2]string{
+		{"SET k " + long, "+OK"},
+		{"SET k v IFEQ y" + long[1:], "_"},
+		{"SET k y" + long + " IFEQ " + long, "+OK"},
+		{"DELIFEQ k x" + long, ":0"},
+		{"DELIFEQ k y" + long, ":1"},
+	} {
+		if got := run(v, words(c[0])); got != c[1]+"\r\n" {
+			t.Errorf("%.20s: %q, want %s", c[0], got, c[1])
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package statemachine
+
+import (
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/longstring"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// longCopy is the size in bytes from which the goroutine of a session does not copy a string from its pieces.
+const longCopy = 1 << 20
+
+// WillCopy implements longstring.Copier.
+func (v *readView) WillCopy(key []byte, size, length int) {
+	v.r.Known.notePieces(key, length)
+	if v.r.Lend && size >= longCopy || v.copies && size >= command.LongValue {
+		v.r.Long = true
+		v.fail(errLong)
+	}
+}
+
+// valueReply returns the value of the record under a stored key as a bulk string, with the pending changes.
+func (a *Applier) valueReply(stored []byte, r *record.Record) []byte {
+	if !longstring.HasPieces(r) {
+		return resp.AppendBulk(nil, r.Value)
+	}
+	_, db, _ := record.AreaOf(stored)
+	pieces := joined(r.Elements, func(s uint16, number uint64) *elements {
+		return newElements(txState{&a.tx}, new(view), record.AppendElements(nil, db, s, number))
+	})
+	length := longstring.Len(r)
+	return append(longstring.AppendPieces(resp.AppendBulkHeader(nil, length), pieces, 0, length), '\r', '\n')
+}
