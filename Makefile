@@ -82,7 +82,7 @@ packages:
 # The expiry of single fields is compared with Valkey, if micromamba can install it.
 .PHONY: valkey
 valkey:
-	@tools/valkey.sh
+	@tools/conda.sh valkey 9.1 valkey-server
 
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 
@@ -28,15 +29,26 @@ type build struct {
 }
 
 func thisBuild() build {
+	info, _ := debug.ReadBuildInfo()
+	return buildOf(info)
+}
+
+// pseudoVersion matches the end of the version that Go gives to a commit without a tag.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
+
+// buildOf describes the binary that has this build information, which may be nil.
+func buildOf(info *debug.BuildInfo) build {
 	b := build{Version: release, Commit: commit, Go: runtime.Version(), Format: int(registry.Format)}
 	b.Formats = map[string]int{"data": b.Format, "ring": b.Format}
-	info, ok := debug.ReadBuildInfo()
-	if ok {
+	if info != nil {
 		if b.Version == "" && info.Main.Version != "(devel)" {
 			b.Version = info.Main.Version
 		}
 		if b.Commit == "" {
 			b.Commit = vcsCommit(info.Settings)
+		}
+		if m := pseudoVersion.FindStringSubmatch(b.Version); b.Commit == "" && m != nil {
+			b.Commit = m[1]
 		}
 	}
 	if b.Version == "" {

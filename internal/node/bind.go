@@ -32,10 +32,10 @@ func bind(address string) (*boundAddress, error) {
 	if !wildcard && wanted.IP.To4() != nil {
 		family = unix.AF_INET
 	}
-	socket, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	socket, err := newSocket(family)
 	if wildcard && errors.Is(err, unix.EAFNOSUPPORT) {
 		family = unix.AF_INET
-		socket, err = unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+		socket, err = newSocket(family)
 	}
 	if err != nil {
 		return nil, fail("socket", err)

@@ -38,6 +38,11 @@ func TestOneCommandLine(t *testing.T) {
 	c := ms[1].client()
 	c.must("+OK", "SET", "k", "v")
 
+	// A node that is added later has the same command line, although the list does not name it.
+	later := newMachine(t)
+	later.start(flags...)
+	later.client().must("v", "GET", "k")
+
 	ms[0].stop()
 	if err := os.RemoveAll(ms[0].dir); err != nil {
 		t.Fatal(err)

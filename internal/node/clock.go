@@ -12,8 +12,8 @@ import (
 // because the machine was suspended.
 func monotonic() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		panic("node: the machine has no CLOCK_BOOTTIME: " + err.Error())
+	if err := unix.ClockGettime(leaseClock, &ts); err != nil {
+		panic("node: the machine has no clock that counts suspensions: " + err.Error())
 	}
 	return time.Duration(ts.Nano())
 }

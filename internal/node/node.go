@@ -138,6 +138,9 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	case start == config.Join && n.listed() != "":
 		cc.Bootstrap = n.newCluster()
 		cc.Bootstrap.Own = n.listed()
+	case start == config.Join && n.cfg.Init:
+		n.log.Warn("this node only joins, because --join does not name it; to create a cluster, the list must have the peer address "+
+			"that each node advertises", "peer_addr", n.addrs.Peer, "join", n.cfg.Join)
 	}
 	c, err := core.New(cc, new(clock).now())
 	if err != nil {

@@ -5,5 +5,5 @@
 // failure reports the seed and the earlier commands on the same keys.
 //
 // A valkey-server is the reference for the expiry of single fields of a hash, which redis-server 7.0 lacks. These tests are skipped
-// where tools/valkey.sh cannot install it.
+// where tools/conda.sh cannot install it.
 package differential

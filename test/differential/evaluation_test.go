@@ -20,7 +20,7 @@ import (
 
 const (
 	maxValue = 1 << 20
-	// installedValkey is the program that tools/valkey.sh installs.
+	// installedValkey is the program that tools/conda.sh installs.
 	installedValkey = "../../bin/tools/valkey/bin/valkey-server"
 )
 
@@ -37,7 +37,7 @@ func newTestRedis(t *testing.T) *Redis { return newTestServer(t, "redis-server")
 func newTestValkey(t *testing.T) *Redis {
 	t.Helper()
 	if _, err := os.Stat(*valkey); *valkey == installedValkey && errors.Is(err, fs.ErrNotExist) {
-		t.Skip("valkey-server is not installed: tools/valkey.sh installs it, or says why it cannot")
+		t.Skip("valkey-server is not installed: tools/conda.sh installs it, or says why it cannot")
 	}
 	return newTestServer(t, *valkey)
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/knadh/koanf/providers/confmap"
@@ -103,7 +104,7 @@ func load(fs *pflag.FlagSet, environ []string, read func(string) ([]byte, error)
 			case name == tokenName:
 				token = value
 				return "", nil
-			case key == fileKey || injected(name):
+			case key == fileKey || injected(name, value):
 				return "", nil
 			case find(key) == nil || envName(key) != name:
 				errs = append(errs, unknown(name, "environment", names(envName)))
@@ -165,11 +166,13 @@ func fileName(fs *pflag.FlagSet, environ []string) string {
 	return name
 }
 
-// injected reports whether an orchestrator sets this variable. For a service named "quord", Kubernetes sets
-// QUORD_SERVICE_HOST, QUORD_PORT_6379_TCP and others in every container.
-func injected(name string) bool {
-	return name == "QUORD_PORT" || strings.HasPrefix(name, "QUORD_PORT_") || strings.HasPrefix(name, "QUORD_SERVICE_")
-}
+// serviceLink matches the variables that Kubernetes sets in every container for each service of the namespace. For a service
+// named "quord-client", these are QUORD_CLIENT_SERVICE_HOST, QUORD_CLIENT_PORT_6379_TCP_ADDR and others.
+var serviceLink = regexp.MustCompile(`^QUORD_(PORT=|PORT_|SERVICE_|` +
+	`\w+_(SERVICE_HOST=|SERVICE_PORT[=_]|PORT_\d+_(TCP|UDP|SCTP)[=_]|PORT=(tcp|udp|sctp)://))`)
+
+// injected reports whether an orchestrator has set this variable.
+func injected(name, value string) bool { return serviceLink.MatchString(name + "=" + value) }
 
 // envName returns the environment variable of a setting.
 func envName(key string) string {

@@ -131,7 +131,6 @@ func TestErrors(t *testing.T) {
 		{name: "max-clients", args: []string{"--max-clients=0"}, want: []string{`max-clients "0" (flag): want a whole number from 1`}},
 		{name: "log-format", args: []string{"--log-format=xml"}, want: []string{`log-format "xml" (flag): want text or json`}},
 		{name: "log-level", args: []string{"--log-level=loud"}, want: []string{`log-level "loud" (flag): want debug, info, warn or error`}},
-		{name: "init and the list of others", args: []string{"--init", "--join=a:1"}, want: []string{`join "a:1": with --init a list that all nodes share`, "that of this node is 127.0.0.1:16379"}},
 		{name: "two listeners on one address", args: []string{"--peer-addr=127.0.0.1:6379"}, want: []string{`peer-addr "127.0.0.1:6379": an address of its own: addr has this one already`}},
 		{name: "derived port too high", args: []string{"--addr=127.0.0.1:60000"}, want: []string{`peer-addr (derived from addr 127.0.0.1:60000): the port of addr plus 10000 is above 65535`}},
 		{name: "open to the world", args: []string{"--addr=10.0.0.1:1"}, want: []string{`addr "10.0.0.1:1": without a password only loopback`, `http-addr "10.0.0.1:1001": without`}},
@@ -195,6 +194,20 @@ func TestJoinToken(t *testing.T) {
 func TestInjectedVariables(t *testing.T) {
 	if _, err := newTestLoad(t, nil, []string{"QUORD_PORT=tcp://10.0.0.1:6379", "QUORD_SERVICE_HOST=10.0.0.1", "QUORD_PORT_6379_TCP=x"}); err != nil {
 		t.Errorf("variables that Kubernetes sets: %v", err)
+	}
+}
+
+// A service whose name begins with "quord-" must not keep the pods of its namespace from starting.
+func TestVariablesOfServicesAreNoSettings(t *testing.T) {
+	for variable, ignored := range map[string]bool{
+		"QUORD_CLIENT_SERVICE_HOST=10.0.0.1": true, "QUORD_CLIENT_SERVICE_PORT=6379": true, "QUORD_CLIENT_SERVICE_PORT_REDIS=6379": true,
+		"QUORD_CLIENT_PORT=tcp://10.0.0.1:6379": true, "QUORD_EU_1_PORT_6379_TCP=tcp://10.0.0.1:6379": true,
+		"QUORD_PEER_PORT_16379_TCP_ADDR=10.0.0.1": true, "QUORD_DNS_PORT_53_UDP_PROTO=udp": true,
+		"QUORD_PEER_PORT=16379": false, "QUORD_CLIENT=x": false, "QUORD_ZOEN=A_SERVICE_HOST=x": false,
+	} {
+		if _, err := newTestLoad(t, nil, []string{variable}); (err == nil) != ignored {
+			t.Errorf("%s: the error is %v", variable, err)
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ func quarterOf(machine Size) Size {
 // machineMemory returns the memory that this process may use: that of the machine, or the limit of its control group if
 // that is lower, as in a container. 0 means unknown.
 func machineMemory(read func(string) ([]byte, error)) Size {
-	total := Size(0)
+	total := physicalMemory()
 	if b, err := read("/proc/meminfo"); err == nil {
 		total = memTotal(b)
 	}

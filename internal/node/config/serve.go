@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,7 +40,7 @@ type Serve struct {
 	Advertise string
 	// Init creates a new cluster if Dir is empty. Together with Join, it does so only if a majority of the listed
 	// nodes, including this one, is up and none of them belongs to a cluster. Then one of them creates the cluster and
-	// the others join.
+	// the others join. A node that is not listed only joins.
 	Init bool
 	// Join lists peer addresses of members, host:port. It may contain this node's own address.
 	Join []string
@@ -160,10 +159,6 @@ func (s Serve) Validate() error {
 	var errs []error
 	bad := func(key, value, want string) {
 		errs = append(errs, &Error{Key: key, Value: value, Want: want})
-	}
-	if own := s.Advertised(s.PeerAddr); s.Init && len(s.Join) > 0 && !slices.Contains(s.Join, own) {
-		bad("join", joinList(s.Join), "with --init a list that all nodes share, and that contains the advertised peer address of each node; "+
-			"that of this node is "+own)
 	}
 	taken := map[string]string{}
 	for _, a := range s.addresses() {

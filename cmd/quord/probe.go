@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/node/config"
+)
+
+// checks are the pages of a node that answer yes or no.
+var checks = []string{"healthz", "readyz", "servingz", "expendable"}
+
+const (
+	// probeWithin is the time limit of one question. The node takes up to 5 s for /expendable.
+	probeWithin = 10 * time.Second
+	// maxAnswer bounds the text that is read from a page.
+	maxAnswer = 4096
+)
+
+func (a *app) probe() *cobra.Command {
+	var addr string
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:   "probe CHECK",
+		Short: "Ask a node for healthz, readyz, servingz or expendable; exit code 0 means yes",
+		Long: "Ask a node for one of its pages /healthz, /readyz, /servingz and /expendable, and print the answer. The exit code is\n" +
+			"0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.",
+		Example:   "  quord probe expendable --wait 5m && systemctl restart quord",
+		ValidArgs: checks,
+		Args:      args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			check := strings.TrimPrefix(given[0], "/")
+			_, _, err := net.SplitHostPort(addr)
+			switch {
+			case !slices.Contains(checks, check):
+				return usagef("unknown check %q: allowed are %s", given[0], strings.Join(checks, " "))
+			case err != nil || strings.ContainsAny(addr, "/@"):
+				return usagef("--http-addr: want host:port, such as 127.0.0.1:7379")
+			case wait < 0:
+				return usagef("--wait %v: want 0 or more", wait)
+			}
+			answer, err := awaitYes(cmd.Context(), "http://"+addr+"/"+check, wait)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(a.out, answer)
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&addr, "http-addr", "127.0.0.1:7379", "the node's address for HTTP: `host:port`")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to ask again after a no")
+	config.AcceptDays(cmd.Flags())
+	return cmd
+}
+
+// awaitYes asks for a page until it answers yes, or until wait has passed. It asks at least once.
+func awaitYes(ctx context.Context, url string, wait time.Duration) (answer string, err error) {
+	for end := time.Now().Add(wait); ; {
+		answer, err = askPage(ctx, url)
+		if err == nil || !time.Now().Before(end) {
+			return answer, err
+		}
+		select {
+		case <-time.After(waitEvery):
+		case <-ctx.Done():
+			return "", fmt.Errorf("interrupted: %w", err)
+		}
+	}
+}
+
+// askPage returns the text of a page. Any status but 200 makes the text an error.
+func askPage(ctx context.Context, url string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return "", err
+	}
+	// The default transport would use the proxy of the environment.
+	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: probeWithin}
+	resp, err := direct.Do(req)
+	if err != nil {
+		return "", fmt.Errorf("the node does not answer at its --http-addr: %w", err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	text := strings.TrimSpace(string(body))
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("read %s: %w", url, err)
+	case resp.StatusCode == http.StatusOK:
+		return text, nil
+	case resp.StatusCode == http.StatusServiceUnavailable && text != "":
+		return "", errors.New(text)
+	}
+	return "", fmt.Errorf("%s answers %s", url, resp.Status)
+}

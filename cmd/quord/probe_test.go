@@ -1,0 +1,46 @@
+package main
+
+import (
+	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+func TestProbe(t *testing.T) {
+	var asked atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/servingz":
+			http.NotFound(w, r)
+		case r.URL.Path == "/expendable" && asked.Add(1) < 4:
+			http.Error(w, "not expendable: a replica lags", http.StatusServiceUnavailable)
+		default:
+			http.Error(w, "yes", http.StatusOK)
+		}
+	}))
+	defer node.Close()
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"readyz", exitDone, "yes\n"},
+		{"/healthz", exitDone, "yes\n"},
+		{"expendable", exitFailed, "quord: not expendable: a replica lags\n"},
+		{"expendable --wait 1d", exitDone, "yes\n"},
+		{"servingz --wait 1ms", exitFailed, "/servingz answers 404 Not Found\n"},
+		{"metrics", exitUsage, "allowed are healthz readyz servingz expendable"},
+		{"readyz --wait -1s", exitUsage, "--wait"},
+		{"readyz --http-addr 7379", exitUsage, "want host:port"},
+	} {
+		var out bytes.Buffer
+		a := app{out: &out, err: &out}
+		code := a.run(append([]string{"probe", "--http-addr", node.Listener.Addr().String()}, strings.Fields(c.args)...))
+		if code != c.code || !strings.Contains(out.String(), c.says) {
+			t.Errorf("%s: exit code %d and %q, want %d and %q", c.args, code, &out, c.code, c.says)
+		}
+	}
+}

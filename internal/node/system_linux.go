@@ -1,0 +1,19 @@
+package node
+
+import "golang.org/x/sys/unix"
+
+// leaseClock is the monotonic clock that goes on while the machine is suspended.
+const leaseClock = unix.CLOCK_BOOTTIME
+
+// kernelSynchronised reports whether the kernel considers the wall clock synchronised (by NTP or PTP). Reading this needs no
+// privilege. If a sandbox forbids it, the clock counts as not synchronised.
+func kernelSynchronised() bool {
+	var t unix.Timex // Modes 0: change nothing
+	state, err := unix.Adjtimex(&t)
+	return err == nil && state != unix.TIME_ERROR && t.Status&unix.STA_UNSYNC == 0
+}
+
+// newSocket returns a TCP socket that does not block, and that child processes do not inherit.
+func newSocket(family int) (int, error) {
+	return unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+}
