@@ -71,6 +71,8 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.endLayout(c.EndLayout)
 	case c.ChangePolicy != nil:
 		return r.changePolicy(c.ChangePolicy)
+	case c.ChangeUsers != nil:
+		return r.changeUsers(c.ChangeUsers)
 	case c.AddJoinToken != nil:
 		return r.addJoinToken(c.AddJoinToken, at)
 	case c.RemoveJoinToken != nil:

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/redis/acl"
 )
 
 // The largest encodings, in bytes.
@@ -40,6 +41,7 @@ type encoded struct {
 	Withdrawn Withdrawn    `json:"withdrawn,omitzero"`
 
 	Policies policy.Policies `json:"policies,omitempty"`
+	Users    acl.Users       `json:"users,omitzero"`
 }
 
 // decodeSlots returns the tablets that begin at the given slots, of a cluster that began with the given number of tablets;
@@ -58,7 +60,7 @@ func decodeSlots(first []uint16, tablets int) (*slot.Map, error) {
 
 // Encode returns the encoded registry. Equal registries have equal bytes.
 func (r *Registry) Encode() []byte {
-	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.policies}
+	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.policies, r.users}
 	if r.slots != nil && !r.slots.Equal(slot.Uniform(r.settings.Tablets)) {
 		e.Slots = r.slots.First()
 	}
@@ -90,7 +92,7 @@ func Decode(b []byte) (*Registry, error) {
 	if err := unmarshal(b, &e); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
-	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies}
+	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies, e.Users}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
@@ -111,15 +113,15 @@ func (c Command) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode command: %w", err)
 	}
-	if len(b) > MaxCommand {
-		return nil, fmt.Errorf("encode command: %d bytes: want at most %d", len(b), MaxCommand)
+	if len(b) > c.maxEncoded() {
+		return nil, fmt.Errorf("encode command: %d bytes: want at most %d", len(b), c.maxEncoded())
 	}
 	return b, nil
 }
 
 // DecodeCommand decodes the bytes of Command.Encode. It does not validate the values; Apply does.
 func DecodeCommand(b []byte) (Command, error) {
-	if len(b) > MaxCommand {
+	if len(b) > maxUsersCommand || len(b) > MaxCommand && !bytes.HasPrefix(b, []byte(`{"change_users":`)) {
 		return Command{}, fmt.Errorf("decode command: %d bytes: want at most %d", len(b), MaxCommand)
 	}
 	var c Command
@@ -158,7 +160,7 @@ func unmarshal(b []byte, into any) error {
 // validate returns an error if the registry breaks an invariant of Apply.
 func (r *Registry) validate() error {
 	if r.cluster.IsZero() {
-		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies) != 0 || r.layout != nil || r.withdrawn != (Withdrawn{}) {
+		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List) != 0 || r.layout != nil || r.withdrawn != (Withdrawn{}) {
 			return errors.New("members or settings without a cluster")
 		}
 		return nil
@@ -185,6 +187,9 @@ func (r *Registry) validate() error {
 		return err
 	}
 	if err := r.policies.Check(r.settings.Replicas); err != nil {
+		return err
+	}
+	if err := r.users.Check(); err != nil {
 		return err
 	}
 	if r.ring < 1 || r.ring > r.revision {

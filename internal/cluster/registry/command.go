@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/redis/acl"
 )
 
 // Command changes the registry. Exactly one field is set.
@@ -31,6 +32,7 @@ type Command struct {
 	EndLayout   *EndLayout   `json:"end_layout,omitempty"`
 
 	ChangePolicy *policy.Change `json:"change_policy,omitempty"`
+	ChangeUsers  *acl.Change    `json:"change_users,omitempty"`
 }
 
 // Init creates the cluster. It succeeds only once. The first member is up at once.
@@ -129,7 +131,7 @@ var errOneOf = errors.New("want exactly one of init, admit, update, set_state, r
 // check returns an error unless exactly one field is set.
 func (c *Command) check() error {
 	n := 0
-	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.ChangePolicy != nil} {
+	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.ChangePolicy != nil, c.ChangeUsers != nil} {
 		if set {
 			n++
 		}

@@ -1,4 +1,4 @@
-// Package registry is the state machine of the system group: the members of the cluster and its settings.
+// Package registry is the state machine of the system group: the members of the cluster, its settings and its users.
 //
 // It owns the admission of members with their keys and tokens, the state of each member, and the settings. It refuses
 // commands that would break them, with an Error: its Kind is for programs, its text says what is wrong and what is
@@ -30,7 +30,7 @@
 //
 // A registry and a command are each one JSON object, in UTF-8, without trailing bytes. Member identifiers are
 // hexadecimal, keys base64, durations nanoseconds, times milliseconds of the system tablet's time. Unknown fields,
-// encodings longer than MaxEncoded (commands: MaxCommand), and registries with a newer Settings.Format are refused. The
+// encodings longer than MaxEncoded (commands: MaxCommand, except for users), and registries with a newer Settings.Format are refused. The
 // encoding is canonical: members ascend by identifier, removed ones by the time of their removal, and equal registries
 // have equal bytes.
 //

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/ring"
+	"github.com/quorddb/quord/internal/redis/acl"
 )
 
 // Registry holds the members of a cluster and its settings. The zero value belongs to no cluster; only Init changes it.
@@ -30,6 +31,7 @@ type Registry struct {
 	layout     *slot.Layout // never changed in place
 	withdrawn  Withdrawn
 	policies   policy.Policies
+	users      acl.Users
 }
 
 // Cluster returns the identifier of the cluster; zero before Init.

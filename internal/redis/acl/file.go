@@ -1,0 +1,70 @@
+package acl
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// MaxFile is the longest file of users in bytes. It leaves room for comments.
+const MaxFile = 4 * MaxAll
+
+// Named is a user with its name.
+type Named struct {
+	Name string
+	*User
+}
+
+// Line returns the user's line in ACL LIST and in a file, without a line break.
+func (n Named) Line() string { return "user " + n.Name + " " + n.User.String() }
+
+// ParseFile returns the users of a file such as the users.acl of Redis, in its order. Each line is "user NAME RULE ...", a comment
+// after #, or empty. An error names the line.
+func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
+	switch {
+	case len(text) > MaxFile:
+		return nil, fmt.Errorf("the file has more than %d bytes", MaxFile)
+	case strings.Contains(text, "\x00"):
+		return nil, errors.New("the file has null bytes: want text in UTF-8")
+	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
+	for i, line := range strings.Split(text, "\n") {
+		words := split(line)
+		if len(words) == 0 || words[0][0] == '#' {
+			continue
+		}
+		u, err := t.parseLine(words, users, hash)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		users = append(users, u)
+	}
+	return users, nil
+}
+
+func (t *Table) parseLine(words []string, earlier []Named, hash Hasher) (Named, error) {
+	if len(words) < 2 || lower(words[0]) != "user" {
+		return Named{}, errors.New("want the word user, a name, and rules")
+	}
+	name := words[1]
+	if err := CheckName(name); err != nil {
+		return Named{}, err
+	}
+	switch {
+	case slices.ContainsFunc(earlier, func(n Named) bool { return n.Name == name }):
+		return Named{}, fmt.Errorf("the user %q has an earlier line", name)
+	case len(earlier) == MaxUsers:
+		return Named{}, fmt.Errorf("more than %d users", MaxUsers)
+	}
+	u, err := t.NewUser().With(words[2:], hash)
+	var invalid *RuleError
+	switch {
+	case !errors.As(err, &invalid):
+		return Named{name, u}, err
+	case strings.ContainsAny(invalid.Rule[:1], "+-~%&(><#!"):
+		return Named{}, fmt.Errorf("the rule %q: %w", invalid.Rule, invalid.Cause)
+	}
+	// The word may be a password without its >, and tools log this error.
+	return Named{}, fmt.Errorf("word %d is no rule", 3+slices.IndexFunc(words[2:], func(w string) bool { return redacted(w) == invalid.Rule }))
+}

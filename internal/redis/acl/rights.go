@@ -1,0 +1,86 @@
+package acl
+
+import "slices"
+
+// Rights are the commands, keys and channels that a user may use.
+type Rights struct {
+	// Selectors has at least one element. The first one is made of the rules outside of parentheses.
+	Selectors []Selector
+
+	all  bool
+	text string
+}
+
+// Needs are the rights that one command needs.
+type Needs struct {
+	// Command is the command's number in the Table, and First its first argument.
+	Command int
+	First   []byte
+	Keys    []Key
+	// Channels are patterns of PSUBSCRIBE if Patterns is set.
+	Channels [][]byte
+	Patterns bool
+}
+
+// Key is a key that a command uses. With the access ReadAll, Name is the option that needs this right.
+type Key struct {
+	Name   []byte
+	Access Access
+}
+
+// Reason is the kind of right that a user lacks. Of several selectors, the one with the highest reason has come closest.
+type Reason uint8
+
+// The reasons.
+const (
+	Allowed Reason = iota
+	NoCommand
+	NoKey
+	NoChannel
+)
+
+// String returns the word for the reason in ACL LOG.
+func (r Reason) String() string { return [...]string{"", "command", "key", "channel"}[r] }
+
+// Check returns Allowed if one selector meets all needs. Otherwise at is the position of the refused key or channel.
+func (r *Rights) Check(n *Needs) (reason Reason, at int) {
+	for i := range r.Selectors {
+		lacks, where := r.Selectors[i].check(n)
+		if lacks == Allowed {
+			return Allowed, 0
+		}
+		if lacks > reason || lacks == reason && where > at {
+			reason, at = lacks, where
+		}
+	}
+	return reason, at
+}
+
+// All reports whether the rights allow everything, so that no check is needed.
+func (r *Rights) All() bool { return r.all }
+
+// AllowsChannel reports whether a subscription may go on, whatever commands the rights allow.
+func (r *Rights) AllowsChannel(name []byte, isPattern bool) bool {
+	return slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allowsChannel(name, isPattern) })
+}
+
+// String returns the rules that make the rights.
+func (r *Rights) String() string { return r.text }
+
+// seal computes the fields that follow from the selectors.
+func (r *Rights) seal() {
+	r.all = slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allowsAll() })
+	r.text = r.Selectors[0].String()
+	for _, s := range r.Selectors[1:] {
+		r.text += " (" + s.String() + ")"
+	}
+}
+
+// ParseRights returns the rights whose String is text.
+func (t *Table) ParseRights(text string) (*Rights, error) {
+	u, err := t.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	return &u.Rights, nil
+}
