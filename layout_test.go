@@ -107,7 +107,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog format heavy ident kv localread longread membership placement policy pubsub quorum
+		`admin collection command copies eventlog format heavy ident kv localread longread membership pipeline placement policy pubsub quorum
 		record recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 
@@ -124,7 +124,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
-		`admin command config console core format ident jointoken kv membership operator peer policy pubsub
+		`admin command config console core format ident jointoken kv membership operator peer pipeline policy pubsub
 		recovery registry request resp ring server slot store topology`,
 	},
 

@@ -29,6 +29,15 @@ var settable = []struct {
 		check: checkFormat,
 	},
 	{
+		name: "multi-key", value: "atomic|split", does: "whether MSET, MGET, DEL and the like are atomic over all tablets, or in each one",
+		check: either("atomic", "split"),
+	},
+	{
+		name: "pipelines", value: "parallel|ordered", does: "whether plain stores in a pipeline may overtake commands on other tablets",
+		check: either("parallel", "ordered"),
+	},
+	{name: "split", value: "auto|never", does: "whether tablets are split as the cluster grows", check: either("auto", "never")},
+	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {
 			if value != "now" {
@@ -37,6 +46,16 @@ var settable = []struct {
 			return nil
 		},
 	},
+}
+
+// either returns the check of a setting with two values.
+func either(a, b string) func(value string) error {
+	return func(value string) error {
+		if value != a && value != b {
+			return fmt.Errorf("want %s or %s", a, b)
+		}
+		return nil
+	}
 }
 
 // settingChange is the output of set with --json.
@@ -51,7 +70,7 @@ func (a *app) set() *cobra.Command {
 	var dryRun bool
 	var lines, names []string
 	for _, s := range settable {
-		lines = append(lines, fmt.Sprintf("  %-23s %s", s.name+" "+s.value, s.does))
+		lines = append(lines, fmt.Sprintf("  %-27s %s", s.name+" "+s.value, s.does))
 		names = append(names, s.name+" "+s.value)
 	}
 	allowed := strings.Join(names, ", ")

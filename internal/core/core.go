@@ -21,6 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
@@ -121,8 +122,9 @@ type Core struct {
 	events    events            // keyspace notifications
 	local     localread.Reader  // reads on the goroutines of clients
 	policies  atomic.Pointer[policy.Policies]
-	format    atomic.Uint32     // see Format
-	replicas  atomic.Int32      // of each tablet, in the registry
+	format    atomic.Uint32 // see Format
+	replicas  atomic.Int32  // of each tablet, in the registry
+	rules     atomic.Pointer[pipeline.Rules]
 	traces    map[uint64]*trace // ring lookups for operators, by ticket
 
 	published []pubsub.Message // messages for subscribers; see Publish

@@ -24,6 +24,7 @@ func (c *Core) Replicas() int { return int(c.replicas.Load()) }
 // adoptPolicies adopts the policies and the number of replicas in a new registry.
 func (c *Core) adoptPolicies(r *registry.Registry) {
 	c.replicas.Store(int32(r.Settings().Replicas))
+	c.rules.Store(rulesOf(r.Settings()))
 	if p := r.Policies(); !p.Equal(c.Policies()) {
 		c.policies.Store(&p)
 	}

@@ -142,7 +142,8 @@ func (b *backend) change(ctx context.Context, change registry.Command, shown fun
 
 // ChangeSettings implements server.Backend.
 func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error {
-	var change registry.ChangeSettings
+	change := registry.ChangeSettings{SplitMultiKey: s.SplitMultiKey, OrderedPipelines: s.OrderedPipelines, NeverSplit: s.NeverSplit}
+	has := func(now bool, wanted *bool) bool { return wanted == nil || now == *wanted }
 	if s.Replicas != 0 {
 		change.Replicas = &s.Replicas
 	}
@@ -155,10 +156,11 @@ func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error
 	err := b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
 		now := r.Settings()
 		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter) &&
-			now.Format >= s.Format
+			now.Format >= s.Format && has(now.SplitMultiKey, s.SplitMultiKey) && has(now.OrderedPipelines, s.OrderedPipelines) &&
+			has(now.NeverSplit, s.NeverSplit)
 	})
-	if err == nil && s.Format != 0 {
-		b.awaitMembers(ctx) // their clients may use the new commands at once
+	if err == nil && (s.Format != 0 || s.SplitMultiKey != nil || s.OrderedPipelines != nil) {
+		b.awaitMembers(ctx) // their clients may rely on the change at once
 	}
 	return err
 }

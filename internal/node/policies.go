@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Policies implements server.Backend.
@@ -15,6 +16,9 @@ func (b *backend) Policies() policy.Policies { return b.node.worker.core.Policie
 
 // Format implements server.Backend.
 func (b *backend) Format() format.Number { return b.node.worker.core.Format() }
+
+// Rules implements server.Backend.
+func (b *backend) Rules() pipeline.Rules { return b.node.worker.core.Rules() }
 
 // Replicas implements server.Backend.
 func (b *backend) Replicas() int { return b.node.worker.core.Replicas() }

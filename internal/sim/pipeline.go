@@ -114,7 +114,7 @@ func (q *Pipeline) Ended(r *request.Request) {
 	case r.Failure == nil:
 	case r.Failure.Outcome == request.Moved:
 		q.Redirected++
-	case r.Layout == request.AnyLayout:
+	case r.Layout == request.AnyLayout && !r.Coordinated:
 		q.homeless = true
 	}
 	if q.open--; q.open == 0 {
@@ -124,6 +124,9 @@ func (q *Pipeline) Ended(r *request.Request) {
 
 // Slots implements pipeline.Host.
 func (q *Pipeline) Slots() *slot.Map { return q.p.core.Slots() }
+
+// Rules implements pipeline.Host.
+func (q *Pipeline) Rules() pipeline.Rules { return q.p.core.Rules() }
 
 // Now implements pipeline.Host.
 func (q *Pipeline) Now() time.Duration { return q.p.m.now().Mono }

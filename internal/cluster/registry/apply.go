@@ -289,6 +289,12 @@ func (r *Registry) changeSettings(c *ChangeSettings) *Error {
 	set(&s.Tablets, c.Tablets)
 	set(&s.ReplaceAfter, c.ReplaceAfter)
 	set(&s.Format, c.Format)
+	if r.settings.Format == 1 && s.Format > 1 {
+		s.SplitMultiKey = r.slots.Len() > 1
+	}
+	set(&s.SplitMultiKey, c.SplitMultiKey)
+	set(&s.OrderedPipelines, c.OrderedPipelines)
+	set(&s.NeverSplit, c.NeverSplit)
 	if err := s.Validate(); err != nil {
 		return refuse(ErrInvalid, "settings: %v", err)
 	}

@@ -117,6 +117,11 @@ type ChangeSettings struct {
 	Tablets      *int           `json:"tablets,omitempty"` // refused as ErrFixed if it differs
 	ReplaceAfter *time.Duration `json:"replace_after,omitempty"`
 	Format       *uint32        `json:"format,omitempty"`
+
+	// A cluster in format 1 must not get the following fields: its older nodes cannot decode them.
+	SplitMultiKey    *bool `json:"split_multi_key,omitempty"`
+	OrderedPipelines *bool `json:"ordered_pipelines,omitempty"`
+	NeverSplit       *bool `json:"never_split,omitempty"`
 }
 
 // AddTablets records tablets that splits have created. Only the log of a tablet decides about its split, so the registry

@@ -30,6 +30,16 @@ type Settings struct {
 	ReplaceAfter time.Duration `json:"replace_after"`
 	// Format is the format in which all nodes store and send data. Every member knows it. It never decreases.
 	Format uint32 `json:"format"`
+
+	// The following settings need format 2.
+
+	// SplitMultiKey makes MSET, MGET and similar commands atomic only within each tablet, as in format 1. Raising the format sets it
+	// if there are several tablets, so that these commands keep their speed.
+	SplitMultiKey bool `json:"split_multi_key,omitempty"`
+	// OrderedPipelines makes every write wait for all earlier commands of its pipeline.
+	OrderedPipelines bool `json:"ordered_pipelines,omitempty"`
+	// NeverSplit leaves all splits of tablets to the operator.
+	NeverSplit bool `json:"never_split,omitempty"`
 }
 
 // DefaultSettings returns the settings of a new cluster, unless its creator chooses others.
@@ -48,6 +58,8 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("replace_after %v: want %v to %v", s.ReplaceAfter, MinReplaceAfter, MaxReplaceAfter)
 	case s.Format < 1:
 		return fmt.Errorf("format %d: want 1 or more", s.Format)
+	case s.Format < uint32(format.Two) && (s.SplitMultiKey || s.OrderedPipelines || s.NeverSplit):
+		return fmt.Errorf("format %d: multi-key, pipelines and split need format %d", s.Format, format.Two)
 	}
 	return nil
 }

@@ -67,6 +67,11 @@ func (f Fanout) AskOne(build func(*slot.Map) *request.Request) *request.Request 
 		}
 		r.Deadline = until
 		f.Ask([]*request.Request{r})
+		if r.Coordinated && !r.Commands[0].Spec.IsWrite() {
+			ended := *r // the node may still read a failed request
+			ended.Failure = pipeline.OfRead(r.Failure)
+			return &ended
+		}
 		if f.Divided(r) == nil {
 			return r
 		}
@@ -113,6 +118,24 @@ func AboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) 
 	r := About(slots.Range(tablet), write, cmd)
 	r.Layout = slots.Layout().Number()
 	return r
+}
+
+// Coordinated returns a request with one command on any keys for the coordinator.
+func Coordinated(slots *slot.Map, cmd request.Command) *request.Request {
+	r := &request.Request{Commands: []request.Command{cmd}}
+	pipeline.AimAtCoordinator(r, slots)
+	return r
+}
+
+// ChangeTogether executes a write without keys on all tablets as one step, and returns the ended request. Several tablets need the
+// coordinator.
+func (f Fanout) ChangeTogether(cmd request.Command) *request.Request {
+	return f.AskOne(func(slots *slot.Map) *request.Request {
+		if slots.Len() == 1 {
+			return About(slot.All, true, cmd)
+		}
+		return Coordinated(slots, cmd)
+	})
 }
 
 // Divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a

@@ -49,6 +49,8 @@ type Settings struct {
 	Replicas     int           // of each tablet
 	ReplaceAfter time.Duration // after which the replicas of an unreachable node are copied to other nodes
 	Format       uint32        // see package format
+
+	SplitMultiKey, OrderedPipelines, NeverSplit *bool // see registry.Settings
 }
 
 // Removal describes how to remove a dead node.

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Backend is the node, as seen by the sessions. All methods are safe for concurrent use.
@@ -42,6 +43,8 @@ type Backend interface {
 	OutOfMemory() bool
 	// Format returns the format of the cluster. It only loads a number.
 	Format() format.Number
+	// Rules returns how commands on several tablets are executed. It only loads a pointer.
+	Rules() pipeline.Rules
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
 	// SessionToken returns a token for the state that this node's clients may have seen. AdoptSession makes the reads of this node at

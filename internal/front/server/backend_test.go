@@ -29,11 +29,13 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // fakeNode is a Backend that holds all tablets in memory.
 type fakeNode struct {
-	format format.Number // 0: the newest
+	format format.Number  // 0: the newest
+	rules  pipeline.Rules // with a coordinator, all tablets share one view
 
 	stored func(at, out []byte) []byte // answers how many replicas have a tablet on disk
 	onRead func(*request.Request)      // is called for each read
@@ -73,6 +75,7 @@ type fakeNode struct {
 	lookups   []string                    // modes of the calls of Lookup
 	inSubmit  map[uint32]bool             // tablets with a request in flight
 	parked    []*request.Request          // conditions that do not hold yet
+	withdrawn []string                    // tickets of conditions
 	hub       *pubsub.Hub                 // of a node without others
 	topology  *topology.Topology          // nil: this node owns all slots
 	violation func(msg string)            // called if the server breaks the contract of Backend
@@ -100,6 +103,8 @@ func (n *fakeNode) Policies() policy.Policies {
 func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
 
 func (n *fakeNode) Format() format.Number { return cmp.Or(n.format, format.Newest) }
+
+func (n *fakeNode) Rules() pipeline.Rules { return n.rules }
 
 func (n *fakeNode) Replicas() int { return 3 }
 
@@ -133,6 +138,9 @@ func (n *fakeNode) split(s uint16) {
 	}
 	n.slots = n.slots.Split(old.Tablet())
 	from, to := n.view(old.Tablet()), n.view(upper.Tablet())
+	if from == to {
+		return
+	}
 	for db := range uint8(record.Databases) {
 		from.Select(db)
 		to.Select(db)
@@ -150,7 +158,7 @@ func (n *fakeNode) split(s uint16) {
 
 // moved reports whether a request concerns slots that are no longer in its tablet, after splitting has been called.
 func (n *fakeNode) moved(r *request.Request) bool {
-	if n.splitting == nil {
+	if n.splitting == nil || r.Coordinated {
 		return false
 	}
 	n.splitting()
@@ -162,6 +170,9 @@ func (n *fakeNode) moved(r *request.Request) bool {
 
 // view returns the keys of a tablet. n.mu is held.
 func (n *fakeNode) view(t uint32) *memview.View {
+	if n.rules.Coordinator {
+		t = 0
+	}
 	if n.views[t] == nil {
 		n.views[t] = &memview.View{Time: 1}
 	}
@@ -251,7 +262,7 @@ func (n *fakeNode) evaluate(r *request.Request, c request.Command, out []byte) [
 	v.Select(c.Database)
 	v.SetRESP3(c.RESP3)
 	v.Missing, v.Elsewhere = nil, nil
-	if n.slots.Len() > 1 {
+	if n.slots.Len() > 1 && !r.Coordinated {
 		v.Elsewhere = func(key []byte) bool { return n.slots.Tablet(slot.Of(key)) != r.Tablet }
 	}
 	undo := func() {}
@@ -274,7 +285,7 @@ func (n *fakeNode) Submit(reqs []*request.Request) {
 	n.submits++
 	n.requests += len(reqs)
 	for _, r := range reqs {
-		if isCondition(r) || r.Layout == request.AnyLayout && strings.HasSuffix(r.Commands[0].Spec.Name, "script") {
+		if isCondition(r) || n.rules.Coordinator || r.Layout == request.AnyLayout && strings.HasSuffix(r.Commands[0].Spec.Name, "script") {
 			continue // these do not depend on the order of the tablet's commands
 		}
 		if n.inSubmit[r.Tablet] && n.hold == nil {
@@ -351,6 +362,9 @@ func isCondition(r *request.Request) bool {
 func (n *fakeNode) park(r *request.Request) {
 	n.parked = append(n.parked, r)
 	wait, _, _ := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args)
+	if wait == command.Withdrawn {
+		n.withdrawn = append(n.withdrawn, command.Ticket(r.Commands[0].Args))
+	}
 	time.AfterFunc(wait, func() {
 		n.mu.Lock()
 		i := slices.Index(n.parked, r)

@@ -105,6 +105,9 @@ func (b *batch) Ended(*request.Request) {
 // Slots implements pipeline.Host.
 func (b *batch) Slots() *slot.Map { return b.backend.Slots() }
 
+// Rules implements pipeline.Host.
+func (b *batch) Rules() pipeline.Rules { return b.backend.Rules() }
+
 // Now implements pipeline.Host.
 func (b *batch) Now() time.Duration { return b.backend.Now() }
 
@@ -198,6 +201,9 @@ func (b *batch) await() {
 
 func (b *batch) ask(r *pipeline.Run) {
 	q := r.Request()
+	if q.Write && b.published.used > 0 && b.plan.Rules().Coordinator { // a write takes effect after the messages before it
+		b.published.await()
+	}
 	q.Named = b.caching != nil && q.Write && !r.Supplies()
 	b.submit, b.asked = append(b.submit, q), append(b.asked, r)
 }

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bytes"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
@@ -43,8 +41,10 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 		b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(longest))
 		return
 	}
-	tablet, _ := pipeline.TabletOf(b.slots, cmd)
-	slots := b.slots.Range(tablet)
+	slots := slot.All
+	if tablet, one := pipeline.TabletOf(b.slots, cmd); one {
+		slots = b.slots.Range(tablet)
+	}
 	if b.refuses(k, slots, spec.IsWrite()) {
 		return
 	}
@@ -55,16 +55,18 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 	}
 	since := c.srv.cfg.Now()
 	if command.WantsLastIDs(args) {
-		reply, problem := c.inOneTablet(c.command(command.LastIDs(args)...), false)
+		reply, problem := c.attempt(c.command(command.LastIDs(args)...), false)
 		if problem != "" {
 			b.inline = resp.AppendError(b.inline, problem)
 			return
 		}
 		cmd.Args = command.WithIDs(args, reply)
 	}
+	asked := questions{backend: c.srv.backend}
+	defer asked.leave()
 	for tryFirst := c.servedAtOnce; ; tryFirst = false {
 		if !tryFirst {
-			problem, ended := c.awaitData(spec.Blocking, cmd.Args, since, until)
+			problem, ended := c.awaitData(&asked, cmd, since, until)
 			c.pipeline.Waited()
 			if ended {
 				k.muted = k.muted || c.gaveUp
@@ -72,13 +74,14 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 				return
 			}
 		}
-		reply, problem := c.inOneTablet(cmd, tryFirst)
+		reply, problem, direct := c.takeData(&asked, cmd, tryFirst)
+		asked.leave()
 		switch {
 		case problem != "":
 			b.inline = resp.AppendError(b.inline, problem)
 			return
 		case !command.IsNothing(reply):
-			c.servedAtOnce = c.srv.cfg.Now().Sub(since) < soon
+			c.servedAtOnce = direct && c.srv.cfg.Now().Sub(since) < soon
 			b.inline = append(b.inline, reply...)
 			return
 		case !tryFirst && timeout > 0 && !c.srv.cfg.Now().Before(until): // the leader has answered, so firstAnswer does not apply
@@ -92,22 +95,49 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 // tried at once.
 const soon = 2 * time.Millisecond
 
-// inOneTablet executes a command on the tablet of its keys, and returns the reply or the text of an error. yields is that of the
-// request.Request.
-func (c *session) inOneTablet(cmd request.Command, yields bool) (reply []byte, problem string) {
+// takeData makes one attempt of a command that waits for data. A first attempt yields to clients that have waited longer; only a
+// leader knows these, so it does not go to the coordinator. direct reports whether the reply is that of a single tablet.
+func (c *session) takeData(asked *questions, cmd request.Command, first bool) (reply []byte, problem string, direct bool) {
+	slots := c.srv.backend.Slots()
+	if _, one := pipeline.TabletOf(slots, cmd); one || !c.srv.backend.Rules().Coordinator {
+		reply, problem = c.attempt(cmd, first)
+		asked.attempted(cmd)
+		return reply, problem, true
+	}
+	if some, ok := pipeline.FirstKeys(slots, cmd); ok {
+		reply, problem = c.attempt(some, !asked.toldOfFirst())
+		asked.attempted(some)
+		if problem != "" || !command.IsNothing(reply) {
+			return reply, problem, true
+		}
+	}
+	if first {
+		return []byte(request.NoData), "", false
+	}
+	reply, problem = c.attempt(cmd, false)
+	return reply, problem, false
+}
+
+// attempt executes a command on the tablet of its keys, or at the coordinator. It returns the reply or the text of an error. yields
+// is that of the request.Request.
+func (c *session) attempt(cmd request.Command, yields bool) (reply []byte, problem string) {
 	named := c.caching != nil && c.caching.noLoop && cmd.Spec.IsWrite()
 	if named { // the message about the write may arrive before its origin is known
 		c.srv.readers.hold(c.caching)
 		defer c.releaseHeld()
 	}
 	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request {
-		tablet, ok := pipeline.TabletOf(slots, cmd)
-		if !ok {
+		var r *request.Request
+		switch tablet, one := pipeline.TabletOf(slots, cmd); {
+		case one:
+			r = fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
+			r.Yields = yields
+		case c.srv.backend.Rules().Coordinator:
+			r = fanout.Coordinated(slots, cmd)
+		default:
 			return nil
 		}
-		r := fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
-		r.Yields, r.Copies = yields, c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
-		r.Named = named
+		r.Named, r.Copies = named, c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
 		return r
 	})
 	if r == nil {
@@ -143,15 +173,12 @@ func (c *session) startBlocked() (w *blocked, end func()) {
 
 // awaitData returns when the command will probably find data. If ended is true, the command ends without: because of its
 // timeout, or with an error.
-func (c *session) awaitData(how *command.Blocking, args [][]byte, since, until time.Time) (problem string, ended bool) {
+func (c *session) awaitData(asked *questions, cmd request.Command, since, until time.Time) (problem string, ended bool) {
 	w, end := c.startBlocked()
 	defer end()
-	var q *condition
-	defer func() {
-		if ended && q != nil {
-			q.leave()
-		}
-	}()
+	if asked.answers == nil {
+		asked.answers = make(chan struct{}, 1)
+	}
 	for {
 		now := c.srv.cfg.Now()
 		left := askAgain
@@ -159,15 +186,20 @@ func (c *session) awaitData(how *command.Blocking, args [][]byte, since, until t
 			left = min(left, until.Sub(now))
 		}
 		waited := now.Sub(since)
-		if left <= 0 && (waited >= firstAnswer || q != nil && q.answered()) {
+		answered, try := asked.count()
+		switch {
+		case try:
+			return "", false
+		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list)):
 			return "", true
-		}
-		if q == nil || q.answered() {
-			q = c.askCondition(how.Condition(args, max(left, 0)+time.Millisecond, waited))
+		case len(asked.list) == 0 || answered > 0 && left > 0:
+			if !asked.ask(c.command(cmd.Spec.Blocking.Condition(cmd.Args, max(left, 0)+time.Millisecond, waited)...)) {
+				return "", false // the command itself reports the error
+			}
 		}
 		timer := time.NewTimer(min(max(left, firstAnswer-waited), presenceCheck))
 		select {
-		case <-q.done:
+		case <-asked.answers:
 		case <-timer.C:
 		case problem = <-w.unblock:
 			ended = true
@@ -180,82 +212,8 @@ func (c *session) awaitData(how *command.Blocking, args [][]byte, since, until t
 			return problem, true
 		case c.abandoned():
 			return c.giveUp(), true
-		case q.answered() && q.holds():
-			return "", false
 		}
 	}
-}
-
-// condition is a question to the leader of a tablet. The session may stop waiting for the answer.
-type condition struct {
-	request.Request
-	srv  *Server
-	done chan struct{}
-	// left is set when the session has stopped waiting.
-	left, declined atomic.Bool
-}
-
-// Ended implements request.Owner.
-func (q *condition) Ended(*request.Request) {
-	close(q.done)
-	if q.left.Load() {
-		q.decline()
-	}
-}
-
-// leave stops waiting for the answer.
-func (q *condition) leave() {
-	q.left.Store(true)
-	if q.answered() {
-		q.decline()
-	}
-}
-
-// decline passes an element on to the next client, if the leader has told the session of one.
-func (q *condition) decline() {
-	told := q.Failure == nil && len(q.Replies) == 1 && q.holds()
-	if !told || q.declined.Swap(true) {
-		return
-	}
-	cmd := q.Commands[0]
-	cmd.Args = command.Decline(cmd.Args)
-	no := &condition{Request: q.Request, srv: q.srv, done: make(chan struct{})}
-	no.Commands, no.Owner, no.Deadline = []request.Command{cmd}, no, 0
-	q.srv.backend.Submit([]*request.Request{&no.Request})
-}
-
-// askCondition asks whether a command will find data. The leader answers when it will, or after a while.
-func (c *session) askCondition(args [][]byte) *condition {
-	for i := range args {
-		args[i] = bytes.Clone(args[i]) // the leader may still look at them when the session has moved on
-	}
-	cmd := c.command(args...)
-	q := &condition{srv: c.srv, done: make(chan struct{})}
-	slots := c.srv.backend.Slots()
-	tablet, ok := pipeline.TabletOf(slots, cmd)
-	if !ok {
-		close(q.done) // the command itself reports the error
-		return q
-	}
-	q.Request = *fanout.AboutKeys(slots, tablet, false, cmd)
-	q.Owner = q
-	c.srv.backend.Submit([]*request.Request{&q.Request})
-	return q
-}
-
-func (q *condition) answered() bool {
-	select {
-	case <-q.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// holds reports whether the command should be tried, once the question is answered. A failure also means that: the command
-// reports it, if it persists.
-func (q *condition) holds() bool {
-	return q.Failure != nil || len(q.Replies) != 1 || string(q.Replies[0]) != ":0\r\n"
 }
 
 // clientUnblock implements CLIENT UNBLOCK client-id [TIMEOUT | ERROR].

@@ -124,7 +124,10 @@ func (c *session) flushDatabases(args [][]byte, cmd request.Command, out []byte)
 	if !command.ValidFlush(args) {
 		return resp.AppendError(out, errSyntax)
 	}
-	return c.changeAll(cmd, "emptied", out)
+	if !c.clusterAware && c.srv.backend.Rules().Coordinator { // a cluster client sends the command to every master
+		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
+	}
+	return c.changeAll(cmd, c.srv.tablets(c.clusterAware), "emptied", out)
 }
 
 // swapDB implements SWAPDB index1 index2.
@@ -136,18 +139,31 @@ func (c *session) swapDB(args [][]byte, out []byte) []byte {
 	case a == b:
 		return resp.AppendOK(out)
 	}
-	return c.changeAll(c.command([]byte("_swap"), strconv.AppendUint(nil, uint64(a), 10), strconv.AppendUint(nil, uint64(b), 10)), "changed", out)
+	cmd := c.command([]byte("_swap"), strconv.AppendUint(nil, uint64(a), 10), strconv.AppendUint(nil, uint64(b), 10))
+	if c.srv.backend.Rules().Coordinator {
+		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
+	}
+	return c.changeAll(cmd, c.srv.fanout.Tablets(), "changed", out)
 }
 
-// changeAll executes a write on all tablets. Each tablet is changed atomically, the keyspace as a whole is not. If a
+// appendAnswer appends the only reply of an ended request, or its error.
+func appendAnswer(out []byte, r *request.Request) []byte {
+	reply, problem := fanout.Answer(r)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return append(out, reply...)
+}
+
+// changeAll executes a write on the given tablets. Each tablet is changed atomically, the keyspace as a whole is not. If a
 // tablet fails, changeAll continues with the others, but starts no new group of tablets after AdminTimeout, because each
 // group may take a full request timeout. Without a failure there is no time limit. done says in an error what was done
 // to the other tablets.
-func (c *session) changeAll(cmd request.Command, done string, out []byte) []byte {
+func (c *session) changeAll(cmd request.Command, all []slot.Range, done string, out []byte) []byte {
 	now := c.srv.cfg.Now
 	deadline := now().Add(c.srv.cfg.AdminTimeout)
 	changed, first, uncertain := 0, "", false
-	tablets := c.srv.fanout.EachTablet(c.srv.tablets(c.clusterAware), true, cmd, func(ended []*request.Request) bool {
+	tablets := c.srv.fanout.EachTablet(all, true, cmd, func(ended []*request.Request) bool {
 		for _, r := range ended {
 			_, problem := fanout.Answer(r)
 			switch {

@@ -29,7 +29,7 @@
 //
 // # Transactions
 //
-// After MULTI the session queues the commands. EXEC sends them to their tablet as one command (command.Transaction), which is
+// After MULTI the session queues the commands. EXEC sends them to their tablet, or to the coordinator, as one command (command.Transaction), which is
 // part of a run like any other. Commands that the session executes itself, such as PING and PUBLISH, follow after the
 // commit, in the places that they have in the reply. They have no effect if a watched key has changed.
 //
@@ -52,8 +52,8 @@
 // # Invariants
 //
 //   - Replies are sent in the order of the commands. Two commands of one connection on the same tablet execute in
-//     order, and the second sees the effect of the first. There is no such promise across tablets.
-//   - If a command is split over tablets, each part is atomic. If only some parts of a write are known to be applied,
+//     order, and the second sees the effect of the first. Package pipeline states the order across tablets.
+//   - If a command is split over tablets (pipeline.Rules), each part is atomic. If only some parts of a write are known to be applied,
 //     the reply is UNCERTAIN. TRYAGAIN and CLUSTERDOWN mean that no part was applied.
 //   - The session does not change a Request or the bytes of its Commands between Submit and Ended. After a request
 //     with replies it reuses both, so the Backend must not keep references to them. It never reuses a request that

@@ -10,8 +10,8 @@ import (
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// EXEC sends the queued commands to their tablet as one internal command (command.Transaction). If all of them are for a
-// tablet, that command is part of a run like any other, and the pipeline goes on. Otherwise EXEC waits for its reply, and
+// EXEC sends the queued commands to their tablet, or to the coordinator, as one internal command (command.Transaction). If all of them are for
+// tablets, that command is part of a run like any other, and the pipeline goes on. Otherwise EXEC waits for its reply, and
 // then the session executes its own commands, such as PING or PUBLISH, and puts each reply in its place. So they have no
 // effect if a watched key has changed.
 
@@ -55,8 +55,11 @@ func (c *session) planExec(b *batch, k *call) {
 		p.needs(w.database, key)
 	}
 	if p.scattered {
-		b.inline = resp.AppendError(b.inline, errCrossSlot)
-		return
+		if !b.plan.Rules().Coordinator {
+			b.inline = resp.AppendError(b.inline, errCrossSlot)
+			return
+		}
+		p.tablet = pipeline.Several
 	}
 	cmd := c.command(p.content.Encode(p.write)...)
 	k, ok := c.pass(b, k, cmd.Spec, cmd.Args)
@@ -97,7 +100,7 @@ type execPlan struct {
 	scattered bool   // the keys lie in several tablets
 }
 
-// add adds a queued command. A command on the whole keyspace needs a cluster with a single tablet.
+// add adds a queued command. A command on the whole keyspace concerns all tablets.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
 	if spec.Where != command.Tablet && (spec.Where != command.Cluster || spec.Inside == nil) {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
@@ -15,11 +15,25 @@ func (c *session) functionRead(args [][]byte, out []byte) []byte {
 	return c.askDecider("_functionread", args, out)
 }
 
-// functionWrite changes the libraries of functions. One tablet decides, and the others get a copy of the result.
+// functionWrite changes the libraries of functions in all tablets. Without a coordinator, one tablet decides, and the others get a
+// copy of the result.
 func (c *session) functionWrite(args [][]byte, out []byte) []byte {
-	before := len(out)
-	out = c.askDecider("_function", args, out)
-	if isError(out[before:]) || c.srv.backend.Slots().Len() == 1 {
+	before, together := len(out), c.srv.backend.Rules().Coordinator
+	if together {
+		out = appendAnswer(out, c.srv.fanout.ChangeTogether(functionCommand("_function", args, c.proto)))
+	} else {
+		out = c.askDecider("_function", args, out)
+	}
+	if c.clusterAware && isError(out[before:]) {
+		reply := command.RepeatedFunction(args, out[before:], func() []byte {
+			payload, _, _ := resp.BulkAt(c.askDecider("_functionread", [][]byte{nil, []byte("dump")}, nil)) // nil after an error
+			return payload
+		})
+		if reply != nil {
+			out = append(out[:before], reply...)
+		}
+	}
+	if together || isError(out[before:]) || c.srv.backend.Slots().Len() == 1 {
 		return out
 	}
 	problem := c.copyLibraries()
@@ -34,17 +48,18 @@ func (c *session) functionWrite(args [][]byte, out []byte) []byte {
 
 // askDecider sends FUNCTION to the tablet that decides about the libraries.
 func (c *session) askDecider(name string, args [][]byte, out []byte) []byte {
+	return appendAnswer(out, c.srv.askSlot(0, functionCommand(name, args, c.proto)))
+}
+
+// functionCommand returns the internal command with the arguments of FUNCTION.
+func functionCommand(name string, args [][]byte, proto uint8) request.Command {
 	own := [][]byte{[]byte(name)} // the node may read a failed request after the session has reused its buffer
 	for _, a := range args[1:] {
 		own = append(own, bytes.Clone(a))
 	}
 	cmd := request.NewCommand(own...)
-	cmd.RESP3 = c.proto == 3
-	reply, problem := fanout.Answer(c.srv.askSlot(0, cmd))
-	if problem != "" {
-		return resp.AppendError(out, problem)
-	}
-	return append(out, reply...)
+	cmd.RESP3 = proto == 3
+	return cmd
 }
 
 // copyLibraries copies the libraries from the tablet that decides to all others. problem is the text of an error.
@@ -63,7 +78,7 @@ func (c *session) copyLibraries() (problem string) {
 		return string(reply[1 : len(reply)-2])
 	}
 	cmd := request.NewCommand([]byte("_setlibraries"), strconv.AppendInt(nil, changes, 10), payload)
-	reply = c.changeAll(cmd, "changed", nil)
+	reply = c.changeAll(cmd, c.srv.fanout.Tablets(), "changed", nil)
 	if isError(reply) {
 		return string(reply[1 : len(reply)-2])
 	}

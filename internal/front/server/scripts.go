@@ -154,7 +154,7 @@ func (c *session) scriptFlush(args [][]byte, out []byte) []byte {
 	if len(args) > 3 || len(args) == 3 && !is(args[2], "sync") && !is(args[2], "async") {
 		return resp.AppendError(out, "ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	return c.changeAll(request.NewCommand([]byte("_flushscripts")), "flushed", out)
+	return c.changeAll(request.NewCommand([]byte("_flushscripts")), c.srv.tablets(c.clusterAware), "flushed", out)
 }
 
 // scriptDebug implements SCRIPT DEBUG.

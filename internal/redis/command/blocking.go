@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -70,7 +71,8 @@ func (s *Spec) ConditionTimes(args [][]byte) (wait, waited time.Duration, ok boo
 	if s == nil || s.Flags&Condition == 0 || len(args) < ConditionStart {
 		return 0, 0, false
 	}
-	n, _ := resp.ParseInt(args[1])
+	number, _, _ := bytes.Cut(args[1], ticketMark)
+	n, _ := resp.ParseInt(number)
 	m, _ := resp.ParseInt(args[2])
 	return time.Duration(n) * time.Millisecond, time.Duration(m) * time.Millisecond, true
 }

@@ -28,3 +28,7 @@ func coversAsFormat1(v View) bool { return v.Format() == format.One }
 
 // storesZeros reports whether a write behind the end of a string stores all the zeros before it.
 func storesZeros(f format.Number) bool { return f == format.One }
+
+// answersCrossSlot reports whether SORT with a key of another tablet, and a script with a command on all keys, reply with an error.
+// Later formats refuse them, and the coordinator executes them.
+func answersCrossSlot(v View) bool { return v.Format() == format.One }

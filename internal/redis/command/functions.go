@@ -12,7 +12,8 @@ import (
 )
 
 // Every tablet has all libraries of functions, so that it can execute any function. The tablet with slot 0 decides about
-// changes, and counts them. The front end copies the result to the other tablets, which ignore what is older than they have.
+// changes, and counts them. The coordinator changes all tablets together. In format 1 the front end copies the result to the other
+// tablets, which ignore what is older than they have.
 //
 // View.Libraries holds the count under "v"; the text of each library under "l" and its name; and for each function, under "f"
 // and its name in lower case: the SHA1 of the library, the length of the library's name (1 byte), both names.
@@ -25,7 +26,10 @@ const (
 	maxLibraries = 4 << 20
 )
 
-const errNoFunction = "ERR Function not found"
+const (
+	errNoFunction = "ERR Function not found"
+	errNoLibrary  = "ERR Library not found"
+)
 
 // catalog is the set of libraries while a command uses it.
 type catalog struct{ v View }
@@ -166,7 +170,7 @@ func evalFunctionLoad(v View, args [][]byte, out []byte) []byte {
 func evalFunctionDelete(v View, args [][]byte, out []byte) []byte {
 	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
 		if !c.remove(string(args[2])) {
-			return nil, "ERR Library not found"
+			return nil, errNoLibrary
 		}
 		return resp.AppendOK(out), ""
 	})

@@ -9,7 +9,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/script"
 )
 
-// Missing is the part that a tablet lacks to execute a command: the text of a script, or else a key.
+// Missing is the part that a tablet lacks to execute a command: the text of a script, or else a key. An empty Key
+// may stand for all keys.
 type Missing struct {
 	Script script.Digest
 	Key    []byte
@@ -48,6 +49,21 @@ func ParseMissing(reply []byte) (m Missing, refused bool) {
 func AppendElsewhere(out, key []byte) []byte {
 	return resp.AppendError(out, "CROSSSLOT the script needs the key '"+string(cut(key, shownName))+
 		"', which is in another tablet than the keys that it declares; it has changed nothing")
+}
+
+// AppendRefusal appends the error for a command that a tablet has refused for a key, in a cluster without a coordinator.
+func AppendRefusal(out []byte, s *Spec, key []byte) []byte {
+	switch {
+	case s.Derived:
+		return resp.AppendError(out, sortElsewhere(key))
+	case len(key) == 0:
+		return resp.AppendError(out, otherTablet{}.Error())
+	}
+	return AppendElsewhere(out, key)
+}
+
+func sortElsewhere(key []byte) string {
+	return "CROSSSLOT SORT needs the key '" + string(cut(key, shownName)) + "', which is in another tablet than the one to sort"
 }
 
 // The commands that name a script by its SHA1, and those with its text.

@@ -168,6 +168,9 @@ func run(v View, e execution, out []byte) []byte {
 	var other otherTablet
 	if errors.As(err, &other) {
 		if other.key == nil {
+			if !answersCrossSlot(v) {
+				v.Refuse(Missing{Key: []byte{}})
+			}
 			return resp.AppendError(out, other.Error())
 		}
 		v.Refuse(Missing{Key: other.key})

@@ -51,7 +51,7 @@ func evalSort(v View, args [][]byte, out []byte) []byte { return sortElements(v,
 
 func evalSortRO(v View, args [][]byte, out []byte) []byte { return sortElements(v, args, false, out) }
 
-// sortElements implements SORT. Patterns can only name keys of the tablet; for another key, the reply is an error.
+// sortElements implements SORT. If a pattern names a key of another tablet, the tablet refuses the command.
 func sortElements(v View, args [][]byte, mayStore bool, out []byte) []byte {
 	s := sorting{view: v, count: -1, mostWork: v.Spend(0) + maxSortWork}
 	for words := args[2:]; len(words) > 0; {
@@ -201,7 +201,10 @@ func (s *sorting) affordable() bool {
 func (s *sorting) problem() string {
 	switch {
 	case s.elsewhere != nil:
-		return "CROSSSLOT SORT needs the key '" + string(cut(s.elsewhere, shownName)) + "', which is in another tablet than the one to sort"
+		if !answersCrossSlot(s.view) {
+			s.view.Refuse(Missing{Key: s.elsewhere})
+		}
+		return sortElsewhere(s.elsewhere)
 	case s.tooMuch:
 		return errSortWork
 	}

@@ -209,7 +209,7 @@ type Split uint8
 
 // Ways to split a command.
 const (
-	// None: all keys must be in one tablet, or the command is refused with CROSSSLOT.
+	// None: the command is never divided.
 	None Split = iota
 	// Sum: the parts return integers, which are added.
 	Sum

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
@@ -17,7 +18,7 @@ import (
 //   - The requests of a pipeline share one timeout, which begins anew only when a command gets its reply. go-redis waits
 //     5 s for all replies, and then sends all commands again.
 //   - After a failure, further writes to the same tablet are refused. So a list never gets the second element without
-//     the first.
+//     the first. After the failure of a write, so are the writes on other tablets that wait for it (order.go).
 //   - A pipeline never has both an applied write and an error that asks for a retry. go-redis repeats the whole pipeline
 //     if its first reply is TRYAGAIN or CLUSTERDOWN. Such a failure answers UNCERTAIN instead, which no client repeats.
 
@@ -45,6 +46,9 @@ type Connection struct {
 	late       bool // the current plan has begun after the aftermath of the latest failure
 	repeatable bool // a reply has told the client that it may send everything again
 	bars       []bar
+
+	ordered bool             // writes wait for those on other tablets
+	lost    *request.Failure // for such writes, after a write has failed
 }
 
 // step sums up the requests that have ended since the plan has last offered some.
@@ -78,7 +82,7 @@ func (c *Connection) NoteFailure(slots slot.Range, write bool, now time.Duration
 	c.fail(now)
 	c.step.timedOut = true
 	if write {
-		c.bars = append(c.bars, bar{slots: slots, why: errEarlier})
+		c.bars, c.lost = append(c.bars, bar{slots: slots, why: errEarlier}), errEarlier
 	}
 }
 
@@ -88,6 +92,9 @@ func (c *Connection) NoteFailure(slots slot.Range, write bool, now time.Duration
 func (c *Connection) Refusal(slots slot.Range, write bool, now time.Duration) *request.Failure {
 	if f := c.barred(slots, write); f != nil {
 		return f
+	}
+	if write && c.ordered && c.lost != nil {
+		return c.lost
 	}
 	if slots == slot.All && (c.step.timedOut || now < c.hurry || c.spent) {
 		return errEarlier
@@ -112,8 +119,9 @@ func (c *Connection) Waited() { c.deadline, c.step, c.spent = 0, step{}, false }
 
 func (c *Connection) fail(now time.Duration) { c.failed, c.failedAt, c.late = true, now, false }
 
-// failure records a request that has ended with a failure, and is not redirected.
-func (c *Connection) failure(q *request.Request, now time.Duration) {
+// failure records a run whose request has ended with a failure, and is not redirected.
+func (c *Connection) failure(r *Run, now time.Duration) {
+	q := &r.request
 	o := q.Failure.Outcome
 	if o == request.Invalid || o == request.DiskFull || o == request.OutOfMemory {
 		c.step.progress = true // an answer like any other: DEL after OOM must work
@@ -128,6 +136,18 @@ func (c *Connection) failure(q *request.Request, now time.Duration) {
 	c.bars = append(c.bars, b)
 	c.step.timedOut = c.step.timedOut || b.reads
 	c.waitedFor(q)
+	c.lose(r, b.why)
+}
+
+// lose refuses the writes that wait for a run which has failed.
+func (c *Connection) lose(r *Run, why *request.Failure) {
+	if !r.changes() {
+		return
+	}
+	c.lost = why
+	if all := (bar{slots: slot.All, why: why}); r.anywhere && !slices.Contains(c.bars, all) {
+		c.bars = append(c.bars, all)
+	}
 }
 
 // waitedFor records a request that has brought no reply for the client.
@@ -165,8 +185,14 @@ func (p *Plan) admit(r *Run) {
 	if !q.Write && q.Level.Kind != request.Leader { // these reads need no leader
 		return
 	}
-	if f := p.conn.barred(slotsOf(q), q.Write); f != nil {
+	write := q.Write && (!q.Coordinated || r.changes())
+	f := p.conn.barred(slotsOf(q), write)
+	if f == nil && write && r.follows {
+		f = p.conn.lost
+	}
+	if f != nil {
 		q.Failure, r.supply, p.begun = f, nil, true
+		p.conn.lose(r, f)
 	}
 }
 
@@ -196,6 +222,9 @@ func (p *Plan) AppendFailure(out, reply []byte) []byte {
 func (p *Plan) willWrite() bool {
 	for cmd := range p.host.Following() {
 		if cmd.Spec == nil || cmd.Spec.Where != command.Tablet || !cmd.Spec.IsWrite() {
+			continue
+		}
+		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || !plainStores[cmd.Spec]) {
 			continue
 		}
 		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true) == nil {

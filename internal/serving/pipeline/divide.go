@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -30,8 +29,10 @@ func TabletWithoutKeys(slots *slot.Map, cmd request.Command) uint32 {
 
 // divided is a command with keys in several tablets, such as MGET.
 type divided struct {
-	spec  *command.Spec
-	parts []part
+	cmd     request.Command
+	options Options
+	parts   []part
+	looks   *looks // not nil until a second look has confirmed the replies
 }
 
 // part is the command for one tablet: the name, then its keys, each with the arguments that follow it.
@@ -40,8 +41,24 @@ type part struct {
 	keys []int32 // the numbers of its keys in the whole command
 }
 
-// divide places one command for each tablet with keys of cmd. If cmd is a part itself, numbers holds its part.keys.
-func (p *Plan) divide(cmd request.Command, numbers []int32, o Options) []part {
+// placeDivided places the parts of a command, and the second look if it has to be atomic.
+func (p *Plan) placeDivided(k *call, cmd *request.Command, o Options) {
+	d := &divided{cmd: *cmd, options: o}
+	k.divided = d
+	if p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader {
+		d.looks = &looks{}
+	}
+	p.order.next(cmd, p.rules.Ordered)
+	d.parts = p.divide(k, *cmd, nil)
+	if d.looks != nil {
+		p.placeSecondLook(d)
+	}
+}
+
+// divide places one command for each tablet with keys of cmd, which is the command of k or a part of it. For a part, numbers holds
+// its part.keys.
+func (p *Plan) divide(k *call, cmd request.Command, numbers []int32) []part {
+	l, o := k.divided.looks, k.divided.options
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
 	n := (last-first)/step + 1
 	type piece struct {
@@ -84,7 +101,11 @@ func (p *Plan) divide(cmd request.Command, numbers []int32, o Options) []part {
 	}
 	for i, piece := range pieces {
 		cmd.Args = piece.args
-		parts[i].place = p.place(piece.tablet, &cmd, piece.size, o)
+		if l != nil {
+			versions := versionsOf(cmd)
+			l.first = append(l.first, p.placeInOrder(k, piece.tablet, &versions, piece.size, o))
+		}
+		parts[i].place = p.placeInOrder(k, piece.tablet, &cmd, piece.size, o)
 	}
 	return parts
 }

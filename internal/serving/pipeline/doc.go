@@ -23,11 +23,17 @@
 //
 // A script without declared keys may use any tablet, so it has a wave of its own.
 //
+// # Several tablets
+//
+// From format 2 on, the coordinator executes the commands whose keys lie in several tablets, and the scripts that a tablet has
+// refused for a key of another one (Rules). MGET, EXISTS and TOUCH are divided, and confirmed by a second look at the versions of
+// their keys. Most writes wait for the earlier commands on all tablets.
+//
 // # Invariants
 //
 //   - Two commands on the same key execute in the order in which they were added, also if the tablet is split meanwhile.
-//     There is no such promise across tablets.
-//   - If a command is divided over tablets, each part is atomic. If only some parts of a write are known to be applied,
+//     Across tablets, order.go states which commands wait for which.
+//   - If a command is divided over tablets without a second look, each part is atomic. If only some parts of a write are known to be applied,
 //     the reply is UNCERTAIN. TRYAGAIN and CLUSTERDOWN mean that no part was applied.
 //   - No pipeline has both an applied write and the reply TRYAGAIN or CLUSTERDOWN. After a failure, the pipeline writes no
 //     more to that tablet. Connection has the reasons.
@@ -35,5 +41,6 @@
 //
 // The files: plan groups the commands; run has the requests and their ends; divide cuts a command by tablets, and
 // reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts; connection has
-// the rules for failures and timeouts.
+// the rules for failures and timeouts; order makes writes wait for other tablets; coordinator chooses the commands for
+// the coordinator; look makes divided reads atomic; blocking divides the commands that wait for data.
 package pipeline

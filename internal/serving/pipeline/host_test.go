@@ -20,6 +20,7 @@ import (
 type cluster struct {
 	plan      *Plan
 	conn      Connection
+	rules     Rules
 	now       time.Duration
 	more      bool              // the client has sent further commands
 	following []request.Command // those of them that the host can see
@@ -34,6 +35,8 @@ type cluster struct {
 	chance *rand.Rand // if not nil, requests end in any order, and with replies to some commands only
 	// before, if not nil, is called before each request, and may end it with a failure.
 	before func(q *request.Request) *request.Failure
+	// after, if not nil, is called after each command that was executed.
+	after func(cmd request.Command)
 }
 
 func newCluster(tablets int) *cluster {
@@ -44,6 +47,7 @@ func newCluster(tablets int) *cluster {
 
 func (c *cluster) Ended(*request.Request)       {}
 func (c *cluster) Now() time.Duration           { return c.now }
+func (c *cluster) Rules() Rules                 { return c.rules }
 func (c *cluster) More() bool                   { return c.more }
 func (c *cluster) Slots() *slot.Map             { return c.slots }
 func (c *cluster) CountUse(d script.Digest) int { return c.uses.Count(d) }
@@ -81,8 +85,8 @@ func (c *cluster) serve(q *request.Request) {
 			return
 		}
 	}
-	elsewhere := func(key []byte) bool { return c.slots.TabletOf(0, key) != q.Tablet }
-	if Outdated(c.slots, q) && slices.ContainsFunc(q.Commands, func(cmd request.Command) bool {
+	elsewhere := func(key []byte) bool { return !q.Coordinated && c.slots.TabletOf(0, key) != q.Tablet }
+	if !q.Coordinated && Outdated(c.slots, q) && slices.ContainsFunc(q.Commands, func(cmd request.Command) bool {
 		return cmd.Spec.First == 0 || slices.ContainsFunc(cmd.Spec.Keys(cmd.Args), elsewhere)
 	}) {
 		q.Failure = &request.Failure{Outcome: request.Moved, Message: "split"}
@@ -90,15 +94,23 @@ func (c *cluster) serve(q *request.Request) {
 	}
 	v := &c.view
 	v.Elsewhere, v.Scripts = elsewhere, c.scripts[q.Tablet]
+	if q.Coordinated {
+		v.Elsewhere = nil
+	}
 	defer func() { c.scripts[q.Tablet] = v.Scripts }()
 	for _, cmd := range q.Commands {
 		v.Missing, v.Emitted = nil, nil
+		undo := v.Savepoint()
 		reply := command.Evaluate(v, cmd.Spec, cmd.Args, nil)
 		if v.Missing != nil {
+			undo()
 			q.Replies = append(q.Replies, command.AppendMissing(nil, *v.Missing))
 			return
 		}
 		q.Replies = append(q.Replies, append(v.Emitted, reply...))
+		if c.after != nil {
+			c.after(cmd)
+		}
 		if c.chance != nil && c.chance.IntN(4) == 0 {
 			return
 		}
@@ -160,6 +172,9 @@ func (c *cluster) step(runs []*Run) {
 		q := r.Request()
 		position, _ := c.slots.Index(q.Tablet)
 		text := fmt.Sprintf("%d:", position)
+		if q.Coordinated {
+			text = "C:"
+		}
 		for _, cmd := range q.Commands {
 			text += " " + cmd.Spec.Name
 		}

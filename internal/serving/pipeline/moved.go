@@ -2,15 +2,13 @@ package pipeline
 
 import (
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // A tablet may be split, or the layout of the keys change, between the planning of a command and its execution. The
 // request then ends with request.Moved: none of its commands was executed, and none will be. All commands without a
 // reply are planned anew, in their order, for the tablets that have their keys now. A command whose keys were separated
-// is divided like any other. So no client notices.
+// is treated as if it had come a moment later. So no client notices.
 
 // Outdated reports whether the tablet of a request was split since, or the layout of its keys has changed.
 func Outdated(slots *slot.Map, r *request.Request) bool {
@@ -27,51 +25,90 @@ func (p place) open() bool {
 	return p.at >= len(p.run.answers) && (p.run.request.Failure == nil || p.run.moved)
 }
 
+// failed reports whether a command has ended without a reply.
+func (p place) failed() bool { return !p.answered() && !p.open() }
+
+// untouched reports whether all parts of a command are still to be executed.
+func (k *call) untouched() bool {
+	if k.divided == nil {
+		return k.open()
+	}
+	return k.divided.find(func(at place) bool { return !at.open() }).run == nil
+}
+
+// whole returns the command of a call.
+func (k *call) whole() request.Command {
+	if k.divided != nil {
+		return k.divided.cmd
+	}
+	return k.command()
+}
+
 // replan moves all open commands to new runs. No request is under way.
 func (p *Plan) replan() {
 	p.clearWaves()
-	p.slots, p.moved = p.host.Slots(), false
+	p.use(p.host.Slots())
+	p.moved = false
+	reread := false // a read begins again, so the later ones do
 	for i := range p.calls {
-		switch k := &p.calls[i]; {
+		k := &p.calls[i]
+		if d := k.divided; d != nil && d.looks != nil {
+			if at := d.find(place.failed); at.run != nil {
+				*k, p.order.spec = call{place: at}, nil
+				continue
+			}
+			reread = true
+		}
+		switch {
+		case k.untouched(), reread && !k.whole().Spec.IsWrite() && (k.divided != nil || k.answered()):
+			p.replanCall(k)
 		case k.divided != nil:
-			k.divided.parts = p.replanParts(k.divided.parts)
-		case k.open():
-			*k = p.replanCall(k.place)
+			p.replanParts(k)
+		default:
+			p.order.spec = nil // the commands around this one are not consecutive
 		}
 	}
 }
 
-// replanCall places a command whose keys were all in one tablet.
-func (p *Plan) replanCall(old place) call {
-	cmd, o := old.run.commands[old.at], old.run.options()
+// replanCall places a whole command again.
+func (p *Plan) replanCall(k *call) {
+	cmd, old, o := k.whole(), k.run, Options{}
+	if k.divided != nil {
+		o = k.divided.options
+	} else {
+		o = old.options()
+	}
+	*k = call{coordinated: k.coordinated, misses: k.misses}
 	tablet, one := TabletOf(p.slots, cmd)
 	switch {
+	case k.coordinated:
+		p.placeAtCoordinator(k, &cmd, sizeOf(cmd), o)
+		return
 	case undeclared(cmd) && p.slots.Len() > 1:
-		return call{place: p.placeAlone(TabletWithoutKeys(p.slots, cmd), cmd, Options{Copies: o.Copies})}
+		p.placeAlone(k, &cmd, o)
+		return
 	case cmd.Spec == specLoad:
 		tablet = homeOfText(p.slots, cmd.Args[1])
-	case !Outdated(p.slots, &old.run.request):
-		tablet = old.run.request.Tablet
-	case !one && cmd.Spec.Split != command.None:
-		return call{divided: &divided{spec: cmd.Spec, parts: p.divide(cmd, nil, o)}}
+	case old != nil && !Outdated(p.slots, &old.request):
+		tablet = old.request.Tablet
 	case !one:
-		r := p.spare()
-		r.answers = [][]byte{resp.AppendError(nil, CrossSlot)} // as if the command had come a moment later
-		return call{place: place{run: r}}
+		tablet = Several
 	}
-	return call{place: p.place(tablet, &cmd, sizeOf(cmd), o)}
+	p.assign(k, tablet, &cmd, sizeOf(cmd), o)
 }
 
 // replanParts divides the open parts of a command again.
-func (p *Plan) replanParts(old []part) (parts []part) {
-	for _, part := range old {
+func (p *Plan) replanParts(k *call) {
+	var parts []part
+	p.order.next(&k.divided.cmd, p.rules.Ordered)
+	for _, part := range k.divided.parts {
 		if part.open() {
-			parts = append(parts, p.divide(part.run.commands[part.at], part.keys, part.run.options())...)
+			parts = append(parts, p.divide(k, part.command(), part.keys)...)
 		} else {
 			parts = append(parts, part)
 		}
 	}
-	return parts
+	k.divided.parts = parts
 }
 
 func sizeOf(cmd request.Command) (n int) {

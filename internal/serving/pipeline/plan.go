@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 )
 
@@ -24,6 +25,8 @@ type Host interface {
 	request.Owner
 	// Slots returns the tablets that the node knows now.
 	Slots() *slot.Map
+	// Rules returns the rules of the cluster.
+	Rules() Rules
 	// Now returns the time on the clock of request.Request.Deadline.
 	Now() time.Duration
 	// More reports whether the client has sent commands after those of the plan, and Following returns the first of them.
@@ -53,6 +56,7 @@ type Call int
 type Plan struct {
 	host  Host
 	conn  *Connection
+	rules Rules
 	given *slot.Map // by Begin
 	slots *slot.Map // by which the commands were grouped; newer after a split
 
@@ -70,14 +74,25 @@ type Plan struct {
 	last   []*Run
 	lastOf []int32
 
-	begun bool // a run has ended
-	moved bool // the rest has to be planned anew
+	ordering bool // commands on different tablets wait for each other
+	order    order
+	joint    *Run            // the request to the coordinator, if it has the latest command
+	lookRuns map[uint32]*Run // the runs of the latest wave of second looks, by tablet
+
+	begun     bool // a run has ended
+	moved     bool // the rest has to be planned anew
+	scattered bool // commands need the coordinator or wait for other tablets, so gather may find a better plan
+	looked    bool // a second look has ended
 }
 
 // call locates the reply to a command.
 type call struct {
 	place
 	divided *divided // if not nil, the command has several places
+
+	coordinated bool  // the coordinator executes the command
+	waited      bool  // the command is a write that takes a further wave, because it waits for other tablets
+	misses      uint8 // second looks that have found a change
 }
 
 // place is the position of a command in a run.
@@ -92,19 +107,31 @@ func New(host Host) *Plan { return &Plan{host: host} }
 // Begin prepares an empty plan for the next commands of a connection, which it groups by the given tablets. The host adds
 // all commands before it executes any.
 func (p *Plan) Begin(slots *slot.Map, c *Connection) {
-	p.given, p.slots, p.conn = slots, slots, c
+	p.given, p.conn, p.rules = slots, c, p.host.Rules()
+	p.use(slots)
+	c.ordered = p.rules.Coordinator
 	c.late = c.failed && p.host.Now() >= c.failedAt+aftermath
 }
+
+// use sets the tablets by which commands are grouped.
+func (p *Plan) use(slots *slot.Map) {
+	p.slots, p.ordering = slots, p.rules.Coordinator && slots.Len() > 1
+}
+
+// Rules returns the rules that the plan follows.
+func (p *Plan) Rules() Rules { return p.rules }
 
 // Empty reports whether the plan has no commands.
 func (p *Plan) Empty() bool { return len(p.calls) == 0 }
 
-// Add adds a command on keys whose arguments have size bytes. It returns false if the keys lie in several tablets and the
-// command cannot be divided. The plan refers to the arguments until Clear.
+// Add adds a command on keys whose arguments have size bytes. It returns false if the keys lie in several tablets, the
+// command cannot be divided, and there is no coordinator. The plan refers to the arguments until Clear.
 func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) {
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
 	if first > last && p.slots.Len() > 1 {
-		return p.note(call{place: p.placeAlone(TabletWithoutKeys(p.slots, *cmd), *cmd, Options{Copies: o.Copies})}), true
+		c, k := p.newCall()
+		p.placeAlone(k, cmd, o)
+		return c, true
 	}
 	tablet, one := uint32(0), true
 	if first <= last {
@@ -119,34 +146,59 @@ func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) 
 	if one && cmd.Spec.Destination != nil {
 		_, one = TabletOf(p.slots, *cmd)
 	}
-	switch {
-	case one:
-		if cmd.Spec.IsScript() {
-			return p.AddTo(tablet, p.shorten(tablet, *cmd, o), size, o), true
+	if !one {
+		if cmd.Spec.Split == command.None && !p.rules.Coordinator {
+			return 0, false
 		}
-		return p.note(call{place: p.place(tablet, cmd, size, o)}), true
-	case cmd.Spec.Split == command.None:
-		return 0, false
+		tablet = Several
 	}
-	return p.note(call{divided: &divided{spec: cmd.Spec, parts: p.divide(*cmd, nil, o)}}), true
+	if cmd.Spec.IsScript() {
+		return p.AddTo(tablet, p.shorten(tablet, *cmd, o), size, o), true
+	}
+	c, k := p.newCall()
+	p.assign(k, tablet, cmd, size, o)
+	return c, true
 }
 
-// AddTo is like Add for a command whose tablet the caller has found in the slots of Begin, such as a transaction.
+// AddTo is like Add for a command whose tablet the caller has found in the slots of Begin, such as a transaction. The tablet may
+// be Several.
 func (p *Plan) AddTo(tablet uint32, cmd request.Command, size int, o Options) Call {
-	return p.note(call{place: p.place(tablet, &cmd, size, o)})
+	c, k := p.newCall()
+	p.assign(k, tablet, &cmd, size, o)
+	return c
 }
 
-func (p *Plan) note(c call) Call {
-	p.calls = append(p.calls, c)
-	return Call(len(p.calls) - 1)
+func (p *Plan) newCall() (Call, *call) {
+	p.calls = append(p.calls, call{})
+	return Call(len(p.calls) - 1), &p.calls[len(p.calls)-1]
 }
 
-// place appends a command to the latest run of its tablet, or starts a new run.
-func (p *Plan) place(tablet uint32, cmd *request.Command, size int, o Options) place {
+// assign decides who executes a command, and gives it its place or places.
+func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o Options) {
+	divisible := cmd.Spec.Split != command.None
+	switch {
+	case tablet != Several && !p.ordering:
+		k.place = p.place(tablet, p.floor, cmd, size, o)
+	case cmd.Spec == specLoad: // no command waits for it
+		k.place = p.place(tablet, 0, cmd, size, o)
+	case tablet != Several:
+		p.order.next(cmd, p.rules.Ordered)
+		k.place = p.placeInOrder(k, tablet, cmd, size, o)
+	case divisible && (!p.rules.Coordinator || p.rules.Divide || !cmd.Spec.IsWrite()):
+		p.placeDivided(k, cmd, o)
+	case p.rules.Coordinator:
+		p.placeAtCoordinator(k, cmd, size, o)
+	default:
+		k.place = place{run: p.spare()}
+		k.run.answers = [][]byte{resp.AppendError(nil, CrossSlot)}
+	}
+}
+
+// place appends a command to the latest run of its tablet, or starts a new run. The run is in the given wave or a later one.
+func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o Options) place {
 	write := cmd.Spec.IsWrite()
 	r, at := p.latest(tablet)
-	if r == nil || r.wave < p.floor || !r.takes(write, size, o) {
-		wave := p.floor
+	if r == nil || r.wave < wave || !r.takes(write, size, o) {
 		if r != nil {
 			wave = max(wave, r.wave+1)
 		}
@@ -157,17 +209,19 @@ func (p *Plan) place(tablet uint32, cmd *request.Command, size int, o Options) p
 			p.last[at] = r
 		}
 	}
-	r.commands = append(r.commands, *cmd)
-	r.bytes += size
-	return place{r, len(r.commands) - 1}
+	return r.add(cmd, size)
 }
 
-// placeAlone starts a run that follows all earlier commands and precedes all later ones.
-func (p *Plan) placeAlone(tablet uint32, cmd request.Command, o Options) place {
-	r := p.begin(tablet, cmd.Spec.IsWrite(), p.depth, o)
-	r.commands, r.alone = append(r.commands, cmd), true
+// placeAlone gives a script without declared keys a run that follows all earlier commands and precedes all later ones.
+func (p *Plan) placeAlone(k *call, cmd *request.Command, o Options) {
+	r := p.begin(TabletWithoutKeys(p.slots, *cmd), cmd.Spec.IsWrite(), p.depth, Options{Copies: o.Copies})
+	k.place, r.alone = r.add(cmd, 0), true
 	p.floor = p.depth
-	return place{r, 0}
+	if p.ordering {
+		k.waited = r.wave > 0 && r.request.Write
+		r.follows, r.anywhere = true, true
+		p.joint, p.order.spec, p.scattered = nil, nil, true
+	}
 }
 
 // latest returns the latest run of a tablet and its index in last, or nil and -1 if the tablet is new to the plan.
@@ -224,7 +278,7 @@ func (p *Plan) spare() *Run {
 func (p *Plan) begin(tablet uint32, write bool, wave int, o Options) *Run {
 	r := p.spare()
 	q := &r.request
-	q.Write, q.Level, q.Copies, q.Named, q.ByQuorum = write, o.Level, o.Copies, false, false
+	q.Write, q.Level, q.Copies, q.Named, q.ByQuorum, q.Coordinated = write, o.Level, o.Copies, false, false, false
 	r.aim(p.slots, tablet)
 	r.wave = wave
 	if wave == len(p.waves) {
@@ -262,7 +316,10 @@ func (p *Plan) prepare() {
 	if p.conn.step != (step{}) {
 		p.conn.endStep(p.host)
 	}
-	if p.moved {
+	if p.looked {
+		p.compareLooks()
+	}
+	for p.moved || p.scattered && p.gather() {
 		p.replan()
 	}
 }
@@ -273,31 +330,30 @@ func (p *Plan) Due(c Call) *Run {
 	p.prepare()
 	k := &p.calls[c]
 	for {
-		r := k.due()
-		if r == nil {
+		at := k.due()
+		if at.run == nil {
 			return nil
 		}
+		r := at.run
 		p.admit(r)
 		if !r.done() {
+			if r.follows || r.looks { // its later commands may wait for other runs
+				r.limit = at.at + 1
+			}
 			return r
 		}
 	}
 }
 
-// due returns the run of the first part of the command without a reply, or nil.
-func (k *call) due() *Run {
-	if k.divided == nil {
-		if k.done() {
-			return nil
-		}
-		return k.run
+// due returns the first place of the command without a reply, or the zero place.
+func (k *call) due() place {
+	switch {
+	case k.divided != nil:
+		return k.divided.find(func(at place) bool { return !at.done() })
+	case k.done():
+		return place{}
 	}
-	for _, p := range k.divided.parts {
-		if !p.done() {
-			return p.run
-		}
-	}
-	return nil
+	return k.place
 }
 
 // Clear removes all commands; the plan is then as after Begin. It calls release with each value that Drop has not released.
@@ -317,7 +373,10 @@ func (p *Plan) Clear(release func(value []byte)) {
 		}
 		r.clear()
 	}
-	p.used, p.slots = 0, p.given
+	p.used = 0
+	if p.slots != p.given {
+		p.use(p.given)
+	}
 }
 
 // clearWaves forgets the order of the runs.
@@ -331,4 +390,8 @@ func (p *Plan) clearWaves() {
 		p.waves[w] = p.waves[w][:0]
 	}
 	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
+	if p.order.looks > 0 {
+		clear(p.lookRuns)
+	}
+	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

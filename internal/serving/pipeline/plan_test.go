@@ -121,7 +121,7 @@ func TestErrorsOfParts(t *testing.T) {
 		{short, ":1\r\n", short},
 		{short, "-ERR x\r\n", "-UNCERTAIN the keys lie in 2 tablets, of which 1 have been written; the first of the others answered: ERR x\r\n"},
 	} {
-		d := divided{spec: parse("DEL a b").Spec}
+		d := divided{cmd: parse("DEL a b")}
 		for _, reply := range []string{c.first, c.second} {
 			d.parts = append(d.parts, part{place: place{run: &Run{answers: [][]byte{[]byte(reply)}}}})
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// CrossSlot is the error for a command that needs one tablet, and has keys in several.
+// CrossSlot is the error for a command with keys in several tablets, in a cluster without a coordinator.
 const CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 
 // Divided reports whether a command has parts in several tablets.
@@ -48,7 +48,7 @@ func (p *Plan) AppendReply(out []byte, c Call) []byte {
 
 // Gathered returns the size of the values that a divided MGET has received so far, in bytes. It is 0 for other commands.
 func (p *Plan) Gathered(c Call) (size int) {
-	if d := p.calls[c].divided; d != nil && d.spec.Split == command.Gather {
+	if d := p.calls[c].divided; d != nil && d.cmd.Spec.Split == command.Gather {
 		for _, part := range d.parts {
 			reply, _ := part.reply()
 			size += len(reply)
@@ -64,6 +64,7 @@ func (p *Plan) Drop(c Call, release func(reply int, value []byte)) {
 		k.drop(release)
 		return
 	}
+	k.divided.looks = nil // the host may have given the command up
 	for _, part := range k.divided.parts {
 		part.drop(release)
 	}
@@ -98,7 +99,7 @@ func (p place) value() []byte {
 
 // merge appends the reply to the command, combined from the replies of its parts, which have all succeeded.
 func (d *divided) merge(out []byte) []byte {
-	switch d.spec.Split {
+	switch d.cmd.Spec.Split {
 	case command.Sum:
 		var sum int64
 		for _, p := range d.parts {
@@ -119,6 +120,11 @@ func (d *divided) merge(out []byte) []byte {
 
 // problem returns the text of the command's error, or "" if all parts have succeeded.
 func (d *divided) problem() string {
+	if d.looks != nil {
+		if at := d.find(place.failed); at.run != nil {
+			return at.run.request.Failure.Error()
+		}
+	}
 	done, text := 0, ""
 	short := "" // the reply of a part that stands on too few replicas
 	uncertain := false
@@ -144,7 +150,7 @@ func (d *divided) problem() string {
 	switch {
 	case text == "":
 		return short
-	case d.spec.IsWrite() && (done > 0 || uncertain):
+	case d.cmd.Spec.IsWrite() && (done > 0 || uncertain):
 		// The original error code may promise that nothing was applied, which would be wrong here.
 		return fmt.Sprintf("%s the keys lie in %d tablets, of which %d have been written; the first of the others answered: %s",
 			request.Unknown.Word(), len(d.parts), done, text)

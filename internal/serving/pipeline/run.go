@@ -10,7 +10,7 @@ import (
 // LongReply is the size in bytes above which a plan does not keep the memory of a reply for later commands.
 const LongReply = 16 << 10
 
-// Run is a sequence of commands on one tablet, all reads or all writes.
+// Run is a sequence of commands on one tablet, all reads or all writes, or any commands for the coordinator.
 type Run struct {
 	plan        *Plan
 	request     request.Request // the current request: the commands without a reply so far
@@ -26,7 +26,22 @@ type Run struct {
 	moved  bool    // its commands without a reply are planned anew
 	sought bool    // the first command without a reply was sent to the tablet of a key that its script needs
 	supply *supply // if not nil, the run waits for the text of a script
+
+	follows  bool // a command waits for the earlier ones on all tablets
+	anywhere bool // a command may use any key, so the later ones on all tablets wait for it
+	looks    bool // the commands are second looks
+	limit    int  // if not 0, the next request ends before this command
 }
+
+// add appends a command whose arguments have size bytes.
+func (r *Run) add(cmd *request.Command, size int) place {
+	r.commands = append(r.commands, *cmd)
+	r.bytes += size
+	return place{r, len(r.commands) - 1}
+}
+
+// changes reports whether the run has a write of the client without a reply.
+func (r *Run) changes() bool { return slices.ContainsFunc(r.commands[len(r.answers):], writeOfClient) }
 
 // Request returns the next request of the run.
 func (r *Run) Request() *request.Request {
@@ -35,6 +50,9 @@ func (r *Run) Request() *request.Request {
 		q = r.supply.request
 	} else {
 		q.Commands = r.commands[len(r.answers):]
+		if r.limit > len(r.answers) {
+			q.Commands = r.commands[len(r.answers):r.limit]
+		}
 	}
 	q.Deadline, q.Replies, q.Values, r.offered = r.plan.conn.deadline, nil, nil, false
 	return q
@@ -80,10 +98,14 @@ func (r *Run) done() bool { return r.request.Failure != nil || len(r.answers) ==
 // done reports whether the command has a reply or has failed.
 func (p place) done() bool { return p.at < len(p.run.answers) || p.run.request.Failure != nil }
 
+func (p place) answered() bool { return p.at < len(p.run.answers) }
+
+func (p place) command() request.Command { return p.run.commands[p.at] }
+
 // Fail ends a run without a request. Its commands without a reply were not executed.
 func (p *Plan) Fail(r *Run, f *request.Failure) {
 	r.request.Failure, r.request.Deadline, r.supply, p.begun = f, 0, nil, true
-	p.conn.failure(&r.request, p.host.Now())
+	p.conn.failure(r, p.host.Now())
 }
 
 // Ended takes over the result of a run's request. If the number of replies does not fit the commands, the run fails, so
@@ -102,13 +124,17 @@ func (p *Plan) Ended(r *Run) {
 			q.Failure.Outcome = request.Unknown
 		}
 	}
+	p.looked = p.looked || r.looks
 	if q.Failure != nil {
+		if q.Coordinated && !slices.ContainsFunc(q.Commands, writeOfClient) {
+			q.Failure = OfRead(q.Failure)
+		}
 		r.moved = p.redirected(q)
 		if r.moved {
 			p.moved, p.conn.step.moved = true, true
 			p.conn.waitedFor(q)
 		} else {
-			p.conn.failure(q, p.host.Now())
+			p.conn.failure(r, p.host.Now())
 		}
 		return
 	}
@@ -122,7 +148,7 @@ func (p *Plan) Ended(r *Run) {
 		p.conn.waitedFor(q)
 	} else {
 		p.conn.step.progress = true
-		p.conn.wrote = p.conn.wrote || q.Write && slices.ContainsFunc(q.Commands[:len(q.Replies)], ofClient)
+		p.conn.wrote = p.conn.wrote || q.Write && slices.ContainsFunc(q.Commands[:len(q.Replies)], writeOfClient)
 	}
 	held := p.host.Hold(q)
 	if held < len(q.Replies) {
@@ -132,8 +158,8 @@ func (p *Plan) Ended(r *Run) {
 	q.Replies, q.Values = nil, nil
 }
 
-// ofClient reports whether a command is the client's, and was not added by the plan.
-func ofClient(cmd request.Command) bool { return cmd.Spec != specLoad }
+// writeOfClient reports whether a command is a write, and was not added by the plan.
+func writeOfClient(cmd request.Command) bool { return cmd.Spec != specLoad && cmd.Spec.IsWrite() }
 
 // keep appends replies to the answers of the run.
 func (r *Run) keep(replies, values [][]byte) {
@@ -158,6 +184,7 @@ func (r *Run) clear() {
 	clear(r.commands)
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
 	r.bytes, r.alone, r.sought = 0, false, false
+	r.follows, r.anywhere, r.looks, r.limit = false, false, false, 0
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {
 			r.own[i] = nil

@@ -52,7 +52,7 @@ func (u *Uses) Count(d script.Digest) int {
 }
 
 // shorten returns EVAL with the SHA1 in place of the text if the tablet probably has it. The first two times, it also
-// sends the text to the home of the script.
+// sends the text to the home of the script, unless the command is certain to store it there.
 func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Command {
 	if cmd.Spec != specEval && cmd.Spec != specEvalRO {
 		return cmd
@@ -60,7 +60,7 @@ func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Co
 	text := cmd.Args[1]
 	d := script.DigestOf(text)
 	use := p.host.CountUse(d)
-	if home := Home(p.slots, d); use < 3 && (home != tablet || cmd.Spec == specEvalRO) {
+	if home := Home(p.slots, d); use < 3 && (home != tablet || cmd.Spec == specEvalRO || p.ordering) {
 		load := LoadScript(text)
 		if use == 1 {
 			load.Args = append(load.Args, []byte("once"))
@@ -100,7 +100,7 @@ func (p *Plan) resolve(r *Run) {
 		// The node may read a failed request after the session has reused its buffer.
 		r.supply = &supply{at: len(r.answers) + last, digest: m.Script, text: bytes.Clone(p.texts[m.Script])}
 		p.askHome(r)
-	} else if problem := p.seek(r, q.Commands[last], m.Key); problem != nil {
+	} else if problem := p.seek(place{r, len(r.answers) + last}, m.Key); problem != nil {
 		q.Replies[last] = problem
 		return
 	}
@@ -119,31 +119,49 @@ func (p *Plan) act(reply []byte) []byte {
 	}
 }
 
+// scriptOf returns the SHA1 of the script or the name of the function that a command executes, or "" for other commands.
+func scriptOf(cmd request.Command) string {
+	switch {
+	case !cmd.Spec.IsScript():
+		return ""
+	case cmd.Spec == specEval || cmd.Spec == specEvalRO:
+		return script.DigestOf(cmd.Args[1]).String()
+	}
+	return string(cmd.Args[1])
+}
+
 // undeclared reports whether a command is a script without declared keys.
 func undeclared(cmd request.Command) bool {
 	first, last, _ := cmd.Spec.KeyRange(cmd.Args)
 	return first > last && cmd.Spec.IsScript()
 }
 
-// seek lets a script without declared keys begin again in the tablet of a key that it needs, once. For any other command
-// that needs a key of another tablet, it returns an error reply.
-func (p *Plan) seek(r *Run, cmd request.Command, key []byte) (problem []byte) {
-	slots := p.host.Slots()
+// seek finds another place for a command that needs a key of another tablet; an empty key stands for all keys. A script without
+// declared keys begins again in the tablet of that key, once. Otherwise the command goes to the coordinator. If there is none, seek
+// returns an error reply.
+func (p *Plan) seek(refused place, key []byte) (problem []byte) {
+	r, cmd, slots := refused.run, refused.command(), p.host.Slots()
+	mayMove := undeclared(cmd) && len(key) > 0
 	switch {
-	case !undeclared(cmd):
-		return command.AppendElsewhere(nil, key)
-	case Outdated(slots, &r.request): // the key may have left the tablet just now
+	case r.request.Coordinated:
+		p.Fail(r, errMoving)
+	case mayMove && Outdated(slots, &r.request): // the key may have left the tablet just now
 		p.moved = true
-	case r.sought && len(r.request.Replies) == 1:
-		return command.AppendElsewhere(nil, key)
+	case !mayMove || r.sought && len(r.request.Replies) == 1:
+		if !p.rules.Coordinator {
+			return command.AppendRefusal(nil, cmd.Spec, key)
+		}
+		p.escalate(refused)
 	case slots.Layout().Moves(cmd.Database, key):
-		p.Fail(r, &request.Failure{Outcome: request.Busy, Message: "the keyspace of a key that a script needs is being changed; nothing was applied"})
+		p.Fail(r, errMoving)
 	case r.alone:
 		r.aim(slots, slots.TabletOf(cmd.Database, key))
 	}
 	r.sought = true
 	return nil
 }
+
+var errMoving = &request.Failure{Outcome: request.Busy, Message: "the keyspace of a key that a script needs is being changed; nothing was applied"}
 
 // supply brings the text of a script to a tablet that has refused a command. The text is that of the client, or else
 // from the home of the script. Then the command is repeated with the text. If the cluster does not know the script, the
@@ -161,7 +179,7 @@ func (p *Plan) askHome(r *Run) {
 	s := r.supply
 	home := Home(p.host.Slots(), s.digest)
 	switch {
-	case home == r.request.Tablet:
+	case home == r.request.Tablet && !r.request.Coordinated:
 		p.store(r)
 	case s.text != nil: // the scripts were flushed
 		s.request, s.home = p.about(home, LoadScript(s.text)), true
@@ -170,10 +188,11 @@ func (p *Plan) askHome(r *Run) {
 	}
 }
 
-// store is the second step of a supply: a read stores nothing, so its tablet gets the text from a write.
+// store is the second step of a supply: a read stores nothing, so its tablet gets the text from a write. Nor does a
+// script that the tablet goes on to refuse for a key.
 func (p *Plan) store(r *Run) {
 	s := r.supply
-	if s.text == nil || r.request.Write {
+	if s.text == nil || r.commands[s.at].Spec.IsWrite() && (!p.ordering || r.request.Coordinated) {
 		r.repeatWithText()
 		return
 	}

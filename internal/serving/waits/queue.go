@@ -65,6 +65,7 @@ type wait struct {
 	since    time.Duration     // when the client began to wait
 	until    time.Duration
 	claim    claim
+	ticket   string // see command.Ticket
 	waiter   tablet.Waiter
 	index    int // in Waits.ends
 	ended    bool

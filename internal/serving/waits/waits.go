@@ -7,6 +7,8 @@
 // When elements come, as many clients are told as there are elements, in the order in which they began to wait. Each of them has a
 // promise for an element (promises.go).
 //
+// A client with keys in several tablets asks each of their leaders, and withdraws the other questions when one is answered.
+//
 // Concurrency: One goroutine uses a Waits. Only Idle and Note may run on several at once, while no other method does.
 package waits
 
@@ -45,13 +47,14 @@ type Waits struct {
 	now     time.Duration
 	keys    map[waitKey]*waitQueue
 	ends    waitHeap
-	changed []Change     // since the last turn
-	told    []*waitQueue // queues with promises, by the time at which the first of them ends
-	tried   []claim      // of clients that have tried to take an element since the last turn
+	tickets map[string]*wait // the conditions that a client may withdraw
+	changed []Change         // since the last turn
+	told    []*waitQueue     // queues with promises, by the time at which the first of them ends
+	tried   []claim          // of clients that have tried to take an element since the last turn
 }
 
 // New returns a Waits without conditions.
-func New(host Host) Waits { return Waits{host: host} }
+func New(host Host) Waits { return Waits{host: host, tickets: map[string]*wait{}} }
 
 // At sets the time of the calls that follow.
 func (w *Waits) At(now time.Duration) { w.now = now }
@@ -102,17 +105,23 @@ type Change struct {
 }
 
 // Await answers a condition, at once or when it holds. The client has already waited for some time, and the answer comes after
-// another wait at the latest. A negative limit declines a promise, because the client has gone.
+// another wait at the latest. A negative limit declines a promise, because the client has gone or takes no element
+// here. The limit command.Withdrawn ends the condition with the same ticket.
 func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.Duration, waiter tablet.Waiter) request.Outcome {
-	if len(w.ends) >= Limit {
+	if len(w.ends) >= Limit && limit >= 0 {
 		return request.Busy
 	}
 	q := &wait{
 		tablet: t, commands: commands[:1], claim: claimOf(t, &commands[0]), waiter: waiter,
 		since: w.now - waited, until: w.now + min(limit, maxWait),
 	}
+	ticket := command.Ticket(commands[0].Args)
 	if limit < 0 {
-		w.endPromise(q.claim)
+		if limit != command.Withdrawn {
+			w.endPromise(q.claim)
+		} else if open := w.tickets[ticket]; open != nil {
+			w.answer(open, 0, request.Done)
+		}
 		w.reply(q, 0, request.Done)
 		return request.Accepted
 	}
@@ -125,6 +134,9 @@ func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.D
 		w.queue(k).add(q)
 	}
 	heap.Push(&w.ends, q)
+	if ticket != "" {
+		q.ticket, w.tickets[ticket] = ticket, q
+	}
 	return request.Accepted
 }
 
@@ -161,6 +173,9 @@ func (w *Waits) answer(q *wait, ready int, o request.Outcome) {
 	}
 	q.ended = true
 	heap.Remove(&w.ends, q.index)
+	if w.tickets[q.ticket] == q {
+		delete(w.tickets, q.ticket)
+	}
 	for _, k := range q.claim.keys {
 		queue := w.keys[k]
 		queue.remove(q)

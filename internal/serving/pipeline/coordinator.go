@@ -1,0 +1,115 @@
+package pipeline
+
+import (
+	"math"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// The coordinator executes commands on any keys. Its request waits for all earlier commands, and all later ones wait for it. It
+// takes about as long as three waves, however many commands it has. So commands for the coordinator that are close to each other
+// form one request, with the commands between them. So do writes that would take many waves to keep their order.
+
+// Rules say how a cluster executes commands on several tablets. The zero value is that of format 1.
+type Rules struct {
+	// Coordinator is set if the cluster has one. Otherwise a command on several tablets is divided or answers CrossSlot, and
+	// commands on different tablets have no order.
+	Coordinator bool
+	// Divide makes MSET, DEL, UNLINK, MGET, EXISTS and TOUCH atomic only within each tablet.
+	Divide bool
+	// Ordered makes every write wait for all earlier commands of its pipeline.
+	Ordered bool
+}
+
+// Several stands for the tablet of a command whose keys lie in several.
+const Several = math.MaxUint32
+
+const (
+	// maxWaits is the number of waves that writes close to each other may take for their order, before the coordinator gets them.
+	maxWaits = 2
+	// maxGap is the largest number of commands that go to the coordinator because they stand between two others.
+	maxGap = 64
+)
+
+// AimAtCoordinator addresses a request to the coordinator.
+func AimAtCoordinator(q *request.Request, slots *slot.Map) {
+	q.Coordinated, q.Write, q.Level = true, true, request.Level{}
+	q.Tablet, q.TabletEnd, q.Layout = 0, slots.Range(0).End, request.AnyLayout
+}
+
+// OfRead returns the failure of a request to the coordinator as that of commands that only read: it is never uncertain.
+func OfRead(f *request.Failure) *request.Failure {
+	if f == nil || !f.Outcome.Uncertain() {
+		return f
+	}
+	return &request.Failure{Outcome: request.NotLeader, Message: "the coordinator has not answered a read of several tablets"}
+}
+
+// placeAtCoordinator appends a command to the request of the command before it, or starts a request.
+func (p *Plan) placeAtCoordinator(k *call, cmd *request.Command, size int, o Options) {
+	if p.joint == nil || !p.joint.takes(true, size, o) {
+		r := p.begin(0, true, max(p.floor, p.order.end()), o)
+		AimAtCoordinator(&r.request, p.slots)
+		r.follows, r.anywhere = true, true
+		p.joint, p.floor, p.order.spec = r, r.wave+1, nil
+	}
+	k.place, k.coordinated, p.scattered = p.joint.add(cmd, size), true, true
+}
+
+// escalate sends a command that its tablet has refused to the coordinator, and with it the later calls of the same script.
+func (p *Plan) escalate(refused place) {
+	name, later := scriptOf(refused.command()), false
+	for i := range p.calls {
+		k := &p.calls[i]
+		later = later || k.place == refused
+		if k.place == refused || later && name != "" && k.divided == nil && k.open() && scriptOf(k.command()) == name {
+			k.coordinated = true
+		}
+	}
+	p.moved = true
+}
+
+// gather chooses further commands for the coordinator, and reports whether it has found any.
+func (p *Plan) gather() (found bool) {
+	p.scattered = false
+	for i := 0; i < len(p.calls); i++ {
+		if !p.calls[i].costly() {
+			continue
+		}
+		first, last, waits, needed := i, i, 0, false
+		for ; i < len(p.calls) && i <= last+maxGap+1; i++ {
+			if k := &p.calls[i]; k.costly() {
+				last, waits, needed = i, waits+1, needed || k.coordinated
+			}
+		}
+		i = last
+		if needed || waits > maxWaits {
+			found = p.coordinate(first, last) || found
+		}
+	}
+	return found
+}
+
+// costly reports whether a command is still to be executed, and needs the coordinator or a wave of its own.
+func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched() }
+
+// coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds
+// the neighbours that would otherwise remain as a wave before or after them.
+func (p *Plan) coordinate(first, last int) (changed bool) {
+	together := func(i int) bool { return p.calls[i].run != nil && p.calls[i].run == p.calls[i+1].run }
+	if first > 0 && !p.calls[first].coordinated {
+		for first--; first > 0 && together(first-1); {
+			first--
+		}
+	}
+	for last+1 < len(p.calls) && together(last) {
+		last++
+	}
+	for i := first; i <= last; i++ {
+		if k := &p.calls[i]; !k.coordinated && k.untouched() && k.whole().Spec != specLoad {
+			k.coordinated, changed = true, true
+		}
+	}
+	return changed
+}

@@ -1,0 +1,142 @@
+package pipeline
+
+import (
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// Programs store and then announce, or write and then unlock. So a write takes effect only after the earlier reads and writes of
+// its pipeline, also those on other tablets. Two exceptions keep bulk loads parallel, unless Rules.Ordered is set:
+//
+//   - A plain store waits only for the earlier commands on its own tablet.
+//   - Consecutive commands with the same name do not wait for each other, except scripts, EXEC, DEL and UNLINK.
+//
+// A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it.
+
+// rank says for which commands on other tablets a command waits. Every command waits for scripts.
+type rank uint8
+
+const (
+	reading  rank = iota // for no others
+	storing              // for the second look of earlier reads, which would otherwise see this write
+	writing              // for all others
+	anywhere             // for all others; the command may use keys that it does not name
+)
+
+var (
+	plainStores = specs(`set setex psetex setnx mset hset hmset hsetnx hsetex
+		incr incrby incrbyfloat decr decrby hincrby hincrbyfloat
+		expire pexpire expireat pexpireat hexpire hpexpire hexpireat hpexpireat`)
+	// neverParallel are the writes that also wait for a predecessor with the same name.
+	neverParallel = specs("_exec del unlink")
+)
+
+func specs(names string) map[*command.Spec]bool {
+	set := map[*command.Spec]bool{}
+	for name := range strings.FieldsSeq(names) {
+		spec := command.Find([]byte(name))
+		if spec == nil {
+			panic("pipeline: the command table lacks " + name)
+		}
+		set[spec] = true
+	}
+	return set
+}
+
+// frontier knows how many waves some commands take on all tablets but one.
+type frontier struct {
+	tablet      uint32 // with the most waves
+	own, others int    // waves of that tablet, and the most of any other
+}
+
+func (f *frontier) note(tablet uint32, waves int) {
+	switch {
+	case tablet == f.tablet:
+		f.own = max(f.own, waves)
+	case waves > f.own:
+		f.tablet, f.own, f.others = tablet, waves, f.own
+	default:
+		f.others = max(f.others, waves)
+	}
+}
+
+// without returns the first wave after the commands on all tablets except one.
+func (f *frontier) without(tablet uint32) int {
+	if tablet == f.tablet {
+		return f.others
+	}
+	return f.own
+}
+
+// order finds the first wave in which each command of a plan may execute.
+type order struct {
+	all     frontier // all commands so far
+	awaited frontier // those for which the current command waits if it is a write
+	scripts frontier
+	looks   int // the first wave after all second looks
+
+	spec *command.Spec // of the current command
+	rank rank
+}
+
+// next makes cmd the current command. strict is Rules.Ordered.
+func (o *order) next(cmd *request.Command, strict bool) {
+	spec := cmd.Spec
+	if spec == o.spec && (o.rank <= storing && spec.Flags&command.Nested == 0 || o.rank == writing && !strict && !neverParallel[spec]) {
+		return
+	}
+	o.spec, o.awaited = spec, o.all
+	switch {
+	case spec.UsesOtherKeys(cmd.Args):
+		o.rank = anywhere
+	case !spec.IsWrite():
+		o.rank = reading
+	case !strict && plainStores[spec]:
+		o.rank = storing
+	default:
+		o.rank = writing
+	}
+}
+
+// first returns the first wave for the current command, or for its part on a tablet.
+func (o *order) first(tablet uint32) int {
+	wave := o.scripts.without(tablet)
+	if o.rank >= storing {
+		wave = max(wave, o.looks)
+	}
+	if o.rank >= writing {
+		wave = max(wave, o.awaited.without(tablet))
+	}
+	return wave
+}
+
+// note records the run of the current command.
+func (o *order) note(r *Run) {
+	o.all.note(r.request.Tablet, r.wave+1)
+	if o.rank == anywhere {
+		o.scripts.note(r.request.Tablet, r.wave+1)
+	}
+	r.follows = r.follows || o.rank >= writing
+	r.anywhere = r.anywhere || o.rank == anywhere
+}
+
+// end returns the first wave after all commands so far.
+func (o *order) end() int { return max(o.all.own, o.looks) }
+
+// placeInOrder places the current command, or a part of it, behind the commands for which it waits. It sets k.waited if that
+// takes a further wave.
+func (p *Plan) placeInOrder(k *call, tablet uint32, cmd *request.Command, size int, o Options) place {
+	if !p.ordering {
+		return p.place(tablet, p.floor, cmd, size, o)
+	}
+	first := p.order.first(tablet)
+	if first > p.floor && first == p.order.all.own && cmd.Spec.IsWrite() {
+		k.waited, p.scattered = true, true
+	}
+	at := p.place(tablet, max(p.floor, first), cmd, size, o)
+	p.order.note(at.run)
+	p.joint = nil
+	return at
+}
