@@ -17,7 +17,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := chaos upgrade seeds mutants fuzz
+SOAK_STAGES := failover chaos upgrade seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
@@ -76,7 +76,7 @@ stages:
 .PHONY: packages
 packages:
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools gcc=gcc gcc=libc6-dev \
-		node=nodejs npm=npm /usr/lib/python3/dist-packages/redis=python3-redis \
+		/usr/sbin/haproxy=haproxy node=nodejs npm=npm /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 
 # The expiry of single fields is compared with Valkey, if micromamba can install it.
@@ -143,6 +143,11 @@ chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --se
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
+
+.PHONY: failover
+failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time
+	@tools/debian-packages.sh sidekiq=ruby-sidekiq
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run FailoverTimes ./e2e
 
 .PHONY: job
 job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile)

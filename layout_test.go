@@ -87,6 +87,7 @@ var layout = map[string]struct {
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
 	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
 	"internal/cluster/membership": {pure, "bootstrap eventlog ident jointoken kv registry ring wire"},
+	"internal/cluster/failover":   {pure, "ident wire"},
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
@@ -107,7 +108,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog format heavy ident kv localread longread membership pipeline placement policy pubsub quorum
+		`admin collection command copies eventlog failover format heavy ident kv localread longread membership pipeline placement policy pubsub quorum
 		record recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
 	},
 
@@ -119,13 +120,14 @@ var layout = map[string]struct {
 	"internal/front/operator": {shell, "admin command duration fanout format jointoken policy request resp slot upgrade"},
 	"internal/front/topology": {pure, "resp slot"},
 	"internal/front/server":   {shell, "auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology"},
+	"internal/front/sentinel": {shell, "command failover ident resp"},
 	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
-		`admin command config console core format ident jointoken kv membership operator peer pipeline policy pubsub
-		recovery registry request resp ring server slot store topology`,
+		`admin command config console core failover format ident jointoken kv membership operator peer pipeline policy pubsub
+		recovery registry request resp ring sentinel server slot store topology`,
 	},
 
 	"internal/sim": {

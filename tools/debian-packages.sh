@@ -38,6 +38,7 @@ echo "packages: installing ${missing[*]} with apt-get"
 for package in "${missing[@]}"; do
   case $package in
     redis-server) quiet_service redis-server ;;
+    haproxy) quiet_service haproxy ;;
     etcd-server) quiet_service etcd ;;
   esac
 done

@@ -49,6 +49,9 @@ type devNode struct {
 	HTTPAddr    string `json:"http_addr"`
 	Dir         string `json:"dir"`
 	PID         int    `json:"pid"`
+
+	SentinelAddr string `json:"sentinel_addr"`
+	FailoverAddr string `json:"failover_addr"`
 }
 
 func (a *app) dev() *cobra.Command {
@@ -59,7 +62,7 @@ func (a *app) dev() *cobra.Command {
 		Short: "A ring of processes on this machine, until Ctrl-C",
 		Long: "Start several nodes on loopback addresses and print how to connect. Ctrl-C stops all of them.\n" +
 			"Redis clients use --port and the following ports, nodes the same plus 10000, and HTTP the same plus 1000,\n" +
-			"cluster-aware Redis clients the same plus 2000.\n" +
+			"cluster-aware Redis clients the same plus 2000. The Sentinels are at the same plus 3000, and name the same plus 4000.\n" +
 			"Without --dir the data is deleted at the end. With it, the next `quord dev --dir` continues with the same data.",
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -111,6 +114,7 @@ func (d devRing) layout(dir string) []devNode {
 	for i := range nodes {
 		port := d.port + i
 		nodes[i] = devNode{Addr: at(port), ClusterAddr: at(port + 2000), PeerAddr: at(port + 10000), HTTPAddr: at(port + 1000), Dir: filepath.Join(dir, "node"+strconv.Itoa(i+1))}
+		nodes[i].SentinelAddr, nodes[i].FailoverAddr = at(port+3000), at(port+4000)
 	}
 	return nodes
 }
@@ -120,6 +124,7 @@ func (d devRing) serveArgs(nodes []devNode, i int, create bool) []string {
 	n := nodes[i]
 	line := []string{
 		"serve", "--dir", n.Dir, "--addr", n.Addr, "--peer-addr", n.PeerAddr, "--http-addr", n.HTTPAddr, "--cluster-addr", n.ClusterAddr,
+		"--sentinel-addr", n.SentinelAddr, "--failover-addr", n.FailoverAddr,
 		"--log-format", "text", "--log-level", d.logLevel,
 		"--replicas", strconv.Itoa(d.replicas), "--tablets", strconv.Itoa(d.tablets), "--replace-after", d.replaceAfter.String(),
 		// all nodes share the memory of the machine
@@ -151,6 +156,10 @@ func (a *app) runDev(ctx context.Context, d devRing, asJSON bool) (err error) {
 	nodes := d.layout(dir)
 	if err := portsFree(nodes); err != nil {
 		return err
+	}
+
+	for i := range nodes {
+		nodes[i].SentinelAddr, nodes[i].FailoverAddr = orFreePort(nodes[i].SentinelAddr), orFreePort(nodes[i].FailoverAddr)
 	}
 
 	// The kernel kills a child when the thread that started it ends, so this goroutine must keep its thread.
@@ -240,6 +249,18 @@ func portsFree(nodes []devNode) error {
 	return nil
 }
 
+// orFreePort returns addr, or another address on loopback if a program uses it. A ring is useful without the usual ports of its
+// Sentinels, too.
+func orFreePort(addr string) string {
+	for _, a := range []string{addr, "127.0.0.1:0"} {
+		if l, err := net.Listen("tcp", a); err == nil {
+			_ = l.Close()
+			return l.Addr().String()
+		}
+	}
+	return addr // the node reports the error
+}
+
 // devEnviron returns the environment without the settings of nodes, which would be the same for all nodes and conflict.
 func devEnviron(environ []string) []string {
 	var kept []string
@@ -297,6 +318,7 @@ func (a *app) howToConnect(nodes []devNode, keep bool, dir string) error {
 	}
 	_, port, _ := net.SplitHostPort(nodes[0].Addr)
 	_, last, _ := net.SplitHostPort(nodes[len(nodes)-1].Addr)
+	_, sentinel, _ := net.SplitHostPort(nodes[0].SentinelAddr)
 	fate := "is removed at the end"
 	if keep {
 		fate = "is kept; `quord dev --dir " + dir + "` goes on with it"
@@ -304,9 +326,10 @@ func (a *app) howToConnect(nodes []devNode, keep bool, dir string) error {
 	_, err := fmt.Fprintf(a.out, "\n"+
 		"  redis-cli -p %[1]s set greeting hello\n"+
 		"  redis-cli -p %[2]s get greeting\n"+
+		"  redis-cli -p %[5]s sentinel get-master-addr-by-name mymaster\n"+
 		"  quord ring --addr %[3]s\n"+
 		"  quord lookup greeting --trace --addr %[3]s\n\n"+
-		"The data %[4]s. Ctrl-C stops the ring.\n", port, last, nodes[0].Addr, fate)
+		"The data %[4]s. Ctrl-C stops the ring.\n", port, last, nodes[0].Addr, fate, sentinel)
 	return err
 }
 

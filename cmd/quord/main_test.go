@@ -27,7 +27,7 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Setup: func(env *testscript.Env) error {
-			port, err := freeport.Take(nil, 1, 2, 1000, 1001, 1002, 10000, 10001, 10002) // for two nodes
+			port, err := freeport.Take(nil, 1, 2, 1000, 1001, 1002, 3000, 3001, 4000, 4001, 10000, 10001, 10002) // for two nodes
 			if err != nil {
 				return err
 			}

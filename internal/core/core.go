@@ -63,6 +63,7 @@ type Config struct {
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
 	// knows. It may be nil.
 	OutOfMemory func(bool)
+	Sentinel    Sentinel
 	// Growth determines when tablets are split without an operator. The zero value never splits any.
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.
@@ -112,6 +113,7 @@ type Core struct {
 	scrub     scrub             // background check of the stored data
 	surveys   surveys           // questions about all tablets
 	ready     readiness         // whether clients may use the node
+	master    masterChoice      // the master that Sentinels name
 	heavy     heavy.Writes      // admission control of heavy writes
 	deferred  deferredReads     // deferred reads of other nodes
 	long      longread.Reads    // reads that other goroutines evaluate

@@ -164,6 +164,7 @@ func (c *Core) Tick() {
 	c.tickLayout()
 	c.waits.Tick()
 	c.copies.Tick()
+	c.master.tick(c)
 	if c.members.StatusDue() {
 		c.measureUsage()
 		c.broadcastStatus()
@@ -200,5 +201,5 @@ func (c *Core) Next() time.Duration {
 	if !c.ready.ready {
 		next = min(next, c.ready.at)
 	}
-	return next
+	return c.master.next(c.members.View, next)
 }

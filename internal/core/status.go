@@ -83,7 +83,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	p := wire.NodeStatus{
 		Wall: c.now.Wall, ClockSynced: c.trust.Synced, ClockSteady: uint64(c.trust.Steady.Seconds()),
 		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
-		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory,
+		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory, Failover: c.master.status(),
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)

@@ -10,7 +10,9 @@ import (
 // listeners holds the node's addresses. They are bound before anything is written, so that an address in use is detected first.
 type listeners struct {
 	client, cluster *boundAddress // cluster may be nil
-	peer, http      net.Listener  // http may be nil
+	// sentinel and failover are nil without a Sentinel.
+	sentinel, failover *boundAddress
+	peer, http         net.Listener // http may be nil
 }
 
 func listen(cfg *config.Serve) (l listeners, err error) {
@@ -24,6 +26,8 @@ func listen(cfg *config.Serve) (l listeners, err error) {
 	}
 	open("addr", cfg.Addr, func() (err error) { l.client, err = bind(cfg.Addr); return err })
 	open("cluster-addr", cfg.ClusterAddr, func() (err error) { l.cluster, err = bind(cfg.ClusterAddr); return err })
+	open("sentinel-addr", cfg.SentinelAddr, func() (err error) { l.sentinel, err = bind(cfg.SentinelAddr); return err })
+	open("failover-addr", cfg.FailoverAddr, func() (err error) { l.failover, err = bind(cfg.FailoverAddr); return err })
 	open("peer-addr", cfg.PeerAddr, func() (err error) { l.peer, err = net.Listen("tcp", cfg.PeerAddr); return err })
 	open("http-addr", cfg.HTTPAddr, func() (err error) { l.http, err = net.Listen("tcp", cfg.HTTPAddr); return err })
 	if err != nil {
@@ -33,7 +37,7 @@ func listen(cfg *config.Serve) (l listeners, err error) {
 }
 
 func (l *listeners) close() {
-	for _, a := range []*boundAddress{l.client, l.cluster} {
+	for _, a := range []*boundAddress{l.client, l.cluster, l.sentinel, l.failover} {
 		if a != nil {
 			a.close()
 		}

@@ -8,7 +8,7 @@ import (
 
 func (n *Node) consoleConfig() console.Config {
 	return console.Config{
-		Ready: n.Ready, Expendable: n.expendable, Log: n.log, Build: n.build,
+		Ready: n.Ready, Serving: n.serving, Expendable: n.expendable, Log: n.log, Build: n.build,
 		Sources: []console.Source{n.coreMetrics, n.storeMetrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics},
 	}
 }

@@ -42,6 +42,7 @@ type Node struct {
 	publisher *publisher
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *console.Server
+	sentinel  sentinelHost
 
 	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
 	self        ident.NodeID
@@ -71,6 +72,7 @@ func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.
 	}
 	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), broken: make(chan error, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.sentinel.node = n
 	if shiftable {
 		log.Warn("this build is for tests of jumping clocks: its wall clock can be shifted")
 	}
@@ -130,6 +132,8 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	}
 	cc := n.coreConfig(pub, boot)
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
+	cc.Sentinel = n.sentinel.config(l)
+	n.sentinel.addr = cc.Sentinel.Addr
 	switch {
 	case start == config.Create:
 		if err := n.createCluster(&cc); err != nil {
@@ -317,7 +321,7 @@ func (n *Node) awaitMember(ctx context.Context) error {
 
 func (n *Node) serve(l listeners) error {
 	files := allowedFiles()
-	_, clients := splitFiles(files, n.cfg.MaxClients)
+	clients, ofSentinel := splitClients(files, n.cfg.MaxClients, l.sentinel != nil)
 	if clients < n.cfg.MaxClients {
 		n.log.Warn("the limit of clients is below --max-clients, because the system allows this process too few open files (ulimit -n)",
 			"clients", clients, "max_clients", n.cfg.MaxClients, "open_files", files)
@@ -339,6 +343,9 @@ func (n *Node) serve(l listeners) error {
 	err = n.accept(l.client, s.Serve)
 	if err == nil && l.cluster != nil {
 		err = n.accept(l.cluster, s.ServeCluster)
+	}
+	if err == nil {
+		err = n.sentinel.start(l, ofSentinel)
 	}
 	return err
 }
@@ -390,6 +397,9 @@ func (n *Node) Banner() string {
 	if n.addrs.Cluster != "" {
 		line += ", cluster-aware clients " + n.addrs.Cluster
 	}
+	if n.sentinel.addr != "" {
+		line += ", sentinel " + n.sentinel.addr
+	}
 	if n.addrs.HTTP != "" {
 		line += ", http " + n.addrs.HTTP
 	}
@@ -412,6 +422,7 @@ const handOverWithin = 3 * time.Second
 // Close transfers leadership, refuses new clients, finishes running requests and stops. It must be called only once.
 func (n *Node) Close(ctx context.Context) error {
 	n.handOver(ctx)
+	n.sentinel.stop()
 	var err error
 	if s := n.server.Load(); s != nil {
 		err = s.Close(ctx)
@@ -441,6 +452,7 @@ func (n *Node) handOver(ctx context.Context) {
 // stop ends all components that were started.
 func (n *Node) stop() error {
 	n.closing.Do(func() {
+		n.sentinel.stop()
 		if n.console != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			n.failed = errors.Join(n.failed, n.console.Close(ctx))

@@ -101,6 +101,7 @@ func (n *Node) duringWait(waited time.Duration) {
 		return
 	case waited == stallAfter:
 		w.disk.stalled.Store(true)
+		n.sentinel.publish()
 		n.log.Error("the disk hangs: this node is not ready, and takes no part in the cluster until its write ends", "dir", n.cfg.Dir, "waited", waited.String())
 		w.visit(func(c *core.Core) { c.AnnounceStall(w.frames) })
 	default: // the announcement has had time to leave
@@ -121,6 +122,7 @@ func (n *Node) afterWait(waited time.Duration) {
 	if waited >= stallAfter {
 		n.net.Resume()
 		n.worker.disk.stalled.Store(false)
+		n.sentinel.publish()
 		n.log.Info("the disk answers again", "dir", n.cfg.Dir, "waited", waited.String())
 	}
 }

@@ -37,6 +37,10 @@ type Config struct {
 	// Token is the join token of all nodes. They then listen for their peers at every address of the machine, because a
 	// node at a loopback address asks for no token.
 	Token string
+	// Sentinel gives every node a Sentinel.
+	Sentinel bool
+	// Password is the password of all nodes. Cluster.Quord sends it.
+	Password string
 	// Logf, if not nil, logs events for people.
 	Logf func(format string, args ...any)
 }
@@ -175,6 +179,17 @@ func (c *Cluster) address(n *Node) error {
 		}
 		*addr = net.JoinHostPort(host, strconv.Itoa(port))
 	}
+	if c.cfg.Sentinel {
+		port, err := freeport.Take([]string{linkedHost}, 1000)
+		if err != nil {
+			return err
+		}
+		n.SentinelAddr, n.FailoverAddr = net.JoinHostPort(host, strconv.Itoa(port)), net.JoinHostPort(host, strconv.Itoa(port+1000))
+		n.flags = append(n.flags, "--sentinel-addr", n.SentinelAddr)
+	}
+	if c.cfg.Password != "" {
+		n.Env = append(n.Env, "QUORD_PASSWORD="+c.cfg.Password)
+	}
 	_, port, err := net.SplitHostPort(n.PeerAddr)
 	if err != nil {
 		return err
@@ -243,6 +258,9 @@ func (c *Cluster) Remove() error {
 // Quord runs a subcommand of quord against a node and returns its output and its exit code. err is only set if the
 // command could not be run or was ended by ctx.
 func (c *Cluster) Quord(ctx context.Context, n *Node, args ...string) (stdout, stderr []byte, code int, err error) {
+	if c.cfg.Password != "" {
+		args = append(args, "--password", c.cfg.Password)
+	}
 	return Run(ctx, append(args, "--addr", n.Addr)...)
 }
 

@@ -36,8 +36,10 @@ type Node struct {
 	Addr        string // Redis protocol
 	PeerAddr    string // the address that it advertises to its peers
 	HTTPAddr    string
-	ClusterAddr string   // for cluster-aware clients
-	Env         []string // additional environment variables
+	ClusterAddr string // for cluster-aware clients
+	// SentinelAddr and FailoverAddr are set with Config.Sentinel.
+	SentinelAddr, FailoverAddr string
+	Env                        []string // additional environment variables
 
 	listen string // the address at which it listens for peers; "" means PeerAddr
 	binary string

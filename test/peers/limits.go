@@ -101,7 +101,7 @@ func measureStart(ctx context.Context) (took time.Duration, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	port, err := freeport.Take(nil, 1, 2, 1000, 1001, 1002, 2000, 2001, 2002, 10000, 10001, 10002)
+	port, err := freeport.Take(nil, 1, 2, 1000, 1001, 1002, 2000, 2001, 2002, 3000, 3001, 3002, 4000, 4001, 4002, 10000, 10001, 10002)
 	if err != nil {
 		return 0, err
 	}

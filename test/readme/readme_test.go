@@ -107,7 +107,7 @@ func newShell(t *testing.T, root string) *shell {
 	}
 	offsets := []int{}
 	for i := range pageNodes {
-		offsets = append(offsets, i, i+1000, i+2000, i+10000)
+		offsets = append(offsets, i, i+1000, i+2000, i+3000, i+4000, i+10000)
 	}
 	port, err := freeport.Take(nil, offsets[1:]...)
 	if err != nil {

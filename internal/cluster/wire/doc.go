@@ -29,7 +29,9 @@
 //	                    (16 bytes each), microseconds of the slowest script of the last hour, its name with its length,
 //	                    number of goroutines that apply entries, idle processors in percent of one, the largest collection (database, kind, elements, bytes, key with its length), some of the tablets
 //	                    it leads (package survey) with their length; unless the node knows only format 1: its version with its
-//	                    length, the format of the cluster, the number of tablets it leads that have this format
+//	                    length, the format of the cluster, the number of tablets it leads that have this format,
+//	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
+//	                    the epoch of its master
 //	RegistryRequest     empty
 //	Registry            a registry (package registry)
 //	DescriptorRequest   tablet

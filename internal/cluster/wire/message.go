@@ -165,6 +165,8 @@ type NodeStatus struct {
 	// the tablets that it leads and that have this format.
 	Version        string
 	Format, Raised uint64
+	// Failover is the node's part in the choice of the master that Sentinels name.
+	Failover Failover
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -365,7 +367,8 @@ func (m *NodeStatus) append(b []byte) []byte {
 	}
 	b = codec.AppendBlob(codec.AppendBlob(b, []byte(m.Collection.Key)), m.Tablets)
 	b = codec.AppendBlob(b, []byte(m.Version))
-	return binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
+	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
+	return m.Failover.append(b)
 }
 
 func (RegistryRequest) append(b []byte) []byte { return b }
@@ -540,6 +543,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		p.Tablets = append([]byte(nil), r.Blob()...) // the status is kept longer than the frame
 		if len(r.Rest()) > 0 {
 			p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
+			p.Failover = decodeFailover(&r)
 		}
 		m = p
 	case KindRegistryRequest:

@@ -1,5 +1,6 @@
 // Package console serves the HTTP endpoints of a node: /metrics for Prometheus, /healthz (the process is alive),
-// /readyz (this node has its replicas and can serve requests; the state of other nodes does not matter), and
+// /readyz (this node has its replicas and can serve requests; the state of other nodes does not matter),
+// /servingz (it also reaches the data now, so a load balancer may send it clients), and
 // /expendable (the cluster tolerates the loss of this node).
 //
 // It owns the paths, the HTTP server with its limits, and the format of metrics. The metrics themselves belong to the

@@ -27,6 +27,9 @@ type Config struct {
 	// Ready returns nil if the node serves requests, or the reason why it does not. If it is nil, the node is always
 	// ready. A probe waits for it for at most probeTimeout. It must return when the node stops.
 	Ready func() error
+	// Serving returns nil if clients should use the node now, or the reason why not. It is called like Ready. If it is
+	// nil, Ready answers.
+	Serving func() error
 	// Expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not. It may
 	// query other nodes for a few seconds. If it is nil, the node is never expendable.
 	Expendable func(context.Context) error
@@ -46,7 +49,10 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Ready == nil {
 		cfg.Ready = func() error { return nil }
 	}
-	ready := &probe{ask: cfg.Ready}
+	if cfg.Serving == nil {
+		cfg.Serving = cfg.Ready
+	}
+	ready, serving := &probe{ask: cfg.Ready}, &probe{ask: cfg.Serving}
 	if cfg.Expendable == nil {
 		cfg.Expendable = func(context.Context) error { return errors.New("this node cannot tell") }
 	}
@@ -62,6 +68,13 @@ func Handler(cfg Config) http.Handler {
 		}
 		answer(w, http.StatusOK, "ready")
 	})
+	mux.HandleFunc("GET /servingz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := serving.answer(); err != nil {
+			answer(w, http.StatusServiceUnavailable, "not serving: "+err.Error())
+			return
+		}
+		answer(w, http.StatusOK, "serving")
+	})
 	mux.HandleFunc("GET /expendable", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), expendableTimeout)
 		defer cancel()
@@ -72,7 +85,7 @@ func Handler(cfg Config) http.Handler {
 		answer(w, http.StatusOK, "expendable: every tablet keeps a majority of up-to-date replicas without this node")
 	})
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, "a Quord node: /metrics /healthz /readyz /expendable")
+		answer(w, http.StatusOK, "a Quord node: /metrics /healthz /readyz /servingz /expendable")
 	})
 	return mux
 }

@@ -29,7 +29,7 @@ func (s *testServer) dialFrom(t *testing.T, addr string) *client {
 	t.Helper()
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
-	s.admit(from{far, addr}, false)
+	s.admit(from{far, addr}, plainAddress)
 	return newClient(t, near)
 }
 

@@ -164,7 +164,7 @@ func (c *session) hello(args [][]byte, out []byte) []byte {
 	out = resp.AppendInt(resp.AppendBulk(out, "proto"), int64(proto))
 	out = resp.AppendInt(resp.AppendBulk(out, "id"), c.id)
 	out = appendPair(out, "mode", mode(c.clusterAware))
-	out = appendPair(out, "role", "master")
+	out = appendPair(out, "role", helloRole(c))
 	return resp.AppendArray(resp.AppendBulk(out, "modules"), 0)
 }
 

@@ -41,6 +41,7 @@ var sections = []section{
 type infoText struct {
 	strings.Builder
 	srv          *Server
+	client       *session
 	clusterAware bool   // of the client
 	port         string // to which the client is connected
 }
@@ -64,7 +65,7 @@ func (c *session) info(args [][]byte, out []byte) []byte {
 		}
 		return len(args) == 1 && s.byDefault
 	}
-	p := infoText{srv: c.srv, clusterAware: c.clusterAware, port: portOf(c.laddr)}
+	p := infoText{srv: c.srv, client: c, clusterAware: c.clusterAware, port: portOf(c.laddr)}
 	for _, s := range sections {
 		if !want(s) {
 			continue
@@ -190,7 +191,8 @@ func (p *infoText) writeStats() {
 
 func (p *infoText) writeReplication() {
 	id, f := p.srv.backend.Identity(), p.srv.backend.Metrics()
-	p.lines("role", "master", "connected_slaves", 0, "master_failover_state", "no-failover",
+	p.writeRole()
+	p.lines("connected_slaves", 0, "master_failover_state", "no-failover",
 		"master_replid", id.ClusterID, "master_repl_offset", 0, "second_repl_offset", -1, "repl_backlog_active", 0, "quord_replicas", id.Replicas, "quord_fewest_voters", f.Voters)
 }
 

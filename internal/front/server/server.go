@@ -67,6 +67,7 @@ type Server struct {
 
 	mu              sync.Mutex
 	closing         bool                      // guarded by mu
+	standing        Standing                  // guarded by mu
 	listeners       map[net.Listener]struct{} // guarded by mu
 	sessions        map[int64]*session        // guarded by mu
 	unauthenticated list.List                 // guarded by mu: unauthenticated sessions, oldest first
@@ -113,12 +114,12 @@ func newRunID() string {
 }
 
 // Serve accepts connections until the listener fails or Close is called; then it returns ErrClosed. It closes l.
-func (s *Server) Serve(l net.Listener) error { return s.accept(l, false) }
+func (s *Server) Serve(l net.Listener) error { return s.accept(l, plainAddress) }
 
 // ServeCluster is like Serve for cluster-aware clients.
-func (s *Server) ServeCluster(l net.Listener) error { return s.accept(l, true) }
+func (s *Server) ServeCluster(l net.Listener) error { return s.accept(l, clusterAddress) }
 
-func (s *Server) accept(l net.Listener, clusterAware bool) error {
+func (s *Server) accept(l net.Listener, at addressKind) error {
 	defer l.Close()
 	if !s.track(l, true) {
 		return ErrClosed
@@ -130,7 +131,7 @@ func (s *Server) accept(l net.Listener, clusterAware bool) error {
 		switch {
 		case err == nil:
 			pause = 0
-			s.admit(conn, clusterAware)
+			s.admit(conn, at)
 			continue
 		case s.isClosing():
 			return ErrClosed
@@ -170,7 +171,7 @@ func (s *Server) isClosing() bool {
 }
 
 // admit starts a session for conn, or refuses the connection.
-func (s *Server) admit(conn net.Conn, clusterAware bool) {
+func (s *Server) admit(conn net.Conn, at addressKind) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		// Errors mean that the connection is closed. The session notices that with its first read.
 		_ = tcp.SetNoDelay(true)
@@ -180,7 +181,7 @@ func (s *Server) admit(conn net.Conn, clusterAware bool) {
 	}
 	s.counted.accepted.Add(1)
 	s.mu.Lock()
-	if s.closing {
+	if s.closing || at == failoverAddress && !s.standing.Serving {
 		s.mu.Unlock()
 		conn.Close()
 		return
@@ -195,7 +196,7 @@ func (s *Server) admit(conn net.Conn, clusterAware bool) {
 		conn.Close()
 		return
 	}
-	c.clusterAware = clusterAware
+	c.clusterAware, c.viaSentinel = at == clusterAddress, at == failoverAddress
 	s.running.Add(1)
 	s.mu.Unlock()
 	if evicted != nil {

@@ -48,6 +48,7 @@ type session struct {
 	proto         uint8 // 2 or 3; changed only while the session may write
 	authenticated bool
 	clusterAware  bool // see ServeCluster
+	viaSentinel   bool // see ServeFailover
 	lastMoved     lastMoved
 	caching       *caching  // nil without CLIENT TRACKING; changed only under readers.mu
 	silent        bool      // CLIENT REPLY OFF

@@ -73,7 +73,7 @@ var handlers = map[string]handler{
 	"quord.session": (*session).quordSession,
 	"asking":        clusterOnly(acceptMode),
 
-	"role": reply([]byte("*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n")), "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
+	"role": role, "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
 	"bgsave": (*session).bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
 	"lolwut": (*session).lolwut, "module|list": reply([]byte("*0\r\n")),
 	"acl|whoami": reply([]byte("$7\r\ndefault\r\n")), "acl|users": reply([]byte("*1\r\n$7\r\ndefault\r\n")),

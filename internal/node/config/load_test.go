@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,7 @@ func TestDefaults(t *testing.T) {
 		Dir: "./quord-data", Addr: "127.0.0.1:6379", ClusterAddr: "127.0.0.1:8379", PeerAddr: "127.0.0.1:16379", HTTPAddr: "127.0.0.1:7379",
 		Weight: 1, Tokens: 64, Replicas: 3, Tablets: 1, ReplaceAfter: 5 * time.Minute,
 		RequestTimeout: 4 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
+		SentinelNames: []string{"mymaster"},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("defaults (-want +got):\n%s", d)
@@ -74,6 +76,7 @@ max-value: 1048576
 		Zone: "env", Weight: 1.5, Tokens: 100, Replicas: 3, Tablets: 16, ReplaceAfter: 90 * time.Second,
 		RequestTimeout: 4 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory,
 		Join: []string{"10.0.0.1:1", "10.0.0.2:2"}, Password: "007", Insecure: true, Config: "q.yaml",
+		SentinelNames: []string{"mymaster"},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("merged (-want +got):\n%s", d)
@@ -218,16 +221,19 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"join": "h:1", "zone": "z", "weight": "2", "tokens": "17", "replicas": "7", "tablets": "2", "replace-after": "1s",
 		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
+		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 	}
+	needs := map[string][]string{"failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}}
 	for _, s := range settings {
 		value, ok := sample[s.key]
 		if !ok {
 			t.Errorf("no sample for %s", s.key)
 			continue
 		}
-		byFlag, err1 := newTestLoad(t, nil, nil, "--"+s.key+"="+value)
-		byEnv, err2 := newTestLoad(t, nil, []string{envName(s.key) + "=" + value})
-		byFile, err3 := newTestLoad(t, machine{"f": s.key + ": '" + value + "'"}, nil, "--config=f")
+		with := slices.Clip(needs[s.key])
+		byFlag, err1 := newTestLoad(t, nil, with, "--"+s.key+"="+value)
+		byEnv, err2 := newTestLoad(t, nil, append(with, envName(s.key)+"="+value))
+		byFile, err3 := newTestLoad(t, machine{"f": s.key + ": '" + value + "'"}, with, "--config=f")
 		if err := errors.Join(err1, err2, err3); err != nil {
 			t.Errorf("%s: %v", s.key, err)
 		}

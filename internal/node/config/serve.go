@@ -32,6 +32,11 @@ type Serve struct {
 	Addr string
 	// ClusterAddr is the address for cluster-aware Redis clients, host:port; "" disables it.
 	ClusterAddr string
+	// SentinelAddr is the address at which the node answers as a Redis Sentinel, host:port; "" disables it. FailoverAddr is
+	// the address for Redis clients that Sentinels name for this node. It is set if and only if SentinelAddr is.
+	SentinelAddr, FailoverAddr string
+	// SentinelNames are the names under which the Sentinel knows the master.
+	SentinelNames []string
 	// PeerAddr is the address for other nodes, host:port.
 	PeerAddr string
 	// HTTPAddr is the address of /metrics, /healthz, /readyz and /expendable, host:port; "" disables them.
@@ -115,6 +120,9 @@ func (s *Serve) complete(given func(key string) bool) error {
 	derive("peer-addr", &s.PeerAddr, peerPortOffset)
 	derive("http-addr", &s.HTTPAddr, httpPortOffset)
 	derive("cluster-addr", &s.ClusterAddr, clusterPortOffset)
+	if err := s.completeSentinel(); err != nil {
+		errs = append(errs, err)
+	}
 	alike := s.PeerAddr // the other nodes most likely use the same ports
 	if alike == "" || hasPortZero(alike) || lacksPort(alike) {
 		alike = ":" + strconv.Itoa(defaultPort+peerPortOffset)
@@ -195,6 +203,9 @@ func (s Serve) addresses() []address {
 	list := []address{{"addr", s.Addr}, {"peer-addr", s.PeerAddr}}
 	if s.ClusterAddr != "" {
 		list = append(list, address{"cluster-addr", s.ClusterAddr})
+	}
+	if s.SentinelAddr != "" {
+		list = append(list, address{"sentinel-addr", s.SentinelAddr}, address{"failover-addr", s.FailoverAddr})
 	}
 	if s.HTTPAddr != "" {
 		list = append(list, address{"http-addr", s.HTTPAddr})

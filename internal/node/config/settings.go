@@ -79,8 +79,18 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setAddr(&s.PeerAddr, v) },
 	},
 	{
-		key: "http-addr", kind: "HOST:PORT", unset: "host of addr, port + 1000", usage: `/metrics, /healthz, /readyz and /expendable; "" switches it off`,
+		key: "http-addr", kind: "HOST:PORT", unset: "host of addr, port + 1000", usage: `/metrics, /healthz, /readyz, /servingz and /expendable; "" switches it off`,
 		set: func(s *Serve, v string) error { return setOptionalAddr(&s.HTTPAddr, v) },
+	},
+	{
+		key: "sentinel-addr", kind: "HOST:PORT", unset: "none", usage: "where the node answers as a Redis Sentinel; a host alone gets the port of addr + 20000",
+		set: func(s *Serve, v string) error { return setOptionalAddr(&s.SentinelAddr, v) },
+	},
+	{key: "sentinel-name", kind: "NAME,...", def: "mymaster", usage: "names of the master for clients of the Sentinel", set: setSentinelNames},
+	{
+		key: "failover-addr", kind: "HOST:PORT", unset: "host of sentinel-addr, port + 1000",
+		usage: "where Sentinels send Redis clients; its connections are closed while the node cannot serve",
+		set:   func(s *Serve, v string) error { return setOptionalAddr(&s.FailoverAddr, v) },
 	},
 	{key: "advertise", kind: "HOST", unset: "the listen hosts", usage: "host that is announced to clients and other nodes", set: setAdvertise},
 	{

@@ -1,0 +1,109 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/cluster/failover"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// maxSubscriptions bounds the channels and patterns of one connection. Redis Sentinel has about 40 channels.
+const maxSubscriptions = 64
+
+// event is a message of Redis Sentinel.
+type event struct{ channel, text string }
+
+// events returns the messages that lead from one state with a master to another one.
+func events(name string, from, to *failover.State) (list []event) {
+	words := func(addr string) string {
+		host, port := split(addr)
+		return host + " " + port
+	}
+	switched := from.Master.Addr != to.Master.Addr
+	if switched {
+		old := words(from.Master.Addr)
+		list = append(list, event{"+sdown", "master " + name + " " + old}, event{"+switch-master", name + " " + old + " " + words(to.Master.Addr)})
+	}
+	for _, n := range to.Nodes {
+		add := func(channel, kind, id, addr string) {
+			list = append(list, event{channel, fmt.Sprintf("%s %s %s @ %s %s", kind, id, words(addr), name, words(to.Master.Addr))})
+		}
+		i := slices.IndexFunc(from.Nodes, func(o failover.Node) bool { return o.Addr == n.Addr })
+		if i < 0 {
+			add("+sentinel", "sentinel", runID(n.ID), n.Sentinel)
+		}
+		switch {
+		case n.ID == to.Master.ID:
+		case i < 0 || switched:
+			add("+slave", "slave", n.Addr, n.Addr)
+		case n.Up && !from.Nodes[i].Up:
+			add("-sdown", "slave", n.Addr, n.Addr)
+		case !n.Up && from.Nodes[i].Up:
+			add("+sdown", "slave", n.Addr, n.Addr)
+		}
+	}
+	return list
+}
+
+// report queues the events since its last call that the client has subscribed to.
+func (c *client) report() {
+	from := c.reported
+	c.reported = c.server.latest()
+	if from == nil || from == c.reported || c.subscriptions() == 0 {
+		return
+	}
+	for _, name := range c.server.cfg.Names {
+		for _, e := range events(name, from, c.reported) {
+			if slices.Contains(c.channels, e.channel) {
+				c.reply(asPush(appendList(nil, "message", e.channel, e.text)))
+			}
+			for _, p := range c.patterns {
+				if command.MatchChannel([]byte(p), []byte(e.channel)) {
+					c.reply(asPush(appendList(nil, "pmessage", p, e.channel, e.text)))
+				}
+			}
+		}
+	}
+}
+
+// asPush turns an array into a push.
+func asPush(array []byte) []byte {
+	array[0] = '>'
+	return array
+}
+
+func (c *client) subscriptions() int { return len(c.channels) + len(c.patterns) }
+
+func (c *client) subscribe(kind string, list *[]string, names []string) {
+	for _, name := range names {
+		if !slices.Contains(*list, name) {
+			if c.subscriptions() == maxSubscriptions {
+				c.fail("ERR a connection to a Sentinel has at most %d subscriptions", maxSubscriptions)
+				return
+			}
+			*list = append(*list, name)
+		}
+		c.confirm(kind, resp.AppendBulk(nil, name))
+	}
+}
+
+func (c *client) unsubscribe(kind string, list *[]string, names []string) {
+	if len(names) == 0 {
+		names = slices.Clone(*list)
+	}
+	if len(names) == 0 {
+		c.confirm(kind, resp.AppendNull(nil))
+	}
+	for _, name := range names {
+		*list = slices.DeleteFunc(*list, func(s string) bool { return s == name })
+		c.confirm(kind, resp.AppendBulk(nil, name))
+	}
+}
+
+// confirm queues the confirmation of a change of the subscriptions. name is encoded.
+func (c *client) confirm(kind string, name []byte) {
+	b := append(resp.AppendBulk(resp.AppendArray(nil, 3), kind), name...)
+	c.reply(asPush(resp.AppendInt(b, int64(c.subscriptions()))))
+}

@@ -1,0 +1,176 @@
+package sentinel
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/failover"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// view is a state with a master, under one of the master's names.
+type view struct {
+	*failover.State
+	name string
+	self ident.NodeID
+}
+
+// view waits for a master. Without one it returns false, and the connection ends.
+func (c *client) view(name string) (view, bool) {
+	state := c.server.await()
+	c.quit = state == nil
+	return view{state, name, c.server.cfg.Self}, state != nil
+}
+
+// about returns the handler of a question whose argument is a name of the master.
+func about(appendReply func([]byte, view) []byte) func(*client, []string) {
+	return func(c *client, args []string) {
+		if names := c.server.cfg.Names; !slices.Contains(names, args[0]) {
+			c.fail("ERR No such master with that name (--sentinel-name is %s)", strings.Join(names, ","))
+		} else if v, ok := c.view(args[0]); ok {
+			c.reply(appendReply(nil, v))
+		}
+	}
+}
+
+func (c *client) masterAddr(args []string) {
+	switch {
+	case slices.Contains(c.server.cfg.Names, args[0]):
+		if v, ok := c.view(args[0]); ok {
+			c.loseRace(v)
+			host, port := split(v.Master.Addr)
+			c.reply(appendList(nil, host, port))
+		}
+	case c.protocol == 2:
+		c.reply(resp.AppendNullArray(nil))
+	default:
+		c.reply(resp.AppendNull(nil))
+	}
+}
+
+// headStart is the time by which the Sentinel of the master lets the other ones answer first.
+const headStart = 100 * time.Millisecond
+
+// loseRace delays the first answer to go-redis, if this node is the master. go-redis keeps the Sentinel that answers first. If that
+// one dies with the master, go-redis dials it for 3 s before it asks another one.
+func (c *client) loseRace(v view) {
+	if c.racing && v.Master.ID == v.self && len(v.Nodes) > 1 {
+		time.Sleep(headStart)
+	}
+	c.racing = false
+}
+
+func (c *client) masters([]string) {
+	v, ok := c.view("")
+	if !ok {
+		return
+	}
+	b := resp.AppendArray(nil, len(c.server.cfg.Names))
+	for _, v.name = range c.server.cfg.Names {
+		b = appendMaster(b, v)
+	}
+	c.reply(b)
+}
+
+func (c *client) role([]string) {
+	c.reply(appendList(resp.AppendBulk(resp.AppendArray(nil, 2), "sentinel"), c.server.cfg.Names...))
+}
+
+// info implements INFO [section ...].
+func (c *client) info(sections []string) {
+	v, ok := c.view("")
+	if !ok {
+		return
+	}
+	wanted := func(section string) bool {
+		return len(sections) == 0 || slices.ContainsFunc(sections, func(s string) bool {
+			return slices.Contains([]string{section, "all", "default", "everything"}, strings.ToLower(s))
+		})
+	}
+	var parts []string
+	if wanted("server") {
+		_, port := split(c.socket.LocalAddr().String())
+		parts = append(parts, fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:sentinel\r\nrun_id:%s\r\ntcp_port:%s\r\n",
+			resp.RedisVersion, runID(v.self), port))
+	}
+	if wanted("clients") {
+		parts = append(parts, fmt.Sprintf("# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n", c.server.Clients(), c.server.cfg.MaxClients))
+	}
+	if wanted("sentinel") {
+		text := fmt.Sprintf("# Sentinel\r\nsentinel_masters:%d\r\nsentinel_tilt:0\r\n", len(c.server.cfg.Names))
+		for i, name := range c.server.cfg.Names {
+			text += fmt.Sprintf("master%d:name=%s,status=ok,address=%s,slaves=%d,sentinels=%d\r\n", i, name, v.Master.Addr, len(v.Nodes)-1, len(v.Nodes))
+		}
+		parts = append(parts, text)
+	}
+	c.reply(resp.AppendVerbatim(nil, strings.Join(parts, "\r\n")))
+}
+
+func appendMaster(b []byte, v view) []byte {
+	others := strconv.Itoa(len(v.Nodes) - 1)
+	return appendNode(b, v.name, v.Master.Addr, "master", v.Master,
+		"role-reported", "master", "config-epoch", strconv.FormatUint(v.Epoch, 10),
+		"num-slaves", others, "num-other-sentinels", others, "quorum", strconv.Itoa(len(v.Nodes)/2+1))
+}
+
+func appendReplicas(b []byte, v view) []byte {
+	host, port := split(v.Master.Addr)
+	b = resp.AppendArray(b, len(v.Nodes)-1)
+	for _, n := range v.Nodes {
+		if n.ID != v.Master.ID {
+			link := map[bool]string{true: "ok", false: "err"}[n.Up]
+			b = appendNode(b, n.Addr, n.Addr, "slave", n,
+				"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", port,
+				"slave-priority", "100", "slave-repl-offset", "0")
+		}
+	}
+	return b
+}
+
+func appendSentinels(b []byte, v view) []byte {
+	b = resp.AppendArray(b, len(v.Nodes)-1)
+	for _, n := range v.Nodes {
+		if n.ID != v.self {
+			b = appendNode(b, runID(n.ID), n.Sentinel, "sentinel", n)
+		}
+	}
+	return b
+}
+
+// appendQuorum appends the reply to SENTINEL CKQUORUM. Only a node that can serve answers, and it needs no other Sentinel.
+func appendQuorum(b []byte, v view) []byte {
+	up := 0
+	for _, n := range v.Nodes {
+		if n.Up {
+			up++
+		}
+	}
+	return resp.AppendSimple(b, fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", up))
+}
+
+// appendNode appends the fields that masters, replicas and Sentinels have in common, and further pairs.
+func appendNode(b []byte, name, addr, flags string, n failover.Node, more ...string) []byte {
+	if !n.Up {
+		flags = "s_down," + flags + ",disconnected"
+	}
+	host, port := split(addr)
+	fields := append([]string{"name", name, "ip", host, "port", port, "runid", runID(n.ID), "flags", flags}, more...)
+	return appendStrings(resp.AppendMap(b, len(fields)/2), fields...)
+}
+
+// runID returns a node's identifier with the 40 digits of Redis.
+func runID(id ident.NodeID) string {
+	s := id.String()
+	return s + strings.Repeat("0", 40-len(s))
+}
+
+// split splits an address that a node has advertised.
+func split(addr string) (host, port string) {
+	host, port, _ = net.SplitHostPort(addr)
+	return host, port
+}

@@ -1,0 +1,164 @@
+package sentinel
+
+import (
+	"container/list"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/failover"
+)
+
+const (
+	// masterWait is how long a question waits for a master. Then its connection is closed.
+	masterWait = 3 * time.Second
+	// writeTimeout is the time in which a client must take its replies.
+	writeTimeout = 10 * time.Second
+	// acceptPause follows a failed accept, which mostly means that the process has no free file descriptors.
+	acceptPause = 100 * time.Millisecond
+)
+
+// Config configures a Server.
+type Config struct {
+	// Self is this node.
+	Self ident.NodeID
+	// Names are the names of the master.
+	Names []string
+	// MaxClients is the maximum number of connections, at least 1.
+	MaxClients int
+	Log        *slog.Logger
+}
+
+// Server is the Sentinel of a node.
+type Server struct {
+	cfg     Config
+	running sync.WaitGroup // connections; Add only under mu while not closed
+
+	mu      sync.Mutex
+	state   *failover.State // guarded by mu
+	named   *failover.State // guarded by mu: the latest state with a master, or nil
+	changed chan struct{}   // guarded by mu: closed when state is replaced
+	clients list.List       // guarded by mu: of *client, by the time of their latest command
+	lastID  int64           // guarded by mu
+	closed  bool            // guarded by mu
+}
+
+// New returns a Server that closes all connections until Update tells it that the node serves.
+func New(cfg Config) *Server {
+	return &Server{cfg: cfg, state: &failover.State{}, changed: make(chan struct{})}
+}
+
+// Update replaces the state, and has the subscribers told. It waits for no client.
+func (s *Server) Update(state *failover.State) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.state = state
+	if hasMaster(state) {
+		s.named = state
+	}
+	close(s.changed)
+	s.changed = make(chan struct{})
+	for e := s.clients.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*client); state.Serving {
+			_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes it; fails only on a closed connection
+		} else {
+			c.socket.Close()
+		}
+	}
+}
+
+func hasMaster(s *failover.State) bool { return s.Serving && !s.Master.ID.IsZero() }
+
+// latest returns the latest state with a master, or nil if there was none.
+func (s *Server) latest() *failover.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.named
+}
+
+// await returns a state with a master. It returns nil if the node cannot serve, or after masterWait.
+func (s *Server) await() *failover.State {
+	for timeout := time.After(masterWait); ; {
+		s.mu.Lock()
+		state, changed := s.state, s.changed
+		s.mu.Unlock()
+		switch {
+		case hasMaster(state):
+			return state
+		case !state.Serving:
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			return nil
+		}
+	}
+}
+
+// Serve accepts connections until l is closed.
+func (s *Server) Serve(l net.Listener) {
+	for {
+		conn, err := l.Accept()
+		switch {
+		case err == nil:
+			s.admit(conn)
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			s.cfg.Log.Warn("cannot accept a client of the Sentinel", "error", err)
+			time.Sleep(acceptPause)
+		}
+	}
+}
+
+// admit starts the goroutine of a connection, or closes it.
+func (s *Server) admit(conn net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || !s.state.Serving {
+		conn.Close()
+		return
+	}
+	if s.clients.Len() >= s.cfg.MaxClients {
+		s.clients.Remove(s.clients.Front()).(*client).socket.Close()
+	}
+	s.lastID++
+	c := &client{server: s, socket: conn, id: s.lastID, protocol: 2, reported: s.named}
+	c.element = s.clients.PushBack(c)
+	s.running.Add(1)
+	go func() {
+		defer s.running.Done()
+		c.serve()
+		conn.Close()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.clients.Remove(c.element) // no effect if a new connection has replaced it
+	}()
+}
+
+// touch records that a client has sent a command.
+func (s *Server) touch(c *client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clients.MoveToBack(c.element)
+}
+
+// Clients returns the number of connections.
+func (s *Server) Clients() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.clients.Len()
+}
+
+// Close closes all connections and waits for their goroutines. The caller closes the listener, and calls Update no more.
+func (s *Server) Close() {
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	s.Update(&failover.State{})
+	s.running.Wait()
+}
