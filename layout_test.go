@@ -130,10 +130,11 @@ var layout = map[string]struct {
 		recovery registry request resp ring sentinel server slot store topology`,
 	},
 
+	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
 		`admin command core eventlog ident kv membership pipeline placement pubsub record recovery registry request
-		resp ring script slot statemachine store/memstore tablet`,
+		resp ring script serial slot statemachine store/memstore tablet`,
 	},
 
 	"internal/cli/keycopy":    {pure, "rdb"},

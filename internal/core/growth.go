@@ -41,7 +41,7 @@ const (
 	mostIdle = 0.5
 )
 
-// tickGrowth begins to split the tablets led here that have become too large, unless that could break a program (hasCrossSlot).
+// tickGrowth begins to split the tablets led here that have become too large, unless they stay whole (whole.go).
 // Beyond maxSplits, they wait for a later call.
 func (c *Core) tickGrowth() {
 	if c.closing || c.now.Mono < c.growAt {
@@ -50,6 +50,7 @@ func (c *Core) tickGrowth() {
 	c.growAt = c.now.Mono + growEvery
 	byLoad := c.splitsByLoad()
 	for _, p := range c.tablets {
+		measureCrossSlot(c, p)
 		if !p.led || p.splitting != nil || c.now.Mono < p.growAfter {
 			continue
 		}
@@ -60,8 +61,11 @@ func (c *Core) tickGrowth() {
 		if s := p.usage.busySince; byLoad && s > 0 && c.now.Mono-s >= c.cfg.Growth.Busy {
 			large = slots.End-slots.First > 1
 		}
-		p.keptWhole = large && c.hasCrossSlot(p)
-		if large && !p.keptWhole && c.startSplit(p) == request.Accepted {
+		p.keptWhole = ""
+		if large {
+			p.keptWhole = staysWhole(c, p)
+		}
+		if large && p.keptWhole == "" && c.startSplit(p) == request.Accepted {
 			p.splitting.bySize = tooBig && !tooMany
 		}
 	}
@@ -83,7 +87,7 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 		return false
 	}
 	tooBig, tooMany := c.tooLarge(p)
-	return p.splitting != nil || (tooBig || tooMany) && !p.oversized && c.now.Mono >= p.growAfter && !c.hasCrossSlot(p)
+	return p.splitting != nil || (tooBig || tooMany) && !p.oversized && c.now.Mono >= p.growAfter && staysWhole(c, p) == ""
 }
 
 // uneven reports whether a split by size would not help: the tablet has the slot of a keyspace that is kept together, and nearly all

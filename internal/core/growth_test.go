@@ -110,21 +110,16 @@ func TestTabletsGrowWithData(t *testing.T) {
 	}
 }
 
-// A program that uses keys of several slots together would fail after a split. So its tablet stays whole.
+// In format 1, a program that uses keys of several slots together would fail after a split. So its tablet stays whole.
 func TestTabletsWithCrossSlotCommandsStayWhole(t *testing.T) {
-	w := newCluster(t, growing(952, core.Growth{PerNode: 2}), 3)
+	cfg := growing(952, core.Growth{PerNode: 2})
+	cfg.Format = 1
+	w := newCluster(t, cfg, 3)
 	w.must(w.nodes[0], "SET", "a", "1")
 	w.must(w.nodes[0], "RENAME", "a", "b")
 	w.join()
 	w.settled(time.Minute)
-	w.run(10 * time.Second)
-	if n := w.nodes[0].Core().Slots().Len(); n != 1 {
-		t.Errorf("there are %d tablets, want 1", n)
-	}
-	workers := w.Leader(0).Core().StatusInfo().Workers
-	if !slices.ContainsFunc(workers, func(k admin.Worker) bool { return strings.Contains(k.Why, "1 tablet stays whole") }) {
-		t.Errorf("the status does not say why: %+v", workers)
-	}
+	w.mustStayWhole("commands use keys of several")
 }
 
 // A tablet that keeps the worker of its leader busy is split, so that other nodes and processors can help. But there are never
@@ -194,5 +189,44 @@ func TestAKeyspaceIsNotDivided(t *testing.T) {
 		if !slices.ContainsFunc(workers, func(w admin.Worker) bool { return w.Name == "keep keys together" }) {
 			t.Errorf("%s does not report the large keyspace: %v", n.Name(), workers)
 		}
+	}
+}
+
+// An operator forbids splits, for example before an import, and allows them again.
+func TestNoTabletIsSplitAfterSplitNever(t *testing.T) {
+	w := newCluster(t, growing(954, core.Growth{PerNode: 1}), 3)
+	never := func(on bool) {
+		w.change(w.nodes[0], registry.Command{ChangeSettings: &registry.ChangeSettings{NeverSplit: &on}})
+	}
+	never(true)
+	w.join()
+	w.settled(time.Minute)
+	w.mustStayWhole("quord set split never")
+	never(false)
+	w.until(time.Minute, "a split", func() bool { return w.nodes[0].Core().Slots().Len() > 1 })
+}
+
+// A worker that only waits for several queues keeps their tablet whole, too, while every node holds all data.
+func TestWaitingClientsKeepATabletWhole(t *testing.T) {
+	w := newCluster(t, growing(955, core.Growth{MaxBytes: 100_000}), 3)
+	w.must(w.nodes[1], "_elements", "1", "0", "list", "critical", "low")
+	for i := range 200 {
+		w.must(w.nodes[0], "SET", "k"+strconv.Itoa(i), strings.Repeat("v", 1000))
+	}
+	w.mustStayWhole("commands use keys of several")
+}
+
+// mustStayWhole fails if the only tablet is split, or if the status does not give the reason.
+func (w *world) mustStayWhole(why string) {
+	w.t.Helper()
+	w.run(10 * time.Second)
+	if n := w.nodes[0].Core().Slots().Len(); n != 1 {
+		w.t.Fatalf("there are %d tablets, want 1", n)
+	}
+	workers := w.Leader(0).Core().StatusInfo().Workers
+	if !slices.ContainsFunc(workers, func(k admin.Worker) bool {
+		return strings.Contains(k.Why, "1 tablet stays whole") && strings.Contains(k.Why, why)
+	}) {
+		w.t.Errorf("the status does not say why: %+v", workers)
 	}
 }

@@ -97,8 +97,12 @@ func (s *operatorSplit) Ended(r *request.Request) {
 		crossSlot, _, err3 := resp.IntAt(rest)
 		out.CrossSlot = crossSlot != 0
 		out.Answer = fmt.Sprintf("tablet %d with slots %d to %d and %s would be split at slot %d", t, s.slots.First, s.slots.Last(), plural(int(keys), "key", "keys"), upper.First)
+		fate := "they answer CROSSSLOT"
+		if s.core.Rules().Coordinator {
+			fate = "they go to the coordinator, which is slower,"
+		}
 		if out.CrossSlot {
-			out.Answer += "; within the last day, commands used keys of several of its slots together, and they answer CROSSSLOT if the split separates these keys"
+			out.Answer += "; within the last day, commands used keys of several of its slots together, and " + fate + " if the split separates these keys"
 		}
 		s.end(out, errors.Join(err, err2, err3))
 	default:

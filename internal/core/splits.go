@@ -67,11 +67,10 @@ type splitting struct {
 // crossSlotMemory is how long a cross-slot command counts.
 const crossSlotMemory = 24 * time.Hour
 
-// hasCrossSlot reports whether commands have used keys of several slots of a tablet led here together, within the last day. They
-// would answer CROSSSLOT after a split that separates these keys. So such a tablet is split only for an operator.
+// hasCrossSlot reports whether commands have used keys of several slots of a tablet led here together, within the last day.
 func (c *Core) hasCrossSlot(p *tabletState) bool {
 	last := p.group.CrossSlot()
-	return last > 0 && p.group.Time(c.now.Mono)-last < crossSlotMemory.Milliseconds()
+	return c.now.Mono < p.crossSlot.usedUntil || last > 0 && p.group.Time(c.now.Mono)-last < crossSlotMemory.Milliseconds()
 }
 
 // startSplit begins to split a tablet. It returns request.Accepted also if the split has begun already.

@@ -338,17 +338,17 @@ func (c *Core) splitWorker() admin.Worker {
 	if d.State == "running" {
 		return d
 	}
-	whole := 0
+	whole, why := 0, wholeReason("")
 	for _, p := range c.tablets {
-		if p.led && p.keptWhole {
-			whole++
+		if p.led && p.keptWhole != "" {
+			whole, why = whole+1, p.keptWhole
 		}
 		if p.led && p.splitProblem != "" {
 			d.State, d.Why = "waiting", fmt.Sprintf("%s was not split: %s", groupName(p.id), p.splitProblem)
 		}
 	}
 	if whole > 0 && d.State == "idle" {
-		d.Why = plural(whole, "tablet stays", "tablets stay") + " whole, because commands use keys of several of its slots together: `quord split` splits it nevertheless"
+		d.Why = plural(whole, "tablet stays", "tablets stay") + " whole, because " + string(why) + ": `quord split` splits it nevertheless"
 	}
 	return d
 }

@@ -42,7 +42,8 @@ type tabletState struct {
 	growAfter time.Duration // until then, the tablet is split only for an operator, because a split has failed
 	// splitProblem is the reason why this node gave up the last split of the tablet; empty if it did not.
 	splitProblem string
-	keptWhole    bool          // too large, but not split because of cross-slot commands
+	keptWhole    wholeReason   // why the tablet is not split, although it is too large
+	crossSlot    crossSlotLoad // commands on several of its slots
 	oversized    bool          // too large, but not split because nearly all data is in one slot
 	layoutAt     time.Duration // when this node last proposed a layout
 	opening      *tablet.Split // the applied split that creates this tablet's replica at the end of the turn, or nil

@@ -39,6 +39,10 @@ type Options struct {
 	// Pipeliners is the number of clients that send pipelines with scripts, and with commands over several tablets.
 	// Default 1.
 	Pipeliners int
+	// Transactors is the number of clients that share keys of several tablets in transactions and scripts. Default 0.
+	Transactors int
+	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
+	Upgrade bool
 	// Attackers is the number of clients that send the most expensive commands. Default 0.
 	Attackers int
 	// Subscribers is the number of clients that subscribe to channels; half as many publish messages. Default 0.
@@ -63,6 +67,9 @@ type Progress struct {
 }
 
 func (o Options) withDefaults() Options {
+	if o.Upgrade {
+		o.Format = 1
+	}
 	o.Config = o.Config.withDefaults()
 	set(&o.Nodes, 5)
 	set(&o.Length, 10*time.Minute)
@@ -75,25 +82,27 @@ func (o Options) withDefaults() Options {
 
 // Result is the outcome of a run.
 type Result struct {
-	Seed       uint64
-	Trace      uint64
-	Ops        int // finished commands of clients; OK of them had a reply
-	OK         int
-	Uncertain  int
-	Refused    int
-	Direct     int // reads that a session answered without its node's worker
-	Messages   int // published messages, each counted for every subscriber that received it
-	Pipelines  Pipelines
-	Faults     map[string]int
-	Violations []Violation
-	Plan       []Fault
-	Began      time.Duration // when the faults began; the plan's times count from here
-	Virtual    time.Duration
-	Settled    time.Duration // time from the last fault until the cluster had settled
-	Frames     uint64
-	Bytes      uint64
-	Steps      uint64
-	RingChecks int // number of successful checks of Zave's invariant
+	Seed      uint64
+	Trace     uint64
+	Ops       int // finished commands of clients; OK of them had a reply
+	OK        int
+	Uncertain int
+	Refused   int
+	Direct    int // reads that a session answered without its node's worker
+	Messages  int // published messages, each counted for every subscriber that received it
+	Pipelines Pipelines
+	// Transactions counts the operations of the Transactors that had a reply.
+	Transactions int
+	Faults       map[string]int
+	Violations   []Violation
+	Plan         []Fault
+	Began        time.Duration // when the faults began; the plan's times count from here
+	Virtual      time.Duration
+	Settled      time.Duration // time from the last fault until the cluster had settled
+	Frames       uint64
+	Bytes        uint64
+	Steps        uint64
+	RingChecks   int // number of successful checks of Zave's invariant
 	// Account lists the events that led to the first violation.
 	Account string
 }
@@ -103,20 +112,21 @@ func (r *Result) When(f Fault) string { return strings.TrimSpace(clock(r.Began +
 
 // run is a world with clients and faults.
 type run struct {
-	w          *World
-	opts       Options
-	load       *Load
-	began      time.Duration // start of the faults
-	faults     map[string]int
-	happened   int
-	ends       []*ending
-	epoch      int  // incremented when all faults are ended
-	alone      bool // a fault is active that excludes all others
-	removing   int  // removals in progress
-	clockWrong bool
-	ambushes   []Fault // ambushes that wait for a change of replicas
-	leaderLoss *loss   // waits for a change that removes a voter
-	phase      string
+	w            *World
+	opts         Options
+	load         *Load
+	transactions *Transactions // nil without Transactors
+	began        time.Duration // start of the faults
+	faults       map[string]int
+	happened     int
+	ends         []*ending
+	epoch        int  // incremented when all faults are ended
+	alone        bool // a fault is active that excludes all others
+	removing     int  // removals in progress
+	clockWrong   bool
+	ambushes     []Fault // ambushes that wait for a change of replicas
+	leaderLoss   *loss   // waits for a change that removes a voter
+	phase        string
 }
 
 // ending ends a fault, once.
@@ -158,6 +168,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 		res.Ops, res.OK, res.Uncertain, res.Refused, res.Direct = l.ops, l.OK, l.Uncertain, l.Refused, l.direct
 		res.Pipelines = l.pipelines
 	}
+	if r.transactions != nil {
+		res.Transactions = r.transactions.History.Done
+	}
 	if w.levels != nil {
 		res.Direct += w.levels.Direct
 	}
@@ -188,6 +201,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	}
 	r.load.attack(r.opts.Attackers)
 	r.load.pipeline(r.opts.Pipeliners)
+	if r.opts.Transactors > 0 {
+		r.transactions = w.Transactions(r.opts.Transactors, r.opts.Think)
+	}
 	w.ReadLevels()
 	r.phase = "filling"
 	filled := r.load.fill(r.opts.Fill, r.opts.Fleeting, r.opts.Length)
@@ -198,6 +214,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	}
 	r.phase, r.began = "faults", w.now
 	w.watch.changed = r.midway
+	if r.opts.Upgrade {
+		r.raiseFormat()
+	}
 	for _, f := range plan {
 		w.queue.add(r.began+f.At, func() { r.due(f, 40*sec) })
 	}
@@ -403,6 +422,9 @@ func (r *run) other(f Fault, not *Machine) *Machine {
 
 // unsettled describes a difference from the expected final state, or returns "".
 func (r *run) unsettled() string {
+	if r.opts.Upgrade && r.phase == "settling" && !r.raised() {
+		return "the format is still to be raised"
+	}
 	if r.removing > 0 {
 		return "a dead node is still to be removed"
 	}
@@ -422,10 +444,17 @@ func (r *run) judge(ctx context.Context) error {
 	w, l := r.w, r.load
 	// From now on all requests must succeed.
 	l.since, l.failed = w.now, 0
+	if r.transactions != nil {
+		r.transactions.Settled()
+	}
 	if err := r.pass(ctx, 5*sec); err != nil || r.broken() {
 		return err
 	}
 	l.Stop()
+	if r.transactions != nil {
+		r.transactions.Check()
+		l.unjudged += r.transactions.History.Keys()
+	}
 	w.disperse()
 	if r.broken() {
 		return nil

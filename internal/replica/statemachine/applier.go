@@ -20,6 +20,8 @@ type Applier struct {
 	changed ChangeFunc
 	// Notify holds the classes of events for Result.Events. The caller may set it before each entry.
 	Notify command.EventClasses
+	// Lookups is that of ApplyContext. The caller may set it before each entry.
+	Lookups *Lookups
 	// context is the context of the entry that is being applied. It is a field so that it is not allocated for each entry.
 	context  ApplyContext
 	expiries ExpirySchedule
@@ -72,6 +74,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
 		Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
+		Lookups: a.Lookups,
 		// After damage in an earlier entry, this entry must have no effect either.
 		OnlyReplica: onlyReplica && a.tx.err == nil,
 	}

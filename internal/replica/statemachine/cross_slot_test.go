@@ -31,6 +31,9 @@ func TestCrossSlotCommandsAreNoticed(t *testing.T) {
 		{transaction("SET a 1", "GET a"), false},
 		{transaction("SET a 1", "SET b 1"), true},
 		{transaction("SET {a}1 1", "SET {a}2 1"), false},
+		{words("_versions", "a", "b"), false},
+		{words("_len"), false},
+		{words("EVAL_RO", "return redis.call('KEYS', 'none')", "0"), true},
 	} {
 		p := newPart(t)
 		p.apply(Entry{Kind: Write, ID: RequestID{Number: 1}, Commands: []request.Command{words("SET", "a", "1"), words("SET", "{a}1", "1"), words("RPUSH", "list", "2", "3")}})
@@ -50,5 +53,24 @@ func TestCrossSlotCommandsAreNoticed(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%.60q: cross-slot %t, want %t", c.command.Args, got, c.want)
 		}
+	}
+}
+
+// MGET over several tablets relies on the versions of absent keys, too.
+func TestASecondLookNoticesADeletion(t *testing.T) {
+	p := newPart(t)
+	look := func() string {
+		r := ReadContext{State: p.store, Sizes: &p.state.Sizes, Removed: p.state.Removed}
+		replies, _ := p.machine.Read(&r, []request.Command{words("_versions", "a")}, nil)
+		if r.Found+r.Missed > 0 {
+			t.Error("a look counts as a client's read")
+		}
+		return string(replies[0])
+	}
+	first := look()
+	p.apply(Entry{Kind: Write, ID: RequestID{Number: 1}, Commands: []request.Command{words("SET", "a", "1"), words("DEL", "a")}})
+	p.flush()
+	if look() == first {
+		t.Error("the version of an absent key is the same after it was created and deleted")
 	}
 }

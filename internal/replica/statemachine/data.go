@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -40,7 +41,7 @@ func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 		before := v.work
 		replies[i] = v.evaluate(&c)
 		m.Long.noteWork(&c, v.work-before)
-		m.CrossSlot = m.CrossSlot || v.crossSlot(&c)
+		m.CrossSlot = v.noteCrossSlot(&c, m.Format, v.written-v.writtenBefore, m.Lookups) || m.CrossSlot
 		if err := m.Tx.err; err != nil && m.OnlyReplica && errors.Is(err, kv.ErrCorrupt) {
 			m.rollback(v.start)
 			m.CorruptCount++
@@ -122,7 +123,7 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 		v.copies = r.Lend && c.Spec.Copies
 		v.slots = usedSlots{}
 		reply = v.evaluate(&c, reply)
-		r.CrossSlot = r.CrossSlot || v.crossSlot(&c)
+		r.CrossSlot = v.noteCrossSlot(&c, format.Newest, 0, r.Lookups) || r.CrossSlot
 		if v.lent != nil {
 			r.Values = append(append(r.Values, make([][]byte, len(replies)-len(r.Values))...), v.lent)
 			size += len(v.lent)

@@ -6,7 +6,8 @@ import "sync/atomic"
 // change it all the time.
 type Lookups struct {
 	found, missed atomic.Uint64
-	_             [48]byte
+	CrossSlot     CrossSlotUse // reads and writes
+	_             [32]byte
 }
 
 // add adds the lookups of one request. l may be nil.

@@ -68,6 +68,8 @@ type ApplyContext struct {
 	Failure error
 	// MoreExpired is set by Expire.
 	MoreExpired bool
+	// Lookups counts the commands on several slots; it may be nil.
+	Lookups *Lookups
 	// CrossSlot is set by Apply if a command has used keys of several slots together.
 	CrossSlot bool
 	// Long records the sizes of long values; it may be nil. The effect of the entry must not depend on it.

@@ -124,6 +124,7 @@ var errNoSizes = errors.New("the sizes are unknown")
 
 // Len implements command.View.
 func (v *readView) Len() int64 {
+	v.slots.all = true
 	if v.r.Sizes == nil {
 		v.fail(errNoSizes)
 	}

@@ -46,7 +46,9 @@ func (v *writeView) Version(key []byte) uint64 {
 
 // Version implements command.View.
 func (v *readView) Version(key []byte) uint64 {
+	lookedUp, missed := v.lookedUp, v.missed
 	r, found := v.Get(key)
+	v.lookedUp, v.missed = lookedUp, missed // no client has read the key
 	if found {
 		return max(r.Version, v.r.Swaps.at(v.selected))
 	}

@@ -36,6 +36,8 @@ type view struct {
 type usedSlots struct {
 	first         uint16
 	some, several bool
+	all           bool // the command has scanned or counted the keys
+	renamed       int  // bytes of the elements that it has given to other keys
 }
 
 func (u *usedSlots) note(s uint16) {
@@ -113,6 +115,7 @@ type scanner interface {
 
 // scan calls fn for the records of the database from a position on. It stops at a decoding error.
 func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
+	v.slots.all = true
 	if s < v.data.first {
 		s, hash = v.data.first, 0
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -165,6 +166,7 @@ func (v *writeView) Take(key []byte) (record.Record, bool) {
 	}
 	v.unmarkStray(&r)
 	v.remove(key, &r)
+	v.slots.renamed += int(collection.ElementBytes(&r))
 	return r, !r.Expired(v.now)
 }
 
@@ -250,7 +252,10 @@ func (v *writeView) Format() format.Number { return max(v.m.Format, format.One) 
 func (v *writeView) Full() bool { return v.m.Full }
 
 // Len implements command.View.
-func (v *writeView) Len() int64 { return v.m.Keys[v.db] }
+func (v *writeView) Len() int64 {
+	v.slots.all = true
+	return v.m.Keys[v.db]
+}
 
 // Expiring implements command.View.
 func (v *writeView) Expiring() int64 { return v.m.Expiring[v.db] }

@@ -78,7 +78,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
-	g.applier.Notify = g.cfg.Events.Classes()
+	g.applier.Notify, g.applier.Lookups = g.cfg.Events.Classes(), g.cfg.Lookups
 	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
 		g.applier.Notify = 0 // another replica has proposed the entry
 	}

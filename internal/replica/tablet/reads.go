@@ -237,7 +237,7 @@ func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 		w.LookedUp(e.context.Found, e.context.Missed)
 	}
 	if e.context.CrossSlot {
-		g.recordCrossSlot(now)
+		g.RecordCrossSlot(now)
 	}
 	if e.context.Corruption != nil {
 		g.NoteCorruption(e.context.Corruption)
@@ -271,8 +271,8 @@ const CrossSlotEvery = time.Hour
 // means never. That of a read may be up to CrossSlotEvery ago.
 func (g *Group) CrossSlot() int64 { return g.head.state.CrossSlot }
 
-// recordCrossSlot proposes a CrossSlot if the last one is long ago.
-func (g *Group) recordCrossSlot(now time.Duration) {
+// RecordCrossSlot proposes a CrossSlot if the last one is long ago.
+func (g *Group) RecordCrossSlot(now time.Duration) {
 	if !g.Serving() || g.reads.crossSlot > g.head.applied.Index || g.clock.Now(now)-g.CrossSlot() < CrossSlotEvery.Milliseconds() {
 		return
 	}

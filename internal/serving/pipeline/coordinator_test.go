@@ -85,7 +85,7 @@ func TestMSETIsWholeAfterASplit(t *testing.T) {
 	c.slots = slot.Uniform(1)
 	c.before = func(*request.Request) *request.Failure { c.slots = halves; return nil }
 	want(t, "replies", run("MSET @0 1 @1 1"), "+OK")
-	want(t, "requests", c.sent, "0: mset", "C: mset")
+	want(t, "requests after the split", c.sent, "0: mset", "C: mset")
 }
 
 // Another client creates two keys and deletes them again, while MGET reads one before and one in between.

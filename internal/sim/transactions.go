@@ -1,0 +1,184 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+	"github.com/quorddb/quord/internal/sim/serial"
+)
+
+// Transactions are clients that share keys in several tablets, and use them in commands, transactions and scripts. Package serial
+// draws the operations and checks that they are strictly serializable.
+type Transactions struct {
+	History *serial.History
+
+	w       *World
+	think   time.Duration
+	stopped bool
+	busy    int // clients that wait for a reply
+	// failed counts the operations without a reply that began after since.
+	since  time.Duration
+	failed int
+}
+
+// Transactions starts clients. Each pauses for think between two operations, on average.
+func (w *World) Transactions(clients int, think time.Duration) *Transactions {
+	t := &Transactions{History: serial.New("t"), w: w, think: think}
+	for i := range clients {
+		t.pause(w.generator("transactions of client %d", i))
+	}
+	return t
+}
+
+func (t *Transactions) pause(chance *rand.Rand) {
+	t.w.after(between(chance, 0, 2*t.think), func() {
+		if t.stopped {
+			return
+		}
+		m := t.w.serving(chance)
+		if m == nil {
+			t.pause(chance)
+			return
+		}
+		rules := m.proc.core.Rules()
+		t.execute(m, t.History.Begin(chance, rules.Coordinator && !rules.Divide, t.w.now), func() { t.pause(chance) })
+	})
+}
+
+// execute sends an operation to a machine, records its outcome, and calls then.
+func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
+	t.busy++
+	begun := t.w.now
+	end := func(replies []string) {
+		if !t.judge(o, replies) && begun >= t.since {
+			t.failed++
+		}
+		t.busy--
+		then()
+	}
+	if o.Watch == nil {
+		t.send(m, [][]string{asOneCommand(o.Commands, nil)}, end)
+		return
+	}
+	var commands [][]string
+	for _, key := range o.Watch {
+		commands = append(commands, []string{"_versions", key}, []string{"GET", key})
+	}
+	t.send(m, commands, func(replies []string) {
+		var watched []command.WatchedKey
+		var values []string
+		for i, reply := range replies {
+			v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
+			switch {
+			case reply[0] == '-':
+				end(replies[:i+1])
+				return
+			case i%2 == 0:
+				version, _ := resp.ParseInt(v.Elems[0].Text)
+				watched = append(watched, command.WatchedKey{Key: []byte(o.Watch[i/2]), Version: uint64(version)})
+			default:
+				values = append(values, serial.Text(v))
+			}
+		}
+		if replies == nil || m.proc == nil {
+			end(nil)
+			return
+		}
+		o.Watched(values)
+		t.send(m, [][]string{asOneCommand(o.Commands, watched)}, end)
+	})
+}
+
+// asOneCommand returns the only command, or the internal command for those between MULTI and EXEC.
+func asOneCommand(commands [][]string, watched []command.WatchedKey) (args []string) {
+	if len(commands) == 1 {
+		return commands[0]
+	}
+	tx, write := command.Transaction{Watched: watched}, false
+	for _, words := range commands[1 : len(commands)-1] {
+		cmd := Command(words...)
+		tx.Commands, write = append(tx.Commands, command.TransactionCommand{Args: cmd.Args}), write || cmd.Spec.IsWrite()
+	}
+	for _, word := range tx.Encode(write) {
+		args = append(args, string(word))
+	}
+	return args
+}
+
+// send executes a pipeline, and calls then with its replies, or with nil if the process has ended.
+func (t *Transactions) send(m *Machine, commands [][]string, then func(replies []string)) {
+	q := m.Plan(commands)
+	q.Send()
+	var await func()
+	await = func() {
+		switch p := q.p; {
+		case q.Over():
+			for i, reply := range q.Replies {
+				if !q.plan.Rules().Coordinator && strings.HasPrefix(reply, "-CROSSSLOT") {
+					q.Replies[i] = "-TRYAGAIN in format 2\r\n"
+				}
+			}
+			then(q.Replies)
+		case !p.paused && t.w.now-max(q.stepped, p.woke) > replyTimeout:
+			t.w.violate("a command has no end after %v: %.200q at %s", replyTimeout, commands[0], p.m.Name())
+		default:
+			t.w.after(min(max((t.w.now-q.stepped)/4, ms/4), 20*ms), await) // the history needs the time of the reply
+		}
+	}
+	t.w.after(0, await)
+}
+
+// judge records the last of the replies, and reports whether it is a result.
+func (t *Transactions) judge(o *serial.Op, replies []string) bool {
+	if replies == nil {
+		t.History.Lost(o)
+		return false
+	}
+	switch reply := replies[len(replies)-1]; {
+	case pipeline.Repeatable([]byte(reply)), strings.HasPrefix(reply, "-OOM"):
+		t.History.Refused(o)
+	case strings.HasPrefix(reply, "-UNCERTAIN"):
+		t.History.Lost(o)
+	case reply[0] == '-':
+		t.w.violate("%v: the reply is %s", o, say(reply))
+	default:
+		v, _, _ := resp.Parse([]byte(reply)) // a malformed reply fits with nothing
+		t.History.Answered(o, serial.Text(v), t.w.now)
+		return true
+	}
+	return false
+}
+
+// Settled makes it a violation if an operation fails that begins from now on.
+func (t *Transactions) Settled() { t.since, t.failed = t.w.now, 0 }
+
+// Check stops the clients, reads all their keys, and checks the history. A wrong one is a violation. The cluster has to be settled.
+func (t *Transactions) Check() {
+	w := t.w
+	t.stopped = true
+	if t.since == 0 {
+		t.Settled()
+	}
+	idle := func() bool { return t.busy == 0 }
+	w.Until(4*replyTimeout, idle)
+	var audit func(group int)
+	audit = func(group int) {
+		if group < t.History.Groups() {
+			t.execute(w.serving(w.generator("audit %d", group)), t.History.Audit(group, w.now), func() { audit(group + 1) })
+		}
+	}
+	audit(0)
+	switch {
+	case !w.Until(5*time.Minute, idle) && len(w.violations) == 0:
+		w.violate("clients with transactions still wait for an answer")
+	case t.failed > 0:
+		w.violate("%s over several tablets failed after the cluster had settled", plural(t.failed, "operation"))
+	}
+	if err := t.History.Check(); err != nil {
+		w.violate("%v", err)
+	}
+}
