@@ -71,7 +71,7 @@ var layout = map[string]struct {
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring rdb record resp script slot"},
+	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring lua rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -127,7 +127,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`admin command config console core failover format ident jointoken kv membership operator peer pipeline policy pubsub
-		recovery registry request resp ring sentinel server slot store topology`,
+		recovery registry request resp ring sentinel server slot statemachine store topology`,
 	},
 
 	"internal/sim/serial": {pure, "resp"},

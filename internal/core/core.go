@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/recovery"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
@@ -58,6 +59,10 @@ type Config struct {
 	// Background reads on another goroutine, and then calls done on that of the core. It is for long reads of clients, for snapshots,
 	// and for the counts before splits. It may be nil; then the core reads itself.
 	Background func(read func(now time.Duration), done func())
+	// SlowRead is localread.Reader.Slow.
+	SlowRead func(class statemachine.ReadClass, read func())
+	// ScriptRuns is called often while Apply runs a script, perhaps on several goroutines. It may be nil. See AnnounceBusy.
+	ScriptRuns func()
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
@@ -181,7 +186,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
-	c.heavy.Behind = cfg.Behind
+	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
 	c.long = longread.New(longread.Config{
 		Self: c.self, Store: cfg.Store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background,
 	}, host{c})

@@ -77,22 +77,43 @@ func TestLongReadsRunInTheBackground(t *testing.T) {
 		}
 	}
 
-	// Reads of millions of elements do not hold up all others.
+	// Slow reads occupy all goroutines of the slower classes. A short read of a large collection does not wait for them.
 	w.run(time.Second)
 	reads, ends = nil, nil
-	for range 5 {
-		l.Ask(many("PFCOUNT", missing, 1<<17)...)
+	ended := 0
+	endNext := func() {
+		reads[ended]()
+		end := ends[ended]
+		l.Do(func(*core.Core) { end() })
+		w.run(10 * time.Millisecond)
+		ended++
 	}
-	short := l.Ask("LPOS", key(tab), "150")
-	w.run(100 * time.Millisecond)
-	if len(reads) != 4 {
-		t.Fatalf("%d reads are in the background, want 4", len(reads))
+	var slow []*sim.Call
+	for range 4 {
+		slow = append(slow, l.Ask(many("PFCOUNT", missing, 1<<14)...))
 	}
-	reads[3]()
-	l.Do(func(*core.Core) { ends[3]() })
 	w.run(100 * time.Millisecond)
-	if !short.OK() {
-		t.Error("a read of 5,000 elements waits for those of 131,072 keys")
+	for range slow {
+		endNext()
+	}
+	short := l.Ask("LRANGE", key(tab), "0", "9")
+	w.run(100 * time.Millisecond)
+	if len(reads) != ended+3 {
+		t.Fatalf("%d reads are in the background, want two slow ones and the short one", len(reads)-ended)
+	}
+	last := len(reads) - 1
+	reads[ended], ends[ended], reads[last], ends[last] = reads[last], ends[last], reads[ended], ends[ended]
+	endNext()
+	if !short.OK() || slices.ContainsFunc(slow, (*sim.Call).Over) {
+		t.Errorf("the short read has the reply %.20q, or a slow one is over", short.Reply())
+	}
+	for ended < len(reads) {
+		endNext()
+	}
+	for _, c := range slow {
+		if c.Reply() != ":0\r\n" {
+			t.Errorf("a slow read replies %q", c.Reply())
+		}
 	}
 }
 

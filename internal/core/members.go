@@ -52,6 +52,7 @@ func (c *Core) handleMembership() {
 	if r := c.members.Registry(); r != c.limit.registry {
 		c.adoptLimit(r)
 		c.events.adoptEvents(r)
+		c.heavy.Long.Running.Limit.Store(scriptLimit(r))
 		c.adoptPolicies(r)
 		c.adoptFormat(format.Number(r.Settings().Format))
 	}

@@ -74,6 +74,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.quorums.HandleRead(from, m)
 	case *wire.ReplicaReply:
 		c.quorums.HandleReply(from, m)
+	case *wire.Busy:
+		handleBusy(c, from, m)
 	case *wire.Survey:
 		c.handleSurvey(from, m)
 	case *wire.Report:

@@ -134,6 +134,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
 	cc.Sentinel = n.sentinel.config(l)
 	n.sentinel.addr = cc.Sentinel.Addr
+	cc.SlowRead, cc.ScriptRuns = newSlowReads(), n.scriptRuns
 	switch {
 	case start == config.Create:
 		if err := n.createCluster(&cc); err != nil {

@@ -130,6 +130,7 @@ type worker struct {
 	inbox     inbox
 	commits   groupCommit
 	disk      diskWait
+	busy      busyWorker
 	reqs      []*request.Request // taken from the inbox
 	events    []event
 	syncs     chan kv.Pending // to the goroutine that waits for the disk
@@ -197,7 +198,7 @@ func (w *worker) run(ctx context.Context) {
 			continue
 		}
 		if at >= nextTick {
-			nextTick = at + tickEvery
+			nextTick, w.busy.ticked = at+tickEvery, elapsed()
 			w.core.At(w.clock.now())
 			w.core.Tick()
 		}

@@ -26,6 +26,13 @@ func TestProgramsWithScripts(t *testing.T) {
 	run(within(t, time.Minute, "queues.py"), t, one, "/usr/bin/python3", "programs/queues.py")
 }
 
+// A worker of BullMQ removes 30,000 completed jobs in one script.
+func TestAScriptRemovesManyJobs(t *testing.T) {
+	t.Parallel()
+	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
+	run(within(t, 5*time.Minute, "retention.js"), t, newCluster(t, cluster.Config{Nodes: 1, Flags: []string{"--request-timeout", "60s"}}), "node", "programs/retention.js")
+}
+
 // run executes a program with the addresses of the nodes as its arguments.
 func run(ctx context.Context, t *testing.T, c *cluster.Cluster, interpreter, program string) {
 	t.Helper()

@@ -42,6 +42,7 @@
 //	SnapshotAck         transfer, sequence number up to which all chunks are stored, state (1 byte)
 //	Bootstrap           the state of a node that is in no cluster (package bootstrap)
 //	RepairRequest       tablet, index: requests a snapshot at that index or later, to repair a damaged replica
+//	Busy                milliseconds for which scripts have kept the sender from sending heartbeats
 //	Survey              ticket: requests a Report
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
 //	SyncedWrites        number of synced writes on the sender's disk (8 bytes, big endian): the first message of every

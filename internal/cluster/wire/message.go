@@ -39,6 +39,7 @@ const (
 	KindProcessReport
 	KindReplicaRead
 	KindReplicaReply
+	KindBusy
 )
 
 // Message is a message from one node to another.
@@ -564,6 +565,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &ProcessReport{Node: decodeNode(&r), Account: r.Rest()}
 	case KindRepairRequest:
 		m = &RepairRequest{Tablet: r.Uvarint32(), Index: r.Uvarint()}
+	case KindBusy:
+		m = &Busy{Milliseconds: r.Uvarint32()}
 	case KindSurvey:
 		m = &Survey{Ticket: r.Uvarint()}
 	case KindReport:

@@ -87,6 +87,9 @@ var runtimeParameters = []parameter{
 		classes, _ := command.ParseEvents(v)
 		return classes.String()
 	}},
+	{command.ScriptTimeLimit, always(strconv.Itoa(command.DefaultScriptTimeLimit)), func(_ *parameters, v string) string { // the core enforces it
+		return intParameter(v, command.MinScriptTimeLimit, command.MaxScriptTimeLimit, func(int64) {})
+	}, nil},
 	{"requirepass", always(""), func(p *parameters, v string) string { p.password = auth.Hashed(v); return "" }, auth.Hash},
 }
 

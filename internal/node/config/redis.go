@@ -27,6 +27,7 @@ var counterparts = []struct{ names, advice string }{
 		"maxmemory-policy notify-keyspace-events timeout slowlog-log-slower-than slowlog-max-len latency-monitor-threshold",
 		"set it once with CONFIG SET, which holds for the whole cluster and survives restarts",
 	},
+	{"lua-time-limit busy-reply-threshold", "a script ends by itself, without effects, after the work that CONFIG SET script-time-limit allows"},
 	{"save appendonly appendfsync appendfilename appenddirname dbfilename", "not needed, because every acknowledged write is on disk"},
 	{"daemonize pidfile supervised logfile", "a node runs in the foreground, and logs to standard error"},
 	{"databases", "there are always 16"},

@@ -32,3 +32,7 @@ func storesZeros(f format.Number) bool { return f == format.One }
 // answersCrossSlot reports whether SORT with a key of another tablet, and a script with a command on all keys, reply with an error.
 // Later formats refuse them, and the coordinator executes them.
 func answersCrossSlot(v View) bool { return v.Format() == format.One }
+
+// hasFixedScriptLimit reports whether a script has script.DefaultLimits, pays nothing for the keys of its commands, and counts towards
+// the limit of a transaction like another command.
+func hasFixedScriptLimit(v View) bool { return v.Format() == format.One }

@@ -149,17 +149,16 @@ func run(v View, e execution, out []byte) []byte {
 	}
 	r := script.Run{
 		Keys: e.keys, Args: e.args, ReadOnly: e.readOnly || e.flags&script.NoWrites != 0,
-		Seed: v.Random(), Limits: script.DefaultLimits, Host: &scriptHost{view: v, full: v.Full() && e.flags&script.AllowOOM == 0},
+		Seed: v.Random(), Limits: limitsOfScripts(v), Host: &scriptHost{view: v, full: v.Full() && e.flags&script.AllowOOM == 0},
 	}
 	defer func(database uint8, resp3 bool) { v.Select(database); v.SetRESP3(resp3) }(v.Selected(), v.RESP3())
 	undo := func() {}
 	if !r.ReadOnly {
 		undo = v.Savepoint()
 	}
-	before := len(out)
+	before, work := len(out), v.Spend(0)
 	out, err := e.execute(&r, out)
-	v.NoteScript(e.name, int(r.Steps)*stepWork)
-	v.Spend(int(r.Steps) * stepWork)
+	countScript(v, e.name, r.Steps, v.Spend(0)-work)
 	if err == nil {
 		return out
 	}
@@ -179,7 +178,7 @@ func run(v View, e execution, out []byte) []byte {
 	if errors.As(err, new(script.Defect)) && !quotesRuntime(v) {
 		err = errors.New("internal error of the interpreter")
 	}
-	return resp.AppendError(out, fmt.Sprintf("ERR %v; it has changed nothing script: %s", err, e.name))
+	return resp.AppendError(out, fmt.Sprintf("ERR %v; it has changed nothing script: %s", withScriptLimit(v, err, r.Limits), e.name))
 }
 
 // otherTablet ends a script that needs a key of another tablet. key is nil if it needs all keys.
@@ -197,7 +196,7 @@ type scriptHost struct {
 	full bool
 }
 
-// A step of a script counts as this much work (see View.Spend), and so much work of a command counts as one step.
+// In format 1, a step of a script counts as this much work (see View.Spend). In all formats, so much work of a command counts as one step.
 const stepWork, workPerStep = 8, 4
 
 // Call implements script.Host.
@@ -224,8 +223,10 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 		return resp.AppendError(out, problem), c.Steps, nil
 	}
 	var elsewhere []byte
+	keys := 0
 	if s.Flags&PubSub == 0 && !s.EachKey(h.view.Selected(), c.Args, func(database uint8, key []byte) bool {
 		elsewhere = key
+		keys++
 		return h.view.Holds(database, key)
 	}) {
 		return out, 0, otherTablet{append([]byte{}, elsewhere...)}
@@ -237,7 +238,7 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 	h.view.SetRESP3(c.RESP3)
 	before := h.view.Spend(0)
 	out = s.evaluation()(h.view, c.Args, out)
-	return out, c.Steps - int64(h.view.Spend(0)-before)/workPerStep, nil
+	return out, c.Steps - callSteps(h.view, s, keys, h.view.Spend(0)-before), nil
 }
 
 // Exists implements script.Host.

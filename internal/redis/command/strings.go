@@ -62,7 +62,7 @@ func appendValue(v View, key, out []byte) (_ []byte, found, ok bool) {
 	case r.Kind != record.String:
 		return resp.AppendError(out, errWrongType), true, false
 	case longstring.HasPieces(&r):
-		return appendString(v, key, &r, out), true, true
+		return appendShared(v, key, r, out), true, true
 	}
 	return appendLong(v, out, r.Value), true, true
 }
@@ -75,6 +75,22 @@ type Lender interface {
 	// Lend reports whether the View will send value and CRLF after the reply under construction, which ends with the
 	// header of value.
 	Lend(value []byte) bool
+}
+
+// Sharer is a Lender that gives all readers of a string with pieces the same copy.
+type Sharer interface {
+	// Share returns the string in the record of key, or nil if it shares none. It calls read if it has no copy.
+	Share(key []byte, r record.Record, read func() []byte) []byte
+}
+
+// appendShared is like appendLong for the string with pieces in the record of key.
+func appendShared(v View, key []byte, r record.Record, out []byte) []byte {
+	if s, can := v.(Sharer); can && longstring.Len(&r) >= LongValue {
+		if value := s.Share(key, r, func() []byte { return wholeString(v, key, &r) }); value != nil {
+			return appendLong(v, out, value)
+		}
+	}
+	return appendString(v, key, &r, out)
 }
 
 // appendLong appends a bulk string at the end of the reply. It lends a long value if the View is a Lender.

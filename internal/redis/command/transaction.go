@@ -284,7 +284,7 @@ func evalExec(v View, args [][]byte, out []byte) []byte {
 			return resp.AppendNullArray(out)
 		}
 	}
-	undo, start, work := v.Savepoint(), len(out), v.Spend(0)
+	undo, start, work := v.Savepoint(), len(out), transactionWork{view: v, spent: v.Spend(0)}
 	out = slices.Grow(out, 8+8*len(t.Commands)) // enough for writes that reply OK
 	out = resp.AppendArray(out, len(t.Commands))
 	for _, c := range t.Commands {
@@ -294,17 +294,14 @@ func evalExec(v View, args [][]byte, out []byte) []byte {
 		if v.RESP3() && resp.IsNullArray(out[reply:]) {
 			out = resp.AppendNull(out[:reply])
 		}
-		problem := ""
-		switch {
-		case len(out)-start > MaxReply:
+		problem := work.add(Find(c.Args[0]))
+		if len(out)-start > MaxReply {
 			problem = fmt.Sprintf("its replies take more than %d bytes", MaxReply)
-		case v.Spend(0)-work > maxTransactionWork:
-			problem = "it reads and writes too much"
-		default:
-			continue
 		}
-		undo()
-		return resp.AppendError(out[:start], "EXECABORT Transaction discarded because "+problem)
+		if problem != "" {
+			undo()
+			return resp.AppendError(out[:start], "EXECABORT Transaction discarded because "+problem)
+		}
 	}
 	return out
 }

@@ -102,6 +102,8 @@ type View interface {
 	// CountCompilation counts the work of compiling a script of some bytes, once in a log entry. Mostly the node has compiled it
 	// before, but all replicas must count alike.
 	CountCompilation(d script.Digest, bytes int)
+	// ScriptLimits returns the limits of a script.
+	ScriptLimits() ScriptLimits
 	// NoteScript records the work of a script. It has no effect on replies or data.
 	NoteScript(name string, work int)
 	// Refuse makes the command fail without effects, whatever it does and replies: the tablet lacks something, which the

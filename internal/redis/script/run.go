@@ -54,7 +54,7 @@ type Run struct {
 	reply []byte
 }
 
-// DefaultLimits are the limits of scripts. All replicas execute a script, and each must end it at the same instruction.
+// DefaultLimits are the limits of scripts in format 1, and of loading a library. All replicas execute a script, and each must end it at the same instruction.
 // So these values are part of the format of the log.
 //
 // With them, the slowest script takes less than 200 ms on an ordinary processor.

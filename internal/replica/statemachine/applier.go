@@ -72,7 +72,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	m, before := &a.context, a.tx.mark()
 	*m = ApplyContext{
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
-		Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
+		ScriptLimit: int(e.ScriptLimit), Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
 		Lookups: a.Lookups,
 		// After damage in an earlier entry, this entry must have no effect either.

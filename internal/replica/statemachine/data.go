@@ -136,6 +136,9 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 		case errors.Is(v.err, errNoSizes):
 			r.NeedsSizes = true
 			return replies, nil
+		case errors.Is(v.err, errSlow):
+			r.TooSlow = true
+			return replies, nil
 		case errors.Is(v.err, errLong):
 			return replies, nil
 		case errors.Is(v.err, errTooMuch):

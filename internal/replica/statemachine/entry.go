@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/zeebo/xxh3"
 )
@@ -80,6 +81,8 @@ type Entry struct {
 	// MaxValue is the maximum size of a value in bytes. It is the leader's setting, so that replicas with different
 	// settings agree.
 	MaxValue uint64
+	// ScriptLimit is the leader's value of command.ScriptTimeLimit, or 0 for the default. It must be 0 in format 1.
+	ScriptLimit uint64
 	// Full is set if there was no room for more data. Commands of scripts that need some then get an error.
 	Full     bool
 	Commands []request.Command
@@ -95,6 +98,9 @@ func (e *Entry) append(dst []byte) []byte {
 	if e.Full {
 		head |= headFull
 	}
+	if e.ScriptLimit != 0 {
+		head |= headScriptLimit
+	}
 	dst = append(dst, head)
 	dst = append(dst, e.ID.Node[:]...)
 	dst = binary.AppendUvarint(dst, e.ID.Boot)
@@ -105,24 +111,35 @@ func (e *Entry) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, e.MaxValue)
 	dst = binary.AppendUvarint(dst, e.TimeSets)
 	dst = binary.AppendUvarint(dst, e.Layout)
+	if e.ScriptLimit != 0 {
+		dst = binary.AppendUvarint(dst, e.ScriptLimit)
+	}
 	return AppendCommands(dst, e.Commands)
 }
 
 // headFull is the bit for Entry.Full in the first byte, beside the kind.
 const headFull = 0x80
 
+// headScriptLimit is the bit in the first byte of an entry that has a ScriptLimit.
+const headScriptLimit = 0x40
+
 // entryHead is the maximum size of an entry without its commands.
-const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 3*binary.MaxVarintLen64
+const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 4*binary.MaxVarintLen64
 
 // DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
 func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 	r := codec.NewReader(b)
 	head := r.Byte()
-	e := Entry{Kind: Kind(head &^ headFull), Full: head&headFull != 0}
+	e := Entry{Kind: Kind(head &^ (headFull | headScriptLimit)), Full: head&headFull != 0}
 	r.Fill(e.ID.Node[:])
 	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
 	e.TimeSets, e.Layout = r.Uvarint(), r.Uvarint()
+	if head&headScriptLimit != 0 {
+		if e.ScriptLimit = r.Uvarint(); e.ScriptLimit == 0 || e.ScriptLimit > command.MaxScriptTimeLimit {
+			r.Fail()
+		}
+	}
 	if e.Kind > SetFormat {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}

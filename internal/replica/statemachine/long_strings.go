@@ -7,13 +7,17 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// longCopy is the size in bytes from which the goroutine of a session does not copy a string from its pieces.
+// longCopy is the size in bytes from which the goroutine of a session does not copy a string from its pieces, unless it
+// shares them. Then the classes of reads bound the number of copies under way.
 const longCopy = 1 << 20
 
 // WillCopy implements longstring.Copier.
 func (v *readView) WillCopy(key []byte, size, length int) {
 	v.r.Known.notePieces(key, length)
-	if v.r.Lend && size >= longCopy || v.copies && size >= command.LongValue {
+	if v.maxWork > 0 && v.work+size > v.maxWork {
+		v.fail(errSlow)
+	}
+	if v.r.Lend && v.r.Shared == nil && size >= longCopy || v.copies && size >= command.LongValue {
 		v.r.Long = true
 		v.fail(errLong)
 	}

@@ -121,3 +121,18 @@ func TestSessionsCopyNoLongStringFromItsPieces(t *testing.T) {
 		}
 	}
 }
+
+func TestReadersShareALongString(t *testing.T) {
+	m, shared := newMeteredTablet(t), new(SharedStrings)
+	get := func() []byte {
+		r := ReadContext{State: m.store, Lend: true, Shared: shared}
+		NewData(slot.All).Read(&r, []request.Command{commandOf("GET k")}, nil)
+		return r.Values[0]
+	}
+	m.do(commandOf("SETRANGE k 2000000 x"))
+	first, second := get(), get()
+	m.do(commandOf("SETRANGE k 2000000 y"))
+	if third := get(); &first[0] != &second[0] || first[2000000] != 'x' || third[2000000] != 'y' {
+		t.Errorf("the readers have %p, %p and %p, which end with %c and %c", first, second, third, first[2000000], third[2000000])
+	}
+}

@@ -27,6 +27,8 @@ type LongValues struct {
 	slots atomic.Pointer[longSizes] // nil until the first long value
 	// Scripts remembers the work of scripts.
 	Scripts SlowScripts
+	// Running holds the settings for scripts.
+	Running RunningScripts
 	// Collections remembers the largest collections.
 	Collections LargeCollections
 }

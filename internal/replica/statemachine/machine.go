@@ -74,6 +74,8 @@ type ApplyContext struct {
 	CrossSlot bool
 	// Long records the sizes of long values; it may be nil. The effect of the entry must not depend on it.
 	Long *LongValues
+	// ScriptLimit is Entry.ScriptLimit.
+	ScriptLimit int
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
 	Changed ChangeFunc
 	ID      *RequestID
@@ -146,7 +148,12 @@ type ReadContext struct {
 	Sizes     *Sizes
 	// Lookups counts the keys that are looked up; it may be nil.
 	Lookups *Lookups
-	// Known learns the lengths of long strings; it may be nil.
+	// Shared holds the copies of strings with pieces that are lent; it may be nil.
+	Shared *SharedStrings
+	// Class bounds the work of each command. Read sets TooSlow if one needs more; the replies are then invalid.
+	Class   ReadClass
+	TooSlow bool
+	// Known learns the lengths of long strings, and holds the limit of scripts; it may be nil.
 	Known *LongValues
 	// Found and Missed are set by Read to what it has added to Lookups.
 	Found, Missed uint64

@@ -36,12 +36,18 @@ var errLong = errors.New("statemachine: a long value")
 // evaluate appends the reply of a command to out. If it sets err, there is no reply.
 func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 	v.err, v.read, v.maxRead = nil, 0, maxReadBytes
+	if limit := v.r.Class.maxWork(); limit > 0 {
+		v.maxWork = v.work + limit
+	}
 	defer func() {
+		if v.maxWork > 0 && v.work > v.maxWork && v.err == nil {
+			v.err = errSlow
+		}
 		if v.read > v.maxRead {
 			v.err = errTooMuch
 		}
 		if v.err != nil {
-			_ = recover() // of the panic in fail or CountRead
+			_ = recover() // of the panic in fail, CountRead or checkWork
 			reply = out
 		}
 	}()
@@ -69,7 +75,7 @@ func (v *readView) Select(database uint8) {
 
 // Get implements command.View.
 func (v *readView) Get(key []byte) (record.Record, bool) {
-	v.work += command.RecordWork
+	v.Spend(command.RecordWork)
 	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
 	v.slots.note(record.SlotOf(v.key))
 	v.lookedUp++

@@ -23,6 +23,7 @@ type view struct {
 	slots    usedSlots
 	random   rand.PCG
 	work     int // see command.View.Spend
+	maxWork  int // of a read, see ReadClass; 0 means no limit
 	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
 	// effect; 0 means no limit.
 	read, maxRead int
@@ -64,6 +65,7 @@ func (v *view) crossSlot(c *request.Command) bool {
 // Spend implements command.View.
 func (v *view) Spend(n int) int {
 	v.work += n
+	v.checkWork()
 	return v.work
 }
 
@@ -74,6 +76,7 @@ func (v *view) CountRead(bytes int) {
 	if v.maxRead > 0 && v.read > v.maxRead {
 		panic(errTooMuch)
 	}
+	v.checkWork()
 }
 
 // Random implements command.View.

@@ -17,6 +17,7 @@ type election struct {
 	started     time.Duration
 	lastHeard   time.Duration // when the leader of the current or a later term was last heard
 	everHeard   bool
+	leaderBusy  time.Duration // when the node of the leader last said that it is busy
 	campaignAt  time.Duration // 0: no campaign is scheduled
 	campaigns   int           // campaigns since this replica last knew a leader
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
@@ -120,7 +121,7 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if !g.canCampaign() {
 		// A replica without a vote cannot campaign, but it must forget a silent leader: that leader may have removed
 		// it.
-		if g.leader != 0 && !g.quiesce.on && now >= max(e.lastHeard, g.quiesce.wokeAt, e.started)+t.Silence {
+		if g.leader != 0 && !g.quiesce.on && now >= max(g.silentSince(), e.started)+t.Silence {
 			g.forgetLeader()
 		}
 		return now + t.Silence
@@ -134,11 +135,11 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 			e.schedule(g, now, rank)
 		case g.quiesce.on:
 			return Never
-		case now >= max(e.lastHeard, g.quiesce.wokeAt)+t.Silence:
+		case now >= g.silentSince()+t.Silence:
 			g.forgetLeader()
 			e.schedule(g, now, rank)
 		default:
-			return max(e.lastHeard, g.quiesce.wokeAt) + t.Silence
+			return g.silentSince() + t.Silence
 		}
 	}
 	if now < e.campaignAt {

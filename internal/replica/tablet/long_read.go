@@ -29,8 +29,8 @@ type LongRead struct {
 	evaluation
 }
 
-// Begin prepares the read. It returns false if it has ended the read instead.
-func (r *LongRead) Begin(now time.Duration) bool {
+// Begin prepares the read in a class. It returns false if it has ended the read instead.
+func (r *LongRead) Begin(now time.Duration, class statemachine.ReadClass) bool {
 	g := r.group
 	if !g.mayEvaluate(&r.read) {
 		return false
@@ -41,7 +41,7 @@ func (r *LongRead) Begin(now time.Duration) bool {
 		return false
 	}
 	r.machine, r.snapshot, r.sizes, r.evaluation = g.cfg.Machine, snapshot, g.head.state.Sizes, g.newEvaluation(now, &r.read)
-	r.context.State, r.context.Sizes = snapshot, &r.sizes
+	r.context.State, r.context.Sizes, r.context.Class = snapshot, &r.sizes, class
 	return true
 }
 
@@ -50,6 +50,9 @@ func (r *LongRead) Run() {
 	r.run(r.machine, r.read.commands)
 	_ = r.snapshot.Close() // the replies are valid nevertheless
 }
+
+// TooSlow reports after Run that the read needs a slower class. The caller then calls Begin again instead of End.
+func (r *LongRead) TooSlow() bool { return r.context.TooSlow }
 
 // End answers the read, unless it has to wait for the deletion of expired data. The group may have work afterwards.
 func (r *LongRead) End(now time.Duration) { r.group.endRead(now, r.read, &r.evaluation) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -61,6 +62,9 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 		}
 	}
 	e.Seed, e.MaxValue, e.Full = g.cfg.Random.Uint64(), uint64(g.cfg.MaxValue), g.Full
+	if g.Format() > format.One {
+		e.ScriptLimit = g.cfg.Long.ScriptLimit()
+	}
 	o := g.propose(e)
 	if o != request.Accepted {
 		return o

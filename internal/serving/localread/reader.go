@@ -27,9 +27,13 @@ type Reader struct {
 	MaxValue int
 	// Long learns the lengths of the long strings that are read. It may be nil.
 	Long *statemachine.LongValues
+	// Slow calls read, which has turned out to need a slower class than statemachine.Quick. It may wait for other reads of the class. If
+	// it is nil, as in a simulation, there are no classes, and readers share no strings.
+	Slow func(class statemachine.ReadClass, read func())
 
 	tablets atomic.Pointer[leaseReads] // nil once the node has stopped
 	stopped bool
+	shared  statemachine.SharedStrings // used only with Slow
 }
 
 // SetTablets publishes the tablets that the node knows, in the order of slots. It retains the list.
@@ -68,6 +72,7 @@ type localRead struct {
 	machine    *statemachine.Data
 	at         time.Duration
 
+	class   statemachine.ReadClass
 	view    kv.View
 	reading statemachine.ReadContext
 	count   uint64 // number of reads with this object
@@ -107,21 +112,41 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 	defer l.release()
 	l.reader, l.lease, l.generation, l.machine, l.at = rd, g, lives, machine, mono
 	l.count++
+	if rd.Slow != nil {
+		l.class = statemachine.Quick
+	}
 	l.view = kv.View{Store: rd.Store, Version: rd.Store.Version()}
 	ok, disturbed := l.read(&l.view, r)
 	if disturbed {
 		l.view.Version = rd.Store.Version()
 		ok, disturbed = l.read(&l.view, r)
 	}
-	if !disturbed {
-		return ok
+	if disturbed {
+		ok = l.readSnapshot(r)
 	}
-	snapshot, err := rd.Store.Snapshot()
+	if l.reading.TooSlow {
+		return l.readSlowly(r)
+	}
+	return ok
+}
+
+// readSlowly repeats a read in slower classes until one suffices.
+func (l *localRead) readSlowly(r *request.Request) (ok bool) {
+	for l.reading.TooSlow {
+		l.class, l.reading.TooSlow = l.class.Next(), false
+		l.reader.Slow(l.class, func() { ok = l.readSnapshot(r) })
+	}
+	return ok
+}
+
+// readSnapshot evaluates the commands in a snapshot, which nothing disturbs.
+func (l *localRead) readSnapshot(r *request.Request) bool {
+	snapshot, err := l.reader.Store.Snapshot()
 	if err != nil {
 		return false
 	}
 	defer snapshot.Close()
-	ok, _ = l.read(snapshot, r) // nothing disturbs a snapshot
+	ok, _ := l.read(snapshot, r)
 	return ok
 }
 
@@ -131,14 +156,18 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
-		Lookups: g.lookups, Known: l.reader.Long,
+		Lookups: g.lookups, Known: l.reader.Long, Class: l.class,
 		Seed: uint64(l.at) ^ l.count<<40,
+	}
+	if l.reader.Slow != nil {
+		l.reading.Shared = &l.reader.shared
 	}
 	replies, expired := l.machine.Read(&l.reading, r.Commands, r.Replies)
 	switch {
 	case l.reading.StaleVersion:
 		return false, true
-	case l.reading.NeedsSizes, // the worker knows them
+	case l.reading.TooSlow,
+		l.reading.NeedsSizes,                          // the worker knows them
 		len(expired) > 0, l.reading.Corruption != nil, // the worker has to log the expiry first, or to start a repair
 		l.reading.Long, // the worker has a few long values copied at a time; here all sessions would do so at once
 		l.reading.CrossSlot && l.reading.Time-g.crossSlot.Load() >= tablet.CrossSlotEvery.Milliseconds(), // the worker has to record it

@@ -5,11 +5,13 @@
 // (Config.Background), on a snapshot that the worker takes. The worker only does what precedes and follows the evaluation of every read:
 // it confirms that this replica leads, has expired data deleted, and sends the reply.
 //
+// Most reads of a large collection are short nevertheless. So each begins in the class statemachine.Quick, and waits for slow reads only
+// if it turns out to be one.
+//
 // Concurrency: Only the worker calls a Reads.
 package longread
 
 import (
-	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -20,9 +22,6 @@ import (
 )
 
 const (
-	// maxLongReads is the number of long reads at the same time, and maxVeryLong that of those which read singleElements. The others wait.
-	maxLongReads = 4
-	maxVeryLong  = 3
 	// Limit bounds the long reads that run or wait. Others are refused as busy.
 	Limit = 1 << 14
 	// longElements is the number of elements from which on a collection is large. The worker visits fewer in a fraction of a millisecond.
@@ -30,6 +29,9 @@ const (
 	// singleElements is the number from which on several replicas do not answer a read (request.Quorum), but the leader alone.
 	singleElements = 1 << 17
 )
+
+// maxRunning is the number of reads of each class at the same time. The others wait.
+var maxRunning = [statemachine.ReadClasses]int{statemachine.Quick: 4, statemachine.Medium: 2, statemachine.Slow: 3}
 
 // Host is the node whose tablets are read.
 type Host interface {
@@ -61,9 +63,8 @@ type Reads struct {
 	host Host
 	now  time.Duration
 
-	running  int
-	veryLong int // of running
-	waiting  []*longRead
+	running [statemachine.ReadClasses]int
+	waiting [statemachine.ReadClasses][]*longRead
 	// all holds those that run or wait. A node sends a request again after a second, and wants one answer.
 	all  map[longReadID]struct{}
 	next uint64 // number of the next read of this node's clients
@@ -91,8 +92,7 @@ type longRead struct {
 	waiter tablet.Waiter
 	begun  time.Duration
 	due    *tablet.LongRead
-	// veryLong is set if it reads at least singleElements.
-	veryLong bool
+	class  statemachine.ReadClass
 }
 
 // IsLong reports whether reads of a replica may take so long that they belong to Start.
@@ -123,9 +123,7 @@ func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, i
 		l.all = map[longReadID]struct{}{}
 	}
 	l.all[number] = struct{}{}
-	r := &longRead{
-		longReadID: number, reads: l, group: g, waiter: w, begun: l.now, veryLong: l.mayTakeLong(g, commands, singleElements),
-	}
+	r := &longRead{longReadID: number, reads: l, group: g, waiter: w, begun: l.now, class: statemachine.Quick}
 	o := l.host.Read(g.Tablet(), known, commands, r)
 	if o != request.Accepted {
 		delete(l.all, number)
@@ -136,8 +134,14 @@ func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, i
 // Due implements tablet.LongWaiter.
 func (r *longRead) Due(due *tablet.LongRead) {
 	r.due = due
-	r.reads.waiting = append(r.reads.waiting, r)
-	r.reads.startLongReads()
+	r.wait()
+}
+
+// wait lets the read start after the others of its class.
+func (r *longRead) wait() {
+	l := r.reads
+	l.waiting[r.class] = append(l.waiting[r.class], r)
+	l.startLongReads(r.class)
 }
 
 // LookedUp implements tablet.CountingWaiter.
@@ -153,43 +157,37 @@ func (r *longRead) Ended(o request.Outcome, replies [][]byte) {
 	r.waiter.Ended(o, replies)
 }
 
-// startLongReads starts waiting reads, as many as may run.
-func (l *Reads) startLongReads() {
-	for l.running < maxLongReads {
-		next := slices.IndexFunc(l.waiting, func(r *longRead) bool { return !r.veryLong || l.veryLong < maxVeryLong })
-		if next < 0 {
-			return
-		}
-		r := l.waiting[next]
-		l.waiting = slices.Delete(l.waiting, next, next+1)
+// startLongReads starts waiting reads of a class, as many as may run.
+func (l *Reads) startLongReads(class statemachine.ReadClass) {
+	for l.running[class] < maxRunning[class] && len(l.waiting[class]) > 0 {
+		queue := l.waiting[class]
+		r := queue[0]
+		queue[0], l.waiting[class] = nil, queue[1:]
 		switch {
 		case !l.host.Live(r.from) || l.now >= r.begun+l.cfg.Timeout: // its client has gone, or got an error
 			delete(l.all, r.longReadID)
 		case l.host.Replica(r.group.Tablet()) != r.group:
 			r.Ended(request.Unknown, nil)
-		case r.due.Begin(l.now):
-			l.count(r, 1)
+		case r.due.Begin(l.now, class):
+			l.running[class]++
 			l.cfg.Background(func(time.Duration) { r.due.Run() }, func() { l.endLongRead(r) })
 		}
 	}
 }
 
-// count adds n to the number of running reads like r.
-func (l *Reads) count(r *longRead, n int) {
-	l.running += n
-	if r.veryLong {
-		l.veryLong += n
-	}
-}
-
 // endLongRead continues a read after its evaluation.
 func (l *Reads) endLongRead(r *longRead) {
-	l.count(r, -1)
-	if l.host.Replica(r.group.Tablet()) == r.group {
+	class := r.class
+	l.running[class]--
+	switch {
+	case l.host.Replica(r.group.Tablet()) != r.group:
+		r.Ended(request.Unknown, nil) // the replica was replaced
+	case r.due.TooSlow():
+		r.class = class.Next()
+		r.wait()
+	default:
 		r.due.End(l.now)
 		l.host.Touch(r.group.Tablet()) // it may have proposed an entry
-	} else {
-		r.Ended(request.Unknown, nil) // the replica was replaced
 	}
-	l.startLongReads()
+	l.startLongReads(class)
 }

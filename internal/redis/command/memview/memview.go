@@ -229,6 +229,9 @@ func (v *View) Clear() {
 // NoteExpired implements command.View.
 func (v *View) NoteExpired([]byte, int64) {}
 
+// ScriptLimits implements command.View. The limit is low, so that tests reach it soon.
+func (v *View) ScriptLimits() command.ScriptLimits { return command.ScriptLimits{Milliseconds: 100} }
+
 // CountRead implements command.View.
 func (v *View) CountRead(bytes int) { v.Reads, v.work = v.Reads+1, v.work+bytes }
 

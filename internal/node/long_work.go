@@ -1,0 +1,48 @@
+package node
+
+import (
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/replica/statemachine"
+)
+
+// busyEvery is the interval at which a node announces that scripts keep its worker from ticking.
+const busyEvery = 250 * time.Millisecond
+
+// busyWorker holds the times of elapsed at which the worker has ticked last, and at which it has announced that it is busy.
+type busyWorker struct {
+	ticked    time.Duration // changes only outside of turns
+	mu        sync.Mutex    // several lanes may run scripts
+	announced time.Duration // guarded by mu
+}
+
+// scriptRuns implements core.Config.ScriptRuns.
+func (n *Node) scriptRuns() {
+	w, now := n.worker, elapsed()
+	b := &w.busy
+	if now-b.ticked < busyEvery {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if now-b.announced >= busyEvery {
+		b.announced = now
+		w.core.AnnounceBusy(now-b.ticked, w.frames)
+	}
+}
+
+// newSlowReads returns a core.Config.SlowRead that runs as many reads of each class at once as there are processors. With more, every
+// other goroutine of the node would wait for a time slice of each.
+func newSlowReads() func(statemachine.ReadClass, func()) {
+	var running [statemachine.ReadClasses]chan struct{}
+	for c := range running {
+		running[c] = make(chan struct{}, runtime.GOMAXPROCS(0))
+	}
+	return func(c statemachine.ReadClass, read func()) {
+		running[c] <- struct{}{}
+		defer func() { <-running[c] }()
+		read()
+	}
+}

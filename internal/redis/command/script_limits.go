@@ -1,0 +1,114 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/redis/lua"
+	"github.com/quorddb/quord/internal/redis/script"
+)
+
+// A script is limited by counted work, because all replicas must end it at the same instruction. The counts follow the time that the
+// work takes on an ordinary processor, with the data in memory. They are part of the format.
+
+// ScriptTimeLimit is the name of the parameter of CONFIG SET that limits scripts. The other constants are its values in milliseconds.
+const (
+	ScriptTimeLimit        = "script-time-limit"
+	DefaultScriptTimeLimit = 2000
+	MinScriptTimeLimit     = 10
+	MaxScriptTimeLimit     = 60_000
+)
+
+// ScriptLimits bounds the scripts of a View.
+type ScriptLimits struct {
+	// Milliseconds is the value of ScriptTimeLimit.
+	Milliseconds int
+	// Interrupt is lua.Limits.Interrupt. For a write it must return false.
+	Interrupt func() bool
+}
+
+// Costs in steps of a script.
+const (
+	stepsPerMillisecond = 100_000
+	// keySteps is the cost of each key of a command, and writeSteps that of a write, besides the work that the View counts.
+	keySteps, writeSteps = 150, 200
+	// workOfStep is a step in the unit of View.Spend.
+	workOfStep = 1_000_000 / stepsPerMillisecond
+)
+
+// scriptBytes is the memory that a script may allocate with the default limit or a lower one. It grows with the limit, up to
+// maxScriptBytes.
+const scriptBytes, maxScriptBytes = 256 << 20, 1 << 30
+
+// limitsOfScripts returns the limits of one script.
+func limitsOfScripts(v View) lua.Limits {
+	set := v.ScriptLimits()
+	l := script.DefaultLimits
+	if !hasFixedScriptLimit(v) {
+		ms := int64(set.Milliseconds)
+		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: min(max(scriptBytes, scriptBytes*ms/DefaultScriptTimeLimit), maxScriptBytes)}
+	}
+	l.Interrupt = set.Interrupt
+	return l
+}
+
+// callSteps returns the cost of a command of a script that has keys, and for which the View has counted work.
+func callSteps(v View, s *Spec, keys, work int) int64 {
+	steps := work / workPerStep
+	if !hasFixedScriptLimit(v) {
+		steps += keys * keySteps
+		if s.IsWrite() {
+			steps += writeSteps
+		}
+	}
+	return int64(steps)
+}
+
+// countScript counts the steps of a script as work of the View. spent is the work that its commands have counted already.
+func countScript(v View, name string, steps int64, spent int) {
+	if hasFixedScriptLimit(v) {
+		v.NoteScript(name, int(steps)*stepWork)
+		v.Spend(int(steps) * stepWork)
+		return
+	}
+	v.NoteScript(name, int(steps)*workOfStep)
+	v.Spend(max(int(steps)*workOfStep-spent, 0))
+}
+
+// withScriptLimit adds the limit to the error of a script that has exceeded it.
+func withScriptLimit(v View, err error, l lua.Limits) error {
+	switch {
+	case hasFixedScriptLimit(v):
+		return err
+	case errors.Is(err, lua.ErrSteps):
+		return fmt.Errorf("%w: more than the work of %d ms (CONFIG SET %s)", err, v.ScriptLimits().Milliseconds, ScriptTimeLimit)
+	case errors.Is(err, lua.ErrMemory):
+		return fmt.Errorf("%w: it allocates more than %d MiB, which grows with CONFIG SET %s up to %d MiB", err, l.Bytes>>20, ScriptTimeLimit, maxScriptBytes>>20)
+	}
+	return err
+}
+
+// transactionWork bounds the work of a transaction. Its scripts together may take as long as one, besides its other commands.
+type transactionWork struct {
+	view    View
+	spent   int // the View's sum after the latest command
+	scripts int
+	others  int
+}
+
+// add counts a command that has just been evaluated. problem is empty, or the reason to discard the transaction.
+func (w *transactionWork) add(s *Spec) (problem string) {
+	work := w.view.Spend(0) - w.spent
+	w.spent += work
+	if s == nil || !s.IsScript() || hasFixedScriptLimit(w.view) {
+		if w.others += work; w.others > maxTransactionWork {
+			return "it reads and writes too much"
+		}
+		return ""
+	}
+	ms := w.view.ScriptLimits().Milliseconds
+	if w.scripts += work; w.scripts >= ms*stepsPerMillisecond*workOfStep {
+		return fmt.Sprintf("its scripts take too long: more than the work of %d ms (CONFIG SET %s)", ms, ScriptTimeLimit)
+	}
+	return ""
+}

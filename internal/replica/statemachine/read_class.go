@@ -1,0 +1,32 @@
+package statemachine
+
+import "errors"
+
+// ReadClass bounds the work of each command of a read. A node tries a read in the class Quick first, and again in the next class if it
+// exceeds the bound. Each class has goroutines of its own, so a read waits only for others of its size, which nothing has to estimate.
+// The zero value has no bound.
+type ReadClass uint8
+
+// The classes. Each allows 16 times the work of the one before, so the repetitions waste little.
+const (
+	Slow   ReadClass = iota // no bound
+	Medium                  // about 50 ms
+	Quick                   // about 3 ms, or 20,000 short elements
+
+	ReadClasses = int(Quick) + 1
+)
+
+// Next returns the class for a read that has exceeded the bound of c.
+func (c ReadClass) Next() ReadClass { return c - 1 }
+
+func (c ReadClass) maxWork() int { return [...]int{Slow: 0, Medium: 32 << 20, Quick: 2 << 20}[c] }
+
+// errSlow means that a command has exceeded the bound of its ReadClass.
+var errSlow = errors.New("statemachine: the read needs a slower class")
+
+// checkWork panics with errSlow if the current command has exceeded its bound.
+func (v *view) checkWork() {
+	if v.maxWork > 0 && v.work > v.maxWork {
+		panic(errSlow)
+	}
+}
