@@ -65,7 +65,8 @@ var layout = map[string]struct {
 	"internal/redis/lua/elementary":  {pure, ""},
 	"internal/redis/lua":             {pure, "lua/elementary"},
 	"internal/redis/script":          {pure, "lua resp"},
-	"internal/redis/collection":      {pure, "codec format record"},
+	"internal/redis/pages":           {pure, "codec"},
+	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
 	"internal/redis/rdb":             {pure, ""},
@@ -91,7 +92,7 @@ var layout = map[string]struct {
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring record request resp script slot"},
+	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages record request resp script slot"},
 	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},

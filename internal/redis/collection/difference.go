@@ -11,7 +11,7 @@ func Difference(maps []Map, fn func(key, value []byte) bool) {
 	}
 	var large []*Map
 	for i := range others {
-		if others[i].large != nil {
+		if !others[i].short() {
 			large = append(large, &others[i])
 		}
 	}
@@ -25,12 +25,17 @@ func Difference(maps []Map, fn func(key, value []byte) bool) {
 	})
 }
 
+// short reports whether the map is small, or a paged one that has shrunk to such a size.
+func (m *Map) short() bool {
+	return m.large == nil || m.paged != nil && m.length <= maxEntries && m.bytes <= maxPacked
+}
+
 // inSmall returns a map that is true for the keys of m that any small map among others has. So each key takes one lookup, however many
 // small maps there are.
 func (m *Map) inSmall(others []Map) map[string]bool {
 	total := 0
 	for i := range others {
-		if others[i].large == nil {
+		if others[i].short() {
 			total += others[i].Len()
 		}
 	}
@@ -45,7 +50,7 @@ func (m *Map) inSmall(others []Map) map[string]bool {
 	}
 	n := 0
 	for i := range others {
-		if others[i].large != nil {
+		if !others[i].short() {
 			continue
 		}
 		others[i].Each(func(key, _ []byte) bool {

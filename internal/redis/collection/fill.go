@@ -63,7 +63,8 @@ func (m *Map) Fill(n int, key, value func(i int) []byte) {
 
 // Clear removes all entries of a large map at once. The key keeps its expiry, and Save deletes the old elements.
 func (m *Map) Clear() {
-	m.record.Elements, m.large, m.bytes, m.length, m.changed = record.Elements{}, nil, 0, 0, true
+	m.forget()
+	m.length = 0
 }
 
 // Field is a field of a hash. ExpireAt is its expiry in milliseconds since 1970, or 0.
@@ -133,6 +134,13 @@ func (z *SortedSet) Fill(members []Scored) {
 		}
 		return bytes.Compare(members[a.at].Member, members[b.at].Member)
 	})
+	z.length = len(order)
+	if z.paged != nil {
+		for _, r := range order {
+			z.paged.order.Put(z.orderKey(members[r.at].Score, members[r.at].Member)[1:], nil)
+		}
+		return
+	}
 	var stretches []entry
 	var before []byte
 	for i, r := range order {
@@ -152,13 +160,12 @@ func (z *SortedSet) Fill(members []Scored) {
 	first, last := &members[order[0].at], &members[order[len(order)-1].at]
 	z.setLeast(BeforeMember(first.Score, first.Member))
 	z.setMost(AfterMember(last.Score, last.Member))
-	z.length = len(order)
 	z.tree.build(stretches)
 }
 
 // Fill adds elements to an empty list.
 func (l *List) Fill(values [][]byte) {
-	if len(values) <= maxEntries {
+	if len(values) <= maxEntries || hasPages(l.store) {
 		for _, v := range values {
 			l.Insert(l.Len(), v)
 		}

@@ -29,7 +29,7 @@ func TestFieldsExpire(t *testing.T) {
 	}
 	grown := 0
 	rapid.Check(t, func(t *rapid.T) {
-		v, model := &memview.View{Time: 1}, map[string]field{}
+		v, model := &memview.View{Time: 1, Rules: drawFormat(t)}, map[string]field{}
 		h := openHash(t, v)
 		if n := drawFill(t); n > 0 {
 			var fields []collection.Field

@@ -45,6 +45,9 @@ func OpenList(s Store, key []byte) (l List, ok bool) {
 	}
 	r := codec.NewReader(h.record.Value)
 	l.length = int(r.Uvarint())
+	if h.paged != nil {
+		return l, true
+	}
 	l.left, l.right, l.middle = r.Uint64(), r.Uint64(), r.Uint64()
 	l.tree.nodes = h.large
 	l.tree.decode(&r)
@@ -61,8 +64,15 @@ func (l *List) Len() int {
 
 // Save stores the changes.
 func (l *List) Save() {
+	if l.converts(l.length) {
+		l.convert()
+	}
 	if l.large == nil {
 		l.save(l.packed.len(), l.packed.b)
+		return
+	}
+	if l.paged != nil {
+		l.save(l.length, binary.AppendUvarint(nil, uint64(l.length)))
 		return
 	}
 	b := binary.AppendUvarint(make([]byte, 0, 64), uint64(l.length))
@@ -107,6 +117,9 @@ func (l *List) Get(index int) []byte {
 		value, _ := l.packed.at(l.offset(index))
 		return value
 	}
+	if l.paged != nil {
+		return l.paged.main.At(index)
+	}
 	p, within := l.tree.index(uint64(index))
 	if p.stretch() == nil {
 		return nil // the list is damaged, so the command has no effect
@@ -127,6 +140,10 @@ func (l *List) Set(index int, value []byte) {
 		}
 		l.grow()
 	}
+	if l.paged != nil {
+		l.bytes += int64(len(value) - l.paged.main.Set(index, value))
+		return
+	}
 	p, within := l.tree.index(uint64(index))
 	if p.stretch() != nil {
 		k := listKey(p.stretch().position() + within)
@@ -146,6 +163,12 @@ func (l *List) Insert(index int, value []byte) {
 			return
 		}
 		l.grow()
+	}
+	if l.paged != nil {
+		l.paged.main.Insert(index, value)
+		l.bytes += listElementSize(value)
+		l.length++
+		return
 	}
 	// The stretch to which the position belongs, if it is next to the element.
 	before := index == 0
@@ -200,6 +223,10 @@ func (l *List) Each(index int, fn func(value []byte) bool) {
 		}
 		return
 	}
+	if l.paged != nil {
+		l.paged.main.ScanAt(index, func(_, value []byte) bool { return fn(value) })
+		return
+	}
 	for more := true; more && index < l.length; {
 		p, within := l.tree.index(uint64(index))
 		s := p.stretch()
@@ -227,6 +254,10 @@ func (l *List) Remove(index, n int) {
 			_, to = l.packed.at(to)
 		}
 		l.packed.replace(from, to, -n)
+		return
+	}
+	if l.paged != nil {
+		l.removePaged(index, n)
 		return
 	}
 	for n > 0 {

@@ -14,7 +14,7 @@ import (
 func TestList(t *testing.T) {
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
-		v, model := &memview.View{}, []string{}
+		v, model := &memview.View{Rules: drawFormat(t)}, []string{}
 		open := func() collection.List {
 			l, ok := collection.OpenList(v, key)
 			if !ok {

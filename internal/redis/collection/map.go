@@ -3,6 +3,7 @@ package collection
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -88,15 +89,36 @@ func (m *Map) Put(key, value []byte) (added bool) {
 		m.grow()
 	}
 	k := m.element(key)
-	old, found := m.large.Get(k)
+	old, found := m.put(k, value)
 	if found {
-		m.bytes += int64(len(value) - len(old))
+		m.bytes += int64(len(value) - old)
 	} else {
 		m.bytes += elementSize(k, value)
 		m.length++
 	}
-	m.large.Put(k, value)
 	return !found
+}
+
+// put stores an element of a large map, and returns the length of its old value.
+func (m *Map) put(k, value []byte) (old int, found bool) {
+	if m.paged != nil {
+		return m.paged.main.Put(k, value)
+	}
+	b, found := m.large.Get(k)
+	m.large.Put(k, value)
+	return len(b), found
+}
+
+// remove deletes an element of a large map, and returns the length of its value.
+func (m *Map) remove(k []byte) (old int, found bool) {
+	if m.paged != nil {
+		return m.paged.main.Delete(k)
+	}
+	b, found := m.large.Get(k)
+	if found {
+		m.large.Delete(k)
+	}
+	return len(b), found
 }
 
 // Add stores an entry whose key is new. It is faster than Put.
@@ -137,12 +159,11 @@ func (m *Map) Delete(key []byte) bool {
 		return true
 	}
 	k := m.element(key)
-	old, found := m.large.Get(k)
+	old, found := m.remove(k)
 	if !found {
 		return false
 	}
-	m.bytes -= elementSize(k, old)
-	m.large.Delete(k)
+	m.bytes -= elementSize(k, nil) + int64(old)
 	m.length--
 	m.changed = true
 	return true
@@ -207,6 +228,9 @@ func (m *Map) Random(random func() uint64) (key, value []byte) {
 
 // Save stores the changes.
 func (m *Map) Save() {
+	if m.converts(m.length) {
+		m.convert(2 * maxConverted) // a field of a hash may have another element for its expiry
+	}
 	if m.large == nil {
 		m.save(m.packed.len(), m.packed.b)
 		return
@@ -224,5 +248,6 @@ func (m *Map) element(key []byte) []byte {
 }
 
 func appendMapElement(dst, key []byte) []byte {
+	dst = slices.Grow(dst, 1+8+len(key))
 	return append(binary.BigEndian.AppendUint64(append(dst, mapElement), record.HashOf(key)), key...)
 }

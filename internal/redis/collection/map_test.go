@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -37,6 +38,11 @@ func drawFill(t *rapid.T) int {
 	return rapid.SampledFrom([]int{0, 0, 0, 0, 0, 1, 127, 128, 129, 300}).Draw(t, "fill")
 }
 
+// drawFormat returns the format whose form a large collection has.
+func drawFormat(t *rapid.T) format.Number {
+	return rapid.SampledFrom([]format.Number{format.Two, format.One}).Draw(t, "format")
+}
+
 // mustKnowSize fails unless the record knows the size of its elements.
 func mustKnowSize(t *rapid.T, v *memview.View) {
 	r, _ := v.Get(key)
@@ -44,7 +50,7 @@ func mustKnowSize(t *rapid.T, v *memview.View) {
 		return
 	}
 	want := 0
-	v.Elements(r.Elements).Scan(nil, nil, func(k, value []byte) bool {
+	collection.EachElement(v, &r, func(k, value []byte) bool {
 		switch k[0] {
 		case 'n', 'x': // not counted
 		case 'o':
@@ -63,7 +69,7 @@ func mustKnowSize(t *rapid.T, v *memview.View) {
 func TestMap(t *testing.T) {
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
-		v, model := &memview.View{}, map[string]string{}
+		v, model := &memview.View{Rules: drawFormat(t)}, map[string]string{}
 		m := openMap(t, v)
 		if n := drawFill(t); n > 0 {
 			name := func(i int) []byte { return fmt.Append(nil, i%n) }

@@ -58,6 +58,9 @@ func (z *SortedSet) Rank(b Bound) (n int) {
 	if len(b) == 0 {
 		return 0
 	}
+	if z.paged != nil {
+		return z.paged.order.Rank(b)
+	}
 	if bytes.Compare(b, z.most) >= 0 {
 		return z.length
 	}
@@ -73,6 +76,8 @@ func (z *SortedSet) Index(rank int) (b Bound) {
 		return First
 	case rank >= z.Len():
 		return Last
+	case z.paged != nil:
+		return z.indexPaged(rank)
 	case z.large == nil:
 		i := first
 		for ; rank > 0; rank-- {
@@ -97,6 +102,10 @@ func (z *SortedSet) Index(rank int) (b Bound) {
 
 // Ascend calls fn for the members between two bounds, in order, until fn returns false. fn must not change the set.
 func (z *SortedSet) Ascend(from, to Bound, fn func(member []byte, score float64) bool) {
+	if z.paged != nil {
+		z.paged.order.Scan(from, notNil(to), func(k, _ []byte) bool { return fn(memberAfter(k)) })
+		return
+	}
 	if z.large != nil {
 		z.scan(from, to, func(k, _ []byte) bool { return fn(orderedMember(k)) })
 		return
@@ -114,6 +123,10 @@ func (z *SortedSet) Ascend(from, to Bound, fn func(member []byte, score float64)
 
 // Descend is like Ascend in descending order.
 func (z *SortedSet) Descend(from, to Bound, fn func(member []byte, score float64) bool) {
+	if z.paged != nil {
+		z.paged.order.Descend(from, notNil(to), func(k, _ []byte) bool { return fn(memberAfter(k)) })
+		return
+	}
 	if z.large != nil {
 		z.descend(from, to, func(k, _ []byte) bool { return fn(orderedMember(k)) })
 		return
@@ -156,6 +169,9 @@ func (z *SortedSet) RemoveRange(from, to Bound) (removed int) {
 			z.Remove(m)
 		}
 		return len(members)
+	}
+	if z.paged != nil {
+		return z.removePaged(from, to)
 	}
 	// A deletion of a range costs the store more than that of a few elements.
 	var keys [][]byte
@@ -206,6 +222,14 @@ func (z *SortedSet) RemoveRange(from, to Bound) (removed int) {
 	z.length -= removed
 	z.changed = z.changed || removed > 0
 	return removed
+}
+
+// notNil returns First for nil, which a tree would take for no bound.
+func notNil(b Bound) Bound {
+	if b == nil {
+		return First
+	}
+	return b
 }
 
 // appendOrder returns the key of the first possible element after a bound.

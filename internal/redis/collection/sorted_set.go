@@ -50,6 +50,9 @@ func OpenSortedSet(s Store, key []byte) (z SortedSet, ok bool) {
 	}
 	r := codec.NewReader(h.record.Value)
 	z.length = int(r.Uvarint())
+	if h.paged != nil {
+		return z, true
+	}
 	z.least, z.most = r.Blob(), r.Blob()
 	z.tree.nodes = h.large
 	z.tree.decode(&r)
@@ -66,8 +69,15 @@ func (z *SortedSet) Len() int {
 
 // Save stores the changes.
 func (z *SortedSet) Save() {
+	if z.converts(z.length) {
+		z.convert()
+	}
 	if z.large == nil {
 		z.save(z.packed.len(), z.packed.b)
+		return
+	}
+	if z.paged != nil {
+		z.save(z.length, binary.AppendUvarint(nil, uint64(z.length)))
 		return
 	}
 	head := codec.AppendBlob(codec.AppendBlob(binary.AppendUvarint(nil, uint64(z.length)), z.least), z.most)
@@ -116,6 +126,10 @@ func (z *SortedSet) Add(member []byte, score float64) {
 		}
 		z.grow()
 	}
+	if z.paged != nil {
+		z.addPaged(member, score)
+		return
+	}
 	k := z.memberKey(member)
 	if b, found := z.large.Get(k); found {
 		z.removeOrder(DecodeScore(b), member)
@@ -152,9 +166,14 @@ func (z *SortedSet) grow() {
 		b, i = small.at(i)
 		z.bytes += memberSize(member)
 		z.large.Put(z.memberKey(member), b)
-		z.large.Put(z.orderKey(DecodeScore(b), member), nil)
+		key := z.orderKey(DecodeScore(b), member)
+		if z.paged != nil {
+			z.paged.order.Put(key[1:], nil)
+		} else {
+			z.large.Put(key, nil)
+		}
 	}
-	if z.length > 0 {
+	if z.length > 0 && z.paged == nil {
 		z.tree.insert(z.tree.descend(func(*node) int { return 0 }), true, entry{count: uint64(z.length)})
 	}
 }
@@ -246,6 +265,10 @@ func separator(a, b []byte) []byte {
 // removeOrder removes a member from the order of a large set.
 func (z *SortedSet) removeOrder(score float64, member []byte) {
 	key := z.orderKey(score, member)
+	if z.paged != nil {
+		z.paged.order.Delete(key[1:])
+		return
+	}
 	p, _ := z.tree.find(key[1:])
 	if p.stretch() == nil {
 		return // the collection is damaged, so the command has no effect
@@ -356,14 +379,17 @@ func scoreRank(score float64) uint64 {
 }
 
 // orderedMember returns the member and the score of an element in the order.
-func orderedMember(key []byte) (member []byte, score float64) {
-	rank := binary.BigEndian.Uint64(key[1:])
+func orderedMember(key []byte) (member []byte, score float64) { return memberAfter(key[1:]) }
+
+// memberAfter returns the member and the score of a result of BeforeMember.
+func memberAfter(b Bound) (member []byte, score float64) {
+	rank := binary.BigEndian.Uint64(b)
 	if rank>>63 == 1 {
 		rank &^= 1 << 63
 	} else {
 		rank = ^rank
 	}
-	return key[1+8:], math.Float64frombits(rank)
+	return b[8:], math.Float64frombits(rank)
 }
 
 // positiveZero returns 0 for -0, and any other score unchanged.

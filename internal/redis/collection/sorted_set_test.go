@@ -88,7 +88,7 @@ func list(limit int) (all *[]scored, fn func(member []byte, score float64) bool)
 func TestSortedSet(t *testing.T) {
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
-		v, model := &memview.View{}, sortedModel{}
+		v, model := &memview.View{Rules: drawFormat(t)}, sortedModel{}
 		open := func() collection.SortedSet {
 			z, ok := collection.OpenSortedSet(v, key)
 			if !ok {

@@ -2,6 +2,7 @@ package collection
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -64,6 +65,8 @@ type head struct {
 	// large holds the elements of a large collection; nil if it is small. bytes is the size of its entries.
 	large Elements
 	bytes int64
+	// paged is large itself if the elements are in pages; otherwise it is nil.
+	paged *paged
 }
 
 // open reads the record of key. ok is false if the key holds another kind of value. If there is no key, the record is
@@ -77,8 +80,13 @@ func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
 	h = head{store: s, key: key, record: r}
 	if r.Elements.Number != 0 {
 		h.large, h.bytes = s.Elements(r.Elements), ElementBytes(&r)
-		_, size := binary.Uvarint(r.Value)
-		h.record.Value = r.Value[max(size, 0):]
+		roots, value := cutRoots(r.Value)
+		if roots != nil {
+			h.paged = newPaged(s, h.large, kind, roots)
+			h.large = h.paged
+		}
+		_, size := binary.Uvarint(value)
+		h.record.Value = value[max(size, 0):]
 	}
 	return h, true
 }
@@ -86,7 +94,16 @@ func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
 // grow makes the collection large. The caller moves its entries to h.large.
 func (h *head) grow() {
 	h.record.Elements = h.store.NewElements(h.key)
-	h.large = h.store.Elements(h.record.Elements)
+	h.large, h.paged = h.store.Elements(h.record.Elements), nil
+	if hasPages(h.store) {
+		h.paged = newPaged(h.store, h.large, h.record.Kind, nil)
+		h.large = h.paged
+	}
+}
+
+// forget makes the collection small and empty. Storing the record deletes its old elements.
+func (h *head) forget() {
+	h.record.Elements, h.large, h.paged, h.bytes, h.changed = record.Elements{}, nil, nil, 0, true
 }
 
 // save stores the record with a new value, or deletes the key of an empty collection.
@@ -97,7 +114,12 @@ func (h *head) save(length int, value []byte) {
 		h.store.Delete(h.key)
 	default:
 		if h.large != nil {
-			value = append(binary.AppendUvarint(make([]byte, 0, len(value)+binary.MaxVarintLen64), uint64(max(h.bytes, 0))), value...)
+			var start [maxRoots + binary.MaxVarintLen64]byte
+			b := start[:0]
+			if h.paged != nil {
+				b = h.paged.save(b)
+			}
+			value = slices.Concat(binary.AppendUvarint(b, uint64(max(h.bytes, 0))), value)
 		}
 		h.record.Value = value
 		h.store.Put(h.key, h.record)
@@ -112,7 +134,8 @@ func ElementBytes(r *record.Record) int64 {
 	if r.Elements.Number == 0 {
 		return 0
 	}
-	n, _ := binary.Uvarint(r.Value)
+	_, value := cutRoots(r.Value)
+	n, _ := binary.Uvarint(value)
 	return int64(n)
 }
 
@@ -123,8 +146,9 @@ func Len(r *record.Record) int64 {
 		small := packed{b: r.Value}
 		return int64(small.len())
 	}
-	_, size := binary.Uvarint(r.Value)
-	n, _ := binary.Uvarint(r.Value[max(size, 0):])
+	_, value := cutRoots(r.Value)
+	_, size := binary.Uvarint(value)
+	n, _ := binary.Uvarint(value[max(size, 0):])
 	return int64(n)
 }
 
@@ -139,6 +163,10 @@ func (h *head) Key() []byte { return h.key }
 
 // Copy copies all elements of the collection in a record.
 func Copy(r *record.Record, from, to Elements) {
+	if roots, _ := cutRoots(r.Value); roots != nil {
+		copyPages(r.Kind, roots, from, to)
+		return
+	}
 	n := int(Len(r))
 	if r.Kind == record.SortedSet {
 		n *= 2

@@ -28,6 +28,8 @@ type Stream struct {
 	// first is a lower bound for the IDs of the entries. Reads begin there: it takes time to pass over deleted entries in the
 	// store.
 	first StreamID
+
+	tryConvert bool // see convertEvery
 }
 
 const entryElement = 'e'
@@ -61,6 +63,9 @@ func (x *Stream) Create() {
 func (x *Stream) Save() {
 	if !x.changed {
 		return
+	}
+	if x.tryConvert && x.converts(int(x.Length)+1) {
+		x.convert(4 * maxConverted) // a pending entry has two more elements
 	}
 	b := make([]byte, 0, 3*binary.MaxVarintLen64+3*16)
 	for _, n := range [...]uint64{x.Length, x.Added, x.groups} {
@@ -99,6 +104,7 @@ func (x *Stream) Add(id StreamID, fields [][]byte) {
 	}
 	x.Length++
 	x.Added++
+	x.tryConvert = x.tryConvert || x.Added%convertEvery == 0
 	x.Last = id
 }
 
@@ -198,7 +204,7 @@ func (x *Stream) Trim(length uint64, below StreamID, limit uint64) (deleted uint
 	switch {
 	case c.deleted == 0:
 		return 0
-	case c.deleted == uint64(len(c.keys)):
+	case c.deleted == uint64(len(c.keys)) && (x.paged == nil || c.deleted == 1):
 		for _, k := range c.keys {
 			x.large.Delete(k)
 		}

@@ -13,7 +13,7 @@ import (
 // for the data, and their tablets would never be split.
 func TestStream(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		v := &memview.View{}
+		v := &memview.View{Rules: drawFormat(t)}
 		x, _, _ := collection.OpenStream(v, key)
 		var model []collection.StreamID
 		t.Repeat(map[string]func(*rapid.T){

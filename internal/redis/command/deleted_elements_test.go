@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -70,7 +71,7 @@ func (g graves) Descend(lower, upper []byte, fn func(key, value []byte) bool) {
 }
 
 // A queue that takes its first or last elements again and again does not pass over those that it took before. Otherwise each command would
-// take longer than the one before.
+// take longer than the one before. This is about collections of format 1: paged ones read no ranges of the store.
 func TestQueuesPassOverNoDeletedElements(t *testing.T) {
 	const length, taken = 1000, 500
 	for name, take := range map[string]func(v *graveyard, i int){
@@ -94,7 +95,7 @@ func TestQueuesPassOverNoDeletedElements(t *testing.T) {
 			run(v, words(fmt.Sprintf("XDEL s %d-1", i)))
 		},
 	} {
-		v := &graveyard{View: &memview.View{}}
+		v := &graveyard{View: &memview.View{Rules: format.One}}
 		for i := range length {
 			run(v, words(fmt.Sprintf("ZADD z %d %d", i, i)))
 			run(v, words(fmt.Sprintf("XADD s %d-1 f v", i)))

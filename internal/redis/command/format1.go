@@ -36,3 +36,6 @@ func answersCrossSlot(v View) bool { return v.Format() == format.One }
 // hasFixedScriptLimit reports whether a script has script.DefaultLimits, pays nothing for the keys of its commands, and counts towards
 // the limit of a transaction like another command.
 func hasFixedScriptLimit(v View) bool { return v.Format() == format.One }
+
+// keepsLastIDOfFailedClaim reports whether the option LASTID has an effect although XCLAIM is undone because of the size of its reply.
+func keepsLastIDOfFailedClaim(v View) bool { return v.Format() == format.One }

@@ -379,7 +379,9 @@ func evalXClaim(v View, args [][]byte, out []byte) []byte {
 	}
 	if o.last.Compare(g.Last) > 0 {
 		g.Last = o.last
-		g.Save()
+		if keepsLastIDOfFailedClaim(v) {
+			g.Save()
+		}
 	}
 	undo, r := v.Savepoint(), claiming{collector: collect(out), view: v, stream: &x, group: &g, options: &o}
 	r.begin(args[1], args[3])

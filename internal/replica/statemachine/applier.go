@@ -69,6 +69,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	default:
 		s.Time = max(s.Time, e.Time)
 	}
+	a.tx.pages.journal.Reset()
 	m, before := &a.context, a.tx.mark()
 	*m = ApplyContext{
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
@@ -113,7 +114,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		s.CrossSlot = s.Time
 	}
 	if !onlyReplica { // it has no other one to be compared with
-		s.Changes = a.tx.checksum(s.Changes, before)
+		s.Changes = a.tx.entryChecksum(s.Changes, before)
 	}
 	r.Corrupt, r.Events, r.Failure = m.CorruptCount, m.Events, m.Failure
 	if errors.Is(err, kv.ErrCorrupt) {
@@ -172,11 +173,11 @@ func (a *Applier) repeat(id RequestID, first result) (r Result, err error) {
 	return r, nil
 }
 
-// PendingBytes returns the size of the changes since the last Flush.
-func (a *Applier) PendingBytes() int { return a.tx.bytes }
+// PendingBytes returns the size of the changes since the last Flush, and of the pages that are kept until the next one.
+func (a *Applier) PendingBytes() int { return a.tx.bytes + a.tx.pages.journal.Held }
 
 // PendingChanges returns the number of these changes.
-func (a *Applier) PendingChanges() int { return len(a.tx.ops) }
+func (a *Applier) PendingChanges() int { return len(a.tx.ops) + a.tx.pages.journal.Changed }
 
 // Flush appends the changes of the entries since the last Flush to ops. The caller writes them, together with the State,
 // before it applies the next entry. If an entry needs damaged data, the error wraps kv.ErrCorrupt; the caller discards

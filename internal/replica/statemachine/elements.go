@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/collection"
@@ -16,13 +17,14 @@ type elements struct {
 	state  elementState
 	tx     *Tx    // takes the changes; nil for a read
 	prefix []byte // of the stored keys
-	upper  []byte // the end of the keys with this prefix
 	key    []byte // scratch
 	view   *view  // counts the work
 	// written counts the bytes written; nil for a read.
 	written *int
 	puts    int    // number of elements put
 	free    []byte // memory for the next ones
+	// room is the first memory of prefix and key.
+	room [48]byte
 }
 
 // elementState is the state behind elements.
@@ -39,9 +41,13 @@ const readWork, changeWork = 64, 512
 
 func newElements(s elementState, v *view, prefix []byte) *elements {
 	l := &elements{state: s, view: v}
-	l.prefix, l.upper = kv.PrefixRange(prefix)
+	l.prefix = append(l.room[:0:maxPrefix], prefix...)
+	l.key = l.room[maxPrefix:maxPrefix]
 	return l
 }
+
+// maxPrefix is the maximum length of a result of record.AppendElements.
+const maxPrefix = 3 + binary.MaxVarintLen64
 
 func (l *elements) stored(key []byte) []byte {
 	l.key = append(append(l.key[:0], l.prefix...), key...)
@@ -69,6 +75,7 @@ func (l *elements) unseal(stored, sealed []byte) []byte {
 
 // Get implements collection.Elements.
 func (l *elements) Get(key []byte) (value []byte, ok bool) {
+	l.settle()
 	stored := l.stored(key)
 	b := l.state.value(stored)
 	if b == nil {
@@ -92,6 +99,7 @@ func (l *elements) Descend(lower, upper []byte, fn func(key, value []byte) bool)
 func (l *elements) read(scan func(lower, upper []byte, fn func(key, value []byte) bool) error,
 	lower, upper []byte, fn func(key, value []byte) bool,
 ) {
+	l.settle()
 	from, to := l.bounds(lower, upper)
 	err := scan(from, to, func(stored, sealed []byte) bool {
 		value := l.unseal(stored, sealed)
@@ -104,15 +112,17 @@ func (l *elements) read(scan func(lower, upper []byte, fn func(key, value []byte
 
 // bounds returns the stored keys for the bounds of a range.
 func (l *elements) bounds(lower, upper []byte) (from, to []byte) {
-	from = append(l.prefix[:len(l.prefix):len(l.prefix)], lower...)
+	from = slices.Concat(l.prefix, lower)
 	if upper == nil {
-		return from, l.upper
+		_, to = kv.PrefixRange(l.prefix)
+		return from, to
 	}
-	return from, append(l.prefix[:len(l.prefix):len(l.prefix)], upper...)
+	return from, slices.Concat(l.prefix, upper)
 }
 
 // Put implements collection.Elements.
 func (l *elements) Put(key, value []byte) {
+	l.settle()
 	size := len(l.prefix) + len(key)
 	b := append(append(append(l.allocate(size+len(value)+4), l.prefix...), key...), value...)
 	stored := b[:size:size]
@@ -148,12 +158,14 @@ func (l *elements) Grow(n int) { l.tx.grow(n) }
 
 // Delete implements collection.Elements.
 func (l *elements) Delete(key []byte) {
+	l.settle()
 	l.view.work += changeWork
-	l.tx.Delete(append(l.prefix[:len(l.prefix):len(l.prefix)], key...))
+	l.tx.Delete(slices.Concat(l.prefix, key))
 }
 
 // DeleteRange implements collection.Elements.
 func (l *elements) DeleteRange(lower, upper []byte) {
+	l.settle()
 	l.view.work += changeWork
 	l.tx.DeleteRange(l.bounds(lower, upper))
 }
@@ -165,7 +177,8 @@ func (v *writeView) Elements(e record.Elements) collection.Elements {
 
 // elementsIn returns the elements of a collection that are in a slot.
 func (v *writeView) elementsIn(s uint16, number uint64) *elements {
-	l := newElements(txState{v.m.Tx}, &v.view, record.AppendElements(nil, v.db, s, number))
+	var room [maxPrefix]byte
+	l := newElements(txState{v.m.Tx}, &v.view, record.AppendElements(room[:0], v.db, s, number))
 	l.tx, l.written = v.m.Tx, &v.written
 	return l
 }
@@ -182,7 +195,9 @@ func (v *writeView) dropElements(r *record.Record) {
 	if e.Number == 0 {
 		return
 	}
-	v.m.Tx.DeleteRange(kv.PrefixRange(record.AppendElements(nil, v.db, e.Slot, e.Number)))
+	prefix := record.AppendElements(nil, v.db, e.Slot, e.Number)
+	v.m.Tx.pages.drop(prefix)
+	v.m.Tx.DeleteRange(kv.PrefixRange(prefix))
 	if e.Next != "" {
 		v.m.Tx.DeleteRange(kv.PrefixRange(record.AppendElements(nil, v.db, e.Target, e.Number)))
 	}
@@ -197,7 +212,8 @@ func (s txState) value(key []byte) []byte { return s.Get(key) }
 // Elements implements command.View.
 func (v *readView) Elements(e record.Elements) collection.Elements {
 	return joined(e, func(s uint16, number uint64) *elements {
-		return newElements(readState{v.r.State, v}, &v.view, record.AppendElements(nil, v.db, s, number))
+		var room [maxPrefix]byte
+		return newElements(readState{v.r.State, v}, &v.view, record.AppendElements(room[:0], v.db, s, number))
 	})
 }
 

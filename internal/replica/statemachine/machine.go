@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -108,6 +109,8 @@ func (m *ApplyContext) noteChange(c Change) {
 // savepoint is a point in the execution of an entry. rollback undoes everything since then.
 type savepoint struct {
 	changes   int
+	pages     pages.Mark
+	size      int // of the Tx
 	databases DatabaseOrder
 	sizes     Sizes
 	upper     upperCount
@@ -120,10 +123,11 @@ type savepoint struct {
 }
 
 func (m *ApplyContext) savepoint() savepoint {
-	return savepoint{m.Tx.mark(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Swaps, m.Collections, len(m.Events)}
+	return savepoint{m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Swaps, m.Collections, len(m.Events)}
 }
 
 func (m *ApplyContext) rollback(p savepoint) {
+	m.Tx.pages.journal.Rollback(p.pages)
 	m.Tx.rollback(p.changes)
 	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
 	m.Swaps = p.swaps

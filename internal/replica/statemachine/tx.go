@@ -23,10 +23,12 @@ type Tx struct {
 	index   changeIndex
 	deleted deletedRanges
 	ordered orderedKeys
+	pages   pageFiles
 	err     error
 
 	// Beyond limit, a change panics with errTooMuch; 0 means no limit. maxCommand is maxCommandBytes; tests lower it.
 	limit, maxCommand int
+	pageLimit         int // the same for the changed pages, while there is a limit
 
 	compared int // number of changes compared with a key, for tests
 }
@@ -172,10 +174,13 @@ const changeOverhead = 128
 var errTooMuch = errors.New("statemachine: a command reads or changes too much")
 
 // size returns the size of all changes, with their overhead.
-func (t *Tx) size() int { return t.bytes + len(t.ops)*changeOverhead }
+func (t *Tx) size() int { return t.bytes + len(t.ops)*changeOverhead + t.pages.size() }
 
 // beginCommand limits the changes until endCommand.
-func (t *Tx) beginCommand() { t.limit = t.size() + t.maxCommand }
+func (t *Tx) beginCommand() {
+	t.limit, t.pageLimit = t.size()+t.maxCommand, t.pages.journal.Touched+maxCommandPages
+	t.pages.journal.BeginCommand()
+}
 
 func (t *Tx) endCommand() { t.limit = 0 }
 
@@ -199,9 +204,11 @@ func (t *Tx) rollback(mark int) {
 
 // checksum returns the checksum of earlier changes, before, followed by the changes since mark. A value is represented by the
 // checksum with which it ends.
-func (t *Tx) checksum(before uint32, mark int) uint32 {
-	for i := range t.ops[mark:] {
-		op := &t.ops[mark+i]
+func (t *Tx) checksum(before uint32, mark int) uint32 { return checksumOf(before, t.ops[mark:]) }
+
+func checksumOf(before uint32, ops []kv.Op) uint32 {
+	for i := range ops {
+		op := &ops[i]
 		value := op.Value
 		if op.Kind == kv.Set {
 			value = value[max(0, len(value)-4):]
@@ -233,7 +240,7 @@ func (t *Tx) take(ops []kv.Op) ([]kv.Op, error) {
 	clear(t.ops)
 	t.index.clear()
 	t.ops, t.bytes, t.deleted, t.ordered, t.err = t.ops[:0], 0, deletedRanges{}, orderedKeys{}, nil
-	return ops, err
+	return t.pages.flush(ops), err
 }
 
 // dropDeleted removes the changes that a later DeleteRange overwrites.

@@ -202,6 +202,7 @@ func (v *writeView) Clear() {
 	for _, a := range record.Areas {
 		v.m.Tx.DeleteRange(record.Range(a, v.db, v.data.first, v.data.last))
 	}
+	v.m.Tx.pages.dropRange(record.Range(record.Element, v.db, v.data.first, v.data.last))
 	v.m.Removed = v.m.Index
 	v.m.Sizes.clear(v.db)
 	v.m.upper.clear(v.db)
@@ -225,7 +226,7 @@ func (v *writeView) Swap(a, b uint8) {
 
 // Savepoint implements command.View.
 func (v *writeView) Savepoint() (undo func()) {
-	if v.m.Tx.mark() == v.start.changes && v.m.Databases == v.start.databases && v.m.Swaps == v.start.swaps && len(v.emitted) == 0 {
+	if v.m.Tx.size() == v.start.size && v.m.Databases == v.start.databases && v.m.Swaps == v.start.swaps && len(v.emitted) == 0 {
 		return v.undoCommand // costs less than another savepoint
 	}
 	before, written, emitted := v.m.savepoint(), v.written, len(v.emitted)

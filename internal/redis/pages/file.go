@@ -1,0 +1,230 @@
+package pages
+
+import "bytes"
+
+// Home is the place where the pages of a collection are stored, as one command sees it.
+type Home interface {
+	// Load returns a stored page, which never changes, or nil if it is missing or damaged.
+	Load(number uint64) []byte
+	// CountRead counts an element that is read or looked up, with the size of its value.
+	CountRead(bytes int)
+	// CountChanges counts what an operation has added to the Totals of the Journal. Like CountRead, it may panic to end the
+	// command, which the caller then undoes.
+	CountChanges(edits, bytes, touched int)
+}
+
+// KeySize is the length of the key of a page.
+const KeySize = 7
+
+// AppendKey appends the key of a page.
+func AppendKey(dst []byte, n uint64) []byte {
+	return append(dst, 'P', byte(n>>40), byte(n>>32), byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
+}
+
+// File holds the changed pages of one collection, and some that were read.
+type File struct {
+	// Journal records the changes. Without one, the first change makes one.
+	Journal *Journal
+
+	pages   map[uint64]*page // the changed pages, and those above leaves
+	changed []*page          // in the order of their first change; a change may have been undone
+	// recent holds the pages that were loaded last, because most commands look for an element and then change it.
+	recent [4]loaded
+	loads  int
+}
+
+type loaded struct {
+	number uint64
+	node   node
+}
+
+// page is a page in memory.
+type page struct {
+	state
+	number uint64
+	fresh  bool // it was never stored
+	listed bool // in File.changed
+}
+
+// state is the part of a page that an undo restores.
+type state struct {
+	// If dirty is set, node belongs to the file and is changed in place, and nil means that the page was removed. Otherwise node is
+	// the stored page, and nil means that it is not loaded.
+	node  node
+	dirty bool
+	// saved is the epoch in which the journal has saved the whole page, and stamp the last command that has counted it, plus 1.
+	saved, stamp uint64
+}
+
+// Changes calls fn for each changed page. content is nil if the page was removed. Otherwise it is valid until the next change, and
+// has room for a checksum of 4 bytes.
+func (f *File) Changes(fn func(number uint64, content []byte)) {
+	for _, p := range f.changed {
+		if p.dirty && (p.node != nil || !p.fresh) {
+			fn(p.number, p.node)
+		}
+	}
+}
+
+// Space is a file as one command uses it. Several trees may share it.
+type Space struct {
+	File *File
+	Home Home
+	// Last is the number of the newest page. The collection stores it.
+	Last uint64
+
+	touched int // not yet counted by Home
+}
+
+// fewLoads is the number of loads up to which a file keeps only the recent pages, so that a short read allocates nothing.
+const fewLoads = 8
+
+// read returns a page, or nil if it is missing.
+func (s *Space) read(number uint64) node {
+	f := s.File
+	if p := f.pages[number]; p != nil && (p.node != nil || p.dirty) {
+		return p.node
+	}
+	for i := range f.recent {
+		if f.recent[i].number == number {
+			return f.recent[i].node
+		}
+	}
+	n := node(s.Home.Load(number))
+	if n == nil {
+		return nil
+	}
+	if !n.leaf() && f.loads > fewLoads {
+		f.page(number).node = n
+		if f.Journal != nil {
+			f.Journal.Held += len(n)
+		}
+		return n
+	}
+	f.recent[f.loads%len(f.recent)] = loaded{number, n}
+	f.loads++
+	return n
+}
+
+// page returns the page with a number, which the file keeps from now on.
+func (f *File) page(number uint64) *page {
+	p := f.pages[number]
+	if p == nil {
+		if f.pages == nil {
+			f.pages = map[uint64]*page{}
+		}
+		p = &page{number: number}
+		f.pages[number] = p
+	}
+	return p
+}
+
+func (s *Space) journal() *Journal {
+	if s.File.Journal == nil {
+		s.File.Journal = new(Journal)
+	}
+	return s.File.Journal
+}
+
+// replace gives a page new content, and saves the old one.
+func (s *Space) replace(p *page, n node) {
+	j := s.journal()
+	if !p.dirty || p.saved != j.epoch {
+		j.add(change{kind: replaced, page: p, before: p.state}, nil)
+	}
+	if !p.listed {
+		s.File.changed, p.listed = append(s.File.changed, p), true
+		j.Changed++
+	}
+	j.Held += len(n)
+	p.node, p.dirty, p.saved = n, true, j.epoch
+}
+
+// touch counts a page, unless the command has done so.
+func (s *Space) touch(p *page) {
+	if j := s.journal(); p.stamp != j.command+1 && p.node != nil {
+		p.stamp = j.command + 1
+		s.touched += len(p.node)
+	}
+}
+
+// set replaces the content of a page; nil removes the page.
+func (s *Space) set(number uint64, n node) {
+	p := s.File.page(number)
+	s.replace(p, n)
+	s.touch(p)
+	s.journal().note(replaced, number, 0, n)
+}
+
+// create adds a page and returns its number.
+func (s *Space) create(n node) uint64 {
+	s.Last++
+	s.File.page(s.Last).fresh = true
+	s.set(s.Last, n)
+	return s.Last
+}
+
+// edit returns the page of a step for a change in place, which adds up to room bytes. kind, at and saved tell how to undo it.
+func (s *Space) edit(t *step, room int, kind changeKind, at int, saved []byte) *page {
+	p, j := s.File.page(t.number), s.journal()
+	switch {
+	case !p.dirty:
+		own := make(node, len(t.node), len(t.node)+room+spare)
+		copy(own, t.node)
+		s.replace(p, own)
+	case p.saved != j.epoch:
+		j.add(change{kind: kind, page: p, before: state{stamp: p.stamp}, at: at}, saved)
+	}
+	s.touch(p)
+	j.Held += room
+	return p
+}
+
+// insert inserts a cell at an index of the page of a step.
+func (s *Space) insert(t *step, i int, key, value []byte) {
+	size := cellSize(key, value)
+	p := s.edit(t, slotSize+size, inserted, i, nil)
+	var cell []byte
+	p.node, cell = p.node.open(i, size)
+	fillCell(cell, key, value)
+	t.node = p.node
+	s.journal().note(inserted, t.number, i, cell)
+}
+
+// remove removes the cells [from, to) of the page of a step.
+func (s *Space) remove(t *step, from, to int) {
+	if to-from > 1 {
+		t.node = join(span{t.node, 0, from}, span{t.node, to, t.node.len()})
+		s.set(t.number, t.node)
+		return
+	}
+	p := s.edit(t, 0, removed, from, t.node.cell(from))
+	p.node = p.node.close(from)
+	t.node = p.node
+	s.journal().note(removed, t.number, from, nil)
+}
+
+// overwrite overwrites the end of a cell of the page of a step.
+func (s *Space) overwrite(t *step, i int, b []byte) {
+	at := t.node.start(i+1) - len(b)
+	p := s.edit(t, 0, overwritten, at, t.node[at:at+len(b)])
+	copy(p.node[at:], b)
+	t.node = p.node
+	s.journal().note(overwritten, t.number, i, p.node[at:at+len(b)])
+}
+
+// count counts an operation that has made changes.
+func (s *Space) count(edits, bytes int) {
+	j, touched := s.journal(), s.touched
+	s.touched = 0
+	j.Edits, j.Bytes, j.Touched = j.Edits+edits, j.Bytes+bytes, j.Touched+touched
+	s.Home.CountChanges(edits, bytes, touched)
+}
+
+// keep returns a part of the page of a step in memory that no change overwrites.
+func (s *Space) keep(t *step, b []byte) []byte {
+	if p := s.File.pages[t.number]; p != nil && p.dirty {
+		return bytes.Clone(b)
+	}
+	return b
+}
