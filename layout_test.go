@@ -92,25 +92,30 @@ var layout = map[string]struct {
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages record request resp script slot"},
-	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime"},
+	"internal/replica/txn":          {pure, "codec command record request resp slot"},
+	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages record request resp script slot txn"},
+	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command request resp script slot"},
-	"internal/serving/router":       {pure, "ident request slot statemachine tablet wire"},
+	"internal/serving/router":       {pure, "ident request slot statemachine tablet txn wire"},
+	"internal/serving/participant":  {pure, "format kv request statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
-	"internal/serving/localread":    {pure, "kv request slot statemachine tablet"},
+	"internal/serving/localread":    {pure, "kv request slot statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`admin collection command copies eventlog failover format heavy ident kv localread longread membership pipeline placement policy pubsub quorum
-		record recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime upgrade waits wire`,
+		`admin collection command coordinator copies eventlog failover format heavy ident kv localread
+		longread membership participant pipeline placement policy pubsub quorum record recovery registry
+		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
+		wire`,
 	},
 
 	"internal/front/auth":     {shell, ""},

@@ -125,6 +125,7 @@ type Core struct {
 	quorums   quorum.Reads      // reads that several replicas answer
 	waits     waits.Waits       // clients that wait for data
 	copies    copies.Writes     // writes that wait for replicas
+	txn       transactions      // over several tablets
 	caches    caches            // changed keys, for clients with a cache
 	events    events            // keyspace notifications
 	local     localread.Reader  // reads on the goroutines of clients
@@ -185,6 +186,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	}
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
+	c.txn = newTransactions(c)
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
 	c.long = longread.New(longread.Config{
@@ -228,6 +230,7 @@ func (c *Core) At(now Now) {
 	c.members.At(now.Mono)
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
+	c.txn.at(now.Mono)
 	c.copies.At(now.Mono)
 	c.heavy.At(now.Mono)
 	c.long.At(now.Mono)

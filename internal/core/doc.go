@@ -30,6 +30,7 @@
 //	serve             requests of clients and of other nodes; those on tablets that this node leads
 //	router            the connection to package router, which brings all others to their leaders
 //	hosts             the connection to the other packages in serving/
+//	transactions      the connection to the coordinator and the participant of transactions over several tablets
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
 //	deferred          reads from other nodes that were deferred to a later turn

@@ -165,6 +165,7 @@ func (c *Core) Tick() {
 	c.tickSplits()
 	c.tickLayout()
 	c.waits.Tick()
+	c.txn.tick()
 	c.copies.Tick()
 	c.master.tick(c)
 	if c.members.StatusDue() {
@@ -196,7 +197,7 @@ func (c *Core) Next() time.Duration {
 	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	if len(c.transfers.ready) > 0 {
 		next = min(next, c.transfers.resumeAt)
 	}

@@ -6,9 +6,6 @@ import (
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// coordinatorWorks says whether this version executes the requests to the coordinator.
-const coordinatorWorks = false
-
 // Rules returns how the clients' commands on several tablets are executed. Any goroutine may call it.
 func (c *Core) Rules() pipeline.Rules {
 	if r := c.rules.Load(); r != nil {
@@ -18,5 +15,5 @@ func (c *Core) Rules() pipeline.Rules {
 }
 
 func rulesOf(s registry.Settings) *pipeline.Rules {
-	return &pipeline.Rules{Coordinator: coordinatorWorks && s.Format >= uint32(format.Two), Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines}
+	return &pipeline.Rules{Coordinator: s.Format >= uint32(format.Two), Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/participant"
 )
 
 // Submit accepts requests from clients. Each request ends within the request timeout.
@@ -48,6 +49,12 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	g := p.group
 	if g == nil || !g.Leading() {
 		return request.NotLeader
+	}
+	if c.txn.concerns(g, known, commands) {
+		var o request.Outcome
+		if w, o = c.txn.intercept(g, write, participant.Write{Known: known, Copies: copies, ID: id, Commands: commands}, w); w == nil {
+			return o
+		}
 	}
 	if o := c.checkLayout(p, known.Layout, commands); o != request.Accepted && !(write && g.Knows(id)) {
 		return o
@@ -117,7 +124,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 // read is like serve for reads, but lets another goroutine evaluate those that may take long. from is the node that asks, and id its
 // number for the request; 0 for this node.
 func (c *Core) read(p *tabletState, known request.Known, from ident.NodeID, id uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if p.id != System && p.group != nil && c.long.IsLong(p.group, commands) {
+	if p.id != System && p.group != nil && !statemachine.IsStep(commands) && c.long.IsLong(p.group, commands) {
 		return c.long.Start(p.group, known, from, id, commands, w)
 	}
 	return c.serve(p, known, false, 0, statemachine.RequestID{}, commands, w)
@@ -213,7 +220,9 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		return
 	}
 	commands, err := statemachine.DecodeCommands(m.Commands)
-	if err == nil {
+	if err == nil && m.Known.Coordinated {
+		err = checkCoordinated(m.Tablet, m.Write, commands)
+	} else if err == nil {
 		err = c.checkCommands(m.Tablet, m.Write, commands)
 	}
 	if err == nil && !c.members.IsMember(asker) {

@@ -32,7 +32,7 @@ func (t *Turn) add(w *kv.Write) {
 // HasWork reports whether another turn has anything to do.
 func (c *Core) HasWork() bool {
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 || c.transfers.waiting(c.now.Mono) || c.out.Pending() ||
-		len(c.published) > 0
+		len(c.published) > 0 || c.txn.hasWork()
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.
@@ -46,6 +46,7 @@ func (c *Core) Turn() *Turn {
 	c.handleMembership()
 	c.stepTransfers()
 	c.runDeferred()
+	c.txn.step()
 	t := &c.turn
 	c.groups.Reset(c.now.Mono)
 	n := min(len(c.dirty), maxDirty)
@@ -91,6 +92,9 @@ func (c *Core) Apply() *kv.Write {
 	for _, g := range c.groups.Swapped {
 		c.tablet(g.Tablet()).reads.NextGeneration()
 	}
+	for _, g := range c.groups.Groups {
+		c.tablet(g.Tablet()).reads.LocksChange(g)
+	}
 	return &c.groups.State
 }
 
@@ -122,7 +126,9 @@ func (c *Core) Applied() {
 	c.groups.Applied()
 	for _, g := range c.groups.Groups {
 		c.publishEvents(g.TakeEvents())
+		c.txn.observe(g)
 	}
+	c.txn.step()
 	c.waits.Wake()
 	c.publishChanges()
 }

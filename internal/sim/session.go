@@ -23,6 +23,7 @@ type Call struct {
 	level  request.Level
 	copies uint8
 	yields bool
+	once   bool // see Machine.Submit
 	then   func(*Call)
 }
 
@@ -125,7 +126,7 @@ func (c *Call) submit(commands []request.Command) {
 // Ended implements request.Owner.
 func (c *Call) Ended(r *request.Request) {
 	w := c.p.w
-	if r == c.req && c.ends == 0 && !c.gone && r.Failure != nil && r.Failure.Outcome == request.Moved {
+	if r == c.req && !c.once && c.ends == 0 && !c.gone && r.Failure != nil && r.Failure.Outcome == request.Moved {
 		w.after(0, func() { // the tablet was split, or the layout has changed, and nothing was executed
 			c.until = r.Deadline
 			c.p.post(func() { c.submit(r.Commands) })

@@ -280,6 +280,8 @@ const (
 	Condition
 	// Nested: the arguments hold other commands (see Transaction).
 	Nested
+	// Step: carries a message of a transaction over several tablets (package txn).
+	Step
 )
 
 // flagNames holds the names for COMMAND INFO, in the order of the bits.

@@ -36,6 +36,7 @@ var table = []group{
 	{name: "cluster", specs: clusterCommands},
 	{name: "module", specs: ownCommands},
 	{name: "internal", specs: internalCommands},
+	{name: "internal", specs: stepCommands},
 }
 
 // Arguments shared by several commands.

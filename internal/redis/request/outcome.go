@@ -92,3 +92,11 @@ type Failure struct {
 
 // Error returns the error line for the client, without the leading '-'.
 func (f *Failure) Error() string { return f.Outcome.Word() + " " + f.Message }
+
+// NoRoom returns the failure of a write that was refused with DiskFull or OutOfMemory.
+func NoRoom(o Outcome) *Failure {
+	if o == DiskFull {
+		return &Failure{o, "the disk is almost full; nothing was applied. Make room or add a node; deleting keys works"}
+	}
+	return &Failure{o, "command not allowed when used memory > 'maxmemory'."}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -22,6 +23,8 @@ type Applier struct {
 	Notify command.EventClasses
 	// Lookups is that of ApplyContext. The caller may set it before each entry.
 	Lookups *Lookups
+	// Term is the term of the entry. The caller sets it before each one.
+	Term uint64
 	// context is the context of the entry that is being applied. It is a field so that it is not allocated for each entry.
 	context  ApplyContext
 	expiries ExpirySchedule
@@ -38,7 +41,7 @@ func NewApplier(tablet uint32, m Machine, store kv.Reader, state *State, long *L
 type Result struct {
 	// Outcome is the outcome of a write: request.Done, request.Forgotten for a retry whose result is no longer stored,
 	// request.Moved if the tablet was split and no longer has all keys, or request.Busy if its layout has changed since the
-	// proposal. A write that was applied before the split or the change is still answered with its result.
+	// proposal, or its first command has met a lock. A write that was applied before the split or the change is still answered with its result.
 	Outcome request.Outcome
 	// Replies holds the replies to the commands of a write. There may be fewer than commands; see Machine.Apply.
 	Replies [][]byte
@@ -59,9 +62,10 @@ type Result struct {
 // Apply applies the entry at a log index. onlyReplica is set if the tablet has no other replica. If the entry needs
 // damaged data that another replica has, Flush returns the error, and no entry since the last Flush takes effect.
 func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err error) {
-	s := a.state
+	s, logTime := a.state, a.state.Time
 	switch {
 	case e.TimeSets != s.TimeSets: // the leader did not know of the latest setting of the time
+	case e.Kind == SetTime && s.Locks() != nil:
 	case e.Kind == SetTime:
 		s.Time = e.Time
 		s.TimeSets++
@@ -73,7 +77,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	m, before := &a.context, a.tx.mark()
 	*m = ApplyContext{
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
-		ScriptLimit: int(e.ScriptLimit), Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
+		ScriptLimit: int(e.ScriptLimit), Locks: s.Locks(), Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
 		Lookups: a.Lookups,
 		// After damage in an earlier entry, this entry must have no effect either.
@@ -84,7 +88,11 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		if err := checkEntry(s.Format(), e); err != nil {
 			return Result{}, err
 		}
-		if e.Layout != s.layout.Number() && !s.dedup.knows(e.ID) {
+		if s.Format() >= format.Two && IsStep(e.Commands) {
+			r, err = a.step(e, logTime)
+			break
+		}
+		if (e.Layout != s.layout.Number() || e.Kind == SetTime && s.Locks() != nil) && !s.dedup.knows(e.ID) {
 			r.Outcome = request.Busy // the leader finds out what the change means for the write
 			break
 		}
@@ -130,13 +138,11 @@ func (a *Applier) write(e *Entry) (r Result, err error) {
 	switch status {
 	case newWrite:
 		r.Outcome, r.Replies = request.Done, a.machine.Apply(&a.context, e.Commands)
-		encoded := a.encodeResult(e.Commands, r.Replies)
-		apart, over := a.state.dedup.store(e.ID, encoded)
-		dropped = append(dropped, over...)
-		if apart {
-			k := resultKey(a.tablet, e.ID)
-			a.tx.Set(k, kv.Seal(k, encoded))
+		if len(r.Replies) == 0 && a.context.Locks != nil {
+			r = Result{Outcome: request.Busy} // a retry is a new write
+			break
 		}
+		dropped = append(dropped, a.keepResult(e.ID, a.encodeResult(e.Commands, r.Replies))...)
 	case repeatedWrite:
 		r, err = a.repeat(e.ID, first)
 	case expiredWrite:
@@ -146,6 +152,16 @@ func (a *Applier) write(e *Entry) (r Result, err error) {
 		a.tx.Delete(resultKey(a.tablet, id))
 	}
 	return r, err
+}
+
+// keepResult stores the result of an admitted write. dropped lists large results that are no longer needed.
+func (a *Applier) keepResult(id RequestID, encoded []byte) (dropped []RequestID) {
+	apart, dropped := a.state.dedup.store(id, encoded)
+	if apart {
+		k := resultKey(a.tablet, id)
+		a.tx.Set(k, kv.Seal(k, encoded))
+	}
+	return dropped
 }
 
 // repeat returns the result of a write that was applied before.

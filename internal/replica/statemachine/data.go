@@ -47,6 +47,10 @@ func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 			m.CorruptCount++
 			replies[i] = corruptReply(nil, err)
 		}
+		if v.locked {
+			v.undoCommand()
+			return replies[:i]
+		}
 		if v.missing != nil {
 			v.undoCommand()
 			replies[i] = command.AppendMissing(nil, *v.missing)
@@ -105,6 +109,7 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 	v := readViews.Get().(*readView)
 	defer func() { *v = readView{view: view{key: v.key[:0], compiled: v.compiled[:0]}}; readViews.Put(v) }()
 	v.data, v.now, v.r = d, r.Time, r
+	v.locks = r.Locks
 	v.random.Seed(r.Seed, 0)
 	size := 0
 	for i, c := range commands {
@@ -124,6 +129,7 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 		v.slots = usedSlots{}
 		reply = v.evaluate(&c, reply)
 		r.CrossSlot = v.noteCrossSlot(&c, format.Newest, 0, r.Lookups) || r.CrossSlot
+		r.Locked = v.locked
 		if v.lent != nil {
 			r.Values = append(append(r.Values, make([][]byte, len(replies)-len(r.Values))...), v.lent)
 			size += len(v.lent)
@@ -200,7 +206,7 @@ func (d *Data) Expire(m *ApplyContext, keys KeyList) (n int) {
 				m.MoreExpired = true
 				return n
 			}
-			if v.expire(k) {
+			if !m.Locks.Has(v.selected, k) && v.expire(k) {
 				n++
 			}
 		}
@@ -267,7 +273,8 @@ func (d *Data) Ranges() [][2][]byte {
 	}
 	scripts, end := scriptRange(d.first, d.last)
 	libraries, libraryEnd := kv.PrefixRange(libraryPrefix(d.first))
-	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd})
+	batches, batchEnd := kv.PrefixRange(batchPrefix(d.first))
+	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd}, [2][]byte{batches, batchEnd})
 }
 
 // Slots implements SlotMachine.

@@ -53,6 +53,9 @@ func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 	for _, c := range keys {
 		v.Select(m.Databases.client(record.Database(c.Database)))
 		for _, k := range c.Args {
+			if m.Locks.Has(v.selected, k) {
+				continue
+			}
 			before := m.savepoint()
 			r, found := v.stored(k)
 			switch {

@@ -14,7 +14,7 @@ func LayoutCommands(l *slot.Layout) []request.Command {
 	return []request.Command{request.NewCommand(l.Append(nil))}
 }
 
-// setLayout applies a SetLayout. It has no effect if the tablet has a newer layout.
+// setLayout applies a SetLayout. It has no effect if the tablet has a newer layout, or locks.
 func (a *Applier) setLayout(e *Entry) error {
 	if len(e.Commands) != 1 || len(e.Commands[0].Args) != 1 {
 		return ErrEntry
@@ -24,7 +24,7 @@ func (a *Applier) setLayout(e *Entry) error {
 	if !r.Done() {
 		return ErrEntry
 	}
-	if l.Number() > a.state.layout.Number() {
+	if l.Number() > a.state.layout.Number() && a.state.Locks() == nil {
 		a.state.layout = l
 		a.state.keepSlots()
 		a.machine = a.state.MachineFor(a.machine)

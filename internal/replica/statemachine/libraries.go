@@ -39,6 +39,7 @@ func (a *Applier) copyLibraries(from, to uint16) {
 
 // Libraries implements command.View.
 func (v *writeView) Libraries() collection.Elements {
+	v.useLibraries()
 	l := newElements(txState{v.m.Tx}, &v.view, libraryPrefix(v.data.first))
 	l.tx, l.written = v.m.Tx, &v.written
 	return l
@@ -46,5 +47,6 @@ func (v *writeView) Libraries() collection.Elements {
 
 // Libraries implements command.View.
 func (v *readView) Libraries() collection.Elements {
+	v.useLibraries()
 	return newElements(readState{v.r.State, v}, &v.view, libraryPrefix(v.data.first))
 }

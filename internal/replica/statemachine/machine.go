@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -47,6 +48,8 @@ type ApplyContext struct {
 	MaxValue int
 	// Format is that of the State.
 	Format format.Number
+	// Locks are those of the State. A command that uses a locked key has no effect, and Apply stops before it.
+	Locks *txn.Locks
 	// Full is that of the entry.
 	Full bool
 	// Databases and Sizes are those of State.
@@ -163,6 +166,9 @@ type ReadContext struct {
 	Found, Missed uint64
 	// Removed is State.Removed. It is unknown if Sizes is nil.
 	Removed uint64
+	// Locks are those of the State. Read sets Locked if a command has used a locked key; the replies are then only a hint.
+	Locks  *txn.Locks
+	Locked bool
 	// Swaps is State.Swaps.
 	Swaps *Swaps
 	// StaleVersion is set by Read if a later write has changed the state behind a kv.View, and NeedsSizes if a command needs Sizes and

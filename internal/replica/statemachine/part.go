@@ -31,6 +31,7 @@ func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State,
 	if from == to {
 		return &next, nil, nil
 	}
+	next.batch = batchState{finished: s.batch.finished} // the changes of a prepared batch stay with the first slot
 	var copies []kv.Op
 	for id := range s.dedup.largeResults() {
 		key, k := resultKey(from, id), resultKey(to, id)

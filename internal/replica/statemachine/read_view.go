@@ -78,6 +78,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.Spend(command.RecordWork)
 	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
 	v.slots.note(record.SlotOf(v.key))
+	v.useKey(key)
 	v.lookedUp++
 	b, err := v.r.State.Get(v.key)
 	if err != nil {
@@ -130,6 +131,7 @@ var errNoSizes = errors.New("the sizes are unknown")
 
 // Len implements command.View.
 func (v *readView) Len() int64 {
+	v.useAll()
 	v.slots.all = true
 	if v.r.Sizes == nil {
 		v.fail(errNoSizes)

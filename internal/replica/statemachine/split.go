@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -80,7 +81,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 // ConcernsAllSlots reports whether the reply to a command, or its effect, depends on the slots of the tablet.
 func ConcernsAllSlots(commands []request.Command) bool {
 	for _, c := range commands {
-		if c.Spec != nil && c.Spec.ConcernsAllKeys(c.Args) {
+		if c.Spec != nil && c.Spec.Flags&command.Step == 0 && c.Spec.ConcernsAllKeys(c.Args) {
 			return true
 		}
 	}
@@ -133,6 +134,7 @@ const (
 	outdatedSplit  SplitProblem = "its slots have changed since its keys were counted"
 	wrongCount     SplitProblem = "its keys were counted wrongly"
 	straysLeft     SplitProblem = "large collections were renamed while it was prepared, and their elements must be moved first"
+	keysLocked     SplitProblem = "a transaction over several tablets had locked some of its keys"
 	tooManyResults SplitProblem = "more than 4 MiB of replies to recent writes would have to be copied"
 )
 
@@ -144,6 +146,9 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	lower, upper := SlotsOf(a.machine).Halves()
 	if upper.Empty() || o.Upper != upper.First || o.Count == 0 || o.Count != s.upper.begun {
 		return nil, outdatedSplit
+	}
+	if s.Locks() != nil {
+		return nil, keysLocked
 	}
 	before := a.context.savepoint()
 	stray, err := firstStray(&a.tx, SlotsOf(a.machine))

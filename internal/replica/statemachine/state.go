@@ -41,6 +41,8 @@ type State struct {
 	layout *slot.Layout `split:"copy"`
 	// raised is the format of the tablet, or 0 for format 1. A SetFormat changes it.
 	raised format.Number `split:"copy"`
+	// batch has no locks when the tablet is split.
+	batch batchState `split:"copy"`
 	// slots are the slots of the tablet. They are empty for the system group.
 	slots slot.Range `split:"own"`
 	upper upperCount `split:"own"`
@@ -87,7 +89,7 @@ func (s *State) Layout() *slot.Layout { return s.layout }
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format and the Swaps.
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps and the batchState.
 // Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
@@ -97,6 +99,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
 		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
+		dst = s.batch.append(dst)
 	}
 	return dst
 }
@@ -116,6 +119,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 			r.Fail()
 		}
 		s.Swaps = decodeSwaps(r)
+		s.batch = decodeBatchState(r)
 	}
 	if max(first, end, middle) > slot.Count || cleared >= 1<<record.Databases {
 		r.Fail()

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 // view is the common part of readView and writeView, which implement command.View.
@@ -27,6 +28,10 @@ type view struct {
 	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
 	// effect; 0 means no limit.
 	read, maxRead int
+
+	// locked is set when the command uses one of the locks.
+	locks  *txn.Locks
+	locked bool
 
 	missing  *command.Missing
 	compiled []script.Digest // see command.View.CountCompilation
@@ -118,6 +123,7 @@ type scanner interface {
 
 // scan calls fn for the records of the database from a position on. It stops at a decoding error.
 func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
+	v.useAll()
 	v.slots.all = true
 	if s < v.data.first {
 		s, hash = v.data.first, 0

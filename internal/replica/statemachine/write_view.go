@@ -40,6 +40,7 @@ var writeViews = sync.Pool{New: func() any { return new(writeView) }}
 func (d *Data) newWriteView(m *ApplyContext) *writeView {
 	v := writeViews.Get().(*writeView)
 	v.data, v.now, v.m = d, m.Time, m
+	v.locks = m.Locks
 	v.random.Seed(m.Seed, m.Index)
 	v.Select(0)
 	return v
@@ -86,6 +87,7 @@ func (v *writeView) Get(key []byte) (record.Record, bool) {
 
 // storedKey returns the key in the store, and leaves it in v.key.
 func (v *writeView) storedKey(key []byte) []byte {
+	v.useKey(key)
 	v.latest.valid = false
 	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
 	v.slots.note(record.SlotOf(v.key))
@@ -197,6 +199,7 @@ func (v *writeView) NoteExpired([]byte, int64) {}
 
 // Clear implements command.View.
 func (v *writeView) Clear() {
+	v.useAll()
 	v.latest.valid = false
 	v.work += len(record.Areas) * changeWork
 	for _, a := range record.Areas {
@@ -215,6 +218,7 @@ func (v *writeView) Clear() {
 
 // Swap implements command.View.
 func (v *writeView) Swap(a, b uint8) {
+	v.useAll()
 	v.m.Databases, v.m.Removed = v.m.Databases.swap(a, b), v.m.Index
 	if a != b && recordsSwaps(v.Format()) {
 		v.m.Swaps = v.m.Swaps.with(a, b, v.m.Index)
@@ -255,6 +259,7 @@ func (v *writeView) Full() bool { return v.m.Full }
 // Len implements command.View.
 func (v *writeView) Len() int64 {
 	v.slots.all = true
+	v.useAll()
 	return v.m.Keys[v.db]
 }
 

@@ -82,6 +82,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
 		g.applier.Notify = 0 // another replica has proposed the entry
 	}
+	g.applier.Term = raw.GetTerm()
 	r, err := g.applier.Apply(raw.GetIndex(), &e, g.OnlyReplica())
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)

@@ -278,4 +278,5 @@ func (g *Group) Abandon() {
 		w.Ended(request.Unknown, nil)
 	}
 	g.reads.abandon()
+	g.endLockedReads(request.Unknown)
 }

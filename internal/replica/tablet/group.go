@@ -40,6 +40,7 @@ type Group struct {
 	clock   clock
 	split   split
 	compare comparison
+	locking locking
 
 	eviction    eviction
 	formatAgain time.Duration // when the leader may propose a format again
@@ -220,7 +221,7 @@ func (g *Group) TakeEvents() statemachine.Events {
 func (g *Group) Removed() bool { return g.removed }
 
 // Waiting returns the number of writes and reads that wait for an answer.
-func (g *Group) Waiting() int { return len(g.waiting) + g.reads.len() }
+func (g *Group) Waiting() int { return len(g.waiting) + g.reads.len() + len(g.locking.reads) }
 
 // HasWork reports whether the group has work for a turn.
 func (g *Group) HasWork() bool {

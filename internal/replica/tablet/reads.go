@@ -47,10 +47,10 @@ func (r *reads) hasQueued() bool { return len(r.queued) > 0 }
 func (r *reads) add(rd read) { r.queued = append(r.queued, rd) }
 
 // addAt adds a read that waits until the log is applied up to an index.
-func (r *reads) addAt(index uint64, rd read) {
+func (r *reads) addAt(index uint64, rd ...read) {
 	r.next++
-	r.batches = append(r.batches, readBatch{id: r.next, confirmed: true, index: index, reads: []read{rd}})
-	r.count++
+	r.batches = append(r.batches, readBatch{id: r.next, confirmed: true, index: index, reads: rd})
+	r.count += len(rd)
 }
 
 // startBatch puts all queued reads into a batch and returns the batch id as the context of a ReadIndex request.
@@ -164,7 +164,7 @@ func (g *Group) readContext(now time.Duration) statemachine.ReadContext {
 	return statemachine.ReadContext{
 		State: g.cfg.Store, Time: g.clock.Now(now), Recorded: g.head.state.Time, Seed: uint64(now) ^ g.reads.contexts<<40, MaxValue: g.cfg.MaxValue,
 		Databases: g.head.state.Databases, Sizes: &g.head.state.Sizes, Removed: g.head.state.Removed, Swaps: g.Swaps(),
-		Lookups: g.cfg.Lookups, Known: g.cfg.Long,
+		Locks: g.Locks(), Lookups: g.cfg.Lookups, Known: g.cfg.Long,
 	}
 }
 
@@ -232,6 +232,10 @@ type CountingWaiter interface {
 func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 	for _, reply := range e.replies {
 		size += len(reply)
+	}
+	if e.context.Locked {
+		g.awaitUnlock(rd, e.context.Locks)
+		return size
 	}
 	if w, counts := rd.waiter.(CountingWaiter); counts {
 		w.LookedUp(e.context.Found, e.context.Missed)

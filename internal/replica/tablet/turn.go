@@ -93,6 +93,7 @@ func (t *Turn) Applied() {
 		}
 	}
 	for _, g := range t.Groups {
+		g.releaseLockedReads()
 		for t.readBytes <= maxTurnBytes {
 			rd, ok := g.reads.take(g.head.applied.Index)
 			if !ok {

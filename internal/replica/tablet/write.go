@@ -84,6 +84,9 @@ func (g *Group) Expire(now time.Duration, keys statemachine.KeyList) request.Out
 }
 
 func (g *Group) propose(e *statemachine.Entry) request.Outcome {
+	if g.yieldsToTransaction(e.Kind) {
+		return request.Busy
+	}
 	e.TimeSets, e.Layout = g.clock.timeSets, g.Layout().Number()
 	data := e.Encode()
 	var err error

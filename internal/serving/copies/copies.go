@@ -97,17 +97,17 @@ type copiesWaiter struct {
 
 // Ended implements tablet.Waiter.
 func (w *copiesWaiter) Ended(o request.Outcome, replies [][]byte) {
-	if o != request.Done || !w.wroteAny(replies) {
+	if o != request.Done || !WroteAny(w.commands, replies) {
 		w.Waiter.Ended(o, replies)
 		return
 	}
 	w.all.hold(heldWrite{copiesWaiter: w, replies: replies, index: w.group.Applied()})
 }
 
-// wroteAny reports whether one of the commands may have written something, according to its reply.
-func (w *copiesWaiter) wroteAny(replies [][]byte) bool {
+// WroteAny reports whether one of the commands may have written something, according to its reply.
+func WroteAny(commands []request.Command, replies [][]byte) bool {
 	for i, reply := range replies {
-		spec := w.commands[i].Spec
+		spec := commands[i].Spec
 		_, refused := command.ParseMissing(reply)
 		failed := isError(reply) && !spec.IsScript() // the error of a script does not undo what it has written
 		noData := command.IsNothing(reply) && (spec.Blocking != nil || spec.Flags&command.Nested != 0)
@@ -264,11 +264,23 @@ func (c *Writes) Next() time.Duration {
 
 // fallShort sends replies which say that too few replicas have the write.
 func (w *heldWrite) fallShort() {
-	have := w.replicas()
 	w.all.short++
-	f := request.Failure{Outcome: request.NoQuorum, Message: fmt.Sprintf("%d of %d replicas have the write; it stands", have, w.copies)}
-	replies := make([][]byte, len(w.replies))
-	for i, whole := range w.replies {
+	w.Waiter.Ended(request.Done, Short(w.commands, w.replies, w.replicas(), w.copies))
+}
+
+// Have returns the number of replicas in the first reply of Short, or 1 if the replies are others.
+func Have(replies [][]byte) (have int) {
+	if len(replies) > 0 {
+		_, _ = fmt.Sscanf(string(replies[0]), "-"+request.NoQuorum.Word()+" %d", &have) // it stays 0 otherwise
+	}
+	return max(have, 1)
+}
+
+// Short returns the replies to a write that fewer replicas have than it wants. full are the replies otherwise.
+func Short(commands []request.Command, full [][]byte, have int, want uint8) [][]byte {
+	f := request.Failure{Outcome: request.NoQuorum, Message: fmt.Sprintf("%d of %d replicas have the write; it stands", have, want)}
+	replies := make([][]byte, len(full))
+	for i, whole := range full {
 		reply := whole
 		for len(reply) > 0 && reply[0] == '>' { // the effects of a script, which come first
 			_, reply = command.CutEffect(reply)
@@ -277,11 +289,11 @@ func (w *heldWrite) fallShort() {
 		switch {
 		case isError(reply):
 			replies[i] = whole
-		case w.commands[i].Spec == quordPut && reply[0] == ':':
+		case commands[i].Spec == quordPut && reply[0] == ':':
 			replies[i] = resp.AppendInt(replies[i], int64(have))
 		default:
 			replies[i] = resp.AppendError(replies[i], f.Error())
 		}
 	}
-	w.Waiter.Ended(request.Done, replies)
+	return replies
 }

@@ -31,6 +31,8 @@ type Tablet struct {
 	databases atomic.Int64
 	// swaps is the Swaps of the group.
 	swaps atomic.Pointer[statemachine.Swaps]
+	// locks is never nil.
+	locks atomic.Pointer[publishedLocks]
 	// crossSlot is the CrossSlot of the group.
 	crossSlot atomic.Int64
 	// majority is the least number of replicas that are a majority.
@@ -46,6 +48,7 @@ type Tablet struct {
 func NewTablet() *Tablet {
 	l := &Tablet{lookups: new(statemachine.Lookups)}
 	l.acknowledged.Store(unknown)
+	l.locks.Store(new(publishedLocks))
 	return l
 }
 
@@ -55,6 +58,7 @@ func (l *Tablet) Split() *Tablet {
 	part.acknowledged.Store(l.acknowledged.Load())
 	part.required.Store(l.required.Load())
 	part.requiredAt = l.requiredAt
+	part.locks.Store(new(publishedLocks))
 	return part
 }
 
@@ -73,6 +77,7 @@ func (l *Tablet) Publish(g *tablet.Group, now time.Duration) {
 		replace(&l.expiry, 0)
 		until = 0
 	}
+	l.publishLocks(g)
 	replace(&l.databases, int64(g.Databases()))
 	if l.swaps.Load() != g.Swaps() {
 		l.swaps.Store(g.Swaps())

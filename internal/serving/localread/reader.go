@@ -70,6 +70,7 @@ type localRead struct {
 	lease      *Tablet
 	generation uint64 // of the lease when the read began
 	machine    *statemachine.Data
+	locks      *publishedLocks
 	at         time.Duration
 
 	class   statemachine.ReadClass
@@ -108,8 +109,13 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 	if layout := machine.Layout(); layout != nil && (r.Layout < layout.Version || layout.Changing) || !leased && r.Layout > layout.Number() {
 		return false // the worker, or the leader, finds out whether the keys have another slot
 	}
+	locks := g.locks.Load()
+	if locks.changing {
+		return false
+	}
 	l := localReads.Get().(*localRead)
 	defer l.release()
+	l.locks = locks
 	l.reader, l.lease, l.generation, l.machine, l.at = rd, g, lives, machine, mono
 	l.count++
 	if rd.Slow != nil {
@@ -156,7 +162,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
-		Lookups: g.lookups, Known: l.reader.Long, Class: l.class,
+		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class,
 		Seed: uint64(l.at) ^ l.count<<40,
 	}
 	if l.reader.Slow != nil {
@@ -167,7 +173,8 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	case l.reading.StaleVersion:
 		return false, true
 	case l.reading.TooSlow,
-		l.reading.NeedsSizes,                          // the worker knows them
+		l.reading.NeedsSizes,                        // the worker knows them
+		l.reading.Locked, g.locks.Load() != l.locks, // the read has to wait at the leader
 		len(expired) > 0, l.reading.Corruption != nil, // the worker has to log the expiry first, or to start a repair
 		l.reading.Long, // the worker has a few long values copied at a time; here all sessions would do so at once
 		l.reading.CrossSlot && l.reading.Time-g.crossSlot.Load() >= tablet.CrossSlotEvery.Milliseconds(), // the worker has to record it

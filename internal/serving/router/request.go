@@ -203,14 +203,14 @@ func (r *Router) HandleResponse(from ident.NodeID, m *wire.Response) {
 // finishReplies ends a request with the replies in a response.
 func (r *Router) finishReplies(q *pendingRequest, m *wire.Response) {
 	replies, err := statemachine.DecodeReplies(m.Replies)
-	if n := len(replies); err != nil || n == 0 || n > len(q.req.Commands) {
+	if n := len(replies); err != nil || n <= q.extraReplies() || n > len(q.req.Commands)+q.extraReplies() {
 		q.maybeExecuted = true
 		r.retryLater(q)
 		return
 	}
 	r.lookups.Add(m.Lookups)
 	switch {
-	case q.askedReplicas, q.patience > 0: // perhaps not from a leader with a majority
+	case q.askedReplicas, q.patience > 0, statemachine.IsStep(q.req.Commands): // perhaps not from a leader with a majority
 		r.tablets.Seen(q.route.tablet, m.Applied)
 	case q.req.Write:
 		r.tablets.Acknowledged(q.route.tablet, m.Applied, 0)
@@ -242,13 +242,8 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.refused(q, m)
 	case request.Invalid:
 		r.deny(q, &request.Failure{Outcome: m.Outcome, Message: m.Text})
-	case request.DiskFull:
-		r.deny(q, &request.Failure{
-			Outcome: m.Outcome,
-			Message: "the disk is almost full; nothing was applied. Make room or add a node; deleting keys works",
-		})
-	case request.OutOfMemory:
-		r.deny(q, &request.Failure{Outcome: m.Outcome, Message: "command not allowed when used memory > 'maxmemory'."})
+	case request.DiskFull, request.OutOfMemory:
+		r.deny(q, request.NoRoom(m.Outcome))
 	case request.Forgotten:
 		r.finish(q, nil, uncertain("its result is no longer known"))
 	case request.Moved:
@@ -280,8 +275,11 @@ func (r *Router) timedOut(q *pendingRequest) {
 	case q.refusal == request.NoMajority || r.LacksMajority(q.route.tablet):
 		f.Outcome, f.Message = request.NoMajority, fmt.Sprintf(
 			"a majority of the replicas of %s is out of reach; nothing was applied within %v. `quord status` names the nodes to start, or how to go on without them", name, after)
+	case q.refusal == request.Busy && q.req.Coordinated:
+		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
+			"the keys are in several tablets, and one of them does not answer, or the coordinator has too much to do; nothing was applied within %v", after)
 	case q.refusal == request.Busy:
-		f.Outcome, f.Message = request.Busy, fmt.Sprintf("the leader of %s has too much to do, or the keyspace of a key is being changed; nothing was applied within %v", name, after)
+		f.Outcome, f.Message = request.Busy, fmt.Sprintf("the leader of %s has too much to do, a transaction has locked a key, or its keyspace is being changed; nothing was applied within %v", name, after)
 	default:
 		f.Outcome, f.Message = request.NotLeader, fmt.Sprintf("%s has no leader that answers; nothing was applied within %v", name, after)
 	}
@@ -307,6 +305,9 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 		q.route.sequence.done(q.number)
 	}
 	req := q.req
+	if req.Coordinated && f == nil {
+		replies = r.takePositions(req, replies)
+	}
 	req.ByQuorum = q.quorum && f == nil
 	q.req, q.encoded = nil, nil // the queues keep q until its timeout, and these may be large
 	req.End(replies, f)

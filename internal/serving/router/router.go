@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 // Members is the router's view of the cluster.
@@ -48,6 +49,8 @@ type Tablets interface {
 	Acknowledged(tablet uint32, applied uint64, begun time.Duration)
 	// Seen is like Acknowledged for the answer of replicas that do not lead.
 	Seen(tablet uint32, applied uint64)
+	// Prepared is like Seen for a tablet that a request to the coordinator has used. It appends the tablets that have its slots now to used.
+	Prepared(used []uint32, p txn.Position) []uint32
 	// LookUp asks the ring for the replicas of a tablet. If it returns true, Router.LookedUp receives the answer,
 	// possibly before LookUp returns.
 	LookUp(tablet uint32) bool

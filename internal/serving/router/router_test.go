@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 var self, a, b, c = ident.NodeID{0xff}, ident.NodeID{1}, ident.NodeID{2}, ident.NodeID{3}
@@ -463,3 +464,5 @@ func TestASplitContinuesTheNumbers(t *testing.T) {
 		t.Errorf("the first write to the new tablet has number %d, low %d; the last one before had %d", m.Number, m.Low, last.Number)
 	}
 }
+
+func (*node) Prepared(used []uint32, p txn.Position) []uint32 { return append(used, p.Tablet) }

@@ -1,0 +1,160 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving/coordinator"
+	"github.com/quorddb/quord/internal/serving/participant"
+)
+
+// transactions holds this node's parts in transactions over several tablets.
+type transactions struct {
+	coordinator *coordinator.Coordinator
+	participant *participant.Participant
+}
+
+func newTransactions(c *Core) transactions {
+	h := transactionHost{host{c}}
+	return transactions{coordinator: coordinator.New(h), participant: participant.New(h)}
+}
+
+func (t *transactions) at(now time.Duration) {
+	t.coordinator.At(now)
+	t.participant.At(now)
+}
+
+func (t *transactions) hasWork() bool { return t.coordinator.HasWork() || t.participant.HasWork() }
+
+// maxTransactionSteps bounds the steps between two turns. A fetch from a tablet led here takes two.
+const maxTransactionSteps = 32
+
+// step lets the coordinator and the participant go on until they wait for a turn or for another node.
+func (t *transactions) step() {
+	for n := 0; t.hasWork() && n < maxTransactionSteps; n++ {
+		t.participant.Step()
+		t.coordinator.Step()
+	}
+}
+
+func (t *transactions) tick() {
+	t.participant.Tick()
+	t.coordinator.Tick()
+}
+
+func (t *transactions) next() time.Duration { return min(t.coordinator.Next(), t.participant.Next()) }
+
+// observe is called after each turn of a replica.
+func (t *transactions) observe(g *tablet.Group) {
+	t.participant.Observe(g)
+	if g.Tablet() == 0 {
+		t.coordinator.Observe()
+	}
+}
+
+// checkCoordinated returns an error unless the coordinator can take the commands of another node.
+func checkCoordinated(t uint32, write bool, commands []request.Command) error {
+	if t != 0 || !write || len(commands) == 0 {
+		return errors.New("a request for the coordinator is a write to tablet 0, with commands")
+	}
+	for _, cmd := range commands {
+		if !cmd.Spec.Coordinated() {
+			return fmt.Errorf("the coordinator does not know the command '%.64s'", cmd.Args[0])
+		}
+		if !cmd.Spec.CheckArity(len(cmd.Args)) {
+			return fmt.Errorf("wrong number of arguments for '%.64s'", cmd.Args[0])
+		}
+		if err := cmd.Spec.CheckNested(cmd.Args); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// intercept takes a request to a tablet led here if it belongs to a transaction, or has to wait for one. Then it returns nil and the outcome.
+// Otherwise it returns the waiter with which the request goes on.
+func (t *transactions) intercept(g *tablet.Group, write bool, r participant.Write, w tablet.Waiter) (tablet.Waiter, request.Outcome) {
+	step := statemachine.IsStep(r.Commands)
+	switch c := &r.Commands[0]; {
+	case r.Known.Coordinated:
+		return nil, t.coordinator.Take(g, r.ID, r.Copies, r.Commands, w)
+	case step && c.Spec == txn.FetchCommand:
+		return nil, t.participant.Fetch(g, r.Known, c.Args[1], w)
+	case step && c.Spec == txn.DecisionCommand:
+		return t.coordinator.Decide(c.Args[1], w), request.Accepted
+	case write:
+		return t.participant.Admit(g, r, w)
+	}
+	return w, request.Accepted
+}
+
+// concerns reports whether intercept has to see a request.
+func (t *transactions) concerns(g *tablet.Group, known request.Known, commands []request.Command) bool {
+	return known.Coordinated || statemachine.IsStep(commands) || t.participant.Concerns(g)
+}
+
+// transactionHost implements coordinator.Host and participant.Host.
+type transactionHost struct{ host }
+
+func (h transactionHost) Slots() *slot.Map { return h.core.Slots() }
+
+func (h transactionHost) Submit(r *request.Request) { h.core.router.Submit(r) }
+
+func (h transactionHost) Background(work, done func()) { h.core.inBackground(work, done) }
+
+func (h transactionHost) Random() uint64 { return h.core.rand.Uint64() }
+
+func (h transactionHost) Draft() statemachine.DraftConfig {
+	c := h.core
+	return statemachine.DraftConfig{Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes()}
+}
+
+func (h transactionHost) Committed(events statemachine.Events, failure error) {
+	h.core.publishEvents(events)
+	if failure != nil {
+		h.core.log.Warn("a command failed with an internal error", "error", failure)
+	}
+}
+
+func (h transactionHost) Write(t uint32, w *participant.Write) request.Outcome {
+	return h.core.serve(h.core.tablet(t), w.Known, true, w.Copies, w.ID, w.Commands, w)
+}
+
+func (h transactionHost) Room(t uint32) (o request.Outcome) {
+	c := h.core
+	if c.disk.low || c.members.DiskFull() {
+		o = c.checkDiskSpace(c.tablet(t))
+	}
+	if o == request.Accepted && c.limit.bytes > 0 {
+		o = c.checkLimit()
+	}
+	return o
+}
+
+func (h transactionHost) Unlocked(t uint32) {
+	p := h.core.tablet(t)
+	if p.splitting != nil {
+		h.core.tickSplits()
+	}
+	h.core.updateLayout(p)
+}
+
+// Prepared implements router.Tablets.
+func (v routerView) Prepared(used []uint32, p txn.Position) []uint32 {
+	if v.core.namedTablet(p.Tablet) == nil {
+		return used
+	}
+	slots := v.core.Slots()
+	for i, _ := slots.Index(p.Tablet); i < slots.Len() && slots.At(i).First < p.End; i++ {
+		t := slots.At(i).Tablet()
+		v.Seen(t, p.Index)
+		used = append(used, t)
+	}
+	return used
+}

@@ -1,0 +1,330 @@
+package statemachine
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// Draft evaluates the commands of a batch for the coordinator of transactions, over data from all tablets. It uses the view of a tablet
+// with all slots, whose store is a Source. So a command has the same replies and limits as in a tablet. Nothing is written: Changes
+// returns what the tablets have to replay.
+//
+// One goroutine at a time uses a Draft.
+type Draft struct {
+	cfg     DraftConfig
+	data    *Data
+	store   draftStore
+	tx      Tx
+	context ApplyContext
+	scripts []draftScript
+	// libraries is set once a command has changed the libraries of functions.
+	libraries bool
+}
+
+// Source is the data of the tablets before a batch. It may guess that data is absent which it has not read yet. The databases are those
+// before the batch.
+type Source interface {
+	// Use notes that the current command uses a key, and returns the time of its tablet.
+	Use(k txn.Key) int64
+	// Record returns the live record of a key, or nil. Version is like command.View.Version.
+	Record(k txn.Key) *record.Record
+	Version(k txn.Key) uint64
+	// Element and Scan read the elements of a key's collection.
+	Element(k txn.Key, name string) (value []byte, ok bool)
+	Scan(k txn.Key, r txn.Range, descend bool, fn func(name string, value []byte) bool)
+	// List reads the keys of a database in ascending order, as the elements of a txn.Listing. Size counts them.
+	List(database uint8, r txn.Range, fn func(name string, value []byte) bool)
+	Size(database uint8) txn.Size
+	// UseAll notes that the current command changes all tablets.
+	UseAll()
+	// Guesses returns the number of guesses of the current command.
+	Guesses() int
+}
+
+// DraftConfig configures a Draft.
+type DraftConfig struct {
+	Source Source
+	// Store holds a replica of tablet 0 with the slots Slots. Scripts and functions come from there.
+	Store  kv.Reader
+	Slots  slot.Range
+	Layout *slot.Layout
+	// MaxValue, ScriptLimit and Notify are those of ApplyContext.
+	MaxValue, ScriptLimit int
+	Notify                command.EventClasses
+}
+
+const (
+	// MaxDraftBytes bounds what one command of a Draft reads, and what it changes. Each element counts changeOverhead more.
+	MaxDraftBytes = 64 << 20
+	// draftVersion is the version of the keys that the batch has changed. No WATCH has seen it.
+	draftVersion = math.MaxUint64 - 1
+	// workAfterGuess is how long a command goes on after its latest guess, and maxGuesses how often it may guess. A wrong guess can
+	// make it loop.
+	workAfterGuess = 1 << 20
+	maxGuesses     = 1 << 16
+)
+
+// NewDraft returns a Draft without changes.
+func NewDraft(cfg DraftConfig) *Draft {
+	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout)}
+	d.store = draftStore{source: cfg.Source, local: cfg.Store, records: map[string][]byte{}}
+	d.tx = Tx{store: &d.store, maxCommand: MaxDraftBytes}
+	d.context = ApplyContext{
+		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: format.Newest,
+		Notify: cfg.Notify &^ command.ExpiredEvent, // only the tablet of a key knows
+	}
+	return d
+}
+
+// Circumstances are those of one command in a Draft. Time and Full are as in an Entry.
+type Circumstances struct {
+	Time int64
+	Seed uint64
+	Full bool
+}
+
+// Evaluate evaluates a command after all earlier ones. The reply counts only if the guesses of the Source were right and complete is set.
+// It may be that of command.AppendMissing.
+func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, complete bool) {
+	m := &d.context
+	m.Time, m.Seed, m.Full = at.Time, at.Seed, at.Full
+	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
+	defer v.release()
+	v.start, v.maxRead = m.savepoint(), MaxDraftBytes
+	begin(v, c)
+	m.Tx.beginCommand()
+	intact := m.Tx.err == nil
+	defer func() {
+		m.Tx.endCommand()
+		cause := recover()
+		if m.Tx.err != nil && intact && d.cfg.Source.Guesses() > 0 { // a page that is not fetched yet looks like damage
+			m.Tx.err, cause = nil, errGuessing
+		}
+		if cause == nil {
+			return
+		}
+		v.undoCommand()
+		complete = d.cfg.Source.Guesses() == 0
+		if cause == errTooMuch {
+			reply = resp.AppendError(nil, "ERR the command has no effect, because its keys are in several tablets and it would read or change "+tooMuch(MaxDraftBytes))
+			return
+		}
+		if complete {
+			m.Failure = fmt.Errorf("%.64q: %v", c.Args[0], cause)
+		}
+		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
+	}()
+	reply = command.EvaluateEverywhere(v, c.Spec, c.Args, nil)
+	if v.missing != nil {
+		v.undoCommand()
+		return command.AppendMissing(nil, *v.missing), true
+	}
+	return v.withEffects(reply), true
+}
+
+// Mark is a state of a Draft between two commands.
+type Mark struct{ at savepoint }
+
+// Mark returns the present state.
+func (d *Draft) Mark() Mark { return Mark{d.context.savepoint()} }
+
+// Undo undoes all commands since a Mark.
+func (d *Draft) Undo(to Mark) {
+	err := d.tx.err
+	d.context.rollback(to.at)
+	d.tx.err = err
+}
+
+// Bytes returns the size of the changes, with their overhead.
+func (d *Draft) Bytes() int { return d.tx.size() }
+
+// Err returns the first error of the store. The draft is then useless.
+func (d *Draft) Err() error { return d.tx.err }
+
+// Failure returns the cause of an internal error in a reply, or nil.
+func (d *Draft) Failure() error { return d.context.Failure }
+
+// Events returns the keyspace notifications of all commands.
+func (d *Draft) Events() Events { return d.context.Events }
+
+// draftScript is a script that a command has used.
+type draftScript struct {
+	Script
+	digest script.Digest
+	stored bool // by the command
+}
+
+// Scripts returns the scripts that the commands have stored.
+func (d *Draft) Scripts() (list []Script) {
+	for _, s := range d.scripts {
+		if s.stored {
+			list = append(list, s.Script)
+		}
+	}
+	return list
+}
+
+// script returns the state of a script. Its text is nil if it is unknown.
+func (d *Draft) script(digest script.Digest) *draftScript {
+	for i := range d.scripts {
+		if d.scripts[i].digest == digest {
+			return &d.scripts[i]
+		}
+	}
+	s, err := NewData(d.cfg.Slots).readScript(d.cfg.Store, digest)
+	if err != nil {
+		d.tx.fail(err)
+	}
+	d.scripts = append(d.scripts, draftScript{Script: s, digest: digest})
+	return &d.scripts[len(d.scripts)-1]
+}
+
+// draftView is the view of a command in a Draft.
+type draftView struct {
+	*writeView
+	draft *Draft
+	// fieldsTime is the time of the tablet of the latest key, if that is a hash whose fields expire; otherwise 0.
+	fieldsTime int64
+	// guesses is the number of guesses so far, and guessedAt the work at which the view noticed the latest one.
+	guesses, guessedAt int
+}
+
+var errGuessing = errors.New("statemachine: a command goes on for too long after a guess")
+
+func (v *draftView) use(key []byte) (k txn.Key, now int64) {
+	v.Spend(0)
+	k = txn.Key{Database: uint8(v.db), Name: string(key)}
+	return k, v.draft.cfg.Source.Use(k)
+}
+
+// Spend implements command.View.
+func (v *draftView) Spend(n int) int {
+	work := v.writeView.Spend(n)
+	if guesses := v.draft.cfg.Source.Guesses(); guesses > v.guesses {
+		v.guesses, v.guessedAt = guesses, work
+	}
+	if v.guesses > 0 && (work-v.guessedAt > workAfterGuess || v.m.Tx.err != nil) || v.guesses > maxGuesses {
+		panic(errGuessing)
+	}
+	return work
+}
+
+// Get implements command.View. A key expires by the time of its own tablet, so the Source has left out the expired ones.
+func (v *draftView) Get(key []byte) (record.Record, bool) {
+	_, now := v.use(key)
+	r, found := v.stored(key)
+	v.fieldsTime = 0
+	if !found || r.Version == draftVersion && r.Expired(min(now, v.now)) {
+		return record.Record{}, false
+	}
+	if r.PartsExpireAt != 0 {
+		v.fieldsTime = now
+	}
+	return r, true
+}
+
+// Now implements command.View.
+func (v *draftView) Now() int64 {
+	if v.fieldsTime != 0 {
+		return v.fieldsTime
+	}
+	return v.now
+}
+
+// Version implements command.View.
+func (v *draftView) Version(key []byte) uint64 {
+	k, _ := v.use(key)
+	if v.m.Tx.find(v.storedKey(key)) != nil || v.m.Swaps.at(v.selected) != 0 {
+		return draftVersion
+	}
+	return v.draft.cfg.Source.Version(k)
+}
+
+// Put implements command.View.
+func (v *draftView) Put(key []byte, r record.Record) {
+	v.use(key)
+	v.writeView.Put(key, r)
+}
+
+// Delete implements command.View.
+func (v *draftView) Delete(key []byte) {
+	v.use(key)
+	v.writeView.Delete(key)
+}
+
+// Take implements command.View. It reads all elements, because the other key gets a copy of them.
+func (v *draftView) Take(key []byte) (record.Record, bool) {
+	r, found := v.Get(key)
+	if r.Elements.Number != 0 {
+		v.Elements(r.Elements).Scan(nil, nil, func(_, _ []byte) bool { return true })
+	}
+	v.writeView.Take(key)
+	return r, found
+}
+
+// size returns the size of the selected database before the batch, or zero if the batch has cleared it.
+func (v *draftView) size() txn.Size {
+	if v.draft.cleared(v.db) {
+		return txn.Size{}
+	}
+	return v.draft.cfg.Source.Size(uint8(v.db))
+}
+
+// Len implements command.View. The context counts only the changes of the batch.
+func (v *draftView) Len() int64 { return int64(v.size().Keys) + v.writeView.Len() }
+
+// Expiring implements command.View.
+func (v *draftView) Expiring() int64 { return int64(v.size().Expiring) + v.writeView.Expiring() }
+
+// Clear implements command.View.
+func (v *draftView) Clear() {
+	v.draft.cfg.Source.UseAll()
+	v.writeView.Clear()
+}
+
+// Swap implements command.View.
+func (v *draftView) Swap(a, b uint8) {
+	v.draft.cfg.Source.UseAll()
+	v.writeView.Swap(a, b)
+}
+
+// Script implements command.View.
+func (v *draftView) Script(d script.Digest) (text []byte, kept bool) {
+	s := v.draft.script(d)
+	return s.Text, s.Keep
+}
+
+// StoreScript implements command.View. A script stays stored if the command is undone.
+func (v *draftView) StoreScript(d script.Digest, text []byte, keep bool) {
+	*v.draft.script(d) = draftScript{Script{text, keep}, d, true}
+}
+
+// Libraries implements command.View.
+func (v *draftView) Libraries() collection.Elements {
+	return draftLibraries{v.writeView.Libraries(), v.draft}
+}
+
+// draftLibraries notes changes of the libraries of functions, which concern all tablets.
+type draftLibraries struct {
+	collection.Elements
+	draft *Draft
+}
+
+// Put implements collection.Elements. Every change of the libraries ends with a Put of their count.
+func (l draftLibraries) Put(key, value []byte) {
+	l.draft.cfg.Source.UseAll()
+	l.draft.libraries = true
+	l.Elements.Put(key, value)
+}

@@ -1,0 +1,206 @@
+package statemachine
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A tablet takes part in a transaction over several tablets with two entries (package coordinator). Prepare validates what a batch has read,
+// locks these keys, and stores the changes. Finish applies or drops them, and unlocks the keys. A tablet holds at most one prepared batch.
+//
+// The steps do not use the deduplication table. A repeated one finds its effect, and has no other.
+
+// prefixBatch begins the stored keys of transactions: 'x' first slot of the tablet (2 bytes), kind (1), number (4). The values are sealed.
+const prefixBatch = 'x'
+
+// The kinds of these keys.
+const (
+	// storedChanges: a part of the encoded txn.Changes of the prepared batch, by its number.
+	storedChanges = 'c'
+	// storedDecision, in tablet 0: the txn.ID of the latest committed batch of a tablet, by its number.
+	storedDecision = 'd'
+)
+
+func batchPrefix(first uint16) []byte {
+	return binary.BigEndian.AppendUint16([]byte{prefixBatch}, first)
+}
+
+func batchKey(first uint16, kind byte, number uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(batchPrefix(first), kind), number)
+}
+
+// batchState is the part of State that concerns transactions. It is in the head, so snapshots and repairs carry it.
+type batchState struct {
+	finished uint64     // the highest serial number in a Finish
+	locks    *txn.Locks // of the prepared batch, or nil
+	parts    uint32     // number of stored parts of its changes
+}
+
+// append appends the encoded state: finished, parts (uvarint), locks.
+func (b *batchState) append(dst []byte) []byte {
+	return b.locks.Append(binary.AppendUvarint(binary.AppendUvarint(dst, b.finished), uint64(b.parts)))
+}
+
+func decodeBatchState(r *codec.Reader) batchState {
+	return batchState{finished: r.Uvarint(), parts: r.Uvarint32(), locks: txn.DecodeLocks(r)}
+}
+
+// Locks returns the keys that the prepared batch has locked, or nil if there is none.
+func (s *State) Locks() *txn.Locks { return s.batch.locks }
+
+// Finished returns the highest serial number of a batch that the tablet has finished.
+func (s *State) Finished() uint64 { return s.batch.finished }
+
+func (s *State) basis() txn.Basis {
+	return txn.Basis{End: s.slots.End, Layout: s.layout.Number(), Removed: s.Removed, TimeSets: s.TimeSets}
+}
+
+// IsStep reports whether commands are a step of a transaction over several tablets.
+func IsStep(commands []request.Command) bool {
+	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Flags&command.Step != 0 && len(commands[0].Args) == 2
+}
+
+// step applies a step. logTime is the tablet time before the entry.
+func (a *Applier) step(e *Entry, logTime int64) (Result, error) {
+	d, ok := a.machine.(*Data)
+	if !ok {
+		return Result{Outcome: request.Invalid}, nil
+	}
+	var n uint64
+	var err error
+	switch message := e.Commands[0].Args[1]; e.Commands[0].Spec {
+	case txn.PrepareCommand:
+		n, err = a.prepare(d, message, logTime)
+	case txn.CommitCommand:
+		n, err = a.commit(d, message)
+	case txn.FinishCommand:
+		n, err = a.finish(d, message)
+	default:
+		if !a.state.dedup.knows(e.ID) {
+			return Result{Outcome: request.Forgotten}, nil
+		}
+		return a.write(e)
+	}
+	if err != nil {
+		return Result{Outcome: request.Invalid}, nil //nolint:nilerr // all replicas refuse the same damaged message
+	}
+	return Result{Outcome: request.Done, Replies: [][]byte{resp.AppendInt(nil, int64(n))}}, nil
+}
+
+// prepare applies a txn.Prepare. It returns the log index of the locks, or 0 if it refuses the batch.
+func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error) {
+	p, err := txn.DecodePrepare(message)
+	if err != nil {
+		return 0, err
+	}
+	b := &a.state.batch
+	switch {
+	case b.locks != nil && (b.locks.Batch != p.Batch || p.Part > b.parts):
+		return 0, nil
+	case b.locks != nil && p.Part < b.parts:
+		return b.locks.Index, nil
+	case b.locks == nil:
+		if p.Part > 0 || p.Batch.Serial <= b.finished || !a.valid(d, &p, logTime) {
+			return 0, nil
+		}
+		b.locks = txn.NewLocks(&p, a.context.Index)
+		a.state.Time = max(a.state.Time, p.Time) // keys that the batch found expired stay so
+	}
+	if len(p.Changes) > 0 {
+		k := batchKey(d.first, storedChanges, b.parts)
+		a.tx.Set(k, kv.Seal(k, p.Changes))
+		b.parts++
+	}
+	return b.locks.Index, nil
+}
+
+// valid reports whether the tablet still has what a batch has read.
+func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
+	m := &a.context
+	if p.Basis != a.state.basis() || p.Applied != 0 && p.Applied+1 != m.Index {
+		return false
+	}
+	v := d.newWriteView(m)
+	defer v.release()
+	v.now = p.Time
+	before := m.savepoint()
+	for _, c := range p.Checks {
+		v.Select(c.Key.Database)
+		key := []byte(c.Key.Name)
+		r, present := v.Get(key)
+		changed := present != c.Present || c.Versioned && v.Version(key) != c.Version
+		// Others may have seen what has expired by the time of the log.
+		expired := logTime > p.Time && r.DueAt() != 0 && r.DueAt() <= logTime
+		if a.tx.err != nil && a.lostForGood() {
+			m.rollback(before)
+			m.CorruptCount++
+			return false
+		}
+		if changed || expired {
+			return false
+		}
+	}
+	return true
+}
+
+// finish applies a txn.Finish. It returns the log index if it applies changes, and otherwise 0.
+func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
+	f, err := txn.DecodeFinish(message)
+	if err != nil {
+		return 0, err
+	}
+	b, m := &a.state.batch, &a.context
+	b.finished = max(b.finished, f.Batch.Serial)
+	if b.locks == nil || b.locks.Batch != f.Batch {
+		return 0, nil
+	}
+	parts := b.parts
+	b.locks, b.parts, m.Locks = nil, 0, nil
+	if f.Committed && parts > 0 {
+		before := m.savepoint()
+		changes, err := a.storedChanges(d, parts)
+		switch {
+		case err == nil:
+			d.replay(m, &changes)
+			version = m.Index
+		case a.lostForGood():
+			m.rollback(before)
+			m.CorruptCount++
+		default:
+			a.tx.fail(err)
+		}
+	}
+	for i := range parts {
+		a.tx.Delete(batchKey(d.first, storedChanges, i))
+	}
+	return version, nil
+}
+
+// storedChanges reads the changes of the prepared batch.
+func (a *Applier) storedChanges(d *Data, parts uint32) (txn.Changes, error) {
+	var encoded []byte
+	for i := range parts {
+		k := batchKey(d.first, storedChanges, i)
+		part, err := kv.Unseal(k, a.tx.Get(k))
+		if err != nil {
+			return txn.Changes{}, fmt.Errorf("the changes of a transaction: %w", err)
+		}
+		if i == 0 {
+			encoded = part[:len(part):len(part)]
+		} else {
+			encoded = append(encoded, part...)
+		}
+	}
+	c, err := txn.DecodeChanges(encoded)
+	if err != nil {
+		return c, fmt.Errorf("%w: the changes of a transaction: %w", kv.ErrCorrupt, err)
+	}
+	return c, nil
+}

@@ -1,0 +1,93 @@
+package statemachine
+
+import (
+	"errors"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// replay makes the changes of a committed batch. They go through a writeView, which keeps versions, sizes and the expiry index right. It
+// refuses nothing, because the Draft of the batch has made all refusals.
+func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
+	m.Notify &= command.ExpiredEvent // the coordinator publishes the others
+	v := d.newWriteView(m)
+	defer v.release()
+	v.now = c.Time
+	for db := range uint8(record.Databases) {
+		if c.Cleared&(1<<db) != 0 {
+			v.Select(db)
+			v.Clear()
+		}
+	}
+	for i := range c.Keys {
+		if k := c.Keys[i].Key; !d.Slots().Contains(d.layout.Slot(k.Database, []byte(k.Name))) {
+			continue // a recovery has given the key to another tablet
+		}
+		before := m.savepoint()
+		v.replayKey(&c.Keys[i])
+		if m.OnlyReplica && errors.Is(m.Tx.err, kv.ErrCorrupt) {
+			m.rollback(before) // the key stays damaged
+			m.CorruptCount++
+		}
+	}
+	for _, s := range c.Swaps {
+		v.Swap(s[0], s[1])
+	}
+	if c.NewLibraries {
+		l := v.Libraries()
+		l.DeleteRange(nil, nil)
+		for _, e := range c.Libraries {
+			l.Put(e.Key, e.Value)
+		}
+	}
+}
+
+func (v *writeView) replayKey(c *txn.Change) {
+	v.Select(c.Key.Database)
+	key := []byte(c.Key.Name)
+	old, had := v.stored(key)
+	switch {
+	case c.Record == nil && had:
+		v.Delete(key)
+		return
+	case c.Record == nil: // the batch has created and deleted the key, which WATCH has to notice
+		v.noteDeletion()
+		v.m.noteChange(Change{Database: v.selected, Key: key})
+		return
+	}
+	r := *c.Record
+	switch c.Elements {
+	case txn.NoElements:
+	case txn.OldElements:
+		r.Elements = old.Elements
+	case txn.NewElements:
+		r.Elements = v.NewElements(key)
+	}
+	if r.Elements.Number != 0 {
+		edit(v.Elements(r.Elements), c.Edits)
+	}
+	v.Put(key, r)
+	if had && r.Kind != record.String { // it may have more elements in fewer bytes
+		v.m.noteChange(Change{Database: v.selected, Key: key, Kind: r.Kind, Grown: true})
+	}
+}
+
+func edit(to collection.Elements, edits []txn.Edit) {
+	to.Grow(len(edits))
+	for _, e := range edits {
+		switch {
+		case e.Kind == txn.Put:
+			to.Put(e.Key, e.Value)
+		case e.Kind == txn.Delete:
+			to.Delete(e.Key)
+		case len(e.Value) == 0:
+			to.DeleteRange(e.Key, nil)
+		default:
+			to.DeleteRange(e.Key, e.Value)
+		}
+	}
+}

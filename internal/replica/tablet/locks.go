@@ -1,0 +1,89 @@
+package tablet
+
+import (
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// locking is the part of a Group that concerns transactions over several tablets. Package participant uses it.
+type locking struct {
+	reserved txn.Reserve
+	// reads wait until the locks are no longer by.
+	reads []read
+	by    *txn.Locks
+	// overdue are locks for which reads have waited long enough.
+	overdue *txn.Locks
+}
+
+// Locks returns the keys that a prepared batch of transactions has locked as of the last applied entry, or nil.
+func (g *Group) Locks() *txn.Locks { return g.head.state.Locks() }
+
+// Finished returns the highest serial number of a batch that the tablet has finished.
+func (g *Group) Finished() uint64 { return g.head.state.Finished() }
+
+// LastIndex returns about the index of the last entry that this replica has proposed or received.
+func (g *Group) LastIndex() uint64 { return g.lastIndex() }
+
+// Reserve tells the leader of a reservation. Until its release, the leader proposes no split and no layout. If the whole tablet is
+// reserved, it proposes only what Write is given.
+func (g *Group) Reserve(r txn.Reserve) { g.locking.reserved = r }
+
+// yieldsToTransaction reports whether an entry has to wait until the tablet is neither reserved nor locked.
+func (g *Group) yieldsToTransaction(k statemachine.Kind) bool {
+	if k == statemachine.Split || k == statemachine.SetLayout || k == statemachine.SetTime {
+		return g.locking.reserved != txn.Release || g.Locks() != nil
+	}
+	return k != statemachine.Write && g.locking.reserved == txn.Whole
+}
+
+// Fetch reads data for the coordinator of transactions from the applied state.
+func (g *Group) Fetch(now time.Duration, f *txn.Fetch) (txn.Answer, error) {
+	r := g.readContext(now)
+	r.Locks = nil
+	a, err := g.applier.Fetch(&r, f)
+	a.Applied = g.Applied()
+	return a, err
+}
+
+// awaitUnlock lets a read wait that has met locks. Only the leader knows when it ends.
+func (g *Group) awaitUnlock(rd read, met *txn.Locks) {
+	l := &g.locking
+	switch {
+	case !g.leading:
+		rd.waiter.Ended(request.NotLeader, nil)
+	case met != g.Locks(): // another goroutine has evaluated the read
+		g.reads.addAt(0, rd)
+	case met == l.overdue || len(l.reads) >= maxWaiting:
+		rd.waiter.Ended(request.Busy, nil)
+	default:
+		g.releaseLockedReads()
+		l.reads, l.by = append(l.reads, rd), met
+	}
+}
+
+// releaseLockedReads makes the reads due whose locks have gone.
+func (g *Group) releaseLockedReads() {
+	l := &g.locking
+	if len(l.reads) == 0 || l.by == g.Locks() {
+		return
+	}
+	g.reads.addAt(0, l.reads...)
+	l.reads = nil
+}
+
+// RefuseLockedReads ends the reads that wait for the present locks with request.Busy, and those that meet them later.
+func (g *Group) RefuseLockedReads() {
+	g.locking.overdue = g.Locks()
+	g.endLockedReads(request.Busy)
+}
+
+func (g *Group) endLockedReads(o request.Outcome) {
+	list := g.locking.reads
+	g.locking.reads = nil
+	for _, rd := range list {
+		rd.waiter.Ended(o, nil)
+	}
+}

@@ -1,0 +1,97 @@
+package txn
+
+import (
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// Changes are the effects of a batch on one tablet, in the order of the fields. They name keys and elements, never stored keys.
+type Changes struct {
+	// Time is the tablet's time for the batch.
+	Time int64
+	// Cleared has bit i set if database i loses all keys.
+	Cleared uint16
+	Keys    []Change
+	// Swaps lists pairs of databases that are exchanged.
+	Swaps [][2]uint8
+	// NewLibraries is set if Libraries replace the tablet's libraries of functions.
+	NewLibraries bool
+	Libraries    []Element
+}
+
+// Change is the new state of a key.
+type Change struct {
+	Key Key
+	// Record is nil if the key is deleted. Its version and its reference to elements are zero.
+	Record *record.Record
+	// Elements says to which elements Edits apply.
+	Elements ElementsKind
+	Edits    []Edit
+}
+
+// ElementsKind says which elements a changed record has.
+type ElementsKind uint8
+
+// The values of ElementsKind.
+const (
+	NoElements ElementsKind = iota
+	// OldElements are those of the record that is replaced.
+	OldElements
+	// NewElements are empty before the edits.
+	NewElements
+)
+
+// Edit is a change of the elements of a collection.
+type Edit struct {
+	Kind EditKind
+	// For DeleteRange, Key and Value are the bounds. An empty Value means no bound.
+	Key, Value []byte
+}
+
+// EditKind is the kind of an Edit.
+type EditKind uint8
+
+// The kinds of edits, named after the methods of collection.Elements.
+const (
+	Put EditKind = iota
+	Delete
+	DeleteRange
+)
+
+// Empty reports whether there are no changes.
+func (c *Changes) Empty() bool {
+	return c.Cleared == 0 && len(c.Keys)+len(c.Swaps) == 0 && !c.NewLibraries
+}
+
+// Append appends the encoded changes.
+func (c *Changes) Append(dst []byte) []byte {
+	dst = appendNumbers(dst, uint64(c.Time), uint64(c.Cleared), uint64(len(c.Keys)))
+	for i := range c.Keys {
+		k := &c.Keys[i]
+		dst = appendNumbers(appendRecord(k.Key.append(dst), k.Record), uint64(k.Elements), uint64(len(k.Edits)))
+		for _, e := range k.Edits {
+			dst = codec.AppendBlob(codec.AppendBlob(appendNumbers(dst, uint64(e.Kind)), e.Key), e.Value)
+		}
+	}
+	dst = appendNumbers(dst, uint64(len(c.Swaps)))
+	for _, s := range c.Swaps {
+		dst = appendNumbers(dst, uint64(s[0]), uint64(s[1]))
+	}
+	return appendElements(appendNumbers(dst, bit(c.NewLibraries)), c.Libraries)
+}
+
+// DecodeChanges decodes the output of Changes.Append, which it aliases.
+func DecodeChanges(b []byte) (Changes, error) {
+	r := codec.NewReader(b)
+	c := Changes{Time: int64(r.Uvarint()), Cleared: uint16(below(&r, 1<<record.Databases))}
+	c.Keys = decodeList(&r, func() Change {
+		k := Change{Key: decodeKey(&r), Record: decodeRecord(&r), Elements: ElementsKind(below(&r, uint64(NewElements)+1))}
+		k.Edits = decodeList(&r, func() Edit { return Edit{EditKind(below(&r, uint64(DeleteRange)+1)), r.Blob(), r.Blob()} })
+		return k
+	})
+	c.Swaps = decodeList(&r, func() [2]uint8 {
+		return [2]uint8{uint8(below(&r, record.Databases)), uint8(below(&r, record.Databases))}
+	})
+	c.NewLibraries, c.Libraries = decodeBool(&r), decodeElements(&r)
+	return c, end(&r)
+}

@@ -1,0 +1,148 @@
+package txn
+
+import (
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// Fetch asks the leader of a tablet for data, and changes its reservation.
+type Fetch struct {
+	Batch   ID
+	Reserve Reserve
+	Wants   []Want
+}
+
+// Reserve says which writes a leader holds back for a batch. A reservation only prevents repetitions: safety never depends on it.
+type Reserve uint8
+
+// The values of Reserve.
+const (
+	// Release ends the reservation of the batch, if it has one.
+	Release Reserve = iota
+	// Keys adds the wanted keys to the reservation.
+	Keys
+	// Whole reserves all keys of the tablet.
+	Whole
+)
+
+// Want names data that the coordinator needs.
+type Want struct {
+	Kind WantKind
+	// Key has no name for a Listing.
+	Key Key
+	// Range, Descend and Bytes select elements: those at the beginning of the range, or at its end, with about this size.
+	Range   Range
+	Descend bool
+	Bytes   uint32
+}
+
+// WantKind is the kind of a Want.
+type WantKind uint8
+
+// The kinds of wants.
+const (
+	// Record is the record of a key.
+	Record WantKind = iota
+	// Version is like Record, with the version also of an absent key.
+	Version
+	// Elements are elements of a key's collection, at least one.
+	Elements
+	// Neighbours is like Elements, but may end before the first one.
+	Neighbours
+	// Listing is like Elements for the keys of a database. The key of an element is a stored key without its first byte, and the value is
+	// the record without value and elements.
+	Listing
+)
+
+// Append appends the encoded message.
+func (f *Fetch) Append(dst []byte) []byte {
+	dst = appendNumbers(f.Batch.Append(dst), uint64(f.Reserve), uint64(len(f.Wants)))
+	for i := range f.Wants {
+		w := &f.Wants[i]
+		dst = w.Key.append(appendNumbers(dst, uint64(w.Kind)))
+		dst = appendNumbers(w.Range.append(dst), bit(w.Descend), uint64(w.Bytes))
+	}
+	return dst
+}
+
+// DecodeFetch decodes the output of Fetch.Append.
+func DecodeFetch(b []byte) (Fetch, error) {
+	r := codec.NewReader(b)
+	f := Fetch{Batch: DecodeID(&r), Reserve: Reserve(below(&r, uint64(Whole)+1))}
+	f.Wants = decodeList(&r, func() Want {
+		return Want{WantKind(below(&r, uint64(Listing)+1)), decodeKey(&r), decodeRange(&r), decodeBool(&r), r.Uvarint32()}
+	})
+	return f, end(&r)
+}
+
+// Basis is the part of a tablet's state on which all data of a batch depends.
+type Basis struct {
+	// End is the slot after the last one of the tablet, and Layout the version of its layout.
+	End    uint16
+	Layout uint64
+	// Removed and TimeSets are those of statemachine.State.
+	Removed, TimeSets uint64
+}
+
+func (b *Basis) append(dst []byte) []byte {
+	return appendNumbers(dst, uint64(b.End), b.Layout, b.Removed, b.TimeSets)
+}
+
+func decodeBasis(r *codec.Reader) Basis {
+	return Basis{decodeEnd(r), r.Uvarint(), r.Uvarint(), r.Uvarint()}
+}
+
+// Answer is the reply to a Fetch. It comes from the applied state of a replica that believes to lead. Prepare finds out whether it was
+// current.
+type Answer struct {
+	Basis Basis
+	// Time is the tablet time, and Applied the log index of the state.
+	Time    int64
+	Applied uint64
+	// Finished is the highest serial number of a batch that the tablet has finished.
+	Finished uint64
+	// Room is the outcome that a write would get if it needed space.
+	Room request.Outcome
+	// Sizes has an element for each database if the whole tablet is reserved.
+	Sizes []Size
+	// Found answers the first wants, at least one.
+	Found []Found
+}
+
+// Size counts the keys of a database, and those of them with an expiry.
+type Size struct{ Keys, Expiring uint64 }
+
+// Found answers a Want.
+type Found struct {
+	// Record is nil if the tablet stores none, or if the want is for elements. It may have expired.
+	Record *record.Record
+	// Version is that of the key. For an absent key it is 0, unless it was wanted.
+	Version uint64
+	// Elements are all elements in Range, in ascending order.
+	Range    Range
+	Elements []Element
+}
+
+// Append appends the encoded message.
+func (a *Answer) Append(dst []byte) []byte {
+	dst = appendNumbers(a.Basis.append(dst), uint64(a.Time), a.Applied, a.Finished, uint64(a.Room), uint64(len(a.Sizes)))
+	for _, s := range a.Sizes {
+		dst = appendNumbers(dst, s.Keys, s.Expiring)
+	}
+	dst = appendNumbers(dst, uint64(len(a.Found)))
+	for i := range a.Found {
+		f := &a.Found[i]
+		dst = appendElements(f.Range.append(appendNumbers(appendRecord(dst, f.Record), f.Version)), f.Elements)
+	}
+	return dst
+}
+
+// DecodeAnswer decodes the output of Answer.Append, which it aliases.
+func DecodeAnswer(b []byte) (Answer, error) {
+	r := codec.NewReader(b)
+	a := Answer{Basis: decodeBasis(&r), Time: int64(r.Uvarint()), Applied: r.Uvarint(), Finished: r.Uvarint(), Room: request.Outcome(below(&r, 256))}
+	a.Sizes = decodeList(&r, func() Size { return Size{r.Uvarint(), r.Uvarint()} })
+	a.Found = decodeList(&r, func() Found { return Found{decodeRecord(&r), r.Uvarint(), decodeRange(&r), decodeElements(&r)} })
+	return a, end(&r)
+}

@@ -1,0 +1,152 @@
+package txn
+
+import (
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Prepare asks a tablet to validate what a batch has read, to lock these keys, and to store the changes. Long changes take several
+// parts. Only the first one has the fields between Part and Changes.
+type Prepare struct {
+	Batch ID
+	Part  uint32
+	// Basis and Time are those of the first Answer.
+	Basis Basis
+	Time  int64
+	// Applied is the log index that has to precede the entry, because the batch depends on all keys; 0 means any.
+	Applied uint64
+	// Whole locks all keys of the tablet.
+	Whole  bool
+	Checks []Check
+	// Changes is a part of the encoded Changes.
+	Changes []byte
+}
+
+// Check says what a batch has read under a key.
+type Check struct {
+	Key     Key
+	Present bool
+	// Versioned is set if the key must still have the Version. An absent key otherwise only has to be absent.
+	Versioned bool
+	Version   uint64
+}
+
+// Append appends the encoded message.
+func (p *Prepare) Append(dst []byte) []byte {
+	dst = p.Basis.append(appendNumbers(p.Batch.Append(dst), uint64(p.Part)))
+	dst = appendNumbers(dst, uint64(p.Time), p.Applied, bit(p.Whole), uint64(len(p.Checks)))
+	for _, c := range p.Checks {
+		dst = appendNumbers(c.Key.append(dst), bit(c.Present), bit(c.Versioned), c.Version)
+	}
+	return codec.AppendBlob(dst, p.Changes)
+}
+
+// DecodePrepare decodes the output of Prepare.Append, which it aliases.
+func DecodePrepare(b []byte) (Prepare, error) {
+	r := codec.NewReader(b)
+	p := Prepare{Batch: DecodeID(&r), Part: r.Uvarint32(), Basis: decodeBasis(&r), Time: int64(r.Uvarint()), Applied: r.Uvarint(), Whole: decodeBool(&r)}
+	p.Checks = decodeList(&r, func() Check { return Check{decodeKey(&r), decodeBool(&r), decodeBool(&r), r.Uvarint()} })
+	p.Changes = r.Blob()
+	return p, end(&r)
+}
+
+// Finish tells a tablet to apply or to drop the changes of a batch, and to unlock its keys. The zero value has no effect.
+type Finish struct {
+	Batch     ID
+	Committed bool
+}
+
+// Append appends the encoded message.
+func (f Finish) Append(dst []byte) []byte {
+	return appendNumbers(f.Batch.Append(dst), bit(f.Committed))
+}
+
+// DecodeFinish decodes the output of Finish.Append.
+func DecodeFinish(b []byte) (Finish, error) {
+	r := codec.NewReader(b)
+	f := Finish{DecodeID(&r), decodeBool(&r)}
+	return f, end(&r)
+}
+
+// Question asks tablet 0 for the Decision about a batch that a tablet has prepared.
+type Question struct {
+	Batch  ID
+	Tablet uint32
+}
+
+// Append appends the encoded message.
+func (q Question) Append(dst []byte) []byte {
+	return appendNumbers(q.Batch.Append(dst), uint64(q.Tablet))
+}
+
+// DecodeQuestion decodes the output of Question.Append.
+func DecodeQuestion(b []byte) (Question, error) {
+	r := codec.NewReader(b)
+	q := Question{DecodeID(&r), r.Uvarint32()}
+	return q, end(&r)
+}
+
+// The decisions about a batch.
+const (
+	// Aborted: the batch is not committed, and never will be.
+	Aborted = iota
+	// Committed: tablet 0 has applied its Commit.
+	Committed
+	// Pending: the coordinator is still at work.
+	Pending
+)
+
+// Position is the log index at which a tablet has prepared a batch. End is the slot after its last one.
+type Position struct {
+	Tablet uint32
+	End    uint16
+	Index  uint64
+}
+
+// AppendPositions appends encoded positions. They follow the replies to a request to the coordinator, as if they were another one.
+func AppendPositions(dst []byte, list []Position) []byte {
+	dst = appendNumbers(dst, uint64(len(list)))
+	for _, p := range list {
+		dst = appendNumbers(dst, uint64(p.Tablet), uint64(p.End), p.Index)
+	}
+	return dst
+}
+
+// DecodePositions decodes the output of AppendPositions.
+func DecodePositions(b []byte) ([]Position, error) {
+	r := codec.NewReader(b)
+	list := decodeList(&r, func() Position { return Position{uint32(decodeEnd(&r)), decodeEnd(&r), r.Uvarint()} })
+	return list, end(&r)
+}
+
+// The commands that carry the messages.
+var (
+	FetchCommand    = command.Find([]byte("_fetch"))
+	PrepareCommand  = command.Find([]byte("_prepare"))
+	CommitCommand   = command.Find([]byte("_commit"))
+	FinishCommand   = command.Find([]byte("_finish"))
+	DecisionCommand = command.Find([]byte("_decision"))
+	RepeatCommand   = command.Find([]byte("_repeat"))
+)
+
+// Commands returns the commands of a request with an encoded message.
+func Commands(s *command.Spec, message []byte) []request.Command {
+	return []request.Command{{Args: [][]byte{[]byte(s.Name), message}, Spec: s}}
+}
+
+// NewRequest returns the request that brings an encoded message to the leader of a tablet, whatever its slots.
+func NewRequest(tablet uint32, s *command.Spec, message []byte, owner request.Owner) *request.Request {
+	return &request.Request{Tablet: tablet, Layout: request.AnyLayout, Write: s.IsWrite(), Commands: Commands(s, message), Owner: owner}
+}
+
+// Number returns the number in the reply to a step. ok is false if the reply is an error.
+func Number(reply []byte) (n uint64, ok bool) {
+	v, _, err := resp.Parse(reply)
+	if err != nil || v.Kind != ':' {
+		return 0, false
+	}
+	i, ok := resp.ParseInt(v.Text)
+	return uint64(i), ok
+}

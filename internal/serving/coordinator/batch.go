@@ -1,0 +1,309 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving/participant"
+)
+
+const (
+	// After maxPasses passes, the commands before the first wrong guess go on alone.
+	maxPasses = 8
+	// maxEvaluation is how long one command may need further passes.
+	maxEvaluation = 2 * time.Second
+	// maxFetched bounds the data that is fetched for a batch, and then again for its first command alone.
+	maxFetched = statemachine.MaxDraftBytes + maxPage
+	// renewEvery is the interval at which a long batch renews its reservations.
+	renewEvery = participant.ReserveFor / 2
+)
+
+// phase is the step that a batch has reached.
+type phase uint8
+
+const (
+	fetching phase = iota
+	evaluating
+	preparing
+	committing
+)
+
+// batch is one attempt to execute some requests.
+type batch struct {
+	c        *Coordinator
+	id       txn.ID
+	phase    phase
+	reserve  txn.Reserve
+	requests []*pending
+	evaluation
+
+	calls     []*call // that the phase waits for
+	asked     []*part // the tablets that may have a reservation or locks
+	passes    int
+	since     time.Duration // when the batch began, or was cut to its first command
+	renewedAt time.Duration
+	// commit is the encoded statemachine.Commit, and committed holds its results.
+	commit    []byte
+	committed []statemachine.CommitResult
+	// proposeAt is when the commit is proposed again; 0 while it is under way.
+	proposeAt time.Duration
+}
+
+// begin begins a batch with the first requests of the queue.
+func (c *Coordinator) begin() {
+	b := &batch{c: c, reserve: txn.Keys, since: c.now, renewedAt: c.now}
+	limit := maxCommands
+	if c.retry.alone {
+		limit = 1
+	}
+	for size := 0; len(c.queue) > 0 && len(b.items) < limit && size < maxBatchBytes; {
+		p := c.pop()
+		if c.group.Knows(p.id) {
+			c.repeat(p)
+			continue
+		}
+		// Only the first request is cut short. The rest of another one could not overtake later ones.
+		if len(b.items) > 0 && len(b.items)+len(p.commands) > limit {
+			c.requeue([]*pending{p})
+			break
+		}
+		b.requests, size = append(b.requests, p), size+p.bytes
+		b.items = append(b.items, item{request: p, command: &p.commands[0], problem: p.problem})
+		for i := 1; i < min(len(p.commands), limit); i++ {
+			b.items = append(b.items, item{request: p, command: &p.commands[i]})
+		}
+	}
+	if len(b.items) == 0 {
+		return
+	}
+	c.probe()
+	c.serial++
+	b.id, b.seed, c.batch = txn.ID{Term: c.term, Serial: c.serial}, c.host.Random(), b
+	b.data = newFetched(c.host.Slots(), slices.Clone(c.silence.tablets), c.retry.all && len(c.silence.tablets) == 0)
+	b.data.time, b.data.room = c.group.Time(c.now), c.host.Room(0)
+	if c.retry.whole || b.data.all {
+		b.reserve = txn.Whole
+	}
+	cfg := c.host.Draft()
+	cfg.Source, cfg.Slots, cfg.Layout = b.data, c.group.Slots(), b.data.slots.Layout()
+	b.draft = statemachine.NewDraft(cfg)
+	b.wantDeclared()
+	b.fetch()
+}
+
+// await sends a request for whose answer the phase waits.
+func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
+	k := b.c.send(r, func(k *call) {
+		if b.c.batch == b {
+			b.calls = slices.DeleteFunc(b.calls, func(other *call) bool { return other == k })
+			then(k)
+		}
+	})
+	k.limit = b.c.silence.limit(bytes)
+	b.calls = append(b.calls, k)
+}
+
+// fetchRequest returns the request of a fetch.
+func (b *batch) fetchRequest(p *part, reserve txn.Reserve, wants []txn.Want) *request.Request {
+	f := txn.Fetch{Batch: b.id, Reserve: reserve, Wants: wants}
+	r := txn.NewRequest(p.tablet(), txn.FetchCommand, f.Append(nil), nil)
+	if reserve != txn.Release {
+		r.TabletEnd, r.Layout = p.slots.End, b.data.slots.Layout().Number()
+	}
+	return r
+}
+
+// fetch asks all tablets for the data that is wanted.
+func (b *batch) fetch() {
+	b.phase = fetching
+	for _, p := range b.data.parts {
+		if len(p.wants) > 0 || b.data.all && p.first == nil {
+			b.fetchFrom(p)
+		}
+	}
+	if len(b.calls) == 0 {
+		b.fetched()
+	}
+}
+
+func (b *batch) fetchFrom(p *part) {
+	wants, bytes := p.wants, 0
+	for i := range wants {
+		bytes += itemBytes + int(wants[i].Bytes)
+	}
+	if !p.asked {
+		b.asked = append(b.asked, p)
+	}
+	p.wants, p.asked = nil, true
+	b.await(b.fetchRequest(p, b.reserve, wants), min(bytes, maxPage), func(k *call) {
+		switch {
+		case !b.learn(p, wants, k):
+		case len(p.wants) > 0 && b.data.bytes <= maxFetched:
+			b.fetchFrom(p)
+		case len(b.calls) == 0:
+			b.fetched()
+		}
+	})
+}
+
+// learn handles the end of a fetch. It returns false if it has aborted the batch.
+func (b *batch) learn(p *part, wants []txn.Want, k *call) bool {
+	c := b.c
+	var a txn.Answer
+	err := txn.ErrDamaged
+	if k.outcome == request.Done {
+		a, err = txn.DecodeAnswer(k.replies[0])
+	}
+	switch {
+	case k.outcome == request.Moved: // the router has learned of the split or the layout
+	case k.outcome == request.Invalid:
+		b.blame("ERR a stored record is damaged, and there is no other replica to mend it from (SET replaces it)")
+	case err != nil:
+		c.silence.note(k.tablet)
+		c.stats.Timeouts++
+	case a.Finished >= b.id.Serial:
+		c.serial = max(c.serial, a.Finished)
+	case b.data.learn(p, wants, &a, &c.cache) != nil:
+		b.conflict()
+		return false
+	default:
+		return true
+	}
+	b.fail()
+	return false
+}
+
+// blame gives the first command an error as its reply in the next batch if it is alone, and otherwise makes it so.
+func (b *batch) blame(problem string) {
+	if len(b.items) == 1 {
+		b.requests[0].problem = problem
+	}
+	b.c.retry.alone = true
+}
+
+// fetched goes on when all answers are there.
+func (b *batch) fetched() {
+	if b.passes > 0 {
+		b.confirmed = b.data.firstWrong(b.incomplete)
+	}
+	tooLarge, tooSlow := b.data.bytes > maxFetched, b.passes >= maxPasses && b.c.now >= b.since+maxEvaluation
+	switch {
+	case b.passes > 0 && b.confirmed == b.evaluated, (b.passes >= maxPasses || tooLarge) && b.executed() > 0:
+		b.decide()
+		return
+	case (b.passes >= maxPasses || tooLarge) && len(b.items) > b.confirmed+1:
+		b.cut(b.confirmed + 1)
+		b.since = b.c.now
+		if tooLarge {
+			b.c.retry.alone = true // its declared keys may not be there
+			b.abort()
+			return
+		}
+	case tooLarge:
+		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", statemachine.MaxDraftBytes>>20)
+	case tooSlow:
+		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it has needed further data for %v", maxEvaluation)
+	}
+	b.phase = evaluating
+	b.passes++
+	b.c.stats.Passes++
+	if !b.heavy() {
+		b.pass()
+		b.passed()
+		return
+	}
+	b.c.host.Background(b.pass, func() {
+		if b.c.batch == b {
+			b.passed()
+			b.c.work = true
+		}
+	})
+}
+
+// passed goes on after a pass.
+func (b *batch) passed() {
+	if err := b.draft.Err(); err != nil {
+		b.c.group.NoteCorruption(err)
+		b.c.host.Touch(0)
+		if b.c.group.OnlyReplica() {
+			b.blame("ERR a stored script or function is damaged, and there is no other replica to mend it from (load it again)")
+		}
+		b.fail()
+		return
+	}
+	b.fetch()
+}
+
+// tick aborts the batch if a tablet is silent, and repeats what has to be.
+func (b *batch) tick() {
+	c := b.c
+	if b.phase == committing {
+		if b.proposeAt > 0 && c.now >= b.proposeAt {
+			b.propose()
+		}
+		return
+	}
+	silent := false
+	for _, k := range b.calls {
+		if c.now >= k.sent+k.limit {
+			c.silence.note(k.tablet)
+			silent = true
+		}
+	}
+	switch {
+	case silent:
+		c.stats.Timeouts++
+		c.silence.patience = min(c.silence.patience+1, maxPatience)
+		c.cache = cache{}
+		b.fail()
+	case c.now >= b.renewedAt+renewEvery && b.phase != preparing:
+		b.renewedAt = c.now
+		for _, p := range b.asked {
+			c.send(b.fetchRequest(p, b.reserve, nil), nil)
+		}
+	}
+}
+
+// conflict repeats the batch with whole tablets reserved.
+func (b *batch) conflict() {
+	b.c.stats.Conflicts++
+	b.c.retry.whole = true
+	b.fail()
+}
+
+// fail repeats the batch, after a pause if it has failed before.
+func (b *batch) fail() {
+	r := &b.c.retry
+	if r.failures++; r.failures > 1 {
+		r.at = b.c.now + retryAfter
+	}
+	b.abort()
+}
+
+// abort ends the batch before its commit. Its requests return to the queue.
+func (b *batch) abort() {
+	c := b.c
+	c.batch = nil
+	for _, p := range b.asked {
+		b.end(p, false, nil)
+	}
+	if b.phase == evaluating {
+		c.cache = cache{} // another goroutine may still read its pages
+	} else {
+		c.cache.trim(b.data)
+	}
+	c.requeue(b.requests)
+}
+
+// end tells a tablet that the batch has ended. then is that of the Finish, if the tablet needs one.
+func (b *batch) end(p *part, committed bool, then func(*call)) {
+	if p.prepared {
+		b.c.send(txn.NewRequest(p.tablet(), txn.FinishCommand, txn.Finish{Batch: b.id, Committed: committed}.Append(nil), nil), then)
+	} else {
+		b.c.send(b.fetchRequest(p, txn.Release, nil), nil)
+	}
+}

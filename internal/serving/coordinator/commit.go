@@ -1,0 +1,201 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// maxPart is the size of the changes in one Prepare.
+const maxPart = 4 << 20
+
+// decide goes on when the confirmed commands are those of the batch.
+func (b *batch) decide() {
+	c := b.c
+	if b.executed() == 0 && b.needsAll && b.confirmed == b.evaluated {
+		c.retry.all = true
+		b.abort()
+		return
+	}
+	b.cut(b.confirmed)
+	b.sortRequests()
+	if len(b.requests) == 0 {
+		b.abort()
+		return
+	}
+	changes, err := b.draft.Changes()
+	if err != nil {
+		b.fail()
+		return
+	}
+	b.divide(changes)
+	b.prepare()
+}
+
+// sortRequests keeps the requests with a reply. Those that were not evaluated return to the queue. The others need a key that is not
+// available now.
+func (b *batch) sortRequests() {
+	var kept, refused []*pending
+	n := 0
+	for i := range b.items {
+		it := &b.items[i]
+		switch {
+		case i > 0 && b.items[i-1].request == it.request:
+			continue
+		case it.reply == nil:
+			refused = append(refused, it.request)
+		default:
+			kept = append(kept, it.request)
+		}
+		n++
+	}
+	b.c.requeue(b.requests[n:])
+	b.requests = kept
+	for _, p := range refused {
+		b.c.refuse(p, request.Busy)
+	}
+}
+
+// divide gives each tablet its changes.
+func (b *batch) divide(all txn.Changes) {
+	keys := all.Keys
+	all.Keys = nil
+	for _, p := range b.asked {
+		p.changes = all
+	}
+	for _, change := range keys {
+		p := b.data.keys[change.Key].part
+		p.changes.Keys = append(p.changes.Keys, change)
+	}
+}
+
+// prepare sends a Prepare to each tablet that was used, and releases the others.
+func (b *batch) prepare() {
+	b.phase = preparing
+	b.asked = slices.DeleteFunc(b.asked, func(p *part) bool {
+		checks := p.checks()
+		if len(checks) == 0 && !b.data.usedAll {
+			b.end(p, false, nil)
+			return true
+		}
+		first := txn.Prepare{Batch: b.id, Basis: p.first.Basis, Time: p.first.Time, Whole: b.data.usedAll, Checks: checks}
+		if b.data.scanned {
+			first.Applied = p.first.Applied
+		}
+		var encoded []byte
+		if !p.changes.Empty() {
+			p.changes.Time = p.first.Time
+			encoded = p.changes.Append(nil)
+		}
+		p.prepared = true
+		b.preparePart(p, first, encoded)
+		return false
+	})
+	if len(b.calls) == 0 {
+		b.prepared()
+	}
+}
+
+// preparePart sends the next part of the encoded changes, and the others after its answer.
+func (b *batch) preparePart(p *part, m txn.Prepare, changes []byte) {
+	m.Changes, changes = changes[:min(len(changes), maxPart)], changes[min(len(changes), maxPart):]
+	message := m.Append(nil)
+	b.await(txn.NewRequest(p.tablet(), txn.PrepareCommand, message, nil), len(message), func(k *call) {
+		index, answered := k.number()
+		p.index = index
+		switch {
+		case !answered:
+			b.c.silence.note(k.tablet)
+			b.c.stats.Timeouts++
+			b.fail()
+		case index == 0:
+			b.conflict()
+		case len(changes) > 0:
+			b.preparePart(p, txn.Prepare{Batch: b.id, Part: m.Part + 1}, changes)
+		case len(b.calls) == 0:
+			b.prepared()
+		}
+	})
+}
+
+// prepared proposes the commit.
+func (b *batch) prepared() {
+	m := statemachine.Commit{Batch: b.id, Results: b.results(), Scripts: b.draft.Scripts()}
+	for _, p := range b.asked {
+		m.Tablets = append(m.Tablets, p.tablet())
+	}
+	b.phase, b.commit, b.committed = committing, m.Append(nil), m.Results
+	b.propose()
+}
+
+// results returns the replies to each request, with the positions of the tablets that it has used.
+func (b *batch) results() (list []statemachine.CommitResult) {
+	items := b.items
+	for _, p := range b.requests {
+		result := statemachine.CommitResult{ID: p.id}
+		var positions []txn.Position
+		for items[0].request != p {
+			items = items[1:]
+		}
+		for i := 0; i < len(items) && items[i].request == p && items[i].reply != nil; i++ {
+			result.Replies = append(result.Replies, items[i].reply)
+			for _, used := range items[i].parts {
+				at := txn.Position{Tablet: used.tablet(), End: used.slots.End, Index: used.index}
+				if used.prepared && !slices.Contains(positions, at) {
+					positions = append(positions, at)
+				}
+			}
+		}
+		result.Replies = append(result.Replies, txn.AppendPositions(nil, positions))
+		list = append(list, result)
+	}
+	return list
+}
+
+// propose proposes the commit, perhaps not for the first time. It goes straight to the replica, so that no later leader gets it.
+func (b *batch) propose() {
+	c := b.c
+	k := &call{coordinator: c, then: b.decided}
+	b.proposeAt = 0
+	if o := c.group.Write(c.now, statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, txn.Commands(txn.CommitCommand, b.commit), k); o != request.Accepted {
+		k.Ended(o, nil)
+	}
+	c.host.Touch(0)
+}
+
+// decided handles the outcome of a proposal of the commit.
+func (b *batch) decided(k *call) {
+	c := b.c
+	committed, known := k.number()
+	switch {
+	case c.batch != b:
+		return
+	case !known:
+		b.proposeAt = c.now + retryAfter // the entry may still be applied, so the batch must not be aborted
+		return
+	case committed == 0:
+		b.fail()
+		return
+	}
+	c.batch, c.retry, c.silence.patience, c.committedAt = nil, retry{}, 0, c.now
+	c.work = true
+	for _, p := range b.asked {
+		changed := c.cache.apply(&p.changes, b.data)
+		b.end(p, true, func(k *call) {
+			version, _ := k.number()
+			for _, e := range changed {
+				e.version = version
+			}
+		})
+	}
+	c.cache.trim(b.data)
+	c.host.Committed(b.draft.Events(), b.draft.Failure())
+	c.stats.Batches++
+	for i, p := range b.requests {
+		c.stats.Commands += uint64(len(b.committed[i].Replies) - 1)
+		c.remove(p)
+		c.reply(p, b.committed[i].Replies)
+	}
+}

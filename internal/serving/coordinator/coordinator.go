@@ -1,0 +1,290 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+const (
+	// A batch takes the waiting requests up to maxCommands commands, or maxBatchBytes of them.
+	maxCommands   = 256
+	maxBatchBytes = 8 << 20
+	// maxQueue and maxQueueBytes bound the requests that wait or are in the batch.
+	maxQueue      = 1 << 16
+	maxQueueBytes = 256 << 20
+	// maxWait is how long a request waits for a batch. It then ends with request.Busy, before its node stops waiting for an answer and has to
+	// call the outcome uncertain.
+	maxWait = 800 * time.Millisecond
+	// retryAfter is the pause before a batch that has failed twice in a row is repeated.
+	retryAfter = 5 * time.Millisecond
+	// cacheFor is how long the cache outlives the latest commit. After the recovery of a tablet, versions can be used a second time.
+	cacheFor = 2 * time.Second
+)
+
+// Host is the node of the coordinator.
+type Host interface {
+	// Replica returns this node's replica of a tablet, or nil.
+	Replica(t uint32) *tablet.Group
+	// Touch tells the node that the replica may have work.
+	Touch(t uint32)
+	// Slots returns the tablets that the node knows.
+	Slots() *slot.Map
+	// Room returns the outcome that a write to a tablet led here would get if it needed space.
+	Room(t uint32) request.Outcome
+	// Submit gives a request to the router.
+	Submit(r *request.Request)
+	// Background calls work on any goroutine, and then done on that of the coordinator.
+	Background(work, done func())
+	// Draft returns the configuration of a draft, without Source, Slots and Layout.
+	Draft() statemachine.DraftConfig
+	// Random returns a random number.
+	Random() uint64
+	// Committed publishes the keyspace notifications of a batch. failure is the cause of an internal error in a reply, or nil.
+	Committed(events statemachine.Events, failure error)
+}
+
+// Coordinator holds the requests for several tablets while this node leads tablet 0.
+type Coordinator struct {
+	host Host
+	now  time.Duration
+
+	// group leads tablet 0 in term; it is nil until the first request of a leadership.
+	group  *tablet.Group
+	term   uint64
+	serial uint64 // of the latest batch
+
+	requests map[requestKey]*pending // those in the queue and in the batch
+	queue    []*pending
+	bytes    int // of requests
+
+	batch       *batch // nil between two batches
+	retry       retry
+	pausedUntil time.Duration
+	cache       cache
+	committedAt time.Duration
+
+	ended   []*call // not yet handled
+	work    bool
+	silence silence
+	stats   Stats
+}
+
+// retry says how the next batch differs after failures.
+type retry struct {
+	failures int
+	at       time.Duration
+	// whole reserves whole tablets, all reserves all of them, and alone takes one command only.
+	whole, all, alone bool
+}
+
+// Stats counts the work of the coordinators on this node.
+type Stats struct {
+	// Commands and Batches count what was committed. Passes counts the evaluations.
+	Commands, Batches, Passes uint64
+	// Conflicts counts the batches that were repeated because their data had changed, and Timeouts those that a tablet has not answered.
+	Conflicts, Timeouts uint64
+	// Waiting is the number of requests that are not answered yet.
+	Waiting int
+}
+
+// pending is a request of a client.
+type pending struct {
+	id       statemachine.RequestID
+	commands []request.Command
+	bytes    int
+	copies   uint8
+	waiter   tablet.Waiter
+	since    time.Duration
+	// problem is an error that replaces the evaluation of the first command, or empty.
+	problem string
+}
+
+type requestKey struct {
+	node         ident.NodeID
+	boot, number uint64
+}
+
+func (p *pending) key() requestKey { return requestKey{p.id.Node, p.id.Boot, p.id.Number} }
+
+// New returns a Coordinator without requests.
+func New(host Host) *Coordinator {
+	return &Coordinator{host: host, requests: map[requestKey]*pending{}}
+}
+
+// At sets the time of the calls that follow.
+func (c *Coordinator) At(now time.Duration) { c.now = now }
+
+// Take takes a request while g leads tablet 0. If it returns request.Accepted, w receives the outcome. The replies end with one more, see
+// txn.AppendPositions. copies is that of the request.Request. Take copies the commands.
+func (c *Coordinator) Take(g *tablet.Group, id statemachine.RequestID, copies uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
+	if g.Format() < format.Two {
+		return request.Busy // its sender knows that the format is about to be raised
+	}
+	c.checkLeadership()
+	if c.group == nil {
+		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
+	}
+	p := &pending{id: id, copies: copies, waiter: w, since: c.now}
+	if first := c.requests[p.key()]; first != nil {
+		first.waiter = w // the earlier attempt has given up
+		return request.Accepted
+	}
+	if len(c.requests) >= maxQueue || c.bytes >= maxQueueBytes {
+		return request.Busy
+	}
+	p.commands, p.bytes = request.Clone(commands)
+	c.requests[p.key()], c.queue = p, append(c.queue, p)
+	c.bytes += p.bytes
+	c.work = true
+	return request.Accepted
+}
+
+// remove forgets a request that is neither in the queue nor in a batch any more.
+func (c *Coordinator) remove(p *pending) {
+	delete(c.requests, p.key())
+	c.bytes -= p.bytes
+}
+
+// refuse ends a request that is neither in the queue nor in a batch any more.
+func (c *Coordinator) refuse(p *pending, o request.Outcome) {
+	c.remove(p)
+	p.waiter.Ended(o, nil)
+}
+
+// checkLeadership ends all requests if the leadership has ended.
+func (c *Coordinator) checkLeadership() {
+	g := c.group
+	if g == nil || c.host.Replica(0) == g && g.Leading() && g.Term() == c.term {
+		return
+	}
+	if b := c.batch; b != nil && b.phase == committing {
+		c.batch = nil // the next leader knows the outcome, and the participants ask it
+		for _, p := range b.requests {
+			c.refuse(p, request.Unknown)
+		}
+	} else if b != nil {
+		b.abort()
+	}
+	queue := c.queue
+	c.group, c.queue, c.cache, c.retry = nil, nil, cache{}, retry{}
+	for _, p := range queue {
+		c.refuse(p, request.NotLeader)
+	}
+}
+
+// HasWork reports whether Step has something to do now.
+func (c *Coordinator) HasWork() bool { return c.work }
+
+// Next returns when Tick has something to do at the latest.
+func (c *Coordinator) Next() time.Duration {
+	switch {
+	case len(c.requests) > 0:
+		return c.now
+	case len(c.cache.entries) > 0:
+		return c.committedAt + cacheFor
+	}
+	return tablet.Never
+}
+
+// Observe is called after each turn of this node's replica of tablet 0.
+func (c *Coordinator) Observe() { c.work = c.work || len(c.requests) > 0 }
+
+// Tick is like Step, and also ends what has lasted too long.
+func (c *Coordinator) Tick() {
+	if c.batch == nil && c.now >= c.committedAt+cacheFor {
+		c.cache = cache{}
+	}
+	c.Observe()
+	c.Step()
+	if c.batch != nil {
+		c.batch.tick()
+	}
+}
+
+// Step handles the answers of tablets, and begins the next batch.
+func (c *Coordinator) Step() {
+	if !c.work {
+		return
+	}
+	c.work = false
+	c.handleEnded()
+	c.checkLeadership()
+	for len(c.queue) > 0 && c.now >= c.queue[0].since+maxWait {
+		c.refuse(c.pop(), request.Busy)
+	}
+	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.now < max(c.retry.at, c.pausedUntil) {
+		return
+	}
+	if l := c.group.Locks(); l != nil && l.Whole {
+		return // the libraries of functions may be about to change
+	}
+	c.begin()
+}
+
+func (c *Coordinator) pop() *pending {
+	p := c.queue[0]
+	c.queue[0], c.queue = nil, c.queue[1:]
+	return p
+}
+
+// requeue puts requests of a batch back in front of the queue.
+func (c *Coordinator) requeue(list []*pending) {
+	c.queue = slices.Concat(list, c.queue)
+	c.work = true
+}
+
+// Pause keeps batches from beginning until a time.
+func (c *Coordinator) Pause(until time.Duration) {
+	c.pausedUntil = until
+	c.Observe()
+}
+
+// Idle reports whether no batch is under way. Its Finish may be.
+func (c *Coordinator) Idle() bool { return c.batch == nil }
+
+// Decide returns the waiter for a read of tablet 0 that asks for the decision about a batch. It corrects the reply while the batch is
+// under way, in the same step in which the tablet was read.
+func (c *Coordinator) Decide(question []byte, w tablet.Waiter) tablet.Waiter {
+	q, _ := txn.DecodeQuestion(question) // the tablet refuses a damaged one
+	return &decisionWaiter{w, c, q.Batch}
+}
+
+type decisionWaiter struct {
+	tablet.Waiter
+	coordinator *Coordinator
+	batch       txn.ID
+}
+
+// Ended implements tablet.Waiter.
+func (w *decisionWaiter) Ended(o request.Outcome, replies [][]byte) {
+	if b := w.coordinator.batch; o == request.Done && b != nil && b.id == w.batch {
+		if n, _ := txn.Number(replies[0]); n == txn.Aborted {
+			replies = [][]byte{resp.AppendInt(nil, txn.Pending)}
+		}
+	}
+	w.Waiter.Ended(o, replies)
+}
+
+// Stats returns the counts so far.
+func (c *Coordinator) Stats() Stats {
+	s := c.stats
+	s.Waiting = len(c.requests)
+	return s
+}
+
+// Footprint returns the size and the limit of the queue and the cache.
+func (c *Coordinator) Footprint() []tablet.Usage {
+	return []tablet.Usage{
+		{Name: "requests at the coordinator", Size: len(c.requests), Limit: maxQueue},
+		{Name: "bytes in the cache of the coordinator", Size: c.cache.bytes, Limit: maxCache},
+	}
+}

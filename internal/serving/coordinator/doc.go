@@ -1,0 +1,32 @@
+// Package coordinator executes commands, transactions and scripts whose keys are in several tablets. They are strictly serializable.
+//
+// The coordinator is the leader of tablet 0. It executes requests in order, like Redis, and commits a whole batch of them with one two-phase
+// commit. So fifty jobs on a hot queue share three commits. A batch takes these steps:
+//
+//	fetch      The leaders of the tablets return records and pages of elements, and reserve their keys (package participant).
+//	evaluate   A pass evaluates all commands over a statemachine.Draft. Data that is not there yet counts as absent: a guess. Then all
+//	           guessed data is fetched at once, and the pass is repeated from the first wrong guess. So the round trips grow with the depth
+//	           of a script, and not with the batch.
+//	prepare    An entry in each tablet that was used validates what was read, locks these keys, and stores the changes.
+//	commit     An entry in tablet 0 decides, and stores the replies for retries. Then the clients are answered, and the next batch begins.
+//	finish     An entry in each of the tablets applies the changes, and unlocks the keys.
+//
+// A batch that fails is repeated under a new id, and reads again. After a failed validation it reserves whole tablets, so that only a fault
+// can fail it again. If a tablet is silent, the batch is repeated without the commands that need it. These end with request.Busy, and
+// their nodes send them again.
+//
+// # Invariants
+//
+//   - A reply counts only if all guesses up to its command were right.
+//   - No reply, error or message leaves before the commit, even if nothing has changed. Otherwise a late copy of an empty pop could
+//     take a job.
+//   - Once the commit is proposed, only its entry or the end of the term ends the batch.
+//   - A request that ends with request.Busy or request.NotLeader is in no batch that may be committed.
+//   - Fetched data needs no lease and no reservation to be safe. Prepare validates all of it.
+//
+// The files: coordinator has the events and the queue; batch the steps up to the evaluation, and commit the rest; evaluation the passes;
+// fetched the data of a batch, and pages that of one collection; cache the pages that outlive a batch; calls the requests to tablets
+// and their silence; reply the way back to the client.
+//
+// Concurrency: One goroutine uses a Coordinator. While another one evaluates a batch, only that one uses its data. The package is pure.
+package coordinator

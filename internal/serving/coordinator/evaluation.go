@@ -1,0 +1,175 @@
+package coordinator
+
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+const (
+	// A batch ends before the command that takes its replies past maxReplies bytes, or its changes past statemachine.MaxDraftBytes.
+	// That command is the first of a later batch.
+	maxReplies = 8 << 20
+	// maxReply bounds the reply of one command. It has to fit into a log entry.
+	maxReply = 48 << 20
+)
+
+// evaluation evaluates the commands of a batch in passes.
+type evaluation struct {
+	items []item
+	data  *fetched
+	draft *statemachine.Draft
+	seed  uint64
+
+	// The results of items[:confirmed] stand. Those up to evaluated depend on the guesses of the latest pass.
+	confirmed, evaluated int
+	// incomplete is the first item of the latest pass that has ended early, or evaluated.
+	incomplete int
+	// needsAll is set if the latest pass has stopped at a command that needs all tablets.
+	needsAll bool
+}
+
+// item is one command of a batch.
+type item struct {
+	request *pending
+	command *request.Command
+	// problem is an error that replaces the evaluation, or empty.
+	problem string
+
+	before statemachine.Mark
+	reply  []byte // nil if the command is not executed
+	last   bool   // the later commands of its request are not executed
+	parts  []*part
+}
+
+// wantDeclared asks for the keys that the commands name.
+func (e *evaluation) wantDeclared() {
+	for i := range e.items {
+		c, kind := e.items[i].command, txn.Record
+		if e.items[i].problem != "" {
+			continue
+		}
+		if c.Spec.Flags&command.Nested != 0 && command.Watches(c.Args) {
+			kind = txn.Version
+		}
+		c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+			e.data.wantKey(e.data.key(txn.Key{Database: database, Name: string(key)}), kind)
+			return true
+		})
+	}
+}
+
+// heavy reports whether a pass may take too long for the node's worker.
+func (e *evaluation) heavy() bool {
+	scripts := false
+	for i := e.confirmed; i < len(e.items); i++ {
+		c := e.items[i].command
+		scripts = scripts || c.Spec.UsesOtherKeys(c.Args)
+	}
+	return scripts || e.data.bytes > 1<<20
+}
+
+// pass evaluates all commands that are not confirmed.
+func (e *evaluation) pass() {
+	e.undo(e.confirmed)
+	e.data.dropWants()
+	e.incomplete, e.needsAll = len(e.items), false
+	size := 0
+	for i := range e.items {
+		it := &e.items[i]
+		if i >= e.confirmed {
+			it.before, e.evaluated = e.draft.Mark(), i+1
+			if !e.evaluate(i) {
+				e.incomplete = min(e.incomplete, i)
+			}
+		}
+		size += len(it.reply)
+		if i >= e.confirmed && (e.needsAll || size > len(it.reply) && (size > maxReplies || e.draft.Bytes() > statemachine.MaxDraftBytes)) {
+			e.undo(i)
+			break
+		}
+	}
+	e.incomplete = min(e.incomplete, e.evaluated)
+}
+
+// undo undoes the items from an index on.
+func (e *evaluation) undo(from int) {
+	if from < e.evaluated {
+		e.draft.Undo(e.items[from].before)
+		e.evaluated = from
+	}
+}
+
+// cut ends the batch after its first n items.
+func (e *evaluation) cut(n int) {
+	e.undo(n)
+	e.items, e.confirmed = e.items[:n], min(e.confirmed, n)
+}
+
+// evaluate evaluates an item. It returns false if the command has ended early, after a guess.
+func (e *evaluation) evaluate(i int) (complete bool) {
+	it, u := &e.items[i], &e.data.command
+	it.reply, it.last, it.parts = nil, true, nil
+	if i > 0 && e.items[i-1].request == it.request && e.items[i-1].last {
+		return true
+	}
+	at, room := e.circumstances(i)
+	if room != request.Accepted && it.command.Spec.Growth(it.command.Args) == command.DataGrowth && it.problem == "" {
+		if room != request.Busy {
+			it.reply, it.last = resp.AppendError(nil, request.NoRoom(room).Error()), false
+		}
+		return true
+	}
+	if it.problem != "" {
+		it.reply, it.last = resp.AppendError(nil, it.problem), false
+		return true
+	}
+	*u = usage{item: i}
+	reply, complete := e.draft.Evaluate(it.command, at)
+	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
+	switch {
+	case u.refused || u.needsAll && !e.data.all:
+		e.draft.Undo(it.before)
+		return complete
+	case len(reply) > maxReply:
+		e.draft.Undo(it.before)
+		reply = resp.AppendError(nil, fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", maxReply>>20))
+	}
+	_, it.last = command.ParseMissing(reply)
+	it.reply, it.parts = reply, u.parts
+	return complete
+}
+
+// circumstances returns those of an item, and whether the tablets of its keys have room for more data. Its time is that of its first key's
+// tablet.
+func (e *evaluation) circumstances(i int) (at statemachine.Circumstances, room request.Outcome) {
+	c := e.items[i].command
+	c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+		p := e.data.byTablet[e.data.slots.TabletOf(database, key)]
+		if p != nil && p.first != nil {
+			if at.Time == 0 {
+				at.Time = p.first.Time
+			}
+			room = max(room, p.first.Room)
+		}
+		return true
+	})
+	if at.Time == 0 {
+		at.Time, room = e.data.time, e.data.room
+	}
+	at.Seed, at.Full = e.seed+uint64(i), room == request.DiskFull || room == request.OutOfMemory
+	return at, room
+}
+
+// executed returns the number of confirmed items up to the last one with a reply.
+func (e *evaluation) executed() int {
+	n := e.confirmed
+	for n > 0 && e.items[n-1].reply == nil {
+		n--
+	}
+	return n
+}

@@ -1,0 +1,27 @@
+package sim
+
+import (
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// Submit sends a request as it is, apart from its Owner. It is not sent again after request.Moved.
+func (m *Machine) Submit(r *request.Request) *Call {
+	p := m.proc
+	c := &Call{p: p, req: r, Begun: m.w.now, once: true}
+	r.Owner, p.calls = c, append(p.calls, c)
+	p.post(func() {
+		if r.Write || r.Commands[0].Spec.Flags&command.Step != 0 || !p.core.TryRead(m.now().Mono, r) {
+			p.core.Submit([]*request.Request{r})
+			return
+		}
+		c.direct = true
+		c.Ended(r)
+	})
+	return c
+}
+
+// Coordinate sends commands to the coordinator of transactions.
+func (m *Machine) Coordinate(commands ...request.Command) *Call {
+	return m.Submit(&request.Request{Layout: request.AnyLayout, Write: true, Coordinated: true, Commands: commands})
+}
