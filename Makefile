@@ -18,7 +18,7 @@ ARGS ?=
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
 SOAK_STAGES := failover chaos upgrade seeds mutants fuzz
-SOAK_BESIDE := worlds power arm64 amd64v3 sim
+SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
@@ -183,6 +183,10 @@ seeds: packages valkey ## property tests (CHECKS cases each), stories and SEQUEN
 .PHONY: worlds
 worlds: ## WORLDS simulated clusters under faults, with fresh seeds
 	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run Worlds -seed $(SEED) -seeds $(WORLDS)
+
+.PHONY: footprint
+footprint: ## a real node: disk space returns, memory stays within its bound, expiry keeps up
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run Footprint ./e2e
 
 .PHONY: power
 power: ## POWER_CUTS power failures of nodes on the real store, with a fresh seed

@@ -10,18 +10,18 @@ import (
 	"github.com/quorddb/quord/internal/node/config"
 )
 
-// tuneCollector limits the heap to --memory. If --memory is more than this process may use, the limit is three quarters of
-// that. Below it, the heap may grow to a multiple of the live data before a garbage collection. GOGC and GOMEMLIMIT override both.
+// tuneCollector limits the heap to its share of --memory, and to three quarters of the memory that this process may
+// use. Below it, the heap may grow to a multiple of the live data before a garbage collection. GOGC and GOMEMLIMIT override both.
 func tuneCollector(ctx context.Context, cfg config.Serve) {
 	if os.Getenv("GOGC") == "" {
 		go followLoad(ctx, node.ProcessTime, debug.SetGCPercent)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
-		limit := cfg.Memory
+		limit := node.HeapLimit(cfg.Memory)
 		if cfg.Machine > 0 {
-			limit = min(limit, cfg.Machine/4*3)
+			limit = min(limit, int64(cfg.Machine)/4*3)
 		}
-		debug.SetMemoryLimit(int64(limit))
+		debug.SetMemoryLimit(limit)
 	}
 }
 

@@ -35,6 +35,16 @@ type diskSpace struct {
 // even if a tablet has no leader because of that.
 const fullShare, lastShare = 4, 16
 
+// ReplicaBytes returns the size of the keys and values in all replicas of this node.
+func (c *Core) ReplicaBytes() (n int64) {
+	for _, p := range c.tablets {
+		if p.group != nil {
+			n += p.group.Sizes().Bytes.Total()
+		}
+	}
+	return n
+}
+
 // SetDiskFree reports the number of free bytes on the node's disk. Call it after each measurement.
 func (c *Core) SetDiskFree(free uint64) {
 	r := &c.disk

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
@@ -82,11 +84,22 @@ func TestPowerLoss(t *testing.T) {
 	t.Run("one node", func(t *testing.T) { powerLoss(t, 1, *powerCuts/2) })
 }
 
+// maxPowerTablets is the number of tablets up to which powerLoss splits them.
+const maxPowerTablets = 48
+
 func powerLoss(t *testing.T, nodes, limit int) {
 	w := newRealCluster(t, *powerSeed, nodes)
 	load := w.Load()
-	load.ValueBytes = 30_000 // so that the store keeps writing tables
-	for cuts := 0; cuts < limit; {
+	for cuts, round := 0, 0; cuts < limit; round++ {
+		// With long values the store keeps writing tables. With short ones, many changes are only in the logs.
+		load.ValueBytes = []int{30_000, 100}[round/4%2]
+		if n := w.nodes[w.rng.IntN(nodes)]; w.rng.IntN(max(2, limit/maxPowerTablets)) == 0 {
+			n.Do(func(c *core.Core) { // its changes are not left to the log, and the power may fail at any step of it
+				if slots := c.Slots(); slots != nil && c.RingInfo().Tablets < maxPowerTablets {
+					c.Split(slots.Tablet(uint16(w.rng.IntN(slot.Count))), false, func(admin.Split, error) {})
+				}
+			})
+		}
 		w.run(time.Duration(w.rng.IntN(600)) * time.Millisecond)
 		if w.rng.IntN(4) == 0 {
 			for _, n := range w.nodes {

@@ -107,7 +107,7 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 	} else if !ok {
 		return c.write(&kv.Write{Log: []kv.LogOp{{Group: p.id, Destroy: true}}})
 	}
-	g, err := tablet.Open(cfg, stored, c.now.Mono)
+	replayed, err := tablet.Replay(cfg, stored)
 	if errors.Is(err, tablet.ErrRemoved) { // the node stopped before it deleted the replica
 		d, _, err := tablet.StoredDescriptor(c.store, p.id)
 		if err != nil {
@@ -116,6 +116,13 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 		c.log.Debug("replica removed", "tablet", p.id)
 		return c.write(tablet.Erase(c.store, p.id, cfg.Machine, d.NextID-1))
 	}
+	if err != nil {
+		return err
+	}
+	if replayed.Refused > 0 {
+		c.log.Warn("writes from before the crash are lost: they need damaged records, and the tablet has no other replica", "tablet", p.id, "records", replayed.Refused)
+	}
+	g, err := tablet.Open(cfg, replayed.Log, c.now.Mono)
 	if err != nil {
 		return err
 	}

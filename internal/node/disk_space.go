@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 const (
@@ -59,6 +60,26 @@ func (n *Node) watchDiskSpace() {
 				}
 				kept = err == nil
 			}
+		}
+	}
+}
+
+// reclaimSpace lets the store free the space of deleted data.
+func (n *Node) reclaimSpace() {
+	ticker := time.NewTicker(store.ReclaimEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-n.ctx.Done():
+			return
+		}
+		var data int64
+		if !n.worker.do(n.ctx, func(c *core.Core) { data = c.ReplicaBytes() }) {
+			return
+		}
+		if err := n.store.Reclaim(n.ctx, data); err != nil && n.ctx.Err() == nil && n.store.Err() == nil {
+			n.log.Warn("the space of deleted data could not be freed", "error", err)
 		}
 	}
 }

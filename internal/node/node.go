@@ -147,10 +147,12 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		n.log.Warn("this node only joins, because --join does not name it; to create a cluster, the list must have the peer address "+
 			"that each node advertises", "peer_addr", n.addrs.Peer, "join", n.cfg.Join)
 	}
+	opening := elapsed()
 	c, err := core.New(cc, new(clock).now())
 	if err != nil {
 		return err
 	}
+	n.store.Evaluated(elapsed() - opening) // the replicas have applied their logs again
 	if err := n.connect(c, l.peer, key, boot); err != nil {
 		return err
 	}
@@ -159,6 +161,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	}
 	n.spawn(n.watchDisk)
 	n.spawn(n.watchDiskSpace)
+	n.spawn(n.reclaimSpace)
 	n.spawn(n.watchProcessors)
 	n.spawn(n.findMembers)
 	if err := n.awaitMember(ctx); err != nil {
@@ -188,18 +191,14 @@ func (n *Node) readInBackground(read func(now time.Duration), done func()) {
 	})
 }
 
-// maxCheckpointBytes bounds the size of the journal that is replayed after a crash.
-const maxCheckpointBytes = 128 << 20
-
 func (n *Node) storeConfig() store.Config {
 	tables, _ := splitFiles(allowedFiles(), n.cfg.MaxClients)
+	shares := sharesOf(n.cfg.Memory)
 	return store.Config{
-		OpenTables: tables,
-		Dir:        filepath.Join(n.cfg.Dir, storeDir), CacheBytes: int64(n.cfg.Memory) / 4, ValueCacheBytes: int64(n.cfg.Memory) / 4,
-		// There may be four times as many changes in memory, and during a checkpoint they are in memory twice.
-		CheckpointBytes: min(int64(n.cfg.Memory)/32, maxCheckpointBytes),
-		Logger:          n.log,
-		OnFailure:       func(err error) { n.broken <- err }, // called only once
+		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
+		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values, CheckpointBytes: shares.checkpoint,
+		Logger:    n.log,
+		OnFailure: func(err error) { n.broken <- err }, // called only once
 	}
 }
 
@@ -278,7 +277,7 @@ func (n *Node) newCluster() *membership.Bootstrap {
 // connect starts the worker and the connections to other nodes.
 func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boot uint64) error {
 	n.worker = newWorker(c, n.store, int(n.cfg.Memory)/8, n.log)
-	n.worker.broken = n.broken
+	n.worker.broken, n.worker.evaluated = n.broken, n.store.Evaluated
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
 	n.worker.publisher, n.publisher.watch = n.publisher, c.WatchChanges
 	lk := peerHandler{n.worker, n.publisher}

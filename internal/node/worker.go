@@ -146,6 +146,7 @@ type worker struct {
 	removed  map[ident.NodeID]time.Duration // nodes that may no longer connect, and when to disconnect them
 	// configure passes the parameters of CONFIG SET to the front end; nil before it serves.
 	configure func(parameters map[string]string)
+	evaluated func(took time.Duration) // tells the store how long it took to derive changes; may be nil
 	frames    func(to ident.NodeID, frame []byte)
 	unsent    uint64
 }
@@ -330,10 +331,8 @@ func (w *worker) turns() error {
 		if err := w.write(&t.Write, t.Sync); err != nil {
 			return err
 		}
-		for changes := w.core.Apply(); changes != nil; changes = w.core.Apply() {
-			if err := w.write(changes, false); err != nil {
-				return err
-			}
+		if err := w.apply(); err != nil {
+			return err
 		}
 		if err := w.core.Err(); err != nil && !errors.Is(err, membership.ErrLeft) {
 			w.report()
@@ -363,6 +362,24 @@ func (w *worker) turns() error {
 		return err
 	}
 	return nil
+}
+
+// apply applies the committed entries of a turn, and passes their changes to the store.
+func (w *worker) apply() error {
+	for {
+		start := elapsed()
+		changes := w.core.Apply()
+		if changes == nil {
+			return nil
+		}
+		took := elapsed() - start
+		if err := w.write(changes, false); err != nil {
+			return err
+		}
+		if len(changes.Derived) > 0 && w.evaluated != nil {
+			w.evaluated(took)
+		}
+	}
 }
 
 // report logs the events of the core.

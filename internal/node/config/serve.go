@@ -70,11 +70,8 @@ type Serve struct {
 	MaxValue Size
 	// MaxClients is the maximum number of client connections.
 	MaxClients int
-	// Memory determines the sizes of caches and buffers. A quarter is for the block cache, and a quarter for the cache
-	// of values. An eighth each is for messages of other nodes that wait for the worker, for incoming commands of
-	// clients, and for replies. When the changes in memory reach 1/32 (at most 128 MiB), a checkpoint starts; there may
-	// be up to four times as many. Memory is not a limit for the process: connections, the ends of logs, the state of
-	// tablets, and the overhead of Go come on top.
+	// Memory determines the sizes of caches and buffers, and the limit of the heap. Package node divides it (memory.go). An eighth each
+	// bounds the messages of other nodes that wait for the worker, the incoming commands of clients, and the replies.
 	Memory Size
 	// Machine is the memory that this process may use, by the size of the machine and the limits of its control groups;
 	// 0 means unknown. Load determines it.

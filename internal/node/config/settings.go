@@ -159,7 +159,7 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setInt(&s.MaxClients, v, 1, maxMaxClients) },
 	},
 	{
-		key: "memory", kind: "SIZE", unset: "a quarter of the machine, or of the container", usage: "memory for caches and buffers; the process needs more, depending on the number of clients and tablets",
+		key: "memory", kind: "SIZE", unset: "a quarter of the machine, or of the container", usage: "memory for caches and buffers; the process takes up to 1.25 times as much, plus 64 MB",
 		set: func(s *Serve, v string) error { return setSize(&s.Memory, v, MinMemory, 0) },
 	},
 	{

@@ -233,10 +233,14 @@ func diverged(dirs []Directory, t uint32, winner *Tablet) (out []int) {
 		if !ok || i == winner.Dir {
 			continue
 		}
-		lacks := c.Applied.Index > winner.Copy.Last.Index
+		applied := c.Applied
+		if c.Committed.Index > applied.Index { // a crash has taken back their changes
+			applied = c.Committed
+		}
+		lacks := applied.Index > winner.Copy.Last.Index
 		if termAt := dirs[winner.Dir].TermAt; !lacks && termAt != nil {
-			term, known := termAt(t, c.Applied.Index)
-			lacks = known && term != c.Applied.Term
+			term, known := termAt(t, applied.Index)
+			lacks = known && term != applied.Term
 		}
 		if lacks {
 			out = append(out, i)

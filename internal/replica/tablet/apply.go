@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,9 +16,11 @@ import (
 func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	g.work.waited = 0
 	done, events, databases, layout := len(l.done), len(g.events), g.head.state.Databases, g.Layout()
+	derived, corruptCount := g.Format() >= format.Two, g.corruptCount
 	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxStateBytes && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
 		e := g.work.applying[0]
 		g.work.applying = g.work.applying[1:]
+		derived = derived && g.derives(e)
 		g.head.applied = kv.Position{Index: e.GetIndex(), Term: e.GetTerm()}
 		g.retention.applied += len(e.GetData()) + entryOverhead
 		g.retention.bytes += uint64(len(e.GetData()) + entryOverhead)
@@ -54,6 +57,9 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	g.work.headBytes = len(encoded)
 	ops = append(ops, kv.Op{Kind: kv.Set, Key: g.headKey, Value: encoded})
 	l.state.State = ops
+	if derived && g.corruptCount == corruptCount && g.failure == nil { // the disk may answer differently the next time
+		g.noteDerived(l, before)
+	}
 	for _, s := range l.splits {
 		if err := g.finishSplit(l, s); err != nil {
 			return 0, err

@@ -36,6 +36,7 @@
 // # Invariants
 //
 //   - The head, which holds the applied position, and the data are written in one batch, so they never disagree.
+//   - A crash may take back the changes of ordinary writes, but no others, and the log still has their entries (replay.go).
 //   - Only log entries change the descriptor. Each change raises its epoch. Replica ids are never reused.
 //   - A removed voter keeps running and voting until a majority of the remaining voters has its removal on disk.
 //   - Messages that make a promise (append and vote responses) are sent only after the fsync.

@@ -61,6 +61,7 @@ type Group struct {
 	corruption   corruption
 	corruptCount uint64 // how often this replica has found damage
 	settling     bool   // no other replica counts any more, see Copy.Settle
+	replaying    bool   // the library is not in use, see Replay
 }
 
 // leadership holds the term and its leader, as of the last raft.Ready.

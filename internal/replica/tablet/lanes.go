@@ -64,7 +64,7 @@ func (l *lane) reset(now time.Duration) {
 		l.state.State = nil
 	}
 	*l = lane{
-		now: now, state: kv.Write{Log: l.state.Log[:0], State: l.state.State[:0]}, done: l.done[:0], commands: l.commands, own: l.own[:0],
+		now: now, state: kv.Write{Log: l.state.Log[:0], State: l.state.State[:0], Derived: l.state.Derived[:0]}, done: l.done[:0], commands: l.commands, own: l.own[:0],
 		splits: l.splits[:0], swapped: l.swapped[:0], abandoned: l.abandoned[:0],
 	}
 }
@@ -73,7 +73,7 @@ func (l *lane) reset(now time.Duration) {
 // stops when a group has entries left, or after a split: the changes must be written before the next entry of the group.
 func (l *lane) apply(maxState, maxTurn int) {
 	l.state.Log, l.state.State, l.splits, l.swapped, l.abandoned = l.state.Log[:0], l.state.State[:0], l.splits[:0], l.swapped[:0], l.abandoned[:0]
-	l.expired, l.evicted = 0, 0
+	l.state.Derived, l.expired, l.evicted = l.state.Derived[:0], 0, 0
 	for size := 0; l.next < len(l.groups) && size <= maxState && !l.full(maxTurn, 0) && len(l.splits) == 0; {
 		g := l.groups[l.next]
 		if g.corruption.stuck {
@@ -206,6 +206,9 @@ func (t *Turn) Apply() (bool, error) {
 		if i == 0 {
 			t.State = l.state
 		} else {
+			for _, d := range l.state.Derived {
+				t.State.Derived = append(t.State.Derived, kv.Derived{Group: d.Group, From: len(t.State.State) + d.From, To: len(t.State.State) + d.To})
+			}
 			t.State.Log, t.State.State = append(t.State.Log, l.state.Log...), append(t.State.State, l.state.State...)
 		}
 		t.Splits = append(t.Splits, l.splits...)

@@ -18,6 +18,8 @@ import (
 type Copy struct {
 	// Last is the last readable entry of the log. Applied is the last entry that the state includes.
 	Last, Applied kv.Position
+	// Committed is the last entry after Applied that is known to be committed, if there is one.
+	Committed kv.Position
 	// Term is the highest term that the replica knows.
 	Term uint64
 	// Time is the latest tablet time in the log, in milliseconds since 1970.
@@ -48,6 +50,9 @@ func Inspect(store kv.Store, log kv.Group) (Copy, bool, error) {
 	}
 	err = c.unapplied(store, log.ID, log.Last, func(e *kv.Entry) error {
 		c.Last, c.Term = kv.Position{Index: e.Index, Term: e.Term}, max(c.Term, e.Term)
+		if e.Index <= log.Hard.Commit {
+			c.Committed = c.Last
+		}
 		if pb.EntryType(e.Type) != pb.EntryNormal || len(e.Data) == 0 {
 			return nil
 		}

@@ -103,7 +103,7 @@ func (g *Group) truncate(l *lane) {
 	if g.corruption.retainIndex > 0 {
 		to.Index = min(to.Index, g.corruption.retainIndex)
 	}
-	if !g.fastPath.on {
+	if !g.fastPath.on && !g.replaying {
 		// The library learns only at the end of the turn that these entries are applied. Until then a message may
 		// make it read them.
 		to.Index = min(to.Index, g.raft.BasicStatus().Applied)

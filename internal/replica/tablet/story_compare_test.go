@@ -63,7 +63,8 @@ func TestTheOddReplicaStops(t *testing.T) {
 				}
 			}
 			// A restart forgets the verdict, but not the difference.
-			n.crashKeeping(func(unsynced int) int { return unsynced })
+			n.store.Checkpoint() // otherwise the replica evaluates the command again
+			n.crashKeeping(nil)
 			n.restart()
 			w.until("it takes part again", func() bool {
 				return n.group != nil && !n.group.Stuck() && n.group.Applied() == w.leader().group.Applied()

@@ -44,6 +44,7 @@ func TestAMendGoesBack(t *testing.T) {
 	applied := n.group.Applied()
 	n.stage(src, sink, 500)
 	n.must(src.Close())
+	n.noReplay = true
 	n.crash()
 	n.restart()
 	g := n.group

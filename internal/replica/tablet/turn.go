@@ -24,7 +24,7 @@ type Outbox interface {
 //
 // Committed entries are thus applied and answered while the disk writes new ones. Turn.State may be lost in a crash:
 // it follows from entries that a majority has on disk, or that are in Turn.Write, which reaches the disk first. A
-// restart applies them again.
+// restart applies them again (replay.go).
 //
 // A group may have work left after the turn. The worker then starts another one.
 type Turn struct {

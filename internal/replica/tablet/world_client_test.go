@@ -283,7 +283,7 @@ func (c longWaiter) Due(r *LongRead) {
 		})
 	}
 	later(func() {
-		if r.Begin(n.mono()) {
+		if r.Begin(n.mono(), statemachine.Slow) {
 			later(func() {
 				r.Run()
 				w.longEnds++

@@ -20,6 +20,8 @@ import (
 
 // node is one node of the world. It does the work of package core for a single tablet.
 type node struct {
+	noReplay bool // every start leaves it to the turns to apply the log again
+
 	w     *world
 	at    int
 	id    ident.NodeID
@@ -139,6 +141,11 @@ func (n *node) open(stored kv.Group) error {
 	} else if !ok {
 		n.write(&kv.Write{Log: []kv.LogOp{{Group: n.w.tablet, Destroy: true}}})
 		return nil
+	}
+	if n.boot%2 == 0 && !n.noReplay { // a replica is correct with and without it
+		if r, err := Replay(cfg, stored); err == nil { // otherwise Open returns the error
+			stored = r.Log
+		}
 	}
 	g, err := Open(cfg, stored, n.mono())
 	if errors.Is(err, ErrRemoved) { // it crashed between its removal and its destruction

@@ -13,6 +13,7 @@
 //   - The state of one Write is atomic: a crash preserves all of it or nothing. If it is preserved, so is the state of
 //     all earlier Writes.
 //   - A Write is visible to readers when Apply returns, and durable when Wait of its Pending returns.
+//   - The parts of a Write that it calls Derived are an exception to the last two rules: see that type.
 //
 // Concurrency: one goroutine calls Apply. Any number of goroutines may read.
 package kv
@@ -144,6 +145,8 @@ type Group struct {
 type Write struct {
 	Log   []LogOp
 	State []Op
+	// Derived lists the parts of State that the caller can derive again from the logs, in the order of State.
+	Derived []Derived
 }
 
 // Empty reports whether w contains no changes.

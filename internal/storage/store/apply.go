@@ -35,12 +35,7 @@ func (s *Store) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
 	}
 	number := s.journal.Last()
 	if !w.Empty() {
-		number = s.journal.Append(func(dst []byte) []byte {
-			start := len(dst)
-			dst = appendWrite(dst, w)
-			s.backlog.Add(int64(len(dst) - start))
-			return dst
-		})
+		number = s.record(w)
 		s.absorb(w, number)
 	}
 	if s.journal.NeedsFile() {
@@ -85,7 +80,7 @@ func check(w *kv.Write) error {
 	if size > maxWriteBytes {
 		return fmt.Errorf("%w: %d bytes, a Write holds at most %d", kv.ErrInvalid, size, maxWriteBytes)
 	}
-	return nil
+	return w.CheckDerived()
 }
 
 func dropEntries(b *pebble.Batch, group uint32, span kv.Span) {

@@ -18,10 +18,12 @@ import (
 // contains. After a crash, Open replays the journal from that number. So Pebble needs no write-ahead log, writes each
 // key once per checkpoint however often it changed, and does not see entries that were truncated before.
 
-// checkpointer triggers checkpoints, one at a time, on its own goroutine.
+// checkpointer takes the checkpoints that are due, on its own goroutine.
 type checkpointer struct {
 	wake chan struct{} // has room for one token
 	done chan struct{}
+	// running is held during a checkpoint.
+	running sync.Mutex
 
 	mu     sync.Mutex
 	ended  sync.Cond // signalled when a checkpoint ends, with or without success, and when the store closes; uses mu
@@ -72,10 +74,7 @@ func (s *Store) runCheckpoints() {
 				_ = s.fail("journal", err)
 			}
 		}
-		for s.checkpointDue(1) && s.Err() == nil {
-			if err := s.checkpoint(); err != nil {
-				_ = s.fail("checkpoint", err)
-			}
+		for (s.checkpointDue(1) || s.derived.effort.Load() >= int64(maxEffort)) && s.checkpointNow() == nil {
 			if !s.checkpointer.signalEnd() {
 				return
 			}
@@ -97,7 +96,7 @@ const memoryFactor = 3
 // memoryFactor times as much in memory.
 func (s *Store) checkpointDue(times int64) bool {
 	limit := times * s.cfg.CheckpointBytes
-	return s.backlog.Load() >= limit || s.memtables.Load().bytes() >= memoryFactor*limit
+	return s.backlog.Load() >= limit || s.memtables.Load().bytes()+s.derived.bytes.Load() >= memoryFactor*limit
 }
 
 // throttle triggers a checkpoint if it is due, and waits for it if it is long overdue. The caller must not hold
@@ -137,6 +136,7 @@ func (s *Store) capture(last func() uint64) capture {
 	for _, l := range c.memtables {
 		l.captured = true
 	}
+	s.derived.capture()
 	s.groupMu.RLock()
 	defer s.groupMu.RUnlock()
 	for _, g := range s.groups {
@@ -157,6 +157,20 @@ func (s *Store) rotate() memtables {
 	next := append(memtables{new(memtable)}, above...)
 	s.memtables.Store(&next)
 	return next
+}
+
+// checkpointNow takes a checkpoint after the one that may be running. An error makes the store fail. A store that has failed takes
+// none, because it may still hold the capture of the last one.
+func (s *Store) checkpointNow() error {
+	s.checkpointer.running.Lock()
+	defer s.checkpointer.running.Unlock()
+	if err := s.Err(); err != nil {
+		return err
+	}
+	if err := s.checkpoint(); err != nil {
+		return s.fail("checkpoint", err)
+	}
+	return nil
 }
 
 func (s *Store) checkpoint() error {
@@ -269,6 +283,7 @@ func (s *Store) release(c *capture) {
 	next := append(memtables(nil), above[:len(above)-len(c.memtables)]...)
 	s.memtables.Store(&next)
 	s.backlog.Add(-c.backlog)
+	s.derived.release()
 	s.groupMu.Lock()
 	defer s.groupMu.Unlock()
 	for i := range c.groups {

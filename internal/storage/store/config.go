@@ -16,7 +16,7 @@ type Config struct {
 	Dir string
 	// FS is the file system; nil means that of the operating system. Tests inject failures and crashes here.
 	FS vfs.FS
-	// CacheBytes bounds Pebble's block cache (default 64 MiB). Without cgo, the cache is part of the Go heap.
+	// CacheBytes bounds Pebble's block cache (default 64 MiB). It may be part of the Go heap: see CacheInHeap.
 	CacheBytes int64
 	// ValueCacheBytes bounds the cache of values in front of Pebble (default 64 MiB; a negative value disables it).
 	ValueCacheBytes int64

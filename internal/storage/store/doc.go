@@ -2,10 +2,11 @@
 // Pebble.
 //
 // It owns one directory, which only one process may use at a time. It implements kv.Store. Each Write is one record of
-// the journal, so its log entries and its state become durable atomically, which is more than kv requires. The changes
-// of a Write stay in memory until a checkpoint moves them to Pebble in one batch. Pebble has no write-ahead log of its
-// own: after a crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few map
-// updates. A key that is overwritten often reaches the tables once per checkpoint, and most log entries never do.
+// the journal, without its derived parts, which follow from the log entries there (derived.go). The changes of a Write
+// stay in memory until a checkpoint moves them to Pebble in one batch. Pebble has no write-ahead log of its own: after a
+// crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few map updates. A key
+// that is overwritten often reaches the disk once per checkpoint, and most log entries never reach the tables. Reclaim
+// frees the space of deleted data (space.go).
 //
 // Open returns an error that describes the problem if the directory has a newer format or format 0, holds other files,
 // or if its database or journal is missing or damaged. The package does not interpret keys and entries.
@@ -14,6 +15,8 @@
 //
 //   - A Write is visible when Apply returns, and durable when Wait of its Pending returns. A Write without sync may
 //     stay in the memory of the process until the next sync, so it can be lost even if only the process ends.
+//   - The derived parts of a Write are durable with the next checkpoint, which Close takes too. The journal gets them
+//     earlier only if another change needs them (kv.Derived).
 //   - Pebble never contains a Write that the journal has not synced: the journal is synced before each checkpoint.
 //   - After a failed sync, or an error of Pebble's background work, every later Apply and Wait fails with the first
 //     cause (Err, Config.OnFailure). Nothing is retried, because the state of the disk after a failed fsync is unknown.
@@ -33,11 +36,11 @@
 // # Concurrency
 //
 // applyMu serialises Apply. Any number of goroutines may read. Lock order: the counter of running reads
-// (active_reads.go), then applyMu, then one of groupMu, snapMu, the locks of the journal, or the lock of a shard of a
-// memtable or of the cache. No other lock is taken under one of the latter. Close waits for running reads, so it must
-// not be called within a Scan. One goroutine takes checkpoints, and Pebble starts its own. Close waits for all of them.
-// If Pebble panicked while it held its locks, its goroutines and the lock of the directory remain until the process
-// ends.
+// (active_reads.go), the lock of the running checkpoint, applyMu, then one of groupMu, snapMu, the locks of the
+// journal, or the lock of a shard of a memtable or of the cache. No other lock is taken under one of the latter. Close
+// waits for running reads, so it must not be called within a Scan. One goroutine takes the checkpoints that are due,
+// and Pebble starts its own. Close waits for all of them. If Pebble panicked while it held its locks, its goroutines
+// and the lock of the directory remain until the process ends.
 //
 // # The directory
 //
@@ -77,7 +80,7 @@
 //	'j'                                   the secret of the journal: journal.Config.Secret (4 bytes), CRC32C (4 bytes)
 //	                                      of the key and the value before it
 //
-// A record of the journal is one Write. Integers are uvarints, and each byte string follows its length:
+// A record of the journal is one Write, or withheld changes in the form of one. Integers are uvarints, and each byte string follows its length:
 //
 //	number of changes of logs, and for each:
 //	  group  flags (1 byte: 1 destroy, 2 reset, 4 truncate, 8 hard state)

@@ -1,7 +1,7 @@
 package store
 
-// Checkpoint takes a checkpoint immediately. It must not run at the same time as a checkpoint of the store itself.
-func (s *Store) Checkpoint() error { return s.checkpoint() }
+// Checkpoint takes a checkpoint immediately.
+func (s *Store) Checkpoint() error { return s.checkpointNow() }
 
 // ShortRuns makes runs of two pairs and more.
 func (s *Store) ShortRuns() {
@@ -9,3 +9,18 @@ func (s *Store) ShortRuns() {
 	defer s.applyMu.Unlock()
 	s.minRun = 2
 }
+
+// BeginCheckpoint captures the store for a checkpoint that never ends. The store must not take another one.
+func (s *Store) BeginCheckpoint() { s.capture(s.journal.Last) }
+
+// Backlog returns the size of the journal that a start would replay.
+func (s *Store) Backlog() int64 { return s.backlog.Load() }
+
+// MaxEffort is the time of evaluation for which the store takes a checkpoint.
+const MaxEffort = maxEffort
+
+// Patience is the number of calls of Reclaim for which a compaction waits if the store is not quiet.
+const Patience = patience
+
+// TableBytes returns the size of the tables that are in use.
+func (s *Store) TableBytes() int64 { return s.tableBytes() }

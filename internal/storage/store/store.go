@@ -44,6 +44,8 @@ type Store struct {
 	memtables atomic.Pointer[memtables]
 	// backlog is the size of the journal records that are not yet in Pebble, in bytes.
 	backlog atomic.Int64
+	derived derivedChanges
+	space   space
 
 	failure  atomic.Pointer[failure]
 	failOnce sync.Once
@@ -220,8 +222,8 @@ func (s *Store) Snapshot() (kv.Snapshot, error) {
 	return snap, nil
 }
 
-// Close implements kv.Store. It waits for running reads and makes all applied Writes durable. It takes no checkpoint:
-// the next Open replays the journal. If the store has failed, Close returns the cause. Further calls do nothing.
+// Close implements kv.Store. It waits for running reads and makes all applied Writes durable. It takes a checkpoint
+// only if the journal lacks derived changes. If the store has failed, Close returns the cause. Further calls do nothing.
 func (s *Store) Close() error {
 	s.reads.close()
 	s.applyMu.Lock()
@@ -234,6 +236,9 @@ func (s *Store) Close() error {
 	defer s.timers.Close()
 	s.closeOnce.Do(func() { close(s.closing) })
 	s.checkpointer.close(s.wedged)
+	if s.derived.bytes.Load() > 0 {
+		_ = s.checkpointNow() // the store fails with the error
+	}
 	if s.isWedged() {
 		return s.Err()
 	}

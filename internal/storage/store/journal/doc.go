@@ -17,7 +17,7 @@
 //
 // # Concurrency
 //
-// Only one goroutine at a time may call Append. Sync, Spill, Release and Stats are safe for concurrent use. Syncs are
+// Only one goroutine at a time may call Append. Sync, Spill, Release, Trim and Stats are safe for concurrent use. Syncs are
 // grouped: callers that wait during a sync share the next one. Lock order: fileMu, then bufMu. The package starts no
 // goroutines.
 //

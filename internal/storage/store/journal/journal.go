@@ -288,7 +288,24 @@ func (j *Journal) Release(number uint64) error {
 	j.fileMu.Lock()
 	defer j.fileMu.Unlock()
 	j.release(number)
-	for len(j.spares) > j.cfg.Spares {
+	return j.keepSpares(j.cfg.Spares)
+}
+
+// Trim removes the files that are kept for reuse, except one of the usual size. It is for a journal with few new records.
+func (j *Journal) Trim() error {
+	j.fileMu.Lock()
+	defer j.fileMu.Unlock()
+	if n := len(j.spares); n > 0 {
+		if info, err := j.cfg.FS.Stat(j.path(j.spares[n-1])); err == nil && info.Size() > 2*j.cfg.FileBytes {
+			return j.keepSpares(0)
+		}
+	}
+	return j.keepSpares(1)
+}
+
+// keepSpares removes all but the newest n files for reuse.
+func (j *Journal) keepSpares(n int) error {
+	for len(j.spares) > n {
 		if err := j.cfg.FS.Remove(j.path(j.spares[0])); err != nil {
 			return fmt.Errorf("journal %s: remove an old file: %w", j.cfg.Dir, err)
 		}

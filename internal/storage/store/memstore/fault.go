@@ -40,6 +40,9 @@ func (s *Store) FlipBit(key []byte, bit int) bool {
 	if !ok || len(value) == 0 {
 		return false
 	}
+	if old, _ := s.disk.state.Get(string(key)); !bytes.Equal(old, value) {
+		s.checkpoint() // only a value on the disk can be damaged
+	}
 	damaged := bytes.Clone(value)
 	bit %= 8 * len(damaged)
 	damaged[bit/8] ^= 1 << (bit % 8)

@@ -247,7 +247,7 @@ func (m *image) applyLog(op *kv.LogOp) {
 
 // clone returns a deep copy of w, because Apply must not keep references to data of its caller.
 func clone(w *kv.Write) *kv.Write {
-	c := &kv.Write{Log: slices.Clone(w.Log), State: slices.Clone(w.State)}
+	c := &kv.Write{Log: slices.Clone(w.Log), State: slices.Clone(w.State), Derived: slices.Clone(w.Derived)}
 	for i := range c.Log {
 		op := &c.Log[i]
 		op.Append = slices.Clone(op.Append)

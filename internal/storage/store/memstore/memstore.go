@@ -4,6 +4,7 @@
 // The second changes when the Write, or a later one, is waited for; until then, the Write is in a queue. Crash returns
 // the store as the next start would find it: the content of the disk plus the first Writes of the queue, as many as the
 // caller decides. So a simulated crash keeps exactly the Writes that kv promises to keep, unless the test requests more.
+// The derived parts of Writes (kv.Derived) enter the queue only when another Write needs them, and now and then (derived.go).
 //
 // It returns the same errors as other stores. After Fail, or when the disk is full, it refuses all writes. fault.go
 // simulates further problems: limited capacity, flipped bits, and a crash in the middle of a Write. The queue holds at
@@ -15,6 +16,7 @@
 package memstore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -40,6 +42,9 @@ type Store struct {
 	capacity int64
 	// cached is the number of confirmed Writes that are still in the volatile cache of the disk; see IgnoreSyncs.
 	cached uint64
+	// withheld holds the derived changes that are in now, but neither in queue nor in disk. derived counts the Writes with such changes.
+	withheld kv.Withheld[kv.Write]
+	derived  uint64
 }
 
 var _ kv.Store = (*Store)(nil)
@@ -150,7 +155,7 @@ func (s *Store) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
 	case s.failed != nil:
 		return nil, s.failed
 	}
-	if err := s.now.check(w); err != nil {
+	if err := errors.Join(w.CheckDerived(), s.now.check(w)); err != nil {
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
 	if s.capacity > 0 && s.now.bytes+growth(w) > s.capacity {
@@ -159,7 +164,7 @@ func (s *Store) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
 	}
 	own := clone(w)
 	s.now.apply(own)
-	s.queue = append(s.queue, own)
+	s.queue = append(s.queue, s.forDisk(own))
 	if len(s.queue) > maxQueue {
 		s.sync(s.first)
 	}
@@ -245,7 +250,7 @@ func (s *Store) Close() error {
 	}
 	s.closed = true
 	if s.failed == nil {
-		s.sync(s.first + uint64(len(s.queue)))
+		s.checkpoint()
 	}
 	return s.failed
 }

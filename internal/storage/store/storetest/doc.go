@@ -49,6 +49,8 @@ func Run(t *testing.T, open func(t testing.TB) Harness) {
 		{"EntriesLimits", testEntriesLimits},
 		{"Groups", testGroups},
 		{"Durability", testDurability},
+		{"Derived", testDerived},
+		{"DerivedRefusals", testDerivedRefusals},
 		{"EmptySync", testEmptySync},
 		{"FailedSync", testFailedSync},
 		{"Closed", testClosed},

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/storage/store"
+)
+
+// The resident memory of a node is at most 1.25 times --memory plus 64 MB. The caches have fixed shares of --memory, and the garbage
+// collector keeps the heap within the rest of that bound (HeapLimit).
+
+// cacheShares holds the shares of --memory in bytes.
+type cacheShares struct {
+	blocks   int64 // Pebble's block cache
+	memTable int64 // each of Pebble's four memtables
+	values   int64 // the store's cache of values
+	// checkpoint is the size of the journal that triggers a checkpoint. The changes in memory may take three times as much, and four times
+	// that before writes wait.
+	checkpoint int64
+}
+
+const (
+	// maxCheckpointBytes bounds the size of the journal that is replayed after a crash.
+	maxCheckpointBytes = 128 << 20
+	// maxMemTableBytes bounds a memtable of Pebble. A checkpoint that is larger than half of it needs none.
+	maxMemTableBytes = 1 << 20
+	// runtimeBytes is the part of the heap's limit that does not grow with --memory.
+	runtimeBytes = 24 << 20
+)
+
+func sharesOf(memory config.Size) cacheShares {
+	m := int64(memory)
+	return cacheShares{blocks: m / 4, memTable: maxMemTableBytes, values: m / 4, checkpoint: min(m/32, maxCheckpointBytes)}
+}
+
+// HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory. The collector exceeds it a little at times,
+// and so does malloc with the block cache.
+func HeapLimit(memory config.Size) int64 {
+	limit := int64(memory) + int64(memory)/8 + runtimeBytes
+	if !store.CacheInHeap {
+		limit -= sharesOf(memory).blocks
+	}
+	return limit
+}

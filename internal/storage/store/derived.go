@@ -1,0 +1,193 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// The journal does not get the derived parts of a Write (kv.Derived): it has the log entries from which they follow. They reach the
+// disk with the next checkpoint, in the same batch as the truncations of their logs.
+//
+// Until then the store notes which keys they have changed. If another change needs them on disk, one record of the journal gets the
+// current values of these keys first.
+
+// derivedChanges notes the derived changes that neither the journal nor Pebble has. It is guarded by Store.applyMu, apart from the
+// atomic fields.
+type derivedChanges struct {
+	// captured holds the changes of the running checkpoint, and recent the later ones.
+	captured, recent kv.Withheld[changedKeys]
+	underived        kv.Write // scratch
+	// bytes is the size of the notes, and recentBytes that of the notes in recent.
+	bytes       atomic.Int64
+	recentBytes int64
+	// effort is how long the caller took to derive the recent changes.
+	effort atomic.Int64
+}
+
+// changedKeys lists the keys and ranges that the derived parts of one group have changed. It has no values and hardly any pointers.
+type changedKeys struct {
+	// chunks holds for each part: the number of its Write, the number of its keys (uvarints), and each key after its length.
+	chunks [][]byte
+	ranges []kv.Op
+	bytes  int64
+}
+
+const (
+	// maxEffort is the time of evaluation after which a checkpoint is due. It bounds the time of a start after a crash, because
+	// short entries may take long to apply.
+	maxEffort = 3 * time.Second
+	// maxWithheld is the size of the memtables from which on nothing is withheld, so that the withheld changes fit into one record.
+	maxWithheld = maxWriteBytes / 4 * 3
+	// maxKeyChunk is the size up to which the chunks of changedKeys grow.
+	maxKeyChunk = 64 << 10
+)
+
+// Evaluated tells the store how long the caller took to derive the changes of its latest Writes. A crash would cost this time again.
+func (s *Store) Evaluated(took time.Duration) {
+	if d := &s.derived; d.bytes.Load() > 0 && d.effort.Add(int64(took)) >= int64(maxEffort) {
+		s.checkpointer.trigger()
+	}
+}
+
+// record appends w to the journal, as far as it is not derived, and returns its number. applyMu is held.
+func (s *Store) record(w *kv.Write) uint64 {
+	d, written := &s.derived, w
+	withhold := len(w.Derived) > 0 && s.memtables.Load().bytes() < maxWithheld
+	if withhold {
+		written = &d.underived
+		w.Underived(written)
+		defer func() { written.Log, written.State = reuse(written.Log), reuse(written.State) }()
+	}
+	s.recordWithheld(written)
+	number := s.append(written)
+	if withhold {
+		for _, part := range w.Derived {
+			grown := d.recent.Note(w, part).add(w.State[part.From:part.To], number)
+			d.recentBytes += grown
+			d.bytes.Add(grown)
+		}
+	}
+	return number
+}
+
+// append appends all of w to the journal and returns its number.
+func (s *Store) append(w *kv.Write) uint64 {
+	return s.journal.Append(func(dst []byte) []byte {
+		start := len(dst)
+		dst = appendWrite(dst, w)
+		s.backlog.Add(int64(len(dst) - start))
+		return dst
+	})
+}
+
+// recordWithheld appends the withheld changes that w needs to the journal. They are one record, because it holds only the last
+// value of each key. The changes of the running checkpoint are among them: that checkpoint may never end.
+func (s *Store) recordWithheld(w *kv.Write) {
+	d := &s.derived
+	notes := d.recent.TakeNeeded(nil, w)
+	for _, n := range notes {
+		d.recentBytes -= n.bytes
+	}
+	notes = d.captured.TakeNeeded(notes, w)
+	if len(notes) == 0 {
+		return
+	}
+	var ops []kv.Op
+	for _, n := range notes { // a key with a value was set after the last range that contains it
+		ops = append(ops, n.ranges...)
+		d.bytes.Add(-n.bytes)
+	}
+	var deleted rangeTombstones
+	for _, r := range ops {
+		if bytes.Compare(r.Key, r.Value) < 0 {
+			deleted.add(keyRange{lower: string(r.Key), upper: string(r.Value)}, 0)
+		}
+	}
+	for _, n := range notes {
+		ops = n.appendLatest(ops, *s.memtables.Load(), &deleted)
+	}
+	s.append(&kv.Write{State: ops})
+}
+
+// capture hands the recent changes to a checkpoint.
+func (d *derivedChanges) capture() {
+	d.captured, d.recent, d.recentBytes = d.recent, kv.Withheld[changedKeys]{}, 0
+	d.effort.Store(0)
+}
+
+// release forgets the changes of a checkpoint, because Pebble has them now.
+func (d *derivedChanges) release() {
+	d.captured = kv.Withheld[changedKeys]{}
+	d.bytes.Store(d.recentBytes)
+}
+
+// add notes the changes of a part of the Write with this number. It returns by how many bytes the note grows.
+func (c *changedKeys) add(ops []kv.Op, number uint64) int64 {
+	before, keys, size := c.bytes, 0, 2*binary.MaxVarintLen64
+	for i := range ops {
+		if op := &ops[i]; op.Kind == kv.DeleteRange {
+			c.ranges = append(c.ranges, *op)
+			c.bytes += int64(len(op.Key)+len(op.Value)) + itemCost
+		} else {
+			keys++
+			size += binary.MaxVarintLen32 + len(op.Key)
+		}
+	}
+	last := len(c.chunks) - 1
+	if last < 0 || cap(c.chunks[last])-len(c.chunks[last]) < size {
+		c.chunks = append(c.chunks, make([]byte, 0, max(size, int(min(c.bytes, maxKeyChunk)))))
+		last++
+		c.bytes += int64(cap(c.chunks[last]))
+	}
+	chunk := binary.AppendUvarint(binary.AppendUvarint(c.chunks[last], number), uint64(keys))
+	for i := range ops {
+		if op := &ops[i]; op.Kind != kv.DeleteRange {
+			chunk = codec.AppendBlob(chunk, op.Key)
+		}
+	}
+	c.chunks[last] = chunk
+	return c.bytes - before
+}
+
+// appendLatest appends the noted changes of keys that no later Write has replaced. A key that the memtables do not have is deleted.
+// It needs no operation if one of the deleted ranges contains it.
+func (c *changedKeys) appendLatest(ops []kv.Op, tables memtables, deleted *rangeTombstones) []kv.Op {
+	for _, chunk := range c.chunks {
+		for r := codec.NewReader(chunk); !r.Done(); {
+			number := r.Uvarint()
+			for range r.Uvarint() {
+				key := r.Blob()
+				switch value, write := tables.latest(key); {
+				case write > number, value == nil && deleted.covers(key, now):
+				case value == nil:
+					ops = append(ops, kv.Op{Kind: kv.Delete, Key: key})
+				default:
+					ops = append(ops, kv.Op{Kind: kv.Set, Key: key, Value: value})
+				}
+			}
+		}
+	}
+	return ops
+}
+
+// latest returns the last change of key and the number of its Write. The number is 0 if there is none, or if a range has deleted
+// the key. Store.applyMu is held, so the memtables do not change.
+func (ls memtables) latest(key []byte) (value []byte, write uint64) {
+	for _, l := range ls {
+		if l.runs != nil {
+			if value, write, ok := l.runs.get(key); ok {
+				return value, write
+			}
+		} else if it := l.shard(bucketOf(key)).items[string(key)]; it != nil {
+			return it.value, it.write
+		} else if l.tombstones.covers(key, now) {
+			break
+		}
+	}
+	return nil, 0
+}

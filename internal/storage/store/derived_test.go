@@ -1,0 +1,100 @@
+package store_test
+
+import (
+	"errors"
+	"runtime"
+	"testing"
+
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
+)
+
+// derive applies a derived part of group 1 that sets a key and the head.
+func (h *harness) derive(t *testing.T, key string, value []byte) {
+	t.Helper()
+	h.sync(t, &kv.Write{
+		State:   []kv.Op{{Kind: kv.Set, Key: []byte(key), Value: value}, {Kind: kv.Set, Key: []byte("head"), Value: []byte(key)}},
+		Derived: []kv.Derived{{Group: 1, To: 2}},
+	})
+}
+
+func (h *harness) sync(t *testing.T, w *kv.Write) {
+	t.Helper()
+	p, err := h.store.Apply(w, true)
+	if err == nil {
+		err = p.Wait()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (h *harness) has(t *testing.T, key string) bool {
+	t.Helper()
+	_, err := h.store.Get([]byte(key))
+	if err != nil && !errors.Is(err, kv.ErrNotFound) {
+		t.Fatal(err)
+	}
+	return err == nil
+}
+
+// The journal gets derived changes only when another change needs them, and then only the last value of each key.
+func TestDerivedChangesAreNotJournaled(t *testing.T) {
+	const writes, size = 100, 10_000
+	for name, needs := range map[string]kv.Write{
+		"a new head":     {State: []kv.Op{{Kind: kv.Set, Key: []byte("head")}}},
+		"a deleted head": {State: []kv.Op{{Kind: kv.DeleteRange, Key: []byte("h"), Value: []byte("i")}}},
+		"a new log":      {Log: []kv.LogOp{{Group: 1, Reset: &kv.Position{Index: 7}}}},
+		"no log":         {Log: []kv.LogOp{{Group: 1, Destroy: true}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t, store.Config{})
+			defer h.Close()
+			for range writes {
+				h.derive(t, "key", make([]byte, size))
+			}
+			h.sync(t, &kv.Write{Log: []kv.LogOp{{Group: 2, Destroy: true}}, State: []kv.Op{{Kind: kv.Set, Key: []byte("another head")}}})
+			if n := h.store.Backlog(); n >= size {
+				t.Errorf("the journal has %d bytes", n)
+			}
+			h.sync(t, &needs)
+			if n := h.store.Backlog(); n >= 2*size {
+				t.Errorf("the journal has %d bytes for one value", n)
+			}
+			h.Crash(t)
+			if !h.has(t, "key") {
+				t.Error("the derived change is lost")
+			}
+		})
+	}
+}
+
+// A checkpoint may never end. So a change that needs derived ones cannot rely on it.
+func TestARunningCheckpointWithholdsNothing(t *testing.T) {
+	h := newHarness(t, store.Config{})
+	defer h.Close()
+	h.derive(t, "before", []byte("1"))
+	h.store.BeginCheckpoint()
+	h.derive(t, "during", []byte("1"))
+	h.sync(t, &kv.Write{State: []kv.Op{{Kind: kv.Set, Key: []byte("head")}}})
+	h.Crash(t)
+	if !h.has(t, "before") || !h.has(t, "during") {
+		t.Error("a derived change is lost")
+	}
+}
+
+// A few short entries may take long to apply. A start after a crash must not take as long.
+func TestEffortTriggersACheckpoint(t *testing.T) {
+	h := newHarness(t, store.Config{})
+	defer h.Close()
+	h.derive(t, "key", []byte("1"))
+	h.store.Evaluated(store.MaxEffort / 2)
+	h.store.Evaluated(store.MaxEffort / 2)
+	for h.store.Backlog() > 0 { // the limit of the test run ends this
+		runtime.Gosched()
+	}
+	h.Crash(t)
+	if !h.has(t, "key") {
+		t.Error("the checkpoint lacks the derived change")
+	}
+}
