@@ -54,6 +54,7 @@ func (a *app) status() *cobra.Command {
 		if t.asJSON {
 			s.Why, s.Workers, s.LargestTablets = notNull(s.Why), notNull(s.Workers), notNull(s.LargestTablets)
 			s.Upgrade.Nodes = notNull(s.Upgrade.Nodes)
+			s.Transactions.BusiestPrefixes = notNull(s.Transactions.BusiestPrefixes)
 			return printJSON(a.out, s)
 		}
 		return a.printStatus(s)
@@ -78,6 +79,7 @@ func (a *app) printStatus(s admin.Status) error {
 	fmt.Fprintf(a.out, "data     %s in %s\n", bytesText(s.Tablets.Bytes), plural(s.Tablets.Keys, "key"))
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
 	printUpgrade(a.out, s.Upgrade)
+	printTransactions(a.out, &s.Transactions)
 	if slow := s.SlowestScript; slow.Name != "" {
 		fmt.Fprintf(a.out, "scripts  the slowest of the last hour took %d ms: %s\n", slow.Millis, slow.Name)
 	}

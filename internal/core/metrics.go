@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/router"
 )
@@ -38,6 +39,10 @@ type Metrics struct {
 	Corrupt                          int
 	CorruptFound, Diverged, Repaired uint64
 	Disputed                         int
+	// Coordinator describes the transactions over several tablets that this node has coordinated. OldestLock is the age of the oldest locks
+	// in the tablets led here.
+	Coordinator coordinator.Stats
+	OldestLock  time.Duration
 	// Scrubs counts the completed scrubs of all stored data.
 	Scrubs uint64
 	// TimeOffset is the largest deviation of a tablet led here from the clocks; negative means behind. TabletsOff is
@@ -62,6 +67,7 @@ func (c *Core) Metrics() Metrics {
 		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
+	f.Coordinator, f.OldestLock = c.txn.coordinator.Stats(), c.txn.participant.OldestLock()
 	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers
 	f.Found, f.Missed = f.Found+elsewhere.Found-forOthers.Found, f.Missed+elsewhere.Missed-forOthers.Missed
 	if c.members.Registry() == nil {

@@ -86,6 +86,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory, Failover: c.master.status(),
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
+	p.Transactions = c.txn.status()
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
@@ -203,6 +204,7 @@ func (c *Core) StatusInfo() admin.Status {
 		if c.members.Live(m.ID) && p.Revision < c.members.Registry().Revision() {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
+		addTransactions(&out, m.ID.Short(), &p.Transactions)
 		system = system || p.LeadsSystem
 		if p.SystemUnderReplicated {
 			out.Why = append(out.Why, "the system group, which records the members, lacks replicas")

@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -331,4 +332,42 @@ func TestTransactionsWithoutRoom(t *testing.T) {
 	deleted, _ := call.ReplyTo(1)
 	w.want("DEL", deleted, ":2\r\n")
 	w.want("the deleted key", w.plain(n, "EXISTS", "a"), ":0\r\n")
+}
+
+// The status of any node shows the work of the coordinator, and locks that do not end.
+func TestStatusOfTransactions(t *testing.T) {
+	w := newRing(t, 12, 3)
+	_, others := w.nodesOf(0)
+	for i := range 120 {
+		others[0].Coordinate(line("MSET", fmt.Sprint("job:", i), "1", "b", "2"), line("DEL", fmt.Sprint("job:", i), "b"), line("DEL", "queue", "b"))
+		w.run(100 * time.Millisecond)
+	}
+	got := others[1].Core().StatusInfo().Transactions
+	if p := got.BusiestPrefixes; math.Abs(got.CommandsPerSecond-30) > 1 || len(p) != 2 || p[0].Prefix != "job:" || math.Abs(p[0].CommandsPerSecond-20) > 1 || p[1].Prefix != "queue" {
+		t.Errorf("%+v, want 30 commands a second, 20 of them on job:", got)
+	}
+	b, coordinator := lonelyLock(t, 12, func(*world, *sim.Machine, string) {})
+	b.run(4 * time.Second)
+	if s := b.via.Core().StatusInfo(); s.Transactions.OldestLockMillis < 4000 || !strings.Contains(strings.Join(s.Why, "\n"), "a transaction has locked keys") {
+		t.Errorf("the oldest lock has %d ms, and the reasons are %q", s.Transactions.OldestLockMillis, s.Why)
+	}
+	coordinator.Start()
+}
+
+// While every tablet has a majority, no death leaves a key locked for more than 2 s, and no transfer is half done.
+func TestADeathEndsLocksSoon(t *testing.T) {
+	a, b := key(4*tabletSlots), key(11*tabletSlots)
+	for after := time.Duration(0); after < 12*time.Millisecond; after += 500 * time.Microsecond {
+		w := newCluster(t, sim.Config{Seed: 13, Quiet: true}, 3)
+		coordinator, others := w.nodesOf(0)
+		call := others[0].Coordinate(multi(nil, "DECR "+a, "INCR "+b))
+		w.run(after)
+		coordinator.Kill()
+		read := direct(others[1], request.Level{}, line("GET", b))
+		if w.reply(read); !read.OK() || read.Took > 2*time.Second {
+			t.Errorf("a death after %v: GET answers %q after %v", after, read.Reply(), read.Took)
+		}
+		w.want("the transfer", w.reply(call), "*2\r\n:-1\r\n:1\r\n")
+		w.want("its keys", w.coordinated(others[1], "MGET", a, b), "*2\r\n"+bulk("-1")+bulk("1"))
+	}
 }

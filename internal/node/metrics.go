@@ -30,6 +30,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Gauge("quord_writes_waiting_for_replicas", "Applied writes that wait for more replicas than a majority.", float64(f.HeldWrites))
 	e.Gauge("quord_writes_waiting_for_replicas_limit", "Limit of quord_writes_waiting_for_replicas.", float64(f.HeldWritesLimit))
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
+	transactionMetrics(e, &f)
 	e.Gauge("quord_snapshots_sending", "Snapshots that this node is sending.", float64(f.Sending))
 	e.Gauge("quord_snapshots_sending_limit", "Limit of quord_snapshots_sending.", float64(f.SendingLimit))
 	e.Gauge("quord_snapshots_receiving", "Snapshots that this node is receiving.", float64(f.Receiving))

@@ -107,7 +107,8 @@ type Status struct {
 	Workers []Worker     `json:"workers"`
 	Time    TabletTime   `json:"time"`
 	// Warnings names risks that leave the cluster healthy.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings     []string     `json:"warnings,omitempty"`
+	Transactions Transactions `json:"transactions"`
 	// SlowestScript is the slowest script of the last hour. It has no name if all were quick.
 	SlowestScript Script `json:"slowest_script"`
 	// LargestTablets describes the first few tablets in the order of Ring.TabletList.

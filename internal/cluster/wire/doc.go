@@ -30,6 +30,7 @@
 //	                    number of goroutines that apply entries, idle processors in percent of one, the largest collection (database, kind, elements, bytes, key with its length), some of the tablets
 //	                    it leads (package survey) with their length; unless the node knows only format 1: its version with its
 //	                    length, the format of the cluster, the number of tablets it leads that have this format,
+//	                    its Transactions (the fields in their order; a list begins with its length),
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
 //	                    the epoch of its master
 //	RegistryRequest     empty

@@ -167,7 +167,8 @@ type NodeStatus struct {
 	Version        string
 	Format, Raised uint64
 	// Failover is the node's part in the choice of the master that Sentinels name.
-	Failover Failover
+	Failover     Failover
+	Transactions Transactions
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -369,7 +370,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(codec.AppendBlob(b, []byte(m.Collection.Key)), m.Tablets)
 	b = codec.AppendBlob(b, []byte(m.Version))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
-	return m.Failover.append(b)
+	return m.Failover.append(m.Transactions.append(b))
 }
 
 func (RegistryRequest) append(b []byte) []byte { return b }
@@ -544,6 +545,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		p.Tablets = append([]byte(nil), r.Blob()...) // the status is kept longer than the frame
 		if len(r.Rest()) > 0 {
 			p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
+			p.Transactions = decodeTransactions(&r)
 			p.Failover = decodeFailover(&r)
 		}
 		m = p

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/txn"
 	"pgregory.net/rapid"
 )
 
@@ -69,7 +70,7 @@ func someState() *State {
 }
 
 func diffStates(a, b *State) string {
-	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, dedupTable{}, session{}, result{}, upperCount{}))
+	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, dedupTable{}, session{}, result{}, upperCount{}, batchState{}, txn.Locks{}))
 }
 
 func decodeState(b []byte) (*State, error) {

@@ -194,7 +194,7 @@ func (b *batch) decided(k *call) {
 	c.host.Committed(b.draft.Events(), b.draft.Failure())
 	c.stats.Batches++
 	for i, p := range b.requests {
-		c.stats.Commands += uint64(len(b.committed[i].Replies) - 1)
+		c.count(p.commands[:len(b.committed[i].Replies)-1])
 		c.remove(p)
 		c.reply(p, b.committed[i].Replies)
 	}

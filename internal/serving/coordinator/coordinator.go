@@ -76,6 +76,7 @@ type Coordinator struct {
 	work    bool
 	silence silence
 	stats   Stats
+	window  window
 }
 
 // retry says how the next batch differs after failures.
@@ -84,16 +85,6 @@ type retry struct {
 	at       time.Duration
 	// whole reserves whole tablets, all reserves all of them, and alone takes one command only.
 	whole, all, alone bool
-}
-
-// Stats counts the work of the coordinators on this node.
-type Stats struct {
-	// Commands and Batches count what was committed. Passes counts the evaluations.
-	Commands, Batches, Passes uint64
-	// Conflicts counts the batches that were repeated because their data had changed, and Timeouts those that a tablet has not answered.
-	Conflicts, Timeouts uint64
-	// Waiting is the number of requests that are not answered yet.
-	Waiting int
 }
 
 // pending is a request of a client.
@@ -272,13 +263,6 @@ func (w *decisionWaiter) Ended(o request.Outcome, replies [][]byte) {
 		}
 	}
 	w.Waiter.Ended(o, replies)
-}
-
-// Stats returns the counts so far.
-func (c *Coordinator) Stats() Stats {
-	s := c.stats
-	s.Waiting = len(c.requests)
-	return s
 }
 
 // Footprint returns the size and the limit of the queue and the cache.

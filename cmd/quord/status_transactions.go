@@ -1,0 +1,25 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+)
+
+// printTransactions prints the work across tablets, if there is any.
+func printTransactions(out io.Writer, t *admin.Transactions) {
+	if t.CommandsPerSecond == 0 && t.RetriesPerSecond == 0 && t.OldestLockMillis == 0 {
+		return
+	}
+	fmt.Fprintf(out, "across   %.1f commands/s on several tablets, in %.1f batches/s with %.1f retries/s; oldest lock %d ms\n",
+		t.CommandsPerSecond, t.BatchesPerSecond, t.RetriesPerSecond, t.OldestLockMillis)
+	var busiest []string
+	for _, p := range t.BusiestPrefixes {
+		busiest = append(busiest, fmt.Sprintf("%q %.1f/s", p.Prefix, p.CommandsPerSecond))
+	}
+	if len(busiest) > 0 {
+		fmt.Fprintf(out, "         busiest prefixes: %s\n", strings.Join(busiest, ", "))
+	}
+}

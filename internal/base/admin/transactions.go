@@ -1,0 +1,20 @@
+package admin
+
+// Transactions describes the work across tablets in the last seconds.
+type Transactions struct {
+	// CommandsPerSecond counts commands, transactions and scripts, and BatchesPerSecond the commits that they share.
+	CommandsPerSecond float64 `json:"commands_per_second"`
+	BatchesPerSecond  float64 `json:"batches_per_second"`
+	// RetriesPerSecond counts the batches that were repeated, because their data had changed or a tablet was silent.
+	RetriesPerSecond float64 `json:"retries_per_second"`
+	// OldestLockMillis is the age of the oldest locks, or 0 if no key is locked.
+	OldestLockMillis int64 `json:"oldest_lock_millis"`
+	// BusiestPrefixes holds the first few prefixes, the busiest one first.
+	BusiestPrefixes []Prefix `json:"busiest_prefixes"`
+}
+
+// Prefix counts the commands across tablets whose first key has a prefix. It ends with the first colon, or else is the whole key.
+type Prefix struct {
+	Prefix            string  `json:"prefix"`
+	CommandsPerSecond float64 `json:"commands_per_second"`
+}

@@ -1,0 +1,95 @@
+package txn
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// again decodes a message of a kind and encodes it again.
+func again(kind uint8, b []byte) ([]byte, error) {
+	switch kind % 8 {
+	case 0:
+		m, err := DecodeFetch(b)
+		return m.Append(nil), err
+	case 1:
+		m, err := DecodeAnswer(b)
+		return m.Append(nil), err
+	case 2:
+		m, err := DecodePrepare(b)
+		return m.Append(nil), err
+	case 3:
+		m, err := DecodeChanges(b)
+		return m.Append(nil), err
+	case 4:
+		m, err := DecodeFinish(b)
+		return m.Append(nil), err
+	case 5:
+		m, err := DecodeQuestion(b)
+		return m.Append(nil), err
+	case 6:
+		m, err := DecodePositions(b)
+		return AppendPositions(nil, m), err
+	}
+	r := codec.NewReader(b)
+	l := DecodeLocks(&r)
+	return l.Append(nil), end(&r)
+}
+
+// examples returns a message of each kind, in which no field is zero.
+func examples() [][]byte {
+	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key"}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
+	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
+	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
+	return [][]byte{
+		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}}}).Append(nil),
+		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, 6, within, elements}}}).Append(nil),
+		p.Append(nil),
+		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}}}, [][2]uint8{{1, 2}}, true, elements}).Append(nil),
+		Finish{id, true}.Append(nil),
+		Question{id, 1024}.Append(nil),
+		AppendPositions(nil, []Position{{1024, 2048, 7}}),
+		NewLocks(p, 7).Append(nil),
+	}
+}
+
+func TestMessagesAreDecodedWholeOrRefused(t *testing.T) {
+	for kind, b := range examples() {
+		if got, err := again(uint8(kind), b); err != nil || !bytes.Equal(got, b) {
+			t.Errorf("kind %d: %x has become %x, %v", kind, b, got, err)
+		}
+		for n := range b {
+			if _, err := again(uint8(kind), b[:n]); err == nil {
+				t.Errorf("kind %d: %d of %d bytes are decoded", kind, n, len(b))
+			}
+		}
+	}
+}
+
+func FuzzMessages(f *testing.F) {
+	for kind, b := range examples() {
+		f.Add(uint8(kind), b)
+	}
+	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
+		first, err := again(kind, b)
+		if err != nil {
+			return
+		}
+		if second, err := again(kind, first); err != nil || !bytes.Equal(first, second) {
+			t.Fatalf("%x has become %x, %v", first, second, err)
+		}
+	})
+}
+
+func TestManyKeysLockTheWholeTablet(t *testing.T) {
+	p := &Prepare{Checks: []Check{{Key: Key{1, "a"}}}}
+	if l := NewLocks(p, 1); !l.Has(1, []byte("a")) || l.Has(0, []byte("a")) || l.Has(1, []byte("b")) {
+		t.Errorf("the locks of one key are %+v", l)
+	}
+	p.Checks = make([]Check, maxLockedKeys+1)
+	if l := NewLocks(p, 1); !l.Has(1, []byte("b")) || len(l.Append(nil)) > 16 {
+		t.Errorf("the locks of many keys are %+v", l)
+	}
+}

@@ -1,0 +1,102 @@
+package coordinator
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+const (
+	// windowLength is the time over which rates are measured.
+	windowLength = 5 * time.Second
+	// In a window, maxPrefixes prefixes of at most maxPrefix bytes are counted. Stats has the first topPrefixes of them.
+	maxPrefixes = 1024
+	maxPrefix   = 64
+	topPrefixes = 5
+)
+
+// Stats describes the work of the coordinators on this node.
+type Stats struct {
+	// Commands and Batches count what was committed. Passes counts the evaluations.
+	Commands, Batches, Passes uint64
+	// Conflicts counts the batches that were repeated because their data had changed, and Timeouts those that a tablet has not answered.
+	Conflicts, Timeouts uint64
+	// Waiting is the number of requests that are not answered yet.
+	Waiting int
+	Rates   Rates
+}
+
+// Rates are numbers per second in the latest window.
+type Rates struct {
+	Commands, Batches, Retries float64
+	// Prefixes holds the busiest prefixes, the busiest one first.
+	Prefixes []PrefixRate
+}
+
+// PrefixRate counts the commands whose first key has a prefix. It ends with the first colon, or else is the whole key.
+type PrefixRate struct {
+	Prefix   string
+	Commands float64
+}
+
+// window is the measurement of the next Rates.
+type window struct {
+	since    time.Duration
+	before   Stats
+	prefixes map[string]*int
+}
+
+// Stats returns the counts so far.
+func (c *Coordinator) Stats() Stats {
+	c.measure()
+	s := c.stats
+	s.Waiting = len(c.requests)
+	return s
+}
+
+// count counts committed commands.
+func (c *Coordinator) count(commands []request.Command) {
+	c.measure()
+	c.stats.Commands += uint64(len(commands))
+	w := &c.window
+	for i := range commands {
+		commands[i].Spec.EachKey(commands[i].Database, commands[i].Args, func(_ uint8, key []byte) bool {
+			key = key[:min(len(key), maxPrefix)]
+			if colon := bytes.IndexByte(key, ':'); colon >= 0 {
+				key = key[:colon+1]
+			}
+			if n := w.prefixes[string(key)]; n != nil {
+				*n++
+			} else if len(w.prefixes) < maxPrefixes {
+				w.prefixes[string(key)] = new(1)
+			}
+			return false
+		})
+	}
+}
+
+// measure ends the window if it has lasted long enough.
+func (c *Coordinator) measure() {
+	w, s := &c.window, &c.stats
+	took := (c.now - w.since).Seconds()
+	if w.prefixes != nil && took < windowLength.Seconds() {
+		return
+	}
+	took = max(took, windowLength.Seconds())
+	r := Rates{
+		Commands: float64(s.Commands-w.before.Commands) / took, Batches: float64(s.Batches-w.before.Batches) / took,
+		Retries: float64(s.Conflicts+s.Timeouts-w.before.Conflicts-w.before.Timeouts) / took,
+	}
+	for prefix, n := range w.prefixes {
+		r.Prefixes = append(r.Prefixes, PrefixRate{prefix, float64(*n) / took})
+	}
+	slices.SortFunc(r.Prefixes, func(a, b PrefixRate) int {
+		return cmp.Or(cmp.Compare(b.Commands, a.Commands), cmp.Compare(a.Prefix, b.Prefix))
+	})
+	r.Prefixes = r.Prefixes[:min(len(r.Prefixes), topPrefixes)]
+	s.Rates = r
+	*w = window{since: c.now, before: *s, prefixes: map[string]*int{}}
+}
