@@ -17,7 +17,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := failover chaos upgrade seeds mutants fuzz
+SOAK_STAGES := s3 failover chaos upgrade seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
@@ -143,6 +143,11 @@ chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --se
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
+
+.PHONY: s3
+s3: ## encrypted backups to a real S3 server on loopback, and a restore
+	@tools/conda.sh seaweedfs 4.18 seaweedfs
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run BackupToS3 ./e2e
 
 .PHONY: failover
 failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time

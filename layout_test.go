@@ -70,9 +70,10 @@ var layout = map[string]struct {
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
 	"internal/redis/rdb":             {pure, ""},
+	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring lua rdb record resp script slot"},
+	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring lua parts rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -93,7 +94,7 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages record request resp script slot txn"},
+	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -105,6 +106,7 @@ var layout = map[string]struct {
 	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
+	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/localread":    {pure, "kv request slot statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
@@ -112,7 +114,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies eventlog failover format heavy ident kv localread
+		`admin collection command coordinator copies cut eventlog failover format heavy ident kv localread
 		longread membership participant pipeline placement policy pubsub quorum record recovery registry
 		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
 		wire`,
@@ -123,9 +125,9 @@ var layout = map[string]struct {
 	"internal/front/socket":   {shell, ""},
 	"internal/front/input":    {shell, "budget socket"},
 	"internal/front/fanout":   {shell, "pipeline request slot"},
-	"internal/front/operator": {shell, "admin command duration fanout format jointoken policy request resp slot upgrade"},
+	"internal/front/operator": {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
 	"internal/front/topology": {pure, "resp slot"},
-	"internal/front/server":   {shell, "auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology"},
+	"internal/front/server":   {shell, "admin auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology"},
 	"internal/front/sentinel": {shell, "command failover ident resp"},
 	"internal/front/console":  {shell, ""},
 
@@ -133,7 +135,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`admin command config console core failover format ident jointoken kv membership operator peer pipeline policy pubsub
-		recovery registry request resp ring sentinel server slot statemachine store topology`,
+		recovery registry request resp ring sentinel server slot statemachine store topology wire`,
 	},
 
 	"internal/sim/serial": {pure, "resp"},
@@ -145,6 +147,8 @@ var layout = map[string]struct {
 
 	"internal/cli/keycopy":    {pure, "rdb"},
 	"internal/cli/bench":      {shell, "resp"},
+	"internal/cli/bucket":     {shell, ""},
+	"internal/cli/backup":     {shell, "admin bucket client parts record slot"},
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "client keycopy slot"},
 	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},
@@ -159,6 +163,8 @@ var commands = []string{"cmd/quord", "cmd/quordsim"}
 var confined = map[string][]string{
 	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk"}, // the others use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
+	"github.com/minio/minio-go":           {"internal/cli/bucket"},
+	"filippo.io/age":                      {"internal/cli/backup"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},
 	"github.com/spf13":                    {"internal/node/config", "cmd/quord", "cmd/quordsim"},

@@ -78,6 +78,7 @@ func (a *app) printStatus(s admin.Status) error {
 	fmt.Fprintf(a.out, "tablets  %s\n", tabletCounts(s.Tablets))
 	fmt.Fprintf(a.out, "data     %s in %s\n", bytesText(s.Tablets.Bytes), plural(s.Tablets.Keys, "key"))
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
+	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)
 	printTransactions(a.out, &s.Transactions)
 	if slow := s.SlowestScript; slow.Name != "" {

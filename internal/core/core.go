@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
@@ -115,6 +116,7 @@ type Core struct {
 	disk      diskSpace         // free disk space
 	limit     dataLimit         // CONFIG SET maxmemory
 	repairs   repairs           // repairs of damaged replicas
+	backups   *cut.Node         // cuts and snapshots for backups
 	scrub     scrub             // background check of the stored data
 	surveys   surveys           // questions about all tablets
 	ready     readiness         // whether clients may use the node
@@ -188,6 +190,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.waits = waits.New(host{c})
 	c.txn = newTransactions(c)
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
+	c.backups = cut.New(c.self, cfg.Boot, cfg.Store, cutHost{c}, c.out)
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
 	c.long = longread.New(longread.Config{
 		Self: c.self, Store: cfg.Store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background,
@@ -232,6 +235,7 @@ func (c *Core) At(now Now) {
 	c.waits.At(now.Mono)
 	c.txn.at(now.Mono)
 	c.copies.At(now.Mono)
+	c.backups.At(now.Mono)
 	c.heavy.At(now.Mono)
 	c.long.At(now.Mono)
 	c.quorums.At(now.Mono)

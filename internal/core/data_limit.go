@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -62,6 +63,7 @@ func (c *Core) adoptLimit(r *registry.Registry) {
 	l.step = bytes / int64(unreported*len(r.Members()))
 	l.registry, l.bytes, l.soonest = r, bytes, policy == "volatile-ttl"
 	l.evicts = l.soonest || policy == "allkeys-random"
+	l.evicts = l.evicts && parameters[admin.RestoreParameter] == "" // a restore fails instead
 	if begins {
 		l.own = membership.DataSize{}
 		for _, p := range c.tablets {

@@ -33,6 +33,7 @@
 //	transactions      the connection to the coordinator and the participant of transactions over several tablets
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
+//	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
 //
 // Tablets and replicas:

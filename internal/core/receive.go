@@ -76,6 +76,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.quorums.HandleReply(from, m)
 	case *wire.Busy:
 		handleBusy(c, from, m)
+	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
+		c.backups.Receive(from, m)
 	case *wire.Survey:
 		c.handleSurvey(from, m)
 	case *wire.Report:
@@ -168,6 +170,7 @@ func (c *Core) Tick() {
 	c.txn.tick()
 	c.copies.Tick()
 	c.master.tick(c)
+	c.backups.Tick()
 	if c.members.StatusDue() {
 		c.measureUsage()
 		c.broadcastStatus()
@@ -194,7 +197,7 @@ func (c *Core) Tick() {
 // Next returns when Tick should be called, as far as is known now. It returns the current time while requests or other
 // short-lived work are under way. The caller must ask again after any other event.
 func (c *Core) Next() time.Duration {
-	if c.members.Registry() == nil || !c.router.Idle() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
+	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))

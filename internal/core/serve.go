@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/participant"
 )
 
@@ -102,6 +103,8 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	}
 	var o request.Outcome
 	switch {
+	case !write && cut.IsRequest(commands):
+		o = c.backups.Serve(g, commands, w)
 	case write && tablet.IsSetTime(commands):
 		o = g.SetTime(c.now.Mono, id, c.clockOf, w)
 	case write && p.id == System:

@@ -168,6 +168,7 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Why = append(out.Why, "this node is in no cluster yet")
 		return out
 	}
+	out.Backups = admin.BackupsOf(c.members.Registry().Parameters())
 	if err := c.members.WrongCluster(); err != nil {
 		out.Why = append(out.Why, err.Error())
 	}

@@ -32,7 +32,7 @@ func (t *Turn) add(w *kv.Write) {
 // HasWork reports whether another turn has anything to do.
 func (c *Core) HasWork() bool {
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 || c.transfers.waiting(c.now.Mono) || c.out.Pending() ||
-		len(c.published) > 0 || c.txn.hasWork()
+		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork()
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.
@@ -44,6 +44,7 @@ const maxTurnBytes = 64 << 20
 // Turn collects the effects of all events so far. The result is valid until the next call.
 func (c *Core) Turn() *Turn {
 	c.handleMembership()
+	c.backups.Step()
 	c.stepTransfers()
 	c.runDeferred()
 	c.txn.step()
@@ -82,6 +83,7 @@ func (c *Core) Turn() *Turn {
 // Apply applies committed entries and returns the resulting changes of the store. The caller writes them before the
 // next call, without an fsync. Apply returns nil when all entries are applied or the node has failed (see Err).
 func (c *Core) Apply() *kv.Write {
+	c.backups.Open(c.groups.Cuts) // of the previous call
 	more, err := c.groups.Apply()
 	if err != nil {
 		c.fail(err)

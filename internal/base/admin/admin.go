@@ -120,6 +120,7 @@ type Status struct {
 	// no such keys.
 	LargestSlot *KeptSlot `json:"largest_slot"`
 	Upgrade     Upgrade   `json:"upgrade"`
+	Backups     Backups   `json:"backups"`
 }
 
 // KeptSlot is a slot in which the keys of keyspaces are kept together. Keys and Bytes do not count the keys that were in the slot

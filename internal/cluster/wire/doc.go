@@ -46,6 +46,9 @@
 //	Busy                milliseconds for which scripts have kept the sender from sending heartbeats
 //	Survey              ticket: requests a Report
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
+//	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern
+//	BackupPage          ticket, the text of a problem, the next cursor, then items (package parts)
+//	BackupNotice        backup, its state (1 byte), tablet
 //	SyncedWrites        number of synced writes on the sender's disk (8 bytes, big endian): the first message of every
 //	                    frame
 //	ProcessReport       node (16 bytes), then the sender's account of that node's processes (package membership)

@@ -40,6 +40,9 @@ const (
 	KindReplicaRead
 	KindReplicaReply
 	KindBusy
+	KindBackupRead
+	KindBackupPage
+	KindBackupNotice
 )
 
 // Message is a message from one node to another.
@@ -509,6 +512,8 @@ func decode(kind Kind, body []byte) (any, error) {
 			ID: r.Uvarint(), Outcome: request.Outcome(r.Byte()), Replica: r.Uvarint(), Epoch: r.Uvarint(), Applied: r.Uvarint(), Pending: r.Uvarint(),
 			Replies: r.Rest(),
 		}
+	case KindBackupRead, KindBackupPage, KindBackupNotice:
+		m = decodeBackup(kind, &r)
 	case KindRing:
 		msg, err := ring.DecodeMessage(body)
 		if err != nil {

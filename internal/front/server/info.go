@@ -153,15 +153,15 @@ func human(n uint64) string {
 	return fmt.Sprintf("%.2f%c", f, units[i])
 }
 
-// writePersistence answers what monitoring asks about backups of memory: every acknowledged write is saved already.
+// writePersistence describes the latest backup in the fields for RDB files, and the log in those for the append-only file.
 func (p *infoText) writePersistence() {
 	f := p.srv.backend.Metrics()
-	status := "ok"
+	status, save := "ok", p.srv.params.Load().lastSave()
 	if f.Fault != "" {
 		status = "err"
 	}
 	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", 0, "rdb_bgsave_in_progress", 0,
-		"rdb_last_save_time", p.srv.cfg.Now().Unix(), "rdb_last_bgsave_status", "ok", "rdb_last_bgsave_time_sec", -1,
+		"rdb_last_save_time", save.at, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
 		"rdb_current_bgsave_time_sec", -1, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
 		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",
 		"aof_last_write_status", status, "aof_current_size", f.StoreBytes)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -30,6 +31,8 @@ type parameters struct {
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
 	maxMemory uint64
 	policy    string
+
+	backups admin.Backups // for LASTSAVE and INFO
 
 	values map[string]string // as shown by CONFIG GET
 }
@@ -166,6 +169,7 @@ func (s *Server) Configure(changed map[string]string) {
 		}
 		r.apply(p, p.values[r.name])
 	}
+	p.backups = admin.BackupsOf(changed)
 	before := s.params.Load()
 	switch hash := p.password.Hash(); {
 	case hash == "":

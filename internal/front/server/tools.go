@@ -18,7 +18,7 @@ func reply(text []byte) handler {
 }
 
 func (c *session) lastSave(_ [][]byte, out []byte) []byte {
-	return resp.AppendInt(out, c.srv.cfg.Now().Unix())
+	return resp.AppendInt(out, c.srv.params.Load().lastSave().at)
 }
 
 func (c *session) lolwut(_ [][]byte, out []byte) []byte {

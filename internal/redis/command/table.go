@@ -35,8 +35,10 @@ var table = []group{
 	{name: "transactions", categories: TransactionCategory, specs: transactionCommands},
 	{name: "cluster", specs: clusterCommands},
 	{name: "module", specs: ownCommands},
+	{name: "module", specs: backupCommands},
 	{name: "internal", specs: internalCommands},
 	{name: "internal", specs: stepCommands},
+	{name: "internal", specs: internalBackupCommands},
 }
 
 // Arguments shared by several commands.

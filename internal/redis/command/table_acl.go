@@ -40,7 +40,7 @@ var saveCommands = []Spec{
 	},
 	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: constant, Arity: 1, Flags: Admin | NoScript | NoAsyncLoading},
 	{
-		Name: "lastsave", Summary: "Returns the current time: every acknowledged write is on disk.", Since: "1.0.0", Complexity: constant, Arity: 1,
+		Name: "lastsave", Summary: "Returns the Unix time of the latest backup.", Since: "1.0.0", Complexity: constant, Arity: 1,
 		Flags: Loading | Stale | Fast, Categories: AdminCategory | DangerousCategory, Tips: tipUnordered,
 	},
 	{

@@ -51,6 +51,9 @@ type Record struct {
 	PartsExpireAt int64
 	// Version is the log position of the write.
 	Version uint64
+	// Unfinished is the number of parts that a restore has stored, while others are to follow; otherwise 0. Commands do not see such
+	// a record: it counts as expired. It is deleted at ExpireAt.
+	Unfinished uint64
 	// Elements refers to the elements of a large collection.
 	Elements Elements
 	// Value is the value of a string, or the data that a collection or a string with elements (package longstring) stores in its head.
@@ -74,11 +77,16 @@ type Elements struct {
 func (e *Elements) InSlot(s uint16) bool { return e.Number == 0 || e.Slot == s && e.Next == "" }
 
 // Expired reports whether the record has expired at tablet time now (milliseconds since 1970).
-func (r *Record) Expired(now int64) bool { return r.ExpireAt != 0 && r.ExpireAt <= now }
+func (r *Record) Expired(now int64) bool {
+	return r.ExpireAt != 0 && (r.ExpireAt <= now || r.Unfinished != 0)
+}
+
+// Building reports whether the record is unfinished, and may still get its next part.
+func (r *Record) Building(now int64) bool { return r.Unfinished != 0 && r.ExpireAt > now }
 
 // DueAt returns when a log entry has to delete the record or a part of it, or 0 for never.
 func (r *Record) DueAt() int64 {
-	if r.ExpireAt == 0 || r.PartsExpireAt != 0 && r.PartsExpireAt < r.ExpireAt {
+	if r.ExpireAt == 0 || r.PartsExpireAt != 0 && r.PartsExpireAt < r.ExpireAt && r.Unfinished == 0 {
 		return r.PartsExpireAt
 	}
 	return r.ExpireAt
@@ -93,6 +101,7 @@ const (
 	flagElements
 	flagParts
 	flagMove
+	flagUnfinished
 	knownFlags = 1<<iota - 1
 )
 
@@ -113,6 +122,9 @@ func (r *Record) Size() int {
 	}
 	if next := len(r.Elements.Next); next > 0 {
 		n += 2 + uvarintSize(uint64(next)) + next
+	}
+	if r.Unfinished != 0 {
+		n += uvarintSize(r.Unfinished)
 	}
 	return n
 }
@@ -147,6 +159,10 @@ func (r *Record) Append(dst, stored []byte) []byte {
 		dst[start+1] |= flagMove
 		dst = binary.BigEndian.AppendUint16(dst, r.Elements.Target)
 		dst = append(binary.AppendUvarint(dst, uint64(len(r.Elements.Next))), r.Elements.Next...)
+	}
+	if r.Unfinished != 0 {
+		dst[start+1] |= flagUnfinished
+		dst = binary.AppendUvarint(dst, r.Unfinished)
 	}
 	dst = append(dst, r.Value...)
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
@@ -205,6 +221,14 @@ func Decode(stored, b []byte) (Record, error) {
 		}
 		r.Elements.Next = string(rest[:size])
 		rest = rest[size:]
+	}
+	if body[1]&flagUnfinished != 0 {
+		n := 0
+		r.Unfinished, n = binary.Uvarint(rest)
+		if n <= 0 || r.Unfinished == 0 {
+			return Record{}, fmt.Errorf("%w: the number of parts is damaged", ErrChecksum)
+		}
+		rest = rest[n:]
 	}
 	r.Value = rest
 	return r, nil

@@ -114,7 +114,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		err = a.setFormat(e)
 	case MoveElements, Split: // see Applier.Split for the rest
 		a.moveElements()
-	case Dismissal, CrossSlot:
+	case Dismissal, CrossSlot, Cut:
 	}
 	s.Databases, s.Sizes, s.upper, s.Removed, s.Collections = m.Databases, m.Sizes, m.upper, m.Removed, m.Collections
 	s.Swaps = m.Swaps

@@ -224,7 +224,7 @@ func (v *writeView) expire(key []byte) bool {
 	if v.dropDamaged(before) {
 		return true
 	}
-	if !ok {
+	if !ok || r.Building(v.m.Time) {
 		return false
 	}
 	if r.Expired(v.m.Time) {

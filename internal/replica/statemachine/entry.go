@@ -44,6 +44,8 @@ const (
 	MoveElements
 	// SetFormat raises the format of the tablet, see format.go.
 	SetFormat
+	// Cut marks the state for a backup, and changes nothing. See cut.go.
+	Cut
 )
 
 // ErrEntry is wrapped by errors about log entries that cannot be decoded.
@@ -140,7 +142,7 @@ func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 			r.Fail()
 		}
 	}
-	if e.Kind > SetFormat {
+	if e.Kind > Cut {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}
 	if r.Failed() || e.Kind < Write {

@@ -40,7 +40,7 @@ func (s *ReadSet) MayChange(entry []byte, buffer *CommandBuffer) bool {
 	}
 	defer buffer.Clear()
 	switch e.Kind {
-	case CountSplit, CrossSlot, MoveElements:
+	case CountSplit, CrossSlot, MoveElements, Cut:
 		return false
 	case Expiry, Eviction:
 		for _, list := range e.Commands {

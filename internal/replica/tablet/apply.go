@@ -15,6 +15,7 @@ import (
 // the lane's state, and returns the size of these changes.
 func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	g.work.waited = 0
+	from := g.head.applied.Index
 	done, events, databases, layout := len(l.done), len(g.events), g.head.state.Databases, g.Layout()
 	derived, corruptCount := g.Format() >= format.Two, g.corruptCount
 	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxStateBytes && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
@@ -39,16 +40,22 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 			return 0, fmt.Errorf("tablet %d: entry %d has the unknown type %s", g.cfg.Tablet, e.GetIndex(), e.GetType())
 		}
 		g.noteSum()
+		if g.LastCut(e.GetIndex()) != nil {
+			break // the snapshot must not have the next entry
+		}
 	}
 	g.clock.follow(&g.head.state, l.now)
 	before := len(l.state.State)
 	ops, err := g.applier.Flush(l.state.State)
 	if errors.Is(err, kv.ErrCorrupt) {
-		l.splits, g.events = l.splits[:0], g.events[:events]
+		l.splits, g.events, g.cut.last = l.splits[:0], g.events[:events], nil
 		return 0, g.stopApplying(l, done, err)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("tablet %d: apply up to entry %d: %w", g.cfg.Tablet, g.head.applied.Index, err)
+	}
+	if c := g.LastCut(g.head.applied.Index); c != nil && c.Index > from {
+		l.cuts = append(l.cuts, c)
 	}
 	if g.head.state.Databases != databases || g.Layout() != layout {
 		l.swapped = append(l.swapped, g)
@@ -98,7 +105,14 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	if r.Failure != nil {
 		g.failure = r.Failure
 	}
+	if e.Kind != statemachine.Dismissal {
+		g.cut.last = nil
+	}
 	switch e.Kind {
+	case statemachine.Cut:
+		if err := g.applyCut(&e, &r); err != nil {
+			return err
+		}
 	case statemachine.Dismissal:
 		return g.applyDismissal(&e)
 	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat:

@@ -39,6 +39,7 @@ type Group struct {
 	quiesce quiescence
 	clock   clock
 	split   split
+	cut     cut
 	compare comparison
 	locking locking
 

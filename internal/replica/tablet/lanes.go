@@ -30,6 +30,7 @@ type lane struct {
 	// The results of one call of Turn.Apply.
 	state     kv.Write
 	splits    []*Split
+	cuts      []*Cut
 	swapped   []*Group
 	abandoned []*Group // stopped groups; their requests have to end
 	expired   int
@@ -73,7 +74,7 @@ func (l *lane) reset(now time.Duration) {
 // stops when a group has entries left, or after a split: the changes must be written before the next entry of the group.
 func (l *lane) apply(maxState, maxTurn int) {
 	l.state.Log, l.state.State, l.splits, l.swapped, l.abandoned = l.state.Log[:0], l.state.State[:0], l.splits[:0], l.swapped[:0], l.abandoned[:0]
-	l.state.Derived, l.expired, l.evicted = l.state.Derived[:0], 0, 0
+	l.state.Derived, l.expired, l.evicted, l.cuts = l.state.Derived[:0], 0, 0, nil
 	for size := 0; l.next < len(l.groups) && size <= maxState && !l.full(maxTurn, 0) && len(l.splits) == 0; {
 		g := l.groups[l.next]
 		if g.corruption.stuck {
@@ -198,7 +199,7 @@ func (t *Turn) Apply() (bool, error) {
 	} else {
 		t.Lanes.Run(n, func(i int) { t.active[i].apply(maxStateBytes/n, maxTurnBytes/n) })
 	}
-	t.Swapped = t.Swapped[:0]
+	t.Swapped, t.Cuts = t.Swapped[:0], nil
 	for i, l := range t.active {
 		if l.err != nil {
 			return false, l.err
@@ -213,6 +214,7 @@ func (t *Turn) Apply() (bool, error) {
 		}
 		t.Splits = append(t.Splits, l.splits...)
 		t.Swapped = append(t.Swapped, l.swapped...)
+		t.Cuts = append(t.Cuts, l.cuts...)
 		t.Expired += l.expired
 		t.Evicted += l.evicted
 		for _, g := range l.abandoned {

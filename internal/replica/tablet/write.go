@@ -84,7 +84,7 @@ func (g *Group) Expire(now time.Duration, keys statemachine.KeyList) request.Out
 }
 
 func (g *Group) propose(e *statemachine.Entry) request.Outcome {
-	if g.yieldsToTransaction(e.Kind) {
+	if g.yieldsToTransaction(e.Kind) || g.holdsBack(e) {
 		return request.Busy
 	}
 	e.TimeSets, e.Layout = g.clock.timeSets, g.Layout().Number()

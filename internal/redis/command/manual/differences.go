@@ -21,7 +21,7 @@ var differences = map[string]string{
 	"bitcount":          "A start needs an end, as in Redis 7.",
 	"eval":              "The globals `server` and `os` of Valkey do not exist: begin with `local server = redis`, and use TIME. WAIT and WAITAOF are refused.",
 	"keys":              "An error if the reply would be larger than 64 MiB.",
-	"lastsave":          "Returns the current time.",
+	"lastsave":          "Only `quord backup` changes it; 0 if there was none.",
 	"monitor":           "Shows the commands of the clients of one node, without those of operators.",
 	"object|freq":       "An error: there is no LFU.",
 	"object|encoding":   "The encoding that Redis would choose for a new value of this kind and size.",

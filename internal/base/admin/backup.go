@@ -1,0 +1,81 @@
+package admin
+
+import "encoding/json"
+
+// Cut answers QUORD.BACKUP CUT: one moment of all tablets.
+type Cut struct {
+	Tablets []CutTablet `json:"tablets"`
+	// Attempts is 1, unless the cut had to be repeated.
+	Attempts int `json:"attempts"`
+}
+
+// CutTablet describes a tablet at a cut.
+type CutTablet struct {
+	Slots [2]int `json:"slots"` // the first and the last one
+	// Index is the position in the tablet's log, and TimeMillis the tablet's time since 1970.
+	Index      int64 `json:"index"`
+	TimeMillis int64 `json:"time_ms"`
+	// Keys and Bytes are as in Tablet. They include expired keys that were not deleted yet.
+	Keys  int64 `json:"keys"`
+	Bytes int64 `json:"bytes"`
+	// Nodes are the ids of the nodes with a replica, the leader last.
+	Nodes []string `json:"nodes,omitempty"`
+}
+
+// Backups is the cluster's record of backups and restores.
+type Backups struct {
+	// Latest is the latest backup of all keys; nil if there was none.
+	Latest *Backup `json:"latest"`
+	// Failed is an attempt since then that has failed, or nil.
+	Failed *Backup `json:"failed"`
+	// Restore is a restore that has not finished, or nil.
+	Restore *Restore `json:"restore"`
+}
+
+// Backup describes a backup, or an attempt to make one.
+type Backup struct {
+	Name string `json:"name"`
+	// TimeMillis is the moment of its content since 1970, and Millis how long it took.
+	TimeMillis int64 `json:"time_ms"`
+	Millis     int64 `json:"took_ms"`
+	Keys       int64 `json:"keys"`
+	Bytes      int64 `json:"bytes"` // of its files
+}
+
+// Restore describes a restore that has begun.
+type Restore struct {
+	Name string `json:"name"` // of the backup
+	// Chunk and Item are the position of the first key that may be missing, from 0 on. Chunks is their number.
+	Chunk  int `json:"chunk"`
+	Item   int `json:"item"`
+	Chunks int `json:"chunks"`
+	// Stored and Expired count the keys before that position, and Lasting those that cannot expire.
+	Stored  int64 `json:"stored"`
+	Expired int64 `json:"expired"`
+	Lasting int64 `json:"lasting"`
+	// ShiftTTL is the option with which it began.
+	ShiftTTL bool `json:"shift_ttl"`
+}
+
+// The parameters of the registry that hold the fields of Backups as JSON. An empty one stands for nil.
+const (
+	LatestBackupParameter = "backup-latest"
+	FailedBackupParameter = "backup-failed"
+	RestoreParameter      = "backup-restore"
+)
+
+// BackupsOf returns the record in the parameters of the registry.
+func BackupsOf(parameters map[string]string) Backups {
+	return Backups{
+		Latest:  recorded[Backup](parameters[LatestBackupParameter]),
+		Failed:  recorded[Backup](parameters[FailedBackupParameter]),
+		Restore: recorded[Restore](parameters[RestoreParameter]),
+	}
+}
+
+func recorded[T any](text string) (v *T) {
+	if json.Unmarshal([]byte(text), &v) != nil {
+		return nil
+	}
+	return v
+}

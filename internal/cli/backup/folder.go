@@ -1,0 +1,136 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/bucket"
+)
+
+// The names of backups sort by their time. Only files with these names are ever deleted.
+var (
+	backupName = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8}$`)
+	chunkName  = regexp.MustCompile(`^(\d{6,}\.chunk|` + regexp.QuoteMeta(manifestFile) + `)(` + regexp.QuoteMeta(bucket.Unfinished) + `)?$`)
+)
+
+func nameOf(at time.Time, cluster string) string {
+	return fmt.Sprintf("%s-%.8s", at.UTC().Format("20060102T150405.000Z"), cluster)
+}
+
+// Backup is a backup with a valid manifest.
+type Backup struct {
+	*Manifest
+	bucket bucket.Bucket
+	folder string
+	keys   Identities // empty unless it is encrypted
+}
+
+// Path returns the path or the URL of the backup's folder.
+func (b *Backup) Path() string { return b.bucket.Path(b.folder) }
+
+// Locked reports whether the backup is encrypted, and no key was given.
+func (b *Backup) Locked() bool { return b.Encrypted && len(b.keys) == 0 }
+
+// Open returns the backup that is the top of a bucket, or else the latest complete one in it. It tells log about later ones that are
+// incomplete. keys may be empty.
+func Open(ctx context.Context, from bucket.Bucket, keys Identities, log io.Writer) (*Backup, error) {
+	names, err := from.List(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("look for a backup in %s: %w", from.Path(""), err)
+	}
+	folders := backupsAmong(names)
+	if slices.ContainsFunc(names, chunkName.MatchString) {
+		folders = []string{""}
+	}
+	for i, folder := range folders {
+		m, err := readManifest(ctx, from, folder)
+		switch {
+		case errors.Is(err, bucket.ErrAbsent) && i < len(folders)-1:
+			fmt.Fprintf(log, "quord: %s is incomplete, so an earlier backup is used\n", from.Path(folder))
+		case errors.Is(err, bucket.ErrAbsent):
+			return nil, fmt.Errorf("%s is an incomplete backup: it has no %s", from.Path(folder), manifestFile)
+		case err != nil:
+			return nil, err
+		case !m.Encrypted:
+			return &Backup{m, from, folder, nil}, nil
+		default:
+			return &Backup{m, from, folder, keys}, nil
+		}
+	}
+	return nil, fmt.Errorf("%s has no backup: want the place that `quord backup` was given, or one backup in it", from.Path(""))
+}
+
+// backupsAmong returns the names of backups, the latest first.
+func backupsAmong(names []string) []string {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !backupName.MatchString(name) })
+	slices.SortFunc(names, func(a, b string) int { return strings.Compare(b, a) })
+	return names
+}
+
+func readManifest(ctx context.Context, from bucket.Bucket, folder string) (m *Manifest, err error) {
+	name := path.Join(folder, manifestFile)
+	b, err := from.Get(ctx, name, maxManifest)
+	if err == nil {
+		m, err = decodeManifest(b)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", from.Path(name), err)
+	}
+	return m, nil
+}
+
+// Prune deletes earlier backups beside b, until keep are left with b. It deletes only those of the same cluster and with the same
+// pattern, and the cluster's incomplete ones. It returns how many it has deleted.
+func (b *Backup) Prune(ctx context.Context, keep int, log io.Writer) (deleted int, err error) {
+	names, err := b.bucket.List(ctx, "")
+	if err != nil {
+		return 0, fmt.Errorf("look for earlier backups in %s: %w", b.bucket.Path(""), err)
+	}
+	kept := 1
+	for _, name := range backupsAmong(names) {
+		if name >= b.Name || !strings.HasSuffix(name, b.Name[strings.IndexByte(b.Name, '-'):]) {
+			continue
+		}
+		m, err := readManifest(ctx, b.bucket, name)
+		switch {
+		case errors.Is(err, bucket.ErrAbsent):
+		case err != nil:
+			fmt.Fprintf(log, "quord: a backup is neither counted nor deleted: %v\n", err)
+			continue
+		case m.Cluster != b.Cluster || m.Match != b.Match:
+			continue
+		case kept < keep:
+			kept++
+			continue
+		}
+		if err := remove(ctx, b.bucket, name); err != nil {
+			return deleted, fmt.Errorf("delete %s: %w", b.bucket.Path(name), err)
+		}
+		deleted++
+	}
+	return deleted, nil
+}
+
+// remove deletes the files of a backup. The manifest goes first, so that the rest never looks complete.
+func remove(ctx context.Context, from bucket.Bucket, folder string) error {
+	names, err := from.List(ctx, folder)
+	if err != nil {
+		return err
+	}
+	for _, name := range append([]string{manifestFile}, names...) {
+		if !chunkName.MatchString(name) {
+			continue
+		}
+		if err := from.Delete(ctx, path.Join(folder, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

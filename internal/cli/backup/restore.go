@@ -1,0 +1,214 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// RestoreOptions describe a restore.
+type RestoreOptions struct {
+	// Replace allows a cluster that has keys. Those that the backup has are overwritten, and the others stay.
+	Replace bool
+	// ShiftTTL gives keys the time that they had left at the cut.
+	ShiftTTL bool
+	// Users replaces the cluster's users.
+	Users bool
+	Progress
+}
+
+// Restored is the result of a restore.
+type Restored struct {
+	*Content
+	// Stored and Expired count the keys of the backup, also those of an earlier run that was interrupted.
+	Stored, Expired int64
+}
+
+// Restore verifies the backup, and stores its content in the cluster of a node. It continues a restore of the same backup that has not
+// finished. If only policies or users could not be set, it returns the result and an error.
+func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOptions) (*Restored, error) {
+	if b.Locked() {
+		return nil, fmt.Errorf("%s is encrypted: want --identity with the file of its private key", b.Path())
+	}
+	c, err := connect(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	r := &restoring{RestoreOptions: o, backup: b, cluster: c}
+	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
+		return nil, err
+	}
+	content, err := b.Verify(ctx, o.Progress)
+	if err == nil {
+		err = r.findStart(ctx)
+	}
+	if err == nil {
+		err = r.checkRoom(ctx, content)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w\nnothing was written", err)
+	}
+	if err := r.keepTogether(ctx, content.keyspaces); err != nil {
+		return nil, err
+	}
+	if err := r.storeAll(ctx); err != nil {
+		return nil, err
+	}
+	restored := &Restored{content, r.done.Stored, r.done.Expired}
+	unset := r.setPolicies(ctx, content.keyspaces) // after the keys, because W may need nodes that have not joined yet
+	if err := c.record(ctx, "RESTORE", nil); err != nil {
+		return nil, unfinished(err)
+	}
+	if o.Users && content.HasUsers() { // last, because the password of this connection may change
+		if _, err := c.do(ctx, "QUORD.USERS", "LOAD", content.users); err != nil {
+			unset = errors.Join(unset, fmt.Errorf("the users are not restored: %w", err))
+		}
+	}
+	return restored, unset
+}
+
+func unfinished(err error) error {
+	return fmt.Errorf("%w\nthe restore is unfinished: the same command continues it, and `quord restore --abandon` gives it up", err)
+}
+
+// Abandon makes the cluster of a node forget its unfinished restore, and returns that. The keys stay.
+func Abandon(ctx context.Context, node client.Login) (*admin.Restore, error) {
+	c, err := connect(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	var s admin.Status
+	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+		return nil, err
+	}
+	if s.Backups.Restore == nil {
+		return nil, errors.New("the cluster has no unfinished restore")
+	}
+	return s.Backups.Restore, c.record(ctx, "RESTORE", nil)
+}
+
+// restoring is a restore under way.
+type restoring struct {
+	RestoreOptions
+	backup   *Backup
+	cluster  *cluster
+	maxValue int           // of the cluster
+	done     admin.Restore // all keys before its position are stored
+}
+
+// findStart decides whether the restore begins or continues, or returns why it must not.
+func (r *restoring) findStart(ctx context.Context) error {
+	var s admin.Status
+	if err := r.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+		return err
+	}
+	if s.Upgrade.Format < 2 {
+		return errors.New("a restore needs format 2: when all nodes have this version, run `quord set format 2`")
+	}
+	keys, err := r.countKeys(ctx)
+	if err != nil {
+		return err
+	}
+	r.done = admin.Restore{Name: r.backup.Name, Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	// The keys of an earlier run may have been deleted since.
+	earlier := s.Backups.Restore
+	continues := earlier != nil && earlier.Name == r.backup.Name && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
+	switch {
+	case continues && earlier.ShiftTTL == r.ShiftTTL:
+		r.done = *earlier
+	case keys == 0 || r.Replace:
+	case continues:
+		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
+	default:
+		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
+	}
+	return nil
+}
+
+func (r *restoring) countKeys(ctx context.Context) (keys int64, err error) {
+	var commands [][]any
+	for db := range record.Databases {
+		commands = append(commands, []any{"SELECT", db}, []any{"DBSIZE"})
+	}
+	replies, err := r.cluster.exchange(ctx, commands)
+	for _, reply := range replies {
+		if refusal, refused := reply.(client.ReplyError); refused {
+			return 0, fmt.Errorf("count the keys of the cluster: %w", refusal)
+		}
+		n, _ := reply.(int64)
+		keys += n
+	}
+	return keys, err
+}
+
+// checkRoom returns an error if the limits of the cluster are too low for the content.
+func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
+	var limits struct {
+		Value  string `json:"proto-max-bulk-len"`
+		Memory string `json:"maxmemory"`
+	}
+	if err := r.cluster.ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory"); err != nil {
+		return err
+	}
+	maxValue, err1 := strconv.Atoi(limits.Value)
+	maxMemory, err2 := strconv.ParseInt(limits.Memory, 10, 64)
+	_, size := r.backup.data()
+	switch err := errors.Join(err1, err2); {
+	case err != nil:
+		return fmt.Errorf("the limits of the cluster: %w", err)
+	case c.longest > maxValue:
+		return fmt.Errorf("%s has a value of %d bytes, and the cluster takes %d: start its nodes with a higher --max-value", c.longestKey, c.longest, maxValue)
+	case maxMemory > 0 && size > maxMemory && r.backup.Match == "":
+		return fmt.Errorf("the backup has %d bytes of data, and the cluster's maxmemory is %d: raise it", size, maxMemory)
+	}
+	r.maxValue = maxValue
+	return nil
+}
+
+// set returns the command that sets policies of the keyspace.
+func (k *keyspace) set(policies ...any) []any {
+	if k.Prefix == "" {
+		return append([]any{"QUORD.KEYSPACE", "SET", "DB", k.DB}, policies...)
+	}
+	return append([]any{"QUORD.KEYSPACE", "SET", "PREFIX", k.Prefix}, policies...)
+}
+
+// keepTogether sets the policies that decide the slots of the keys.
+func (r *restoring) keepTogether(ctx context.Context, all []keyspace) error {
+	for _, k := range all {
+		if !k.Together {
+			continue
+		}
+		if _, err := r.cluster.do(ctx, k.set("TOGETHER")...); err != nil {
+			return fmt.Errorf("a keyspace of the backup cannot be kept together: %w\nno key was written", err)
+		}
+	}
+	return nil
+}
+
+// setPolicies sets the policies for reads and writes, and returns the errors of those that the cluster refuses.
+func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset error) {
+	for _, k := range all {
+		var policies []any
+		if k.Read != "" {
+			policies = append(policies, "READ", k.Read)
+		}
+		if k.W > 0 {
+			policies = append(policies, "W", k.W)
+		}
+		if policies == nil {
+			continue
+		}
+		if _, err := r.cluster.do(ctx, k.set(policies...)...); err != nil {
+			unset = errors.Join(unset, fmt.Errorf("the policies %v of the keyspace %v are not restored: %w", policies, k.set()[2:], err))
+		}
+	}
+	return unset
+}

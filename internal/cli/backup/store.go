@@ -1,0 +1,215 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/parts"
+)
+
+const (
+	// A pipeline is sent when it has this many bytes or commands.
+	batchBytes    = 1 << 20
+	batchCommands = 2000
+	// recordEvery is the interval at which the cluster is told how far the restore has come.
+	recordEvery = time.Second
+	// maxRestarts bounds how often one key is begun again.
+	maxRestarts = 3
+)
+
+// errNoPart means that the cluster lacks the earlier parts of a key: it was overwritten, or its last part was sent twice.
+var errNoPart = errors.New("its earlier parts are gone; does a program use the cluster?")
+
+// storeAll stores the keys, scripts and libraries from r.done on. The cluster records how far it has come.
+func (r *restoring) storeAll(ctx context.Context) (err error) {
+	if r.done.Chunk > 0 || r.done.Item > 0 {
+		fmt.Fprintf(r.Log, "quord: the restore continues after %d keys\n", r.done.Stored+r.done.Expired)
+	}
+	if err := r.cluster.record(ctx, "RESTORE", r.done); err != nil {
+		return err
+	}
+	m := r.meter("restoring", r.done.Stored+r.done.Expired, r.backup.Keys)
+	for restarts := 0; restarts < maxRestarts; restarts++ {
+		before := r.done
+		s := storer{restoring: r, meter: m, recorded: time.Now()}
+		if err = s.run(ctx); !errors.Is(err, errNoPart) {
+			break
+		}
+		if r.done != before {
+			restarts = 0
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	_ = r.cluster.record(ctx, "RESTORE", r.done) // otherwise the next run repeats some keys
+	return unfinished(err)
+}
+
+// storer sends the items of a backup in pipelines.
+type storer struct {
+	*restoring
+	meter    *meter
+	recorded time.Time
+
+	time  int64 // of the following keys
+	batch []write
+	bytes int
+}
+
+// write is the command for an item.
+type write struct {
+	command []any
+	key     parts.Key  // without a Part for a script or a library
+	head    parts.Head // Last is set for those, too
+	// chunk and item are the position of the next item.
+	chunk, item int
+}
+
+// run stores all items from the position of done on.
+func (s *storer) run(ctx context.Context) error {
+	from := s.done
+	for i, chunk := range s.backup.chunksFrom(ctx, from.Chunk) {
+		items, err := chunk.items, chunk.err
+		for n := 0; len(items) > 0 && err == nil; n++ {
+			var item parts.Item
+			item, items, err = parts.Cut(items)
+			if err == nil && (i > from.Chunk || n >= from.Item || item.Kind == parts.TimeItem) {
+				err = s.add(ctx, item, i, n+1)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.flush(ctx)
+}
+
+// add adds the command for an item, if it has one. chunk and next are the position after it.
+func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err error) {
+	w := write{head: parts.Head{Last: true}, chunk: chunk, item: next}
+	switch item.Kind {
+	case parts.TimeItem:
+		if s.ShiftTTL {
+			s.time, err = item.Time()
+		}
+		return err
+	case parts.ScriptItem:
+		w.command = []any{"SCRIPT", "LOAD", item.Body}
+	case parts.LibraryItem:
+		w.command = []any{"FUNCTION", "LOAD", "REPLACE", item.Body}
+	case parts.KeyItem:
+		if w.key, err = item.Key(); err != nil {
+			return err
+		}
+		w.head, err = parts.ParseHead(w.key.Part)
+		w.command = []any{"QUORD.STORE", w.key.Name, s.time}
+		for piece := range slices.Chunk(w.key.Part, s.maxValue) {
+			w.command = append(w.command, piece)
+		}
+	default:
+		return nil
+	}
+	// A key with several parts has its own pipelines. One with keys of several tablets may go to the coordinator, which sees no
+	// unfinished keys.
+	if err == nil && w.head.Number == 0 && !w.head.Last {
+		err = s.flush(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	s.batch, s.bytes = append(s.batch, w), s.bytes+len(item.Body)
+	if s.bytes >= batchBytes || len(s.batch) >= batchCommands || w.head.Number > 0 && w.head.Last {
+		return s.flush(ctx)
+	}
+	return nil
+}
+
+// flush executes the batch. After a failure that may pass, it repeats all commands from the failed one on, so that the parts of a key
+// stay in order.
+func (s *storer) flush(ctx context.Context) error {
+	for until := time.Now().Add(patience); len(s.batch) > 0; {
+		n, err := s.send(ctx)
+		if n > 0 {
+			until = time.Now().Add(patience)
+		}
+		s.batch = s.batch[n:]
+		switch code := client.Code(err); {
+		case err == nil:
+			continue
+		case code == "NOPART":
+			err = errNoPart
+		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
+			err = pause(ctx, retryPause)
+		}
+		if err != nil && ctx.Err() == nil {
+			return fmt.Errorf("store %s: %w", s.batch[0].describe(), err)
+		}
+		if err != nil {
+			return errInterrupted
+		}
+	}
+	s.meter.note(s.done.Stored+s.done.Expired, s.bytes)
+	s.batch, s.bytes = nil, 0
+	if time.Since(s.recorded) < recordEvery {
+		return nil
+	}
+	s.recorded = time.Now()
+	_ = s.cluster.record(ctx, "RESTORE", s.done) // a later one may succeed
+	return nil
+}
+
+func (w *write) describe() string {
+	if w.key.Part == nil {
+		return "a script or a library"
+	}
+	return describe(w.key)
+}
+
+// send sends the batch, and returns how many of its first commands have succeeded. The error is that of the next one.
+func (s *storer) send(ctx context.Context) (n int, err error) {
+	commands := make([][]any, 0, len(s.batch)+1)
+	writes := make([]*write, 0, len(s.batch)+1) // nil for SELECT
+	for i := range s.batch {
+		w := &s.batch[i]
+		if i == 0 || w.key.Database != s.batch[i-1].key.Database {
+			commands, writes = append(commands, []any{"SELECT", w.key.Database}), append(writes, nil)
+		}
+		commands, writes = append(commands, w.command), append(writes, w)
+	}
+	replies, err := s.cluster.exchange(ctx, commands)
+	for i, reply := range replies {
+		if refusal, refused := reply.(client.ReplyError); refused {
+			return n, refusal
+		}
+		if w := writes[i]; w != nil {
+			n++
+			w.count(&s.done, reply)
+		}
+	}
+	return n, err
+}
+
+// count adds a write that has succeeded to the state of the restore.
+func (w *write) count(done *admin.Restore, reply any) {
+	if !w.head.Last {
+		return
+	}
+	done.Chunk, done.Item = w.chunk, w.item
+	switch reply {
+	case int64(0):
+		done.Expired++
+	case int64(1):
+		done.Stored++
+		if w.head.ExpireAt == 0 && w.head.Type != parts.Hash { // its fields may expire
+			done.Lasting++
+		}
+	}
+}

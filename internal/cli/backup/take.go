@@ -1,0 +1,254 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/parts"
+)
+
+// TakeOptions describe a backup that is to be made.
+type TakeOptions struct {
+	// Match is a pattern as for KEYS; empty means all keys.
+	Match string
+	// To encrypts the backup unless it is empty.
+	To Recipients
+	// Version is that of this binary.
+	Version string
+	Progress
+}
+
+const (
+	// maxCuts bounds how often a backup begins, if its snapshots are lost.
+	maxCuts = 3
+	// maxRounds bounds how often each replica is asked for one page.
+	maxRounds = 5
+	// keepEvery is the interval of the signs of life. The nodes close their snapshots after a minute without one.
+	keepEvery = 10 * time.Second
+)
+
+// errLost is wrapped by the error if no replica of a tablet can give a page of its snapshot.
+var errLost = errors.New("no replica can give its content at the cut")
+
+// Take makes a backup of the cluster of a node. The cluster records the outcome, unless the backup has only some keys. If only that
+// fails, Take returns the backup and an error.
+func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOptions) (b *Backup, err error) {
+	c, err := connect(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	start := time.Now()
+	for cuts := 1; ; cuts++ {
+		t := &taking{TakeOptions: o, cluster: c, id: rand.Uint64() | 1, scripts: map[[sha256.Size]byte]bool{}}
+		b, err = t.run(ctx, to)
+		if !errors.Is(err, errLost) || cuts == maxCuts {
+			break
+		}
+		fmt.Fprintf(o.Log, "quord: the backup begins again: %v\n", err)
+	}
+	if o.Match != "" {
+		return b, err
+	}
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	outcome := admin.Backup{TimeMillis: start.UnixMilli(), Millis: time.Since(start).Milliseconds()}
+	if err != nil {
+		_ = c.record(ctx, "FAILED", outcome) // the first error tells more
+		return nil, err
+	}
+	outcome.Name, outcome.TimeMillis, outcome.Keys, outcome.Bytes = b.Name, b.Time.UnixMilli(), b.Keys, b.Size()
+	if err := c.record(ctx, "LATEST", outcome); err != nil {
+		return b, fmt.Errorf("the backup is complete, but `quord status` and LASTSAVE do not know it: %w", err)
+	}
+	return b, nil
+}
+
+// taking is the copy of one cut.
+type taking struct {
+	TakeOptions
+	cluster *cluster
+	id      uint64
+	files   *writer
+	meter   *meter
+	scripts map[[sha256.Size]byte]bool // that the backup has; many tablets keep the same one
+}
+
+// run makes a cut and copies it. After an error it deletes the files.
+func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
+	defer func() {
+		ctx, cancel := afterwards(ctx)
+		defer cancel()
+		_, _ = t.cluster.do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
+	}()
+	var cut admin.Cut
+	if err := t.cluster.ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
+		return nil, err
+	}
+	stop := t.keepAlive(ctx)
+	defer stop()
+	now := time.Now().UTC().Truncate(time.Millisecond)
+	name := nameOf(now, t.cluster.id)
+	b := &Backup{bucket: to, folder: name, Manifest: &Manifest{
+		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.id, Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,
+	}}
+	total, _ := b.data()
+	if t.Match != "" {
+		b.Match, total = strconv.Quote(t.Match), 0
+	}
+	t.files, t.meter = &writer{backup: b, to: t.To}, t.Progress.meter("copying", 0, total)
+	err := t.copySettings(ctx)
+	if err == nil {
+		err = pause(ctx, retryPause) // followers learn of the cut with the next heartbeat
+	}
+	for i := 0; i < len(b.Tablets) && err == nil; i++ {
+		err = t.copyTablet(ctx, b.Tablets[i])
+		b.Tablets[i].Nodes = nil
+	}
+	if err == nil {
+		err = t.files.finish(ctx)
+	}
+	if err == nil {
+		return b, nil
+	}
+	if ctx.Err() != nil {
+		err = errInterrupted
+	}
+	_ = t.files.wait() // its file must not appear after the deletion
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	_ = remove(ctx, to, name) // the rest has no manifest, and Prune deletes it
+	return nil, err
+}
+
+// keepAlive tells the nodes again and again that the backup runs, until stop is called.
+func (t *taking) keepAlive(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	c, ended := t.cluster.another(), make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer c.close()
+		for pause(ctx, keepEvery) == nil {
+			limited, cancel := context.WithTimeout(ctx, keepEvery)
+			if _, err := c.do(limited, "QUORD.BACKUP", "KEEP", t.id); err != nil {
+				c.next() // the node may hang
+			}
+			cancel()
+		}
+	}()
+	return func() {
+		cancel()
+		<-ended
+	}
+}
+
+// copySettings copies the keyspaces and the users.
+func (t *taking) copySettings(ctx context.Context) error {
+	var all admin.Keyspaces
+	if err := t.cluster.ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+		return err
+	}
+	for _, k := range all.Keyspaces {
+		b, err := json.Marshal(keyspace{k.Prefix, k.DB, k.Together, k.Read, k.W})
+		if err == nil {
+			err = t.files.add(ctx, parts.Item{Kind: parts.KeyspaceItem, Body: b})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keyspace is the body of a parts.KeyspaceItem. Its fields are those of admin.Keyspace.
+type keyspace struct {
+	Prefix   string `json:"prefix"`
+	DB       int    `json:"db"`
+	Together bool   `json:"together"`
+	Read     string `json:"read"`
+	W        int    `json:"w"`
+}
+
+// copyTablet copies the snapshot of a tablet, and has it closed.
+func (t *taking) copyTablet(ctx context.Context, tablet admin.CutTablet) error {
+	t.files.time = tablet.TimeMillis
+	for at := (parts.Cursor{}); at.Section != parts.End; {
+		items, next, err := t.readPage(ctx, &tablet, at)
+		if err == nil {
+			err = t.addItems(ctx, items)
+		}
+		if err != nil {
+			return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
+		}
+		at = next
+		t.meter.note(t.files.backup.Keys, len(items))
+	}
+	_, err := t.cluster.do(ctx, "QUORD.BACKUP", "CLOSE", t.id, tablet.Slots[0])
+	return err
+}
+
+// readPage reads a page at the first of the tablet's nodes. If that fails, the node becomes the last one.
+func (t *taking) readPage(ctx context.Context, tablet *admin.CutTablet, at parts.Cursor) (items []byte, next parts.Cursor, err error) {
+	var problems string
+	for range maxRounds {
+		problems = ""
+		for range tablet.Nodes {
+			node := tablet.Nodes[0]
+			reply, err := t.cluster.do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match)
+			var refusal client.ReplyError
+			switch {
+			case err == nil:
+				return decodePage(reply)
+			case !errors.As(err, &refusal):
+				return nil, at, err
+			}
+			problems += fmt.Sprintf("\n  node %.8s: %s", node, refusal)
+			tablet.Nodes = append(tablet.Nodes[1:], node)
+		}
+		if err := pause(ctx, retryPause); err != nil {
+			return nil, at, err
+		}
+	}
+	return nil, at, fmt.Errorf("%w:%s", errLost, problems)
+}
+
+func decodePage(reply any) (items []byte, next parts.Cursor, err error) {
+	pair, _ := reply.([]any)
+	if len(pair) != 2 {
+		return nil, next, errors.New("the node has answered with something else than a page")
+	}
+	cursor, _ := pair[0].(string)
+	text, _ := pair[1].(string)
+	next, err = parts.DecodeCursor([]byte(cursor))
+	return []byte(text), next, err
+}
+
+func (t *taking) addItems(ctx context.Context, items []byte) error {
+	for len(items) > 0 {
+		item, rest, err := parts.Cut(items)
+		if err != nil {
+			return err
+		}
+		items = rest
+		if item.Kind == parts.ScriptItem {
+			sum := sha256.Sum256(item.Body)
+			if t.scripts[sum] {
+				continue
+			}
+			t.scripts[sum] = true
+		}
+		if err := t.files.add(ctx, item); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+// Package bucket stores named files in a directory or in S3 storage, for backups.
+//
+// A file is written at once and never changed. Names are relative, with slashes. Several goroutines may use a Bucket.
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// ErrAbsent is returned by Get if there is no such file.
+var ErrAbsent = errors.New("the file is missing")
+
+// Bucket is a place for files.
+type Bucket interface {
+	// Put stores a file. Readers see all of it or nothing, and it is durable when Put returns.
+	Put(ctx context.Context, name string, data []byte) error
+	// Get returns a file. It is an error if it has more than limit bytes.
+	Get(ctx context.Context, name string, limit int64) ([]byte, error)
+	// List returns the names of the files and folders in a folder, without the folder. "" is the top.
+	List(ctx context.Context, folder string) ([]string, error)
+	// Delete deletes a file if it exists. A folder disappears with its last file.
+	Delete(ctx context.Context, name string) error
+	// Path returns the path or the URL of a file or a folder.
+	Path(name string) string
+}
+
+// Open returns the bucket at a path, or at a URL s3://bucket/prefix. It does not access it. variable returns environment variables.
+func Open(place string, variable func(name string) string) (Bucket, error) {
+	scheme, rest, isURL := strings.Cut(place, "://")
+	switch {
+	case place == "" || place == "-":
+		return nil, fmt.Errorf("%q: want a directory, or s3://bucket/prefix", place)
+	case !isURL:
+		return Dir(place), nil
+	case scheme != "s3":
+		return nil, fmt.Errorf("a URL that begins with %.20q: want a directory, or s3://bucket/prefix", scheme+"://")
+	}
+	return openS3(rest, variable)
+}
+
+func readAtMost(r io.Reader, size, limit int64) ([]byte, error) {
+	if size < 0 || size > limit {
+		return nil, fmt.Errorf("the file has %d bytes, want at most %d", size, limit)
+	}
+	data := make([]byte, size)
+	_, err := io.ReadFull(r, data)
+	return data, err
+}

@@ -1,0 +1,61 @@
+package bucket
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Open only reads its arguments. Without an endpoint and credentials there is no client, so none can look for them elsewhere.
+func TestOpenNamesWhatIsMissing(t *testing.T) {
+	all := map[string]string{"AWS_ENDPOINT_URL": "http://127.0.0.1:8333", "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "hidden"}
+	for _, c := range []struct{ place, variable, value, want string }{
+		{"s3://backups/a/b/", "", "", ""},
+		{"s3://backups", "AWS_ENDPOINT_URL", "", "needs AWS_ENDPOINT_URL"},
+		{"s3://backups", "AWS_ENDPOINT_URL", "127.0.0.1:8333", "needs AWS_ENDPOINT_URL"},
+		{"s3://backups", "AWS_ENDPOINT_URL", "http://127.0.0.1:8333/backups", "without a path"},
+		{"s3://backups", "AWS_SECRET_ACCESS_KEY", "", "needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
+		{"s3://id:hidden@backups", "", "", "the credentials come from"},
+		{"s3://", "", "", "cannot be empty"},
+		{"gs://backups", "", "", `"gs://": want a directory`},
+		{"-", "", "", "want a directory"},
+	} {
+		b, err := Open(c.place, func(name string) string {
+			if name == c.variable {
+				return c.value
+			}
+			return all[name]
+		})
+		switch {
+		case c.want == "" && (err != nil || b.Path("f") != "s3://backups/a/b/f"):
+			t.Errorf("%s: %v", c.place, err)
+		case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden")):
+			t.Errorf("%s with %s=%q: got %v, want %s", c.place, c.variable, c.value, err, c.want)
+		}
+	}
+}
+
+func TestDir(t *testing.T) {
+	d, ctx := Dir(filepath.Join(t.TempDir(), "new", "place")), t.Context()
+	if err := d.Put(ctx, "folder/file", []byte("data")); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(d.Path("folder/file")); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("%v, %v", info, err)
+	}
+	if data, err := d.Get(ctx, "folder/file", 4); err != nil || string(data) != "data" {
+		t.Errorf("%q, %v", data, err)
+	}
+	if _, err := d.Get(ctx, "folder/file", 3); err == nil {
+		t.Error("a file beyond the limit was read")
+	}
+	if err := errors.Join(d.Delete(ctx, "folder/file"), d.Delete(ctx, "folder/file")); err != nil {
+		t.Fatal(err)
+	}
+	_, absent := d.Get(ctx, "folder/file", 4)
+	if names, err := d.List(ctx, ""); err != nil || len(names) > 0 || !errors.Is(absent, ErrAbsent) {
+		t.Errorf("after the deletion: %v, %v, %v", names, err, absent)
+	}
+}

@@ -1,0 +1,102 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+)
+
+// Dir is a directory as a Bucket. Only the owner may read its files.
+type Dir string
+
+// Unfinished ends the name of a file that Put has not completed.
+const Unfinished = ".part"
+
+// Path implements Bucket.
+func (d Dir) Path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
+
+// Put implements Bucket.
+func (d Dir) Put(_ context.Context, name string, data []byte) error {
+	file := d.Path(name)
+	if err := makeDir(filepath.Dir(file)); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(file+Unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), file)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return syncDir(filepath.Dir(file))
+}
+
+// makeDir is like os.MkdirAll, and makes the new directories durable.
+func makeDir(dir string) error {
+	_, err := os.Stat(dir)
+	parent := filepath.Dir(dir)
+	if !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeDir(parent); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncDir(parent)
+}
+
+func syncDir(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// Get implements Bucket.
+func (d Dir) Get(_ context.Context, name string, limit int64) ([]byte, error) {
+	f, err := os.Open(d.Path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrAbsent
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return readAtMost(f, info.Size(), limit)
+}
+
+// List implements Bucket.
+func (d Dir) List(_ context.Context, folder string) (names []string, err error) {
+	entries, err := os.ReadDir(d.Path(folder))
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+// Delete implements Bucket.
+func (d Dir) Delete(_ context.Context, name string) error {
+	if err := os.Remove(d.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if folder := path.Dir(name); folder != "." {
+		_ = os.Remove(d.Path(folder)) // fails while it has other files
+	}
+	return nil
+}

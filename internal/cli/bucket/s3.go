@@ -1,0 +1,105 @@
+package bucket
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// s3 is a prefix in a bucket of S3 storage. The client gets its endpoint and its credentials, so it contacts no other address.
+type s3 struct {
+	client         *minio.Client
+	bucket, prefix string
+}
+
+// s3Timeout bounds the transfer of one file, with the client's own retries.
+const s3Timeout = 10 * time.Minute
+
+// openS3 returns the bucket at bucket/prefix.
+func openS3(place string, variable func(string) string) (Bucket, error) {
+	bucket, prefix, _ := strings.Cut(place, "/")
+	if strings.ContainsAny(bucket, "@:") || strings.Contains(prefix, "?") { // without the text, which may contain a secret
+		return nil, errors.New("want s3://bucket/prefix; the endpoint and the credentials come from AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	if err := s3utils.CheckValidBucketName(bucket); err != nil {
+		return nil, fmt.Errorf("s3://%s: %w", bucket, err)
+	}
+	endpoint, err := url.Parse(cmp.Or(variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL")))
+	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" || endpoint.Host == "" || endpoint.User != nil || strings.Trim(endpoint.Path, "/") != "" {
+		return nil, errors.New("S3 storage needs AWS_ENDPOINT_URL: want https://host or http://host:port, without a path")
+	}
+	id, secret := variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY")
+	if id == "" || secret == "" {
+		return nil, errors.New("S3 storage needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	client, err := minio.New(endpoint.Host, &minio.Options{
+		Creds:  credentials.NewStaticV4(id, secret, variable("AWS_SESSION_TOKEN")),
+		Secure: endpoint.Scheme == "https", Region: cmp.Or(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("AWS_ENDPOINT_URL: %w", err)
+	}
+	return &s3{client, bucket, strings.Trim(prefix, "/")}, nil
+}
+
+func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
+
+// Path implements Bucket.
+func (s *s3) Path(name string) string { return "s3://" + path.Join(s.bucket, s.key(name)) }
+
+// Put implements Bucket.
+func (s *s3) Put(ctx context.Context, name string, data []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
+	defer cancel()
+	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)),
+		minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true})
+	return err
+}
+
+// Get implements Bucket.
+func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
+	defer cancel()
+	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil, ErrAbsent
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return readAtMost(body, info.Size, limit)
+}
+
+// List implements Bucket.
+func (s *s3) List(ctx context.Context, folder string) (names []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
+	defer cancel()
+	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+		if object.Err != nil {
+			return nil, object.Err
+		}
+		if name := strings.Trim(strings.TrimPrefix(object.Key, prefix), "/"); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names, ctx.Err()
+}
+
+// Delete implements Bucket.
+func (s *s3) Delete(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
+	defer cancel()
+	return s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{})
+}

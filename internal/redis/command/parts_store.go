@@ -1,0 +1,241 @@
+package command
+
+import (
+	"bytes"
+	"math"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Revealer is a View in which a key can be built from several parts. Until the last one, its record is unfinished, and other
+// commands do not see it; see record.Record.Unfinished.
+type Revealer interface {
+	// Reveal makes the unfinished record of a key an ordinary one, and returns the number of its parts. It returns 0 if there is none.
+	Reveal(key []byte) uint64
+}
+
+// unfinishedFor is the time after its latest part at which an unfinished key is deleted, in milliseconds.
+const unfinishedFor = 24 * 60 * 60 * 1000
+
+const (
+	errNoEarlierPart = "NOPART the earlier parts of this key are not stored: begin it again"
+	errStreamOrder   = "ERR the entries or the counters of the stream are out of order"
+)
+
+// evalQuordStore implements QUORD.STORE key time piece [piece ...]. The pieces together are a part of the key (package parts). The
+// first part replaces the key, and the last one makes it visible. A part that an unfinished key has already is ignored.
+//
+// If time is not 0, the expiries are later by as much as the tablet's time is. The reply is 1, or 0 if the key has expired.
+func evalQuordStore(v View, args [][]byte, out []byte) []byte {
+	key, encoded := args[1], args[3]
+	if len(args) > 4 {
+		encoded = bytes.Join(args[3:], nil)
+	}
+	since, ok := resp.ParseInt(args[2])
+	p, err := parts.Parse(encoded)
+	switch {
+	case !ok || since < 0:
+		return resp.AppendError(out, errNotInteger)
+	case err != nil:
+		return resp.AppendError(out, "ERR "+err.Error())
+	case p.Longest > v.MaxValue():
+		return resp.AppendError(out, withMaxValue(v, errTooLong))
+	case since != 0:
+		shiftExpiries(&p, v.Now()-since)
+	}
+	if p.ExpireAt != 0 && p.ExpireAt <= v.Now() {
+		v.Delete(key)
+		return resp.AppendInt(out, 0)
+	}
+	undo := v.Savepoint()
+	stored := uint64(0)
+	if r, reveals := v.(Revealer); reveals && p.Number > 0 {
+		stored = r.Reveal(key)
+	}
+	problem := errNoEarlierPart
+	switch {
+	case p.Number < stored:
+		undo()
+		return resp.AppendInt(out, 1)
+	case p.Number == stored:
+		problem = storePart(v, key, &p)
+	}
+	if problem != "" {
+		undo()
+		return resp.AppendError(out, problem)
+	}
+	if p.Last {
+		v.Notify(GenericEvent, "restore", key)
+	}
+	return resp.AppendInt(out, 1)
+}
+
+// shiftExpiries adds milliseconds to the expiries of a key and its fields.
+func shiftExpiries(p *parts.Part, by int64) {
+	shift := func(at *int64) {
+		if *at != 0 {
+			*at = max(min(*at, math.MaxInt64-max(by, 0))+by, 1)
+		}
+	}
+	shift(&p.ExpireAt)
+	for i := range p.Fields {
+		shift(&p.Fields[i].ExpireAt)
+	}
+}
+
+// storePart stores the first part of a key, or adds the next one. problem is the text of an error, after which the caller undoes
+// the changes.
+func storePart(v View, key []byte, p *parts.Part) (problem string) {
+	if p.Type == parts.String {
+		longstring.Put(v, key, record.Record{Kind: record.String, ExpireAt: p.ExpireAt, Value: p.Texts[0]})
+		return ""
+	}
+	store := addElements
+	if p.Number == 0 {
+		v.Delete(key)
+		store = fillElements
+	}
+	if problem := store(v, key, p); problem != "" {
+		return problem
+	}
+	r, _ := v.Get(key)
+	switch {
+	case !p.Last:
+		r.Unfinished, r.ExpireAt = p.Number+1, v.Now()+unfinishedFor
+	case r.ExpireAt == p.ExpireAt:
+		return ""
+	default:
+		r.ExpireAt = p.ExpireAt
+	}
+	v.Put(key, r)
+	return ""
+}
+
+// fillElements is like addElements for a key that does not exist, and faster.
+func fillElements(v View, key []byte, p *parts.Part) (problem string) {
+	switch p.Type {
+	case parts.List:
+		l, _ := collection.OpenList(v, key)
+		l.Fill(p.Texts)
+		l.Save()
+	case parts.Set:
+		s, _ := openSet(v, key)
+		s.Fill(len(p.Texts), func(i int) []byte { return p.Texts[i] }, noValue)
+		s.Save()
+	case parts.SortedSet:
+		z, _ := collection.OpenSortedSet(v, key)
+		z.Fill(p.Members)
+		z.Save()
+	case parts.Hash:
+		h, _ := collection.OpenHash(v, key)
+		h.Fill(p.Fields)
+		h.Save()
+	default:
+		return addToStream(v, key, p)
+	}
+	return ""
+}
+
+// addElements adds the elements of a part to a collection.
+func addElements(v View, key []byte, p *parts.Part) (problem string) {
+	switch p.Type {
+	case parts.List:
+		l, ok := collection.OpenList(v, key)
+		if !ok {
+			return errWrongType
+		}
+		for _, text := range p.Texts {
+			l.Insert(l.Len(), text)
+		}
+		l.Save()
+	case parts.Set:
+		s, ok := openSet(v, key)
+		if !ok {
+			return errWrongType
+		}
+		for _, member := range p.Texts {
+			s.Put(member, nil)
+		}
+		s.Save()
+	case parts.SortedSet:
+		z, ok := collection.OpenSortedSet(v, key)
+		if !ok {
+			return errWrongType
+		}
+		for _, m := range p.Members {
+			z.Add(m.Member, m.Score)
+		}
+		z.Save()
+	case parts.Hash:
+		h, ok := collection.OpenHash(v, key)
+		if !ok {
+			return errWrongType
+		}
+		for _, f := range p.Fields {
+			h.Set(f.Name, f.Value, f.ExpireAt)
+		}
+		h.Save()
+	default:
+		return addToStream(v, key, p)
+	}
+	return ""
+}
+
+func addToStream(v View, key []byte, p *parts.Part) (problem string) {
+	x, _, ok := collection.OpenStream(v, key)
+	if !ok {
+		return errWrongType
+	}
+	x.Create()
+	for _, e := range p.Entries {
+		if e.ID.Compare(x.Last) <= 0 {
+			return errStreamOrder
+		}
+		x.Add(e.ID, e.Fields)
+	}
+	for i := range p.Groups {
+		if !addToGroup(&x, &p.Groups[i]) {
+			return errStreamOrder
+		}
+	}
+	if c := p.Counters; c != nil {
+		if c.Last.Compare(x.Last) < 0 {
+			return errStreamOrder
+		}
+		x.SetLast(c.Last, &c.Added, &c.MaxDeleted)
+	}
+	x.Save()
+	return ""
+}
+
+// addToGroup adds consumers and pending entries to a group, which it creates if necessary. It returns false if an entry is pending
+// already.
+func addToGroup(x *collection.Stream, d *parts.Group) bool {
+	g, exists := x.Group(d.Name)
+	if !exists {
+		x.CreateGroup(d.Name, d.Last, d.Read)
+		g, _ = x.Group(d.Name)
+	}
+	for _, given := range d.Consumers {
+		c, _ := g.Consumer(given.Name)
+		c.SeenAt, c.ActiveAt = given.SeenAt, given.ActiveAt
+		g.SaveConsumer(&c)
+	}
+	for i := range d.Pending {
+		e := &d.Pending[i]
+		if _, pending := g.Entry(e.ID); pending {
+			return false
+		}
+		c, _ := g.Consumer(e.Consumer)
+		c.Pending++
+		g.SaveConsumer(&c)
+		g.SavePending(e, nil)
+		g.Pending++
+	}
+	g.Save()
+	return true
+}

@@ -1,0 +1,164 @@
+package parts
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/collection"
+)
+
+// Type is the type of a value. The numbers are in files.
+type Type uint8
+
+// The types.
+const (
+	String Type = iota + 1
+	List
+	Set
+	SortedSet
+	Hash
+	Stream
+)
+
+// Head is the beginning of a part.
+type Head struct {
+	Type   Type
+	Last   bool
+	Number uint64
+	// ExpireAt is the expiry of the key in milliseconds since 1970; 0 means never.
+	ExpireAt int64
+}
+
+// Part is a decoded part. Only the fields of its type are set.
+type Part struct {
+	Head
+	// Texts holds the value of a string, the elements of a list, or the members of a set.
+	Texts   [][]byte
+	Members []collection.Scored
+	Fields  []collection.Field
+	Entries []Entry
+	Groups  []Group
+	// Counters is set in the last part of a stream.
+	Counters *Counters
+	// Longest is the length of the longest value, element or name.
+	Longest int
+}
+
+// Entry is an entry of a stream. Fields has its fields and values in turn.
+type Entry struct {
+	ID     collection.StreamID
+	Fields [][]byte
+}
+
+// Group is a consumer group, with those of its consumers and pending entries that are in the part.
+type Group struct {
+	Name      []byte
+	Last      collection.StreamID
+	Read      int64
+	Consumers []collection.Consumer
+	Pending   []collection.PendingEntry
+}
+
+// Counters holds the fields of a collection.Stream that do not follow from its entries.
+type Counters struct {
+	Last, MaxDeleted collection.StreamID
+	Added            uint64
+}
+
+// The kinds of the elements of a stream.
+const entryTag, groupTag, consumerTag, pendingTag, countersTag = 'e', 'g', 'c', 'p', 's'
+
+// ParseHead decodes the beginning of a part.
+func ParseHead(b []byte) (Head, error) {
+	r := codec.NewReader(b)
+	return parseHead(&r)
+}
+
+func parseHead(r *codec.Reader) (Head, error) {
+	kind, last := Type(r.Byte()), r.Byte()
+	h := Head{Type: kind, Last: last == 1, Number: r.Uvarint(), ExpireAt: decodeTime(r)}
+	switch {
+	case kind > Stream:
+		return Head{}, fmt.Errorf("a value has the type %d: %w", kind, ErrUnknown)
+	case r.Failed() || kind == 0 || last > 1 || kind == String && (h.Number > 0 || !h.Last):
+		return Head{}, fmt.Errorf("the beginning of a value is %w", ErrDamaged)
+	}
+	return h, nil
+}
+
+// Parse decodes a part. It has at least one element.
+func Parse(b []byte) (p Part, err error) {
+	r := codec.NewReader(b)
+	if p.Head, err = parseHead(&r); err != nil {
+		return Part{}, err
+	}
+	if p.Type == String {
+		p.Texts, p.Longest = [][]byte{r.Rest()}, len(r.Rest())
+		return p, nil
+	}
+	for more := true; more; more = len(r.Rest()) > 0 {
+		p.parseElement(&r)
+	}
+	if r.Failed() || p.Type == Stream && p.Last != (p.Counters != nil) {
+		return Part{}, fmt.Errorf("the elements of a value are %w", ErrDamaged)
+	}
+	return p, nil
+}
+
+func (p *Part) text(r *codec.Reader) []byte {
+	b := r.Blob()
+	p.Longest = max(p.Longest, len(b))
+	return b
+}
+
+func (p *Part) parseElement(r *codec.Reader) {
+	switch p.Type {
+	case SortedSet:
+		m := collection.Scored{Member: p.text(r), Score: math.Float64frombits(r.Uint64())}
+		if math.IsNaN(m.Score) {
+			r.Fail()
+		}
+		p.Members = append(p.Members, m)
+	case Hash:
+		p.Fields = append(p.Fields, collection.Field{Name: p.text(r), Value: p.text(r), ExpireAt: decodeTime(r)})
+	case Stream:
+		p.parseStreamElement(r)
+	default:
+		p.Texts = append(p.Texts, p.text(r))
+	}
+}
+
+func (p *Part) parseStreamElement(r *codec.Reader) {
+	var g *Group
+	if len(p.Groups) > 0 {
+		g = &p.Groups[len(p.Groups)-1]
+	}
+	switch tag := r.Byte(); {
+	case p.Counters != nil:
+		r.Fail()
+	case tag == entryTag:
+		e := Entry{ID: parseID(r), Fields: make([][]byte, r.Count(1))}
+		for i := range e.Fields {
+			e.Fields[i] = p.text(r)
+		}
+		if len(e.Fields)%2 != 0 {
+			r.Fail()
+		}
+		p.Entries = append(p.Entries, e)
+	case tag == groupTag:
+		p.Groups = append(p.Groups, Group{Name: p.text(r), Last: parseID(r), Read: r.Varint()})
+	case tag == consumerTag && g != nil:
+		g.Consumers = append(g.Consumers, collection.Consumer{Name: p.text(r), SeenAt: r.Varint(), ActiveAt: r.Varint()})
+	case tag == pendingTag && g != nil:
+		g.Pending = append(g.Pending, collection.PendingEntry{ID: parseID(r), Consumer: p.text(r), DeliveredAt: r.Varint(), Deliveries: r.Uvarint()})
+	case tag == countersTag:
+		p.Counters = &Counters{Last: parseID(r), MaxDeleted: parseID(r), Added: r.Uvarint()}
+	default:
+		r.Fail()
+	}
+}
+
+func parseID(r *codec.Reader) collection.StreamID {
+	return collection.StreamID{Time: r.Uvarint(), Seq: r.Uvarint()}
+}

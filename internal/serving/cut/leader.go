@@ -1,0 +1,172 @@
+package cut
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
+
+// step is the kind of a request. The numbers are on the wire.
+type step uint8
+
+const (
+	begin step = iota + 1 // to tablet 0: make the cut, or tell how it has ended
+	probe
+	hold
+	confirm
+)
+
+// order is the argument of a request.
+type order struct {
+	step                   step
+	backup, attempt, index uint64
+}
+
+const cutCommand = "_cut"
+
+func (o order) command() request.Command {
+	b := []byte{byte(o.step)}
+	for _, n := range [...]uint64{o.backup, o.attempt, o.index} {
+		b = binary.AppendUvarint(b, n)
+	}
+	return request.NewCommand([]byte(cutCommand), b)
+}
+
+func decodeOrder(b []byte) (o order, ok bool) {
+	r := codec.NewReader(b)
+	o = order{step(r.Byte()), r.Uvarint(), r.Uvarint(), r.Uvarint()}
+	return o, r.Done() && o.step >= begin && o.step <= confirm && o.backup != 0
+}
+
+// Begin returns the read with which tablet 0 is asked for the cut of a backup, whose number is not 0. The reply is null while the cut
+// is under way; the caller then asks again. In the end it is an admin.Cut as JSON, or an error.
+func Begin(backup uint64) request.Command { return order{step: begin, backup: backup}.command() }
+
+// IsRequest reports whether reads are for Serve.
+func IsRequest(commands []request.Command) bool {
+	return len(commands) == 1 && string(commands[0].Args[0]) == cutCommand
+}
+
+// Serve handles a request at the leader of its tablet. If it returns request.Accepted, w receives the outcome.
+func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waiter) request.Outcome {
+	o, ok := decodeOrder(commands[0].Args[1])
+	if !ok {
+		return request.Invalid
+	}
+	switch o.step {
+	case begin:
+		w.Ended(request.Done, [][]byte{n.begin(g, o.backup)})
+		return request.Accepted
+	case hold:
+		outcome := g.ProposeCut(n.now, o.backup, o.attempt, w)
+		if outcome == request.Accepted {
+			n.holds[g] = held{o.backup, o.attempt, n.now + holdFor(o.attempt)}
+		}
+		return outcome
+	case confirm:
+		w = &confirmation{w, n, g, o}
+	}
+	return g.Read(n.now, commands, w)
+}
+
+// begin begins the cut of a backup unless it has begun, and returns the reply of Begin.
+func (n *Node) begin(g *tablet.Group, backup uint64) []byte {
+	if other, until := n.shelf.running, n.shelf.runningUntil; other != backup && n.now < until {
+		return resp.AppendError(nil, fmt.Sprintf(
+			"ERR another backup is running, and only one can; if its command has died, it ends in %v", (until-n.now).Round(time.Second)))
+	}
+	if m := n.maker; m == nil || m.backup != backup || m.term != g.Term() {
+		n.maker = &maker{host: n.host, leader: g, term: g.Term(), backup: backup}
+		n.Announce(&wire.BackupNotice{Backup: backup, State: wire.BackupRuns})
+	}
+	if n.maker.running() {
+		return resp.AppendNull(nil)
+	}
+	return n.maker.result
+}
+
+// holdFor returns the time after which a hold ends by itself. Later attempts take more, because a slow cluster must get a backup, too.
+func holdFor(attempt uint64) time.Duration {
+	return 250 * time.Millisecond << (min(max(attempt, 2), maxAttempts) - 2)
+}
+
+// holds are the holds of the replicas on this node.
+type holds map[*tablet.Group]held
+
+type held struct {
+	backup, attempt uint64
+	until           time.Duration
+}
+
+func (all holds) expire(now time.Duration) {
+	for g, h := range all {
+		if now >= h.until {
+			all.release(g, h.backup, h.attempt)
+		}
+	}
+}
+
+// release ends a hold, unless it belongs to another attempt.
+func (all holds) release(g *tablet.Group, backup, attempt uint64) {
+	if h := all[g]; h.backup == backup && h.attempt == attempt {
+		g.Release()
+		delete(all, g)
+	}
+}
+
+// confirmed is the reply of a tablet that confirms its Cut.
+type confirmed struct {
+	Layout uint64          `json:"layout"`
+	Tablet admin.CutTablet `json:"tablet"`
+}
+
+// confirmation completes the answer to confirm, after a read that has confirmed the leader.
+type confirmation struct {
+	tablet.Waiter
+	node  *Node
+	group *tablet.Group
+	order order
+}
+
+// Ended implements tablet.Waiter.
+func (w *confirmation) Ended(o request.Outcome, _ [][]byte) {
+	w.node.holds.release(w.group, w.order.backup, w.order.attempt)
+	if o != request.Done {
+		w.Waiter.Ended(o, nil)
+		return
+	}
+	reply := []byte{}
+	if c := w.group.LastCut(w.order.index); c != nil {
+		reply = mustMarshal(confirmed{c.Layout().Number(), admin.CutTablet{
+			Slots: [2]int{int(c.Slots().First), int(c.Slots().Last())}, Index: int64(c.Index), TimeMillis: c.Time,
+			Keys: c.Sizes.Keys.Total(), Bytes: c.Sizes.Bytes.Total(), Nodes: followersFirst(w.group.Descriptor(), w.node.self),
+		}})
+	}
+	w.Waiter.Ended(o, [][]byte{reply})
+}
+
+func followersFirst(d *tablet.Descriptor, leader ident.NodeID) (nodes []string) {
+	for _, r := range d.Replicas {
+		if r.Node != leader {
+			nodes = append(nodes, r.Node.String())
+		}
+	}
+	return append(nodes, leader.String())
+}
+
+func mustMarshal(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err) // v has only numbers and strings
+	}
+	return b
+}

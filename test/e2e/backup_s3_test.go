@@ -1,0 +1,93 @@
+//go:build soak
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// startS3 starts SeaweedFS with the bucket "backups", and sets the variables that name it. It listens only on loopback, and sends no
+// telemetry.
+func startS3(ctx context.Context, t *testing.T) {
+	root, err := cluster.Root()
+	must(t, err)
+	weed, dir := filepath.Join(root, "bin", "tools", "seaweedfs", "bin", "weed"), t.TempDir()
+	if _, err := os.Stat(weed); err != nil {
+		t.Fatalf("%v: `make s3` installs it", err)
+	}
+	users := filepath.Join(dir, "users.json")
+	must(t, os.WriteFile(users, []byte(`{"identities":[{"name":"test","credentials":[{"accessKey":"id","secretKey":"secret"}],
+		"actions":["Admin","Read","Write","List"]}]}`), 0o600))
+	args := []string{
+		"server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=32",
+		"-volume.minFreeSpace=100MiB", "-s3", "-s3.config=" + users, "-s3.port.iceberg=0",
+	}
+	ports := map[string]string{}
+	for _, part := range []string{"master", "volume", "filer", "s3"} {
+		for _, flag := range []string{part + ".port", part + ".port.grpc"} {
+			addr, err := freeport.Addr()
+			must(t, err)
+			_, ports[flag], _ = net.SplitHostPort(addr)
+			args = append(args, fmt.Sprintf("-%s=%s", flag, ports[flag]))
+		}
+	}
+	addr := "127.0.0.1:" + ports["s3.port"]
+	server, err := cluster.StartServer(ctx, addr, filepath.Join(dir, "log"), weed, args...)
+	must(t, err)
+	t.Cleanup(func() { must(t, server.Kill()) })
+	shell := exec.CommandContext(ctx, weed, "shell", fmt.Sprintf("-master=127.0.0.1:%s.%s", ports["master.port"], ports["master.port.grpc"]),
+		fmt.Sprintf("-filer=127.0.0.1:%s.%s", ports["filer.port"], ports["filer.port.grpc"]))
+	shell.Stdin, shell.Env = strings.NewReader("s3.bucket.create -name backups\n"), append(os.Environ(), "HOME="+dir, "TMPDIR="+dir)
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("create the bucket: %v: %s", err, out)
+	}
+	for name, value := range map[string]string{
+		"AWS_ENDPOINT_URL_S3": "", "AWS_ENDPOINT_URL": "http://" + addr, "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret",
+		"AWS_SESSION_TOKEN": "", "AWS_REGION": "us-east-1",
+	} {
+		t.Setenv(name, value)
+	}
+}
+
+func TestBackupToS3(t *testing.T) {
+	ctx := within(t, 5*time.Minute, "the backups to S3")
+	startS3(ctx, t)
+	key, err := age.GenerateX25519Identity()
+	must(t, err)
+	identity := filepath.Join(t.TempDir(), "key.txt")
+	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
+	from, to := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
+	db := client(t, from)
+	fillAllKinds(ctx, t, db)
+	fillBlobs(ctx, t, db, "fixed:blob:", 10)
+
+	const dest = "s3://backups/some/prefix"
+	expect(ctx, t, nil, 1, "has no backup", "verify-backup", dest)
+	first, _, _ := strings.Cut(expect(ctx, t, from, 0, dest+"/", "backup", dest), " ")
+	expect(ctx, t, nil, 0, first+" is intact", "verify-backup", first)
+	expect(ctx, t, from, 0, "deleted 1 older backup", "backup", dest, "--keep", "1", "--to", key.Recipient().String())
+	expect(ctx, t, nil, 1, "has no backup", "verify-backup", first)
+	expect(ctx, t, nil, 0, "only the checksums", "verify-backup", dest)
+	expect(ctx, t, to, 1, "is encrypted", "restore", dest)
+	expect(ctx, t, to, 0, "restored 326 keys", "restore", dest, "--identity", identity)
+	if got, want := fixedKeys(ctx, t, to), fixedKeys(ctx, t, from); !slices.Equal(got, want) {
+		t.Errorf("the restored cluster has other keys: %d lines instead of %d", len(got), len(want))
+	}
+
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "mistyped")
+	expect(ctx, t, from, 1, "signature", "backup", dest)
+}
