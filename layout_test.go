@@ -73,7 +73,7 @@ var layout = map[string]struct {
 	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "codec collection format geo hyperloglog longstring lua parts rdb record resp script slot"},
+	"internal/redis/command":         {pure, "acl codec collection format geo hyperloglog longstring lua parts rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -126,16 +126,18 @@ var layout = map[string]struct {
 	"internal/front/input":    {shell, "budget socket"},
 	"internal/front/fanout":   {shell, "pipeline request slot"},
 	"internal/front/operator": {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
+	"internal/front/users":    {shell, "acl admin auth command format resp"},
 	"internal/front/topology": {pure, "resp slot"},
-	"internal/front/server":   {shell, "admin auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology"},
+	"internal/front/server":   {shell, "acl admin auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology users"},
 	"internal/front/sentinel": {shell, "command failover ident resp"},
 	"internal/front/console":  {shell, ""},
 
 	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
-		`admin command config console core failover format ident jointoken kv membership operator peer pipeline policy pubsub
-		recovery registry request resp ring sentinel server slot statemachine store topology wire`,
+		`acl admin command config console core failover format ident jointoken kv membership operator peer
+		pipeline policy pubsub recovery registry request resp ring sentinel server slot statemachine store
+		topology wire`,
 	},
 
 	"internal/sim/serial": {pure, "resp"},

@@ -58,7 +58,7 @@ func (a *app) bench() *cobra.Command {
 		if c.Addrs, err = benchAddrs(t, addrs); err != nil {
 			return err
 		}
-		c.Password, c.Database = t.password, t.database
+		c.User, c.Password, c.Database = t.url.User, t.password, t.database
 		c.Distribution = bench.Distribution(dist)
 		for _, zero := range []string{"clients", "pipeline", "keys", "timeout", "requests", "duration", "seed"} {
 			// In package bench, zero means the default. On the command line it is an error.

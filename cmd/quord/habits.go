@@ -16,7 +16,8 @@ var habits = []struct {
 }{
 	{"-h -p --host --hostname --port", "addr", "--addr HOST:PORT"},
 	{"-a --pass --auth --askpass", "addr", "--password PASSWORD, or set QUORD_PASSWORD"},
-	{"-u --uri --url --user --username", "addr", "--addr redis://USER:PASSWORD@HOST:PORT"},
+	{"--user --username", "addr", "--user USER"},
+	{"-u --uri --url", "addr", "--addr redis://USER:PASSWORD@HOST:PORT"},
 	{"-s --socket", "addr", "--addr unix:///PATH"},
 	{"-c --cluster", "addr", "only --addr: the other nodes are found"},
 	{"--tls --cacert --cert --key --insecure --sni", "addr", "a URL such as rediss://HOST:PORT?cacert=FILE&cert=FILE&key=FILE"},

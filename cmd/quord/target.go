@@ -1,18 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/spf13/cobra"
 )
 
 // target is the node that a subcommand talks to, and the output format.
 type target struct {
 	addr     string // host:port, once the flags are checked
+	user     string
 	password string
 	asJSON   bool
 
@@ -25,13 +26,18 @@ type target struct {
 func (a *app) targetFlags(cmd *cobra.Command) *target {
 	t := &target{}
 	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, or a redis:// URL")
-	cmd.Flags().StringVar(&t.password, "password", "", "the default user's password (default QUORD_PASSWORD)")
+	cmd.Flags().StringVar(&t.user, "user", "", "log in as this user (default QUORD_USER, or else the default user)")
+	cmd.Flags().StringVar(&t.password, "password", "", "the user's password (default QUORD_PASSWORD)")
 	jsonFlag(cmd, &t.asJSON)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if t.url, t.named, err = client.ParseAddress(t.addr); err != nil {
 			return usagef("--addr: %w", err) // without the value, which may contain a password
 		}
 		t.addr = t.url.Addr
+		if t.user != "" && t.url.User != "" && t.user != t.url.User {
+			return usagef("--addr and --user have different users: want one")
+		}
+		t.url.User = cmp.Or(t.user, t.url.User, a.variable("QUORD_USER"))
 		switch given := cmd.Flags().Changed("password"); {
 		case given && t.url.Password != "" && t.url.Password != t.password:
 			return usagef("--addr and --password have different passwords: want one")

@@ -206,6 +206,9 @@ func (c *Core) StatusInfo() admin.Status {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
+		if users := c.members.Registry().Users().Revision; p.Revision < users {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.describe(m.ID), users))
+		}
 		system = system || p.LeadsSystem
 		if p.SystemUnderReplicated {
 			out.Why = append(out.Why, "the system group, which records the members, lacks replicas")

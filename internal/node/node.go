@@ -326,8 +326,11 @@ func (n *Node) serve(l listeners) error {
 		n.log.Warn("the limit of clients is below --max-clients, because the system allows this process too few open files (ulimit -n)",
 			"clients", clients, "max_clients", n.cfg.MaxClients, "open_files", files)
 	}
+	if n.cfg.Rescue {
+		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
+	}
 	s, err := server.New(server.Config{
-		Password: n.cfg.Password, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log,
+		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})
@@ -335,8 +338,11 @@ func (n *Node) serve(l listeners) error {
 		return err
 	}
 	n.worker.do(n.ctx, func(c *core.Core) {
-		s.Configure(c.Membership().Registry().Parameters())
-		n.worker.configure = s.Configure
+		n.worker.configure = func(r *registry.Registry) {
+			s.AdoptUsers(r.Users())
+			s.Configure(r.Parameters())
+		}
+		n.worker.configureFront()
 		n.worker.connectMembers(monotonic()) // the first PUBLISH waits for the subscriptions on all members
 	})
 	n.server.Store(s)

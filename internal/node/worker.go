@@ -144,11 +144,12 @@ type worker struct {
 	members  map[ident.NodeID]bool
 	tokens   []registry.JoinToken           // the join tokens at that revision
 	removed  map[ident.NodeID]time.Duration // nodes that may no longer connect, and when to disconnect them
-	// configure passes the parameters of CONFIG SET to the front end; nil before it serves.
-	configure func(parameters map[string]string)
-	evaluated func(took time.Duration) // tells the store how long it took to derive changes; may be nil
-	frames    func(to ident.NodeID, frame []byte)
-	unsent    uint64
+	// configure passes the users and the parameters of CONFIG SET to the front end; nil before it serves.
+	configure  func(*registry.Registry)
+	configured *registry.Registry       // the latest argument of configure
+	evaluated  func(took time.Duration) // tells the store how long it took to derive changes; may be nil
+	frames     func(to ident.NodeID, frame []byte)
+	unsent     uint64
 }
 
 // newWorker returns a worker for c. limit is the size of its inbox in bytes of frames.
@@ -288,6 +289,7 @@ func (w *worker) awaitSync() error {
 			idle += waited
 			w.asleep += waited
 			w.handleInput(true)
+			w.configureFront()
 			w.core.BeforeSync(w.frames)
 		}
 	}
@@ -327,6 +329,7 @@ func (w *worker) turns() error {
 			w.report()
 			return err
 		}
+		w.configureFront() // before a status tells other nodes that this one has the new users
 		w.core.BeforeSync(w.frames)
 		if err := w.write(&t.Write, t.Sync); err != nil {
 			return err
@@ -396,9 +399,7 @@ func (w *worker) connectMembers(at time.Duration) {
 		return
 	}
 	w.revision = reg.Revision()
-	if w.configure != nil {
-		w.configure(reg.Parameters())
-	}
+	w.configureFront()
 	wanted := map[ident.NodeID]bool{}
 	for _, m := range reg.Members() {
 		if m.ID != w.core.Membership().Self() {

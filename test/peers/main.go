@@ -36,6 +36,7 @@ type options struct {
 	only        string
 	limits, doc bool
 	collections bool
+	rights      bool
 	kills       int
 }
 
@@ -51,6 +52,7 @@ func main() {
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "measure scripts and collections on one node, instead of the other loads")
+	flag.BoolVar(&o.rights, "rights", false, "measure only what ten key patterns of a user cost")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures into doc/performance.md too, or with -collections into doc/performance-collections.md")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -63,6 +65,9 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
+	if o.rights {
+		return measureRights(ctx, o)
+	}
 	root, err := cluster.Root()
 	if err != nil {
 		return err

@@ -33,8 +33,8 @@ type Config struct {
 	// Addrs are the addresses of the servers, host:port; connections are distributed over them. At least one is
 	// required.
 	Addrs []string
-	// Password authenticates every connection; "" disables authentication.
-	Password string
+	// User and Password authenticate every connection; both are empty without authentication.
+	User, Password string
 	// Database is the number of the database that has the keys.
 	Database int
 	// Clients is the number of connections (50).

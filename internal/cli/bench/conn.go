@@ -40,7 +40,11 @@ func connect(ctx context.Context, c *Config, addr string) (*conn, error) {
 	if c.Database != 0 {
 		database = strconv.Itoa(c.Database)
 	}
-	for _, command := range [][]string{{"AUTH", c.Password}, {"SELECT", database}, {"QUORD.LEVEL", c.Level}} {
+	auth := []string{"AUTH", c.Password}
+	if c.User != "" && c.User != "default" {
+		auth = []string{"AUTH", c.User, c.Password}
+	}
+	for _, command := range [][]string{auth, {"SELECT", database}, {"QUORD.LEVEL", c.Level}} {
 		if command[1] == "" {
 			continue
 		}

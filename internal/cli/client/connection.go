@@ -98,12 +98,13 @@ func (c *Connection) logIn(l *Login) error {
 		auth = append(auth, cmp.Or(l.User, "default"))
 	}
 	auth = append(auth, l.Password)
+	logsIn := l.Password != "" || l.User != "" && l.User != "default" && !l.Foreign // a user may need no password
 	switch {
-	case l.Protocol == 3 && l.Password != "":
+	case l.Protocol == 3 && logsIn:
 		commands = append(commands, append([]any{"HELLO", "3"}, auth...))
 	case l.Protocol == 3:
 		commands = append(commands, []any{"HELLO", "3"})
-	case l.Password != "":
+	case logsIn:
 		commands = append(commands, auth)
 	}
 	if l.Database != 0 {

@@ -22,7 +22,7 @@ func (c *Config) maxUnauthenticated() int {
 // unauthenticated session, it returns that one as evicted, and the caller closes it after releasing s.mu. s.mu is held.
 func (s *Server) addSession(conn net.Conn) (c, evicted *session) {
 	full := len(s.sessions) >= s.cfg.MaxClients
-	if full || !s.params.Load().password.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
+	if full || !s.users.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
 		oldest := s.unauthenticated.Front()
 		if oldest == nil {
 			return nil, nil

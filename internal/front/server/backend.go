@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/topology"
+	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
@@ -16,6 +17,7 @@ import (
 // Backend is the node, as seen by the sessions. All methods are safe for concurrent use.
 type Backend interface {
 	operator.Node
+	users.Store
 
 	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout;
 	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call may execute in any

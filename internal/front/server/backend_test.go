@@ -46,6 +46,7 @@ type fakeNode struct {
 	// parameters are those of CONFIG SET, and configure passes them to the server.
 	parameters map[string]string
 	configure  func(map[string]string)
+	users      fakeUsers
 	tokens     []admin.JoinToken
 	settings   []operator.Settings // arguments of ChangeSettings
 	// remote selects the tablets whose reads TryRead refuses.

@@ -180,6 +180,9 @@ func (c *session) awaitData(asked *questions, cmd request.Command, since, until 
 		asked.answers = make(chan struct{}, 1)
 	}
 	for {
+		if refusal := c.rights.check(c.lastEntry, cmd.Args); refusal != "" {
+			return refusal, true
+		}
 		now := c.srv.cfg.Now()
 		left := askAgain
 		if !until.IsZero() {

@@ -126,11 +126,11 @@ func (c *session) describe(now time.Time) string {
 	c.outbox.mu.Unlock()
 	idle := now.Sub(time.Unix(0, c.active.Load()))
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
-		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=%d omem=%d tot-mem=0 events=r cmd=%s user=default "+
+		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=%d omem=%d tot-mem=0 events=r cmd=%s user=%s "+
 		"redir=%d resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d capa=%s",
 		c.id, c.addr, c.laddr, name, int64(max(0, now.Sub(c.since)).Seconds()), int64(max(0, idle).Seconds()), cmp.Or(flags, "N"), c.database.Load(),
 		counts[pubsub.Channel].Load(), counts[pubsub.Pattern].Load(), counts[pubsub.Shard].Load(), queued, waiting, bytes, last,
-		redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load(), capabilities)
+		c.rights.name(), redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load(), capabilities)
 }
 
 // clientList implements CLIENT LIST, with filters that must all match.

@@ -64,6 +64,8 @@ func (f *clientFilter) parse(words [][]byte) (problem string) {
 			if test == nil {
 				return f.badID
 			}
+		case name == "user" && f.asking.srv.users.Find(string(words[1])) == nil:
+			return fmt.Sprintf("ERR No such user '%.128s'", words[1])
 		case negated && (name == "maxage" || name == "idle"):
 			return errSyntax
 		default:
@@ -108,10 +110,6 @@ const clientFlags = "OSMPxbtRBdcuAUreTIiEN"
 func valueTest(name, value string) (test clientTest, problem string) {
 	n, isInt := resp.ParseInt(value)
 	switch name {
-	case "user":
-		if value != "default" {
-			return nil, fmt.Sprintf("ERR No such user '%.128s'", value)
-		}
 	case "db":
 		if !isInt {
 			return nil, "ERR DB is not an integer or out of range"
@@ -119,7 +117,7 @@ func valueTest(name, value string) (test clientTest, problem string) {
 		if n < 0 || n >= record.Databases {
 			return nil, fmt.Sprintf("ERR DB number should be between 0 and %d", record.Databases-1)
 		}
-	case "addr", "laddr", "name", "lib-name", "lib-ver":
+	case "addr", "laddr", "name", "user", "lib-name", "lib-ver":
 	case "ip":
 		return func(field func(string) string) bool {
 			host, _, _ := net.SplitHostPort(field("addr"))

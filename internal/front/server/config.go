@@ -11,8 +11,10 @@ import (
 
 // Config holds the settings of a Server. Zero means the default.
 type Config struct {
-	// Password is required in AUTH or HELLO. If it is empty, clients need none.
+	// Password is that of the default user, unless the cluster has one. If both are empty, this user needs none.
 	Password string
+	// Rescue gives all rights to clients on loopback, whatever password they send.
+	Rescue bool
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
 	MaxClients int
 	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -24,10 +25,11 @@ func (c *session) configParams() map[string]string {
 		"client-query-buffer-limit":  strconv.Itoa(cfg.limits(true).MaxCommand), "loglevel": "notice",
 		"lfu-log-factor": "10", "lazyfree-lazy-user-flush": "yes",
 		"hash-max-listpack-entries": "512", "tls-port": "0", "replica-read-only": "yes",
-		"replicaof": "", "slaveof": "",
+		"replicaof": "", "slaveof": "", "aclfile": "", "acl-pubsub-default": "resetchannels", "acllog-max-len": strconv.Itoa(users.MaxLog),
 	}
 	maps.Copy(all, c.srv.params.Load().values)
-	if all["requirepass"] != "" || !c.srv.params.Load().password.Open() {
+	all["requirepass"] = ""
+	if !c.srv.users.NoPassword() {
 		all["requirepass"] = "(not shown)"
 	}
 	return all
@@ -80,7 +82,7 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 			continue
 		}
 		if name == "requirepass" && value == "" && c.srv.cfg.Password != "" {
-			return fail(args[i], "this node was started with --password, so clients always need a password")
+			return fail(args[i], users.ErrOwnPassword.Error())
 		}
 		if problem := p.apply(&parameters{}, value); problem != "" {
 			return fail(args[i], problem)
@@ -89,6 +91,9 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 			value = p.encode(value)
 		}
 		changed[name] = value
+	}
+	if err := c.rights.takeRequirePass(changed); err != nil {
+		return c.srv.operator.AppendFailure(out, err)
 	}
 	if len(changed) == 0 {
 		return resp.AppendOK(out)

@@ -51,7 +51,7 @@ func (c *session) reset(_ [][]byte, out []byte) []byte {
 	c.stopCaching()
 	c.endTransaction()
 	c.setProto(2)
-	c.setAuthenticated(c.srv.params.Load().password.Open())
+	c.setAuthenticated(c.rights.begin(c))
 	c.mu.Lock()
 	c.name = ""
 	c.mu.Unlock()
@@ -84,12 +84,12 @@ func (c *session) setAuthenticated(yes bool) {
 
 // login checks a password. After wrong passwords from the same address it waits first, even if this password is right;
 // otherwise the delay would tell an attacker which one is right.
-func (c *session) login(user, password []byte) bool {
+func (c *session) login(user, password, command []byte) bool {
 	if d := c.srv.loginThrottle.Delay(c.from, time.Now()); d > 0 && !c.sleep(d) {
 		c.quit = true
 		return false
 	}
-	if !c.srv.params.Load().password.Check(user, password) {
+	if !c.rights.login(user, password, command) {
 		c.srv.counted.authFailed.Add(1)
 		if n := c.srv.loginThrottle.Wrong(c.from, time.Now()); n > 0 {
 			c.srv.cfg.Log.Warn("wrong passwords from a client", "client", c.addr, "count", n)
@@ -107,11 +107,11 @@ func (c *session) auth(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errSyntax)
 	case len(args) == 3:
 		user, password = args[1], args[2]
-	case c.srv.params.Load().password.Open():
+	case c.srv.users.NoPassword() && !c.rights.rescued:
 		return resp.AppendError(out, "ERR AUTH <password> called without any password configured for the default user. "+
 			"Are you sure your configuration is correct?")
 	}
-	if !c.login(user, password) {
+	if !c.login(user, password, args[0]) {
 		return resp.AppendError(out, errWrongPass)
 	}
 	return resp.AppendOK(out)
@@ -144,7 +144,7 @@ func (c *session) hello(args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
 		}
 	}
-	if user != nil && !c.login(user, password) {
+	if user != nil && !c.login(user, password, args[0]) {
 		return resp.AppendError(out, errWrongPass)
 	}
 	if !c.authenticated {

@@ -44,6 +44,11 @@
 // subscribers on this one (Deliver). It waits for the replies to earlier commands on keys, so that a subscriber that reads
 // those keys sees the writes from before the message.
 //
+// # Users
+//
+// The session checks each command against the rights of its user before it plans the command (rights.go). It checks queued commands
+// again at EXEC, and a blocked command before each attempt. A script carries the rights to its tablet, which checks its calls.
+//
 // # Caches in clients
 //
 // readers notes which client with CLIENT TRACKING has read which keys. When a leader publishes changed keys, Deliver tells these clients
@@ -71,6 +76,6 @@
 // Serve runs on the goroutine of its caller. Each session has one goroutine, and Close waits for it. The session waits
 // for the goroutine that sends its messages. At most one more goroutine counts the keys for INFO. Lock order:
 // keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, Budget.mu,
-// Throttle.mu, slowlog.mu, spikes.mu and Password.checking are leaves: no other lock is taken under them. No lock is
+// Throttle.mu, slowlog.mu and spikes.mu are leaves: no other lock is taken under them. No lock is
 // held during a call of Backend, except for topologyCache.mu.
 package server

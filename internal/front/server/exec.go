@@ -36,6 +36,7 @@ func (c *session) planExec(b *batch, k *call) {
 		b.inline = resp.AppendArray(b.inline, 0)
 		return
 	}
+	c.rights.recheck(t.queue)
 	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
 	p.content.Commands = make([]command.TransactionCommand, 0, len(t.queue))
 	var o pipeline.Options // the leader executes transactions
@@ -60,6 +61,10 @@ func (c *session) planExec(b *batch, k *call) {
 			return
 		}
 		p.tablet = pipeline.Several
+	}
+	if problem := c.rights.restrictAll(p.content.Commands, &t.size); problem != "" {
+		b.inline = resp.AppendError(b.inline, problem)
+		return
 	}
 	cmd := c.command(p.content.Encode(p.write)...)
 	k, ok := c.pass(b, k, cmd.Spec, cmd.Args)

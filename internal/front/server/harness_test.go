@@ -73,7 +73,7 @@ func serve(t testing.TB, cfg Config, node *fakeNode, l net.Listener, connect fun
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.configure = s.Configure
+	node.configure, node.users.adopt = s.Configure, s.AdoptUsers
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
 	t.Cleanup(func() {

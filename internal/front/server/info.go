@@ -174,6 +174,7 @@ func (p *infoText) writeStats() {
 		errors += n
 	}
 	commands, in, out := p.srv.rates.update(p.srv.cfg.Now(), &m)
+	refused := p.srv.users.Refusals.Counts()
 	trackedKeys, trackedItems, trackedPrefixes := p.srv.readers.totals()
 	p.lines("instantaneous_ops_per_sec", int64(commands), "instantaneous_input_kbps", fmt.Sprintf("%.2f", in/1024),
 		"instantaneous_output_kbps", fmt.Sprintf("%.2f", out/1024))
@@ -185,6 +186,7 @@ func (p *infoText) writeStats() {
 		"pubsubshard_channels", p.srv.topics.len(pubsub.Shard),
 		"tracking_total_keys", trackedKeys, "tracking_total_items", trackedItems, "tracking_total_prefixes", trackedPrefixes,
 		"total_error_replies", errors, "acl_access_denied_auth", m.AuthFailed,
+		"acl_access_denied_cmd", refused["command"], "acl_access_denied_key", refused["key"], "acl_access_denied_channel", refused["channel"],
 		"client_query_buffer_limit_disconnections", m.Dropped["no_memory"]+m.Dropped["slow_command"],
 		"client_output_buffer_limit_disconnections", m.Dropped["slow"])
 }

@@ -202,4 +202,5 @@ func (s *Server) resetStats() {
 	}
 	reset(s.unknown)
 	s.errors.reset()
+	s.users.Refusals.ResetCounts()
 }

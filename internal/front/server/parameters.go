@@ -27,7 +27,6 @@ type parameters struct {
 	percentiles      []float64
 	// idleTimeout closes a connection that has sent nothing for this time; 0 means never.
 	idleTimeout time.Duration
-	password    *auth.Password
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
 	maxMemory uint64
 	policy    string
@@ -93,7 +92,7 @@ var runtimeParameters = []parameter{
 	{command.ScriptTimeLimit, always(strconv.Itoa(command.DefaultScriptTimeLimit)), func(_ *parameters, v string) string { // the core enforces it
 		return intParameter(v, command.MinScriptTimeLimit, command.MaxScriptTimeLimit, func(int64) {})
 	}, nil},
-	{"requirepass", always(""), func(p *parameters, v string) string { p.password = auth.Hashed(v); return "" }, auth.Hash},
+	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
 
 // policies are the values of maxmemory-policy.
@@ -171,12 +170,7 @@ func (s *Server) Configure(changed map[string]string) {
 	}
 	p.backups = admin.BackupsOf(changed)
 	before := s.params.Load()
-	switch hash := p.password.Hash(); {
-	case hash == "":
-		p.password = s.own
-	case before != nil && before.password.Hash() == hash:
-		p.password = before.password // it may know the right one by now
-	}
+	s.users.SetRequirePass(p.values["requirepass"])
 	s.params.Store(p)
 	if before != nil && before.idleTimeout != p.idleTimeout {
 		for _, c := range s.all() {

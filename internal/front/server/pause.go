@@ -73,12 +73,12 @@ func (s *Server) mayWrite(spec *command.Spec, args [][]byte) (writes bool) {
 	case spec.Flags&command.Nested != 0:
 		spec.EachNested(args, func(inner *command.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
 		return writes
-	case spec.Name == "eval":
+	case spec.Public().Name == "eval":
 		return !declaresNoWrites(args[1])
-	case spec.Name == "evalsha":
+	case spec.Public().Name == "evalsha":
 		text, _ := s.scriptText(args[1])
 		return !declaresNoWrites(text)
-	case spec.Name == "fcall":
+	case spec.Public().Name == "fcall":
 		return !s.functionDeclaresNoWrites(args[1])
 	}
 	return true

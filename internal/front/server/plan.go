@@ -75,6 +75,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		b.inline = resp.AppendError(b.inline, "NOAUTH Authentication required.")
 		return
 	}
+	if c.rights.rejects(b, k, cmd.Args) {
+		return
+	}
 	if c.subscriptions.total > 0 && c.proto == 2 && !k.entry.forSubscribers {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, "ERR Can't execute '"+k.entry.name+"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / "+
@@ -149,10 +152,11 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*c
 	if pause := c.srv.pause.Load(); pause == nil || !c.srv.holds(pause, spec, args) {
 		return k, true
 	}
+	user := c.rights.now()
 	k = c.finishEarlier(b)
 	if c.waitForPause(spec, args) {
 		c.pipeline.Waited()
-		return k, true
+		return k, !c.rights.rejectsAfterPause(b, k, spec, args, user)
 	}
 	k.rejected, k.muted = true, true
 	b.inline = resp.AppendError(b.inline, c.giveUp())
@@ -173,7 +177,9 @@ func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Com
 	if b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
 		o.Level, o.Copies = c.readLevel(b.policies, spec, to.Args), c.copies(b.policies, to.Database, spec, to.Args)
 	}
-	planned, ok := b.plan.Add(&to, cmd.Size, o)
+	added := c.rights.restrict(&to)
+	b.bytes += added
+	planned, ok := b.plan.Add(&to, cmd.Size+added, o)
 	if !ok {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, errCrossSlot)

@@ -9,6 +9,8 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/front/users"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -29,7 +31,7 @@ func (b *batch) CountUse(d script.Digest) int {
 	return s.uses.Count(d)
 }
 
-// Effect implements pipeline.Host: it logs a line or publishes a message.
+// Effect implements pipeline.Host: it logs a line or a refusal, or publishes a message.
 func (b *batch) Effect(words [][]byte) {
 	switch {
 	case is(words[0], "log"):
@@ -41,6 +43,8 @@ func (b *batch) Effect(words [][]byte) {
 			level = slog.LevelWarn
 		}
 		b.srv.cfg.Log.Log(context.Background(), level, "redis.log in a script", "line", string(words[2]))
+	case is(words[0], command.RefusedEffect):
+		b.session.rights.note(users.NewRefusal(string(words[1]), "lua", words[2], words[3]))
 	case is(words[0], "spublish"):
 		b.send(b.srv, pubsub.Shard, words[1], words[2])
 	default:

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -31,7 +32,7 @@ type Server struct {
 	started  time.Time
 	runID    string // random for each start, so that monitoring notices a restart
 
-	own    *auth.Password // of cfg.Password
+	users  *users.Directory
 	params atomic.Pointer[parameters]
 	pause  atomic.Pointer[pause] // nil without one
 
@@ -84,7 +85,8 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, backend: backend, fanout: fanout.New(backend), started: cfg.Now(),
-		own: auth.Plain(cfg.Password), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
+		users: users.New(users.Config{Password: cfg.Password, Store: backend, Log: cfg.Log}),
+		input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
 	}

@@ -66,6 +66,7 @@ type session struct {
 	direct        socket.Writer
 	subscriptions subscriptions
 	transaction   transaction
+	rights        rights
 	outbox        outbox
 	// These belong to the goroutine that may write to the connection.
 	broken        error // error of the first failed write
@@ -98,10 +99,11 @@ type session struct {
 
 func newSession(s *Server, conn net.Conn, id int64) *session {
 	c := &session{
-		srv: s, conn: conn, raw: socket.Raw(conn), id: id, since: s.cfg.Now(), proto: 2, authenticated: s.params.Load().password.Open(),
+		srv: s, conn: conn, raw: socket.Raw(conn), id: id, since: s.cfg.Now(), proto: 2,
 		addr: addrOf(conn.RemoteAddr()), laddr: addrOf(conn.LocalAddr()),
 		expect: s.leastReply(), disconnected: make(chan struct{}), from: auth.PrefixOf(conn.RemoteAddr()),
 	}
+	c.authenticated = c.rights.begin(c)
 	c.resp.Store(2)
 	c.queued.Store(-1)
 	c.active.Store(c.since.UnixNano())

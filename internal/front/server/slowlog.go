@@ -66,7 +66,9 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 	if p.slowerThan < 0 || took < p.slowerThan || p.slowlogLen == 0 {
 		return
 	}
-	i := slices.IndexFunc(b.calls, func(k call) bool { return k.args != nil && !secret(k.entry.spec) })
+	i := slices.IndexFunc(b.calls, func(k call) bool {
+		return k.args != nil && !k.rejected && !secret(k.entry.spec) && (len(k.queue) == 0 || !secret(k.queue[0].entry.spec))
+	})
 	if i < 0 {
 		return
 	}

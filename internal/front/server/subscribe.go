@@ -61,6 +61,9 @@ func subscribe(k topicKind) handler {
 		for _, name := range args[1:] {
 			if len(topics) > 0 && topics[0].Name == string(name) { // otherwise the client has it already
 				c.add(c.srv.topics.subscribe(c, topics[0]))
+				if !c.rights.allowsTopic(topics[0]) { // the user has changed meanwhile, and AdoptUsers may have missed the topic
+					c.kill()
+				}
 				topics = topics[1:]
 			}
 			out = appendConfirmation(out, k.subscribed, name, c.subscriptions.shown(k.Kind))

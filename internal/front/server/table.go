@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/topology"
+	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -76,8 +77,7 @@ var handlers = map[string]handler{
 	"role": role, "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
 	"bgsave": (*session).bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
 	"lolwut": (*session).lolwut, "module|list": reply([]byte("*0\r\n")),
-	"acl|whoami": reply([]byte("$7\r\ndefault\r\n")), "acl|users": reply([]byte("*1\r\n$7\r\ndefault\r\n")),
-	"acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
+	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
 
 	"dbsize": (*session).dbSize, "scan": (*session).scan, "randomkey": (*session).randomKey, "keys": (*session).matchingKeys,
 	"flushall": (*session).flushAll, "flushdb": (*session).flushDB, "swapdb": (*session).swapDB,
@@ -91,10 +91,10 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true, "acl|log": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
-var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true}
+var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true}
 
 // immediate are the commands that MULTI does not queue.
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
@@ -116,6 +116,8 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 			e.handle = handlers[e.name]
 			switch {
 			case e.handle != nil, e.publishes, e.name == "exec": // see session.decide
+			case users.Handles(e.name):
+				e.handle = aboutUsers
 			case operator.Handles(e.name):
 				e.handle = operate
 			case parent != nil && parent.Name == "command":

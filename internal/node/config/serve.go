@@ -85,6 +85,8 @@ type Serve struct {
 	Password string
 	// Insecure allows clients at non-loopback addresses without a password.
 	Insecure bool
+	// Rescue gives all rights to clients on loopback, for a lost password.
+	Rescue bool
 	// LogFormat is "text" or "json"; "" means text on a terminal and json otherwise.
 	LogFormat string
 	// LogLevel is the lowest level that is logged.

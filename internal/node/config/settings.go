@@ -183,6 +183,10 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.Insecure, v) },
 	},
 	{
+		key: "rescue", kind: "bool", def: "false", usage: "give all rights to clients on loopback, without a password: for a lost one",
+		set: func(s *Serve, v string) error { return setBool(&s.Rescue, v) },
+	},
+	{
 		key: "log-format", kind: "FORMAT", unset: "text on a terminal, else json", usage: "text or json",
 		set: func(s *Serve, v string) error {
 			if v != "text" && v != "json" {

@@ -17,6 +17,7 @@ type Selector struct {
 
 	allKeys, allChannels bool
 	keys, channels       []pattern
+	joined               bool // allKeys stems from %R~* and %W~*, after which Redis accepts further patterns
 }
 
 func (t *Table) newSelector() Selector {
@@ -36,7 +37,7 @@ func (s *Selector) apply(rule string) error {
 	}
 	switch name := lower(rule); {
 	case name == "allkeys", rule == "~*", name == "resetkeys":
-		s.allKeys, s.keys = name != "resetkeys", nil
+		s.allKeys, s.joined, s.keys = name != "resetkeys", false, nil
 	case name == "allchannels", rule == "&*", name == "resetchannels":
 		s.allChannels, s.channels = name != "resetchannels", nil
 	case name == "allcommands":
@@ -58,7 +59,7 @@ func (s *Selector) apply(rule string) error {
 
 // addKeys applies ~pattern, %R~pattern, %W~pattern or %RW~pattern.
 func (s *Selector) addKeys(rule string) error {
-	if s.allKeys {
+	if s.allKeys && !s.joined {
 		return errAfterAllKeys
 	}
 	letters, text, _ := strings.Cut(rule, "~")
@@ -74,13 +75,16 @@ func (s *Selector) addKeys(rule string) error {
 			access = Read
 		}
 	}
+	if s.allKeys {
+		return nil
+	}
 	i := indexOf(s.keys, text)
 	if i < 0 {
 		i, s.keys = len(s.keys), append(s.keys, pattern{})
 	}
 	s.keys[i] = newPattern(text, access|s.keys[i].access)
 	if text == "*" && s.keys[i].access&Read != 0 && s.keys[i].access&Write != 0 { // its rule is now ~*
-		s.allKeys, s.keys = true, nil
+		s.allKeys, s.joined, s.keys = true, true, nil
 	}
 	return nil
 }

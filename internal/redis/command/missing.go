@@ -81,7 +81,7 @@ func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
 			t.Commands[i].Args = WithText(c.Args, d, text)
 		}
 		return t.Encode(s.IsWrite())
-	case textCommands[s.Name] != "" && len(args) > 1:
+	case textCommands[s.Public().Name] != "" && len(args) > 1:
 		if named, ok := script.ParseDigest(args[1]); !ok || named != d {
 			break
 		}
@@ -89,7 +89,7 @@ func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
 		if text == nil {
 			args[1] = []byte("unknown")
 		} else {
-			args[0], args[1] = []byte(textCommands[s.Name]), text
+			args[0], args[1] = []byte(s.WithName(textCommands[s.Public().Name]).Name), text
 		}
 	}
 	return args

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -141,6 +142,7 @@ type execution struct {
 
 // run executes a script or a function on v. If it goes beyond its limits, or needs a key of another tablet, it has no effect.
 func run(v View, e execution, out []byte) []byte {
+	v, caller := callerOf(v)
 	if e.readOnly && e.flags&(script.Declared|script.NoWrites) == script.Declared {
 		return resp.AppendError(out, "ERR Can not execute a script with write flag using *_ro command.")
 	}
@@ -149,7 +151,7 @@ func run(v View, e execution, out []byte) []byte {
 	}
 	r := script.Run{
 		Keys: e.keys, Args: e.args, ReadOnly: e.readOnly || e.flags&script.NoWrites != 0,
-		Seed: v.Random(), Limits: limitsOfScripts(v), Host: &scriptHost{view: v, full: v.Full() && e.flags&script.AllowOOM == 0},
+		Seed: v.Random(), Limits: limitsOfScripts(v), Host: &scriptHost{view: v, caller: caller, full: v.Full() && e.flags&script.AllowOOM == 0},
 	}
 	defer func(database uint8, resp3 bool) { v.Select(database); v.SetRESP3(resp3) }(v.Selected(), v.RESP3())
 	undo := func() {}
@@ -190,7 +192,8 @@ func (otherTablet) Error() string {
 
 // scriptHost executes the commands of a script. It implements script.Host.
 type scriptHost struct {
-	view View
+	view   View
+	caller *caller // nil if the script has all rights
 	// full is set if commands that need room get an error. As in Redis, this ends with the first write, so that the script is
 	// not interrupted in the middle.
 	full bool
@@ -210,6 +213,10 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 		problem = "ERR Wrong number of args calling Redis command from script"
 	case s.Flags&NoScript != 0:
 		problem = "ERR This Redis command is not allowed from script"
+	case h.caller.refusal(s, c.Args).Reason != acl.Allowed:
+		before := h.view.Spend(0)
+		problem = h.caller.report(h.view, h.caller.refusal(s, c.Args))
+		c.Steps -= int64(h.view.Spend(0)-before) / workPerStep
 	case c.ReadOnly && (s.IsWrite() || s.Flags&PubSub != 0):
 		problem = "ERR Write commands are not allowed from read-only scripts."
 	case s.evaluation() == nil:
@@ -245,6 +252,11 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 func (h *scriptHost) Exists(args [][]byte) bool {
 	s := Resolve(args).In(h.view.Format())
 	return s != nil && s.Flags&Internal == 0
+}
+
+// Allows implements script.Host.
+func (h *scriptHost) Allows(args [][]byte) bool {
+	return h.caller.refusal(Resolve(args), args).Reason == acl.Allowed
 }
 
 // Log implements script.Host.

@@ -73,7 +73,9 @@ type Spec struct {
 	Blocking    *Blocking
 	Subcommands []*Spec
 
-	container *Spec
+	container    *Spec
+	unrestricted *Spec // see Public
+	rights       specRights
 }
 
 // FullName returns the name for error messages and COMMAND, such as "get" or "client|list".

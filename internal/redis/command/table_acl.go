@@ -1,8 +1,35 @@
 package command
 
+import (
+	"github.com/quorddb/quord/internal/base/format"
+)
+
 const aboutUsers = NoScript | Loading | Stale
 
-// aclCommands and moduleCommands answer the questions of tools that connect. There is one user, and there are no modules.
+var userArg = Argument{Name: "username", Type: "string"}
+
+// aclSubcommand returns the entry of a subcommand of ACL for administrators.
+func aclSubcommand(name, summary, since, complexity string, arity int, arguments ...Argument) *Spec {
+	return &Spec{
+		Name: name, Summary: summary, Since: since, Complexity: complexity, Format: format.Two,
+		Arity: arity, Flags: aboutUsers | Admin, Arguments: arguments,
+	}
+}
+
+const (
+	perRule = "O(N) where N is the number of rules."
+	perUser = "O(N) where N is the number of users."
+)
+
+var userCommands = []Spec{{
+	Name: "quord.users", Summary: "Returns the users as a file, or stores the users of a file.", Since: "0.1.0", Complexity: perUser,
+	Format: format.Two, Arity: -2, Flags: operator | NoMulti, Where: Cluster,
+	Arguments: []Argument{
+		{Name: "operation", Type: "oneof", Arguments: []Argument{word("DUMP"), after("LOAD", Argument{Name: "text", Type: "string"})}},
+		optional(word("REPLACE")), dryRunArg,
+	},
+}}
+
 var aclCommands = []Spec{{
 	Name: "acl", Summary: "Commands about users and their permissions.", Since: "6.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
 	Subcommands: []*Spec{
@@ -16,10 +43,23 @@ var aclCommands = []Spec{{
 			Name: "genpass", Summary: "Returns a random password.", Since: "6.0.0", Complexity: constant,
 			Arity: -2, Flags: aboutUsers, Arguments: []Argument{{Name: "bits", Type: "integer", Optional: true}},
 		},
+		aclSubcommand("setuser", "Creates or changes a user.", "6.0.0", perRule, -3,
+			userArg, Argument{Name: "rule", Type: "string", Optional: true, Multiple: true}),
+		aclSubcommand("deluser", "Deletes users, and closes their connections.", "6.0.0", perUser, -3,
+			Argument{Name: "username", Type: "string", Multiple: true}),
+		aclSubcommand("getuser", "Returns the rules of a user.", "6.0.0", perRule, 3, userArg),
+		aclSubcommand("list", "Returns the rules of all users.", "6.0.0", perUser, 2),
+		aclSubcommand("dryrun", "Tells whether a user may execute a command.", "7.0.0", perRule, -4,
+			userArg, Argument{Name: "command", Type: "string"}, Argument{Name: "arg", Type: "string", Optional: true, Multiple: true}),
+		aclSubcommand("log", "Returns the latest refused commands and logins.", "6.0.0", "O(N) where N is the number of entries.", -2,
+			choice("operation", Argument{Name: "count", Type: "integer"}, word("RESET"))),
+		aclSubcommand("save", "Has nothing to do: the cluster stores each change of a user.", "6.0.0", constant, 2),
+		aclSubcommand("load", "Answers an error: the nodes have no file of users.", "6.0.0", constant, 2),
 		helpFor("6.0.0"),
 	},
 }}
 
+// moduleCommands answer the questions of tools that connect. There are no modules.
 var moduleCommands = []Spec{{
 	Name: "module", Summary: "Commands about modules.", Since: "4.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
 	Subcommands: []*Spec{

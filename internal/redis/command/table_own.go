@@ -27,7 +27,7 @@ var ownCommands = []Spec{
 		// The key of QUORD.LOOKUP does not select a tablet: any node can answer.
 		Name: "quord.lookup", Summary: "Says where a key lies, and how the ring found it.",
 		Since: "0.1.0", Complexity: "O(log N) hops, where N is the number of nodes.",
-		Arity: -2, Flags: Loading | Stale, Where: Cluster,
+		Arity: -2, Flags: Loading | Stale, Where: Cluster, Categories: ReadCategory,
 		Arguments: []Argument{
 			{Name: "key", Type: "string"}, choice("mode", word("ITERATIVE"), word("RECURSIVE")),
 		},

@@ -226,7 +226,7 @@ func (s *Spec) EachScript(args [][]byte, fn func(name []byte)) {
 				inner.EachScript(c.Args, fn)
 			}
 		}
-	case s.IsScript() && s.Name != "eval" && s.Name != "eval_ro" && len(args) > 1:
+	case s.IsScript() && s.Public().Name != "eval" && s.Public().Name != "eval_ro" && len(args) > 1:
 		fn(args[1])
 	}
 }

@@ -137,6 +137,7 @@ func (noHost) Call(Command, []byte) ([]byte, int64, error) {
 	panic("script: a library calls a command")
 }
 func (noHost) Exists([][]byte) bool { return false }
+func (noHost) Allows([][]byte) bool { return false }
 func (noHost) Log(int, string)      {}
 
 // load executes the text of a library, which registers its functions.

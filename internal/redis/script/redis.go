@@ -219,7 +219,7 @@ func setReplication(c lua.Call) int {
 	return c.Return()
 }
 
-// checkPermission is redis.acl_check_cmd. The only user may execute all commands.
+// checkPermission is redis.acl_check_cmd.
 func checkPermission(c lua.Call) int {
 	r := runOf(c)
 	if problem := commandArgs(c, r); problem != "" {
@@ -228,5 +228,5 @@ func checkPermission(c lua.Call) int {
 	if !r.Host.Exists(r.args) {
 		return fail(c, true, "Invalid command passed to redis.acl_check_cmd()")
 	}
-	return c.Return(lua.Bool(true))
+	return c.Return(lua.Bool(r.Host.Allows(r.args)))
 }

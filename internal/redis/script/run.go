@@ -15,6 +15,8 @@ type Host interface {
 	Call(c Command, out []byte) (reply []byte, left int64, err error)
 	// Exists reports whether there is a command with this name and, if it has subcommands, this subcommand.
 	Exists(args [][]byte) bool
+	// Allows reports whether the user of the script has the rights for a command that exists.
+	Allows(args [][]byte) bool
 	// Log passes on a line of redis.log with its level from 0 (debug) to 3 (warning).
 	Log(level int, line string)
 }

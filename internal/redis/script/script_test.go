@@ -17,6 +17,7 @@ func (noCommands) Call(c script.Command, out []byte) ([]byte, int64, error) {
 	return append(out, "-ERR there are no commands\r\n"...), c.Steps, nil
 }
 func (noCommands) Exists([][]byte) bool { return false }
+func (noCommands) Allows([][]byte) bool { return false }
 func (noCommands) Log(int, string)      {}
 
 // execute runs a script with the given arguments.

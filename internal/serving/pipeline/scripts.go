@@ -18,10 +18,9 @@ import (
 // or not any more, it refuses the command (command.Missing), and the plan sends the text after all.
 
 var (
-	specEval    = command.Lookup([]byte("eval"))
-	specEvalRO  = command.Lookup([]byte("eval_ro"))
-	specEvalSHA = command.Lookup([]byte("evalsha"))
-	specLoad    = LoadScript(nil).Spec
+	specEval   = command.Lookup([]byte("eval"))
+	specEvalRO = command.Lookup([]byte("eval_ro"))
+	specLoad   = LoadScript(nil).Spec
 )
 
 // Home returns the tablet that has the text of a script if the cluster knows the script.
@@ -54,20 +53,21 @@ func (u *Uses) Count(d script.Digest) int {
 // shorten returns EVAL with the SHA1 in place of the text if the tablet probably has it. The first two times, it also
 // sends the text to the home of the script, unless the command is certain to store it there.
 func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Command {
-	if cmd.Spec != specEval && cmd.Spec != specEvalRO {
+	sent := cmd.Spec.Public()
+	if sent != specEval && sent != specEvalRO {
 		return cmd
 	}
 	text := cmd.Args[1]
 	d := script.DigestOf(text)
 	use := p.host.CountUse(d)
-	if home := Home(p.slots, d); use < 3 && (home != tablet || cmd.Spec == specEvalRO || p.ordering) {
+	if home := Home(p.slots, d); use < 3 && (home != tablet || sent == specEvalRO || p.ordering) {
 		load := LoadScript(text)
 		if use == 1 {
 			load.Args = append(load.Args, []byte("once"))
 		}
 		p.AddTo(home, load, len(text), o)
 	}
-	if use == 1 || cmd.Spec == specEvalRO { // a read is not in the log, so its length does not matter
+	if use == 1 || sent == specEvalRO { // a read is not in the log, so its length does not matter
 		return cmd
 	}
 	if p.texts == nil {
@@ -75,7 +75,8 @@ func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Co
 	}
 	p.texts[d] = text
 	cmd.Args = slices.Clone(cmd.Args)
-	cmd.Args[0], cmd.Args[1], cmd.Spec = []byte(specEvalSHA.Name), []byte(d.String()), specEvalSHA
+	cmd.Spec = cmd.Spec.WithName("evalsha")
+	cmd.Args[0], cmd.Args[1] = []byte(cmd.Spec.Name), []byte(d.String())
 	return cmd
 }
 
@@ -124,7 +125,7 @@ func scriptOf(cmd request.Command) string {
 	switch {
 	case !cmd.Spec.IsScript():
 		return ""
-	case cmd.Spec == specEval || cmd.Spec == specEvalRO:
+	case cmd.Spec.Public() == specEval || cmd.Spec.Public() == specEvalRO:
 		return script.DigestOf(cmd.Args[1]).String()
 	}
 	return string(cmd.Args[1])

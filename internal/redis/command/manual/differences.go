@@ -55,5 +55,9 @@ var differences = map[string]string{
 	"client|pause":      "Holds for the whole cluster.",
 	"config|resetstat":  "Concerns one node.",
 	"memory|usage":      "The size of the stored data, without an overhead of the process.",
-	"acl|users":         "There is one user.",
+	"acl|setuser":       "Holds for the whole cluster. See [security](security.md#users).",
+	"acl|getuser":       "Shows slow hashes of the passwords, not their SHA-256.",
+	"acl|list":          "Shows slow hashes of the passwords, not their SHA-256.",
+	"acl|log":           "Concerns one node.",
+	"acl|load":          "`quord users load` reads a users.acl.",
 }

@@ -17,7 +17,6 @@ var missing = []struct{ reason, commands string }{
 	},
 	{"Only a resharding of Redis Cluster needs them.", "cluster|countkeysinslot cluster|getkeysinslot restore-asking"},
 	{"MIGRATE at a Redis server moves keys to Quord. Keys never have to be moved between nodes of a cluster.", "migrate"},
-	{"There is one user, `default`.", "acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|log acl|save acl|setuser"},
 	{"There are no modules.", "module|load module|loadex module|unload"},
 	{"They examine the inside of a Redis process.", "debug pfdebug pfselftest"},
 	{"SCAN on `--addr` covers the whole cluster.", "clusterscan"},

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+func (a *app) users() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "users",
+		Short: "Load users from a file, or print them",
+		Long:  "The file has the form of Redis' users.acl. ACL SETUSER and ACL DELUSER change single users.",
+		Args:  cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
+			}
+			return usagef("a verb is missing: allowed are %s", verbs(cmd))
+		},
+	}
+	cmd.AddCommand(a.usersLoad(), a.usersDump())
+	return cmd
+}
+
+func (a *app) usersLoad() *cobra.Command {
+	var replace, dryRun bool
+	cmd := &cobra.Command{
+		Use:   "load FILE",
+		Short: "Store the users of a users.acl",
+		Long: "Store the users of a users.acl in the place of those with the same names: all of them, or none after an error.\n" +
+			"The passwords are hashed here, and are not sent. FILE may be - for the standard input.",
+		Args: args(cobra.ExactArgs(1)),
+	}
+	t := a.targetFlags(cmd)
+	cmd.Flags().BoolVar(&replace, "replace", false, "delete the users that the file lacks, except for the default user")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "say what would happen, and change nothing")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		text, err := a.hashedUsers(args[0])
+		if err != nil {
+			return err
+		}
+		load := []any{"QUORD.USERS", "LOAD", text}
+		if replace {
+			load = append(load, "REPLACE")
+		}
+		verbs := [2]string{"stored", "deleted"}
+		if dryRun {
+			load, verbs = append(load, "DRYRUN"), [2]string{"would store", "would delete"}
+		}
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
+		done := admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}
+		if err := c.Ask(cmd.Context(), &done, load...); err != nil {
+			return err
+		}
+		if t.asJSON {
+			return printJSON(a.out, done)
+		}
+		for i, names := range [][]string{done.Stored, done.Deleted} {
+			for _, name := range names {
+				fmt.Fprintln(a.out, verbs[i], escaped(name))
+			}
+		}
+		return nil
+	}
+	return cmd
+}
+
+// hashedUsers returns the users of a file with slow hashes in the place of their passwords.
+func (a *app) hashedUsers(name string) (string, error) {
+	in := a.in
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return "", err
+		}
+		defer f.Close()
+		in = f
+	}
+	text, err := io.ReadAll(io.LimitReader(in, acl.MaxFile+1))
+	if err != nil {
+		return "", err
+	}
+	users, err := command.RuleTable().ParseFile(string(text), auth.HashLike)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	if len(users) == 0 {
+		return "", fmt.Errorf("%s has no users: want lines such as `user NAME on >PASSWORD ~* +@all`", name)
+	}
+	var hashed strings.Builder
+	for _, u := range users {
+		hashed.WriteString(u.Line() + "\n")
+	}
+	return hashed.String(), nil
+}
+
+func (a *app) usersDump() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "dump",
+		Short: "Print the users as a file for load",
+		Long:  "Print the users as a file for `quord users load`. It has the hashes of their passwords, and lacks the default user until that is changed.",
+		Args:  args(cobra.NoArgs),
+	}
+	t := a.targetFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c := t.dial(client.ReplyTimeout)
+		defer c.Close()
+		reply, err := c.Do(cmd.Context(), "QUORD.USERS", "DUMP")
+		if err != nil {
+			return err
+		}
+		lines := strings.FieldsFunc(fmt.Sprint(reply), func(r rune) bool { return r == '\n' })
+		if t.asJSON {
+			return printJSON(a.out, map[string]any{"users": lines})
+		}
+		for _, line := range lines {
+			if _, err := fmt.Fprintln(a.out, line); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return cmd
+}

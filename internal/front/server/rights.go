@@ -1,0 +1,174 @@
+package server
+
+import (
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/front/users"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// rights checks the commands of a session against the rules of its user.
+type rights struct {
+	c *session
+	// account is that of the default user until the client logs in. Other goroutines read it.
+	account atomic.Pointer[users.Account]
+	// rescued is set for a client on loopback with Config.Rescue.
+	rescued bool
+	// changing is set while the session changes users. If it has to be closed, it closes itself after its reply.
+	changing atomic.Bool
+}
+
+// begin gives a new or reset session its first user, and reports whether it is logged in.
+func (r *rights) begin(c *session) (authenticated bool) {
+	if r.c == nil {
+		from, isTCP := c.conn.RemoteAddr().(*net.TCPAddr)
+		r.c, r.rescued = c, c.srv.cfg.Rescue && isTCP && from.IP.IsLoopback()
+	}
+	if r.rescued {
+		r.account.Store(users.Rescuer())
+		return true
+	}
+	r.account.Store(c.srv.users.Find(acl.Default))
+	return c.srv.users.Open()
+}
+
+// login checks a password, and makes its user that of the session.
+func (r *rights) login(name, password, command []byte) bool {
+	if r.rescued {
+		return true
+	}
+	c := r.c
+	a := c.srv.users.Login(c.srv.stopping, name, password, c.from, c.disconnected)
+	if a == nil {
+		r.note(users.NewRefusal("auth", r.context(), command, name))
+		return false
+	}
+	r.account.Store(a)
+	c.quit = c.quit || a.Now().Deleted // AdoptUsers may have missed the session
+	return true
+}
+
+func (r *rights) name() string        { return r.account.Load().Name }
+func (r *rights) now() *users.Version { return r.account.Load().Now() }
+
+// context returns the word of ACL LOG for the state of the session.
+func (r *rights) context() string {
+	if t := &r.c.transaction; t.open || t.executing {
+		return "multi"
+	}
+	return "toplevel"
+}
+
+// note records a refusal.
+func (r *rights) note(refusal users.Refusal) {
+	now := r.c.srv.cfg.Now()
+	r.c.srv.users.Refusals.Add(refusal, r.c.describe(now), now)
+}
+
+// refuse records the refusal of a command, and returns the text of its error.
+func (r *rights) refuse(refusal command.Refusal, context string) (problem string) {
+	r.note(users.NewRefusal(refusal.Reason.String(), context, refusal.Object, []byte(r.name())))
+	return refusal.Reply("NOPERM ", r.name())
+}
+
+// check returns the text of an error if the user may not execute a command now, or "".
+func (r *rights) check(e *entry, args [][]byte) (problem string) {
+	v := r.now()
+	if v.All() {
+		return ""
+	}
+	refusal := e.spec.CheckRights(&v.Rights, args)
+	if refusal.Reason == acl.Allowed || refusal.BySort() && r.c.transaction.open { // EXEC finds the latter
+		return ""
+	}
+	r.c.last.Store(e)
+	return r.refuse(refusal, r.context())
+}
+
+// rejects is check for the last call of a batch. It appends the error to the replies.
+func (r *rights) rejects(b *batch, k *call, args [][]byte) bool {
+	problem := r.check(k.entry, args)
+	if problem == "" {
+		return false
+	}
+	if k.entry.name == "exec" {
+		r.c.endTransaction()
+		problem = "EXECABORT Transaction discarded because of: " + problem
+	}
+	k.rejected = true
+	b.inline = resp.AppendError(b.inline, problem)
+	return true
+}
+
+// rejectsAfterPause is rejects for a call that CLIENT PAUSE has held since the user had a version. A transaction is encoded by then,
+// with the rights of its scripts.
+func (r *rights) rejectsAfterPause(b *batch, k *call, spec *command.Spec, args [][]byte, before *users.Version) bool {
+	switch v := r.now(); {
+	case v == before || v.All() || v.Rights.String() == before.Rights.String():
+		return false
+	case spec.Flags&command.Nested == 0:
+		return r.rejects(b, k, args)
+	}
+	k.rejected = true
+	b.inline = resp.AppendError(b.inline, "EXECABORT Transaction discarded because of: NOPERM the rights of the user have changed during a pause")
+	return true
+}
+
+// restrict lets a script carry the rights of the user, and returns the added bytes. It leaves other commands as they are.
+func (r *rights) restrict(cmd *request.Command) (added int) {
+	v := r.now()
+	if v.All() || !cmd.Spec.IsScript() {
+		return 0
+	}
+	cmd.Spec, cmd.Args = cmd.Spec.Restricted(cmd.Args, v.Caller)
+	return len(v.Caller)
+}
+
+// changedRules are the reasons in the error for a queued command that the user may no longer execute.
+var changedRules = map[acl.Reason]string{
+	acl.NoCommand: "no permission to execute the command or subcommand",
+	acl.NoKey:     "no permission to touch the specified keys",
+	acl.NoChannel: "no permission to access one of the channels used as arguments",
+}
+
+// refusedSpec stands for a refused command in a transaction. Its flag keeps it from MONITOR.
+var refusedSpec = &command.Spec{Name: "refused", Flags: command.Admin}
+
+// recheck checks the commands of a transaction at EXEC. A refused one becomes a command of the session that answers with the error.
+// As in Redis, the others are executed.
+func (r *rights) recheck(queue []queuedCommand) {
+	v := r.now()
+	for i := 0; i < len(queue) && !v.All(); i++ {
+		refusal := queue[i].entry.spec.CheckRights(&v.Rights, queue[i].args)
+		if refusal.Reason == acl.Allowed {
+			continue
+		}
+		problem := r.refuse(refusal, "multi")
+		if !refusal.BySort() {
+			problem = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+				"This command is no longer allowed for the following reason: " + changedRules[refusal.Reason]
+		}
+		queue[i].entry = &entry{spec: refusedSpec, handle: reply(resp.AppendError(nil, problem))}
+	}
+}
+
+// restrictAll is restrict for the commands of a transaction, whose size it increases. It returns the text of an error, or "".
+func (r *rights) restrictAll(commands []command.TransactionCommand, size *int) (problem string) {
+	if r.now().All() {
+		return ""
+	}
+	for i := range commands {
+		cmd := request.NewCommand(commands[i].Args...)
+		*size += r.restrict(&cmd)
+		commands[i].Args = cmd.Args
+	}
+	if limit := r.c.srv.cfg.limits(true).MaxCommand; *size > limit {
+		return fmt.Sprintf("EXECABORT Transaction discarded because it takes more than %d bytes, with the rights of its scripts", limit)
+	}
+	return ""
+}

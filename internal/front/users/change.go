@@ -1,0 +1,152 @@
+package users
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// ErrOwnPassword is returned when the default user should lose its password at a node that has its own.
+var ErrOwnPassword = errors.New("this node was started with --password, so clients always need a password")
+
+// Stores reports whether the format of the cluster has users.
+func (d *Directory) Stores() bool { return d.cfg.Store.Format() >= format.Two }
+
+// change stores the change that compute makes of the present users. It repeats both if a user has changed in between.
+func (d *Directory) change(ctx context.Context, compute func(*state) (acl.Change, error)) error {
+	if !d.Stores() {
+		return fmt.Errorf("users need format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %d`",
+			format.Two, d.cfg.Store.Format(), format.Two)
+	}
+	for ctx.Err() == nil {
+		c, err := compute(d.state.Load())
+		if err == nil {
+			err = d.cfg.Store.ChangeUsers(ctx, c)
+		}
+		if !errors.Is(err, acl.ErrOutdated) {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// storing returns the part of a change that stores a user, or deletes it if u is nil.
+func (s *state) storing(name string, u *acl.User) acl.Stored {
+	c := acl.Stored{Name: []byte(name), Revision: s.stored.Of(name).Revision}
+	if u != nil {
+		c.Text = []byte(u.String())
+	}
+	return c
+}
+
+// user returns a user at the revision of s, or a new one.
+func (s *state) user(name string) (*acl.User, error) {
+	stored := s.stored.Of(name)
+	if stored.Revision == 0 && name == acl.Default {
+		return initialDefault(s.requirePass), nil
+	}
+	return command.RuleTable().Parse(string(stored.Text))
+}
+
+// Set applies the rules of ACL SETUSER.
+func (d *Directory) Set(ctx context.Context, name string, rules []string) error {
+	if err := acl.CheckName(name); err != nil {
+		return err
+	}
+	return d.change(ctx, func(s *state) (acl.Change, error) {
+		u, err := s.user(name)
+		if err != nil {
+			return acl.Change{}, err
+		}
+		ownPassword := name == acl.Default && d.cfg.Password != "" && acl.ChangesPasswords(rules)
+		if ownPassword { // as in Redis, a further password leaves the present one valid
+			u = d.withOwnPassword(name, u)
+		}
+		u, err = u.With(rules, auth.HashLike)
+		switch {
+		case err != nil:
+			return acl.Change{}, err
+		case ownPassword && u.NoPassword:
+			return acl.Change{}, ErrOwnPassword
+		}
+		return acl.Change{Users: []acl.Stored{s.storing(name, u)}}, nil
+	})
+}
+
+// SetDefaultPassword executes CONFIG SET requirepass with the slow hash of the password, or "" for none.
+func (d *Directory) SetDefaultPassword(ctx context.Context, hash string) error {
+	if hash == "" {
+		return d.Set(ctx, acl.Default, []string{"nopass"})
+	}
+	return d.Set(ctx, acl.Default, []string{"resetpass", "#" + hash})
+}
+
+// delete deletes users, and returns how many have existed.
+func (d *Directory) delete(ctx context.Context, names []string) (deleted int, err error) {
+	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return acl.CheckName(name) != nil })
+	switch {
+	case slices.Contains(names, acl.Default):
+		return 0, acl.ErrDeleteDefault
+	case len(names) > acl.MaxUsers:
+		return 0, fmt.Errorf("%d names: a cluster has at most %d users", len(names), acl.MaxUsers)
+	}
+	err = d.change(ctx, func(s *state) (c acl.Change, _ error) {
+		deleted = 0
+		for _, name := range names { // also the unknown ones, because this node's copy may be outdated
+			c.Users = append(c.Users, s.storing(name, nil))
+			if s.accounts[name] != nil {
+				deleted++
+			}
+		}
+		return c, nil
+	})
+	return deleted, err
+}
+
+// load stores the users of a file in the place of those with the same names. With replace, it deletes all others but the default user.
+func (d *Directory) load(ctx context.Context, text string, replace, dryRun bool) (done admin.LoadedUsers, err error) {
+	file, err := command.RuleTable().ParseFile(text, auth.HashLike)
+	if err != nil {
+		return done, err
+	}
+	compute := func(s *state) (c acl.Change, _ error) {
+		done = admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}
+		for _, u := range file {
+			c.Users, done.Stored = append(c.Users, s.storing(u.Name, u.User)), append(done.Stored, u.Name)
+		}
+		for _, other := range s.stored.List {
+			if name := string(other.Name); replace && name != acl.Default && !slices.Contains(done.Stored, name) {
+				c.Users, done.Deleted = append(c.Users, s.storing(name, nil)), append(done.Deleted, name)
+			}
+		}
+		_, err := s.stored.Changed(c, s.stored.Revision+1)
+		return c, err
+	}
+	if dryRun && d.Stores() {
+		_, err = compute(d.state.Load())
+	} else {
+		err = d.change(ctx, compute)
+	}
+	return done, err
+}
+
+// dump returns the users as a file for load. It lacks the node's own password, and the default user if that was never changed.
+func (d *Directory) dump() string {
+	var file strings.Builder
+	s := d.state.Load()
+	if s.requirePass != "" && s.stored.Of(acl.Default).Revision == 0 {
+		file.WriteString(acl.Named{Name: acl.Default, User: initialDefault(s.requirePass)}.Line() + "\n")
+	}
+	for _, u := range s.stored.List {
+		fmt.Fprintf(&file, "user %s %s\n", u.Name, u.Text)
+	}
+	return file.String()
+}
