@@ -17,7 +17,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 failover chaos upgrade seeds mutants fuzz
+SOAK_STAGES := s3 failover chaos upgrade aging seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
@@ -31,6 +31,7 @@ SEQUENCES ?= 4
 WORLDS ?= 30
 POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
+AGING_TIME ?= 20m
 SCALE ?= 2
 FUZZTIME ?= 10000x
 SOAK_TIMEOUT ?= 1h
@@ -61,7 +62,7 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; about 30 minutes (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; about 50 minutes (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
 	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
@@ -138,6 +139,10 @@ e2e: packages ## end to end: real processes, real clients, kill -9
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)
 	go -C test run ./chaos --seed $(SEED) --duration $(CHAOS_TIME) $(ARGS)
+
+.PHONY: aging
+aging: ## queues, sliding windows and expiring sessions: CPU time, memory and disk stay flat (make aging AGING_TIME=2m)
+	go -C test run ./aging --duration $(AGING_TIME)
 
 .PHONY: upgrade
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration

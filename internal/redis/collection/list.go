@@ -9,7 +9,7 @@ import (
 
 // List is a sequence of byte strings.
 //
-// Each element of a large list has a position, which never changes:
+// In format 1, each element of a large list has a position, which never changes:
 //
 //	'l'  position (8 bytes, big endian)
 //
@@ -60,6 +60,14 @@ func (l *List) Len() int {
 		return l.packed.len()
 	}
 	return l.length
+}
+
+// MeanSize returns about the mean length of the elements of a list that is not empty.
+func (l *List) MeanSize() int {
+	if l.large == nil {
+		return len(l.packed.b) / l.packed.len()
+	}
+	return int(max(l.bytes/int64(l.length)-listElementSize(nil), 0))
 }
 
 // Save stores the changes.

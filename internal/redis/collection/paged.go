@@ -80,7 +80,7 @@ func cutRoots(value []byte) (roots, rest []byte) {
 // save stores the changed pages, unless a PageKeeper does, and appends the beginning of the collection's value.
 func (p *paged) save(dst []byte) []byte {
 	if p.space.File == &p.own {
-		p.own.Changes(p.home.store)
+		p.own.Changes(func(c pages.Change) { p.home.store(c.Number, c.Content) })
 		p.own = pages.File{}
 	}
 	dst = append(append(dst, pagedMark...), 0)

@@ -14,7 +14,7 @@ import (
 // SortedSet is a set of members with scores, ordered by score and then by member. A score is never NaN or -0.
 //
 // The entries of a small set are in this order: member, score (8 bytes, an IEEE 754 number, big endian). The value of a
-// large set consists of its length (uvarint), least and most (each with its length as uvarint) and its tree. Each member has two
+// large set of format 1 consists of its length (uvarint), least and most (each with its length as uvarint) and its tree. Each member has two
 // elements:
 //
 //	'm'  position (8 bytes)  member     the score, as in a small set

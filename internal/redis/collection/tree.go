@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 )
 
-// tree tells the place of each element in the order of a large collection. It is a B+ tree whose leaves are not elements
+// tree tells the place of each element in the order of a large collection of format 1. It is a B+ tree whose leaves are not elements
 // but stretches: some consecutive elements, with their number. So a change of one element writes a few short nodes, and
 // the element itself.
 //

@@ -227,6 +227,7 @@ func evalLRange(v View, args [][]byte, out []byte) []byte {
 	}
 	c := collect(out)
 	if n > 0 {
+		c.reserve(n, l.MeanSize())
 		l.Each(first, func(value []byte) bool { return c.bulk(value) && c.n < n })
 	}
 	return endArray(&c)

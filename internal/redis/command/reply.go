@@ -28,6 +28,12 @@ func (c *collector) bulk(b []byte) bool {
 	return true
 }
 
+// reserve makes room for n strings of about a size, because a long reply would otherwise be copied several times while it grows.
+func (c *collector) reserve(n, size int) {
+	const framing, most = 10, 1 << 20
+	c.out = slices.Grow(c.out, min(min(n, most)*(size+framing), most))
+}
+
 // end returns the reply. header appends the header for a number of values, such as resp.AppendArray.
 func (c *collector) end(header func(dst []byte, n int) []byte) []byte {
 	if c.full {

@@ -56,12 +56,20 @@ type state struct {
 	saved, stamp uint64
 }
 
-// Changes calls fn for each changed page. content is nil if the page was removed. Otherwise it is valid until the next change, and
-// has room for a checksum of 4 bytes.
-func (f *File) Changes(fn func(number uint64, content []byte)) {
+// Change is a page that has to be written.
+type Change struct {
+	Number uint64
+	// Content is nil if the page was removed. Otherwise it is valid until the file changes, and has room for a checksum of 4 bytes.
+	Content []byte
+	// New is set if the page was never stored.
+	New bool
+}
+
+// Changes calls fn for each changed page.
+func (f *File) Changes(fn func(Change)) {
 	for _, p := range f.changed {
 		if p.dirty && (p.node != nil || !p.fresh) {
-			fn(p.number, p.node)
+			fn(Change{p.number, p.node, p.fresh})
 		}
 	}
 }

@@ -36,10 +36,13 @@ func newReplica(shape Shape) *replica {
 }
 
 func (r *replica) flush() {
-	r.Space.File.Changes(func(number uint64, content []byte) {
-		r.disk.stored[number] = content
-		if content == nil {
-			delete(r.disk.stored, number)
+	r.Space.File.Changes(func(c Change) {
+		if _, stored := r.disk.stored[c.Number]; stored == c.New {
+			panic(fmt.Sprintf("page %d is new: %t", c.Number, c.New))
+		}
+		r.disk.stored[c.Number] = c.Content
+		if c.Content == nil {
+			delete(r.disk.stored, c.Number)
 		}
 	})
 	r.journal = Journal{}

@@ -1,5 +1,7 @@
 package resp
 
+import "slices"
+
 // Downgrade appends reply, one complete RESP3 reply, to dst in RESP2. If reply is anything else it returns dst
 // unchanged and ErrReply.
 func Downgrade(dst, reply []byte) ([]byte, error) {
@@ -7,8 +9,13 @@ func Downgrade(dst, reply []byte) ([]byte, error) {
 		switch reply[0] {
 		case '+', '-', ':', '$': // identical in both protocols, and nearly all replies
 			return append(dst, reply...), nil
+		case '*':
+			if onlyBulkStrings(reply) {
+				return append(dst, reply...), nil
+			}
 		}
 	}
+	dst = slices.Grow(dst, len(reply))
 	start := len(dst)
 	at := 0
 	for left := int64(1); left > 0; left-- {
@@ -59,4 +66,35 @@ func Downgrade(dst, reply []byte) ([]byte, error) {
 		return dst[:start], ErrReply
 	}
 	return dst, nil
+}
+
+// onlyBulkStrings reports whether a reply is exactly one array of bulk strings, as most long replies are.
+func onlyBulkStrings(reply []byte) bool {
+	left, at := plainHeader(reply, 0, '*')
+	for ; left > 0 && at > 0; left-- {
+		var size int
+		size, at = plainHeader(reply, at, '$')
+		end := at + size
+		if at == 0 || end+2 > len(reply) || reply[end] != '\r' || reply[end+1] != '\n' {
+			return false
+		}
+		at = end + 2
+	}
+	return at > 0 && at == len(reply)
+}
+
+// plainHeader returns the number in the header of a kind at a position, and the position after it. That is 0 unless the number has one to
+// nine digits, without a needless zero.
+func plainHeader(b []byte, at int, kind byte) (n, next int) {
+	if at+3 >= len(b) || b[at] != kind {
+		return 0, 0
+	}
+	i := at + 1
+	for ; i < min(len(b), at+10) && b[i]-'0' <= 9; i++ {
+		n = 10*n + int(b[i]-'0')
+	}
+	if i == at+1 || b[at+1] == '0' && i > at+2 || i+1 >= len(b) || b[i] != '\r' || b[i+1] != '\n' {
+		return 0, 0
+	}
+	return n, i + 2
 }

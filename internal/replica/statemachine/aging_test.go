@@ -28,6 +28,9 @@ func (u *uncompacted) write(ops []kv.Op) {
 	for _, op := range ops {
 		switch op.Kind {
 		case kv.Set:
+			if old, _ := u.records.Get(string(op.Key)); op.New && old != nil {
+				panic(fmt.Sprintf("the stored key %q is not new", op.Key))
+			}
 			u.records.Set(string(op.Key), append([]byte{}, op.Value...))
 		case kv.Delete:
 			u.records.Set(string(op.Key), nil)

@@ -15,6 +15,8 @@
 //   - The effect of an entry depends only on the entry and on all earlier entries. Replicas apply different numbers of
 //     entries together, so an entry sees the pending changes of earlier ones, in Get and in Scan, as if they were in the
 //     store.
+//   - Commands change the pages of collections in memory, and Flush writes each once (page_files.go). Replies, limits and
+//     checksums do not depend on the entries after which a replica flushes.
 //   - A write is applied at most once. It is identified by its RequestID, and a retry gets the stored result.
 //   - An entry takes effect completely or not at all. If it needs damaged data, no entry since the last Flush takes
 //     effect. On the only replica of a tablet, the command is refused instead.

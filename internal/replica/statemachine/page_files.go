@@ -92,16 +92,17 @@ func (p *pageFiles) flush(ops []kv.Op) []kv.Op {
 	ops = slices.Grow(ops, p.journal.Changed)
 	for _, f := range p.all {
 		if !f.closed {
-			f.Changes(func(number uint64, content []byte) { ops = append(ops, f.op(number, content, false)) })
+			f.Changes(func(c pages.Change) { ops = append(ops, f.op(c, false)) })
 		}
 	}
 	*p = pageFiles{}
 	return ops
 }
 
-// op returns the change that stores a page, or deletes it if content is nil. Unless shared is set, it may keep content.
-func (f *pageFile) op(number uint64, content []byte, shared bool) kv.Op {
-	key := pages.AppendKey(append(make([]byte, 0, len(f.prefix)+pages.KeySize), f.prefix...), number)
+// op returns the operation that stores or deletes a page. Unless shared is set, it may keep the memory of the page.
+func (f *pageFile) op(c pages.Change, shared bool) kv.Op {
+	content := c.Content
+	key := pages.AppendKey(append(make([]byte, 0, len(f.prefix)+pages.KeySize), f.prefix...), c.Number)
 	if content == nil {
 		return kv.Op{Kind: kv.Delete, Key: key}
 	}
@@ -109,7 +110,7 @@ func (f *pageFile) op(number uint64, content []byte, shared bool) kv.Op {
 	if shared || cap(content) > len(content)+len(content)/4+slack { // the store counts only the length
 		content = append(make([]byte, 0, len(content)+checksum), content...)
 	}
-	return kv.Op{Kind: kv.Set, Key: key, Value: binary.BigEndian.AppendUint32(content, codec.KeyedChecksum(key, content))}
+	return kv.Op{Kind: kv.Set, New: c.New, Key: key, Value: binary.BigEndian.AppendUint32(content, codec.KeyedChecksum(key, content))}
 }
 
 // settlePages turns the changed pages of a collection into ordinary changes, and closes its file. Then its pages can be read and
@@ -121,8 +122,8 @@ func (t *Tx) settlePages(prefix []byte) {
 		return
 	}
 	first, size := len(t.ops), 0
-	f.Changes(func(number uint64, content []byte) {
-		op := f.op(number, content, true)
+	f.Changes(func(c pages.Change) {
+		op := f.op(c, true)
 		t.ops = append(t.ops, op)
 		t.bytes += len(op.Key) + len(op.Value)
 		size += len(op.Key) + len(op.Value) + changeOverhead

@@ -140,6 +140,11 @@ func (m *merge) pass(limit []byte) {
 // Set writes a key. The caller must not modify key and value afterwards.
 func (t *Tx) Set(key, value []byte) { t.add(kv.Op{Kind: kv.Set, Key: key, Value: value}) }
 
+// setNew is like Set. isNew tells that the key does not exist, see kv.Op.New.
+func (t *Tx) setNew(key, value []byte, isNew bool) {
+	t.add(kv.Op{Kind: kv.Set, New: isNew, Key: key, Value: value})
+}
+
 // Delete deletes a key. The caller must not modify key afterwards.
 func (t *Tx) Delete(key []byte) { t.add(kv.Op{Kind: kv.Delete, Key: key}) }
 

@@ -124,7 +124,7 @@ func (v *writeView) Put(key []byte, r record.Record) {
 			v.m.Tx.Delete(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), before, key))
 		}
 		if due != 0 {
-			v.m.Tx.Set(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), due, key), nil)
+			v.m.Tx.setNew(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), due, key), nil, true)
 			v.m.Expiries.add(int(record.SlotOf(v.key)-v.data.first), due)
 		}
 	}
@@ -134,7 +134,7 @@ func (v *writeView) Put(key []byte, r record.Record) {
 	stored := both[:len(v.key):len(v.key)]
 	value := r.Append(both[len(stored):], stored)
 	v.latest.valid = false
-	v.m.Tx.Set(stored, value)
+	v.m.Tx.setNew(stored, value, !had)
 	v.m.Long.noteRecord(key, &r)
 	if v.m.Long != nil {
 		v.m.Long.Collections.Note(stored, &r)

@@ -66,7 +66,10 @@ type Snapshot interface {
 
 // Op is one change of state. DeleteRange deletes [Key, Value).
 type Op struct {
-	Kind  OpKind
+	Kind OpKind
+	// New may be set for a Set whose key does not exist after all earlier changes. If the key is deleted soon, the store then need not
+	// keep the deletion. It is wrong for a key that exists: a deletion could bring the old value back.
+	New   bool
 	Key   []byte
 	Value []byte
 }

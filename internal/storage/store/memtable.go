@@ -48,6 +48,8 @@ type memtableShard struct {
 	// All below is guarded by mu.
 	items   map[string]*item
 	buckets map[uint32]*bucket
+	// forgot is the number of the last Write that has made the shard forget a key.
+	forgot uint64
 }
 
 type bucket = btree.Map[string, *item]
@@ -58,6 +60,9 @@ type item struct {
 	value []byte // nil if the key was deleted
 	write uint64 // number of the Write
 	older *item
+	// born is the end of the number of the Write that has added the item. fresh is set if the key did not exist before that.
+	born  uint32
+	fresh bool
 }
 
 // at returns the latest change up to the Write with this number, or nil.
@@ -121,7 +126,7 @@ func (l *memtable) getAt(version uint64, key []byte) (value []byte, ok bool, err
 	s := l.shard(bucketOf(key))
 	s.mu.RLock()
 	it := s.items[string(key)]
-	write := uint64(0)
+	write := s.forgot
 	if it != nil {
 		value, write = it.value, it.write
 	}
@@ -131,7 +136,7 @@ func (l *memtable) getAt(version uint64, key []byte) (value []byte, ok bool, err
 		// A DeleteRange may have removed the key. deleteRange stores lastRangeDelete first, so it is read last here. In the
 		// opposite order, a Write that is not completely visible yet could delete the key for this read.
 		ok = l.tombstones.covers(key, now)
-		write = l.lastRangeDelete.Load()
+		write = max(write, l.lastRangeDelete.Load())
 	}
 	if write > version {
 		return nil, false, kv.ErrStaleVersion
@@ -144,6 +149,7 @@ func (l *memtable) getAt(version uint64, key []byte) (value []byte, ok bool, err
 // snapshot the number of the newest open snapshot, or 0.
 func (l *memtable) apply(ops []kv.Op, write, snapshot uint64) {
 	var later rangeTombstones // the ranges that later operations delete
+	deletes := false
 	for i := len(ops) - 1; i >= 0; i-- {
 		op := &ops[i]
 		switch {
@@ -154,16 +160,43 @@ func (l *memtable) apply(ops []kv.Op, write, snapshot uint64) {
 			}
 		case later.covers(op.Key, write):
 		case op.Kind == kv.Delete:
-			l.set(op.Key, nil, write, snapshot)
+			l.set(op, nil, write, snapshot)
+			deletes = true
 		case op.Value == nil:
-			l.set(op.Key, []byte{}, write, snapshot)
+			l.set(op, []byte{}, write, snapshot)
 		default:
-			l.set(op.Key, op.Value, write, snapshot)
+			l.set(op, op.Value, write, snapshot)
+		}
+	}
+	for i := 0; deletes && i < len(ops); i++ {
+		if ops[i].Kind == kv.Delete {
+			l.forget(ops[i].Key, write)
 		}
 	}
 }
 
-func (l *memtable) set(key, value []byte, write, snapshot uint64) {
+// forget removes a deleted key that nothing below the memtable has, unless a snapshot needs its old value.
+func (l *memtable) forget(key []byte, write uint64) {
+	id := bucketOf(key)
+	s := l.shard(id)
+	it := s.items[string(key)] // only this goroutine changes the shard
+	if it == nil || !it.fresh || it.value != nil || it.older != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.items, string(key))
+	b := s.buckets[id]
+	b.Delete(unsafe.String(unsafe.SliceData(key), len(key)))
+	if b.Len() == 0 {
+		delete(s.buckets, id)
+	}
+	s.forgot = write
+	l.bytes.Add(-int64(len(key)) - itemCost)
+}
+
+func (l *memtable) set(op *kv.Op, value []byte, write, snapshot uint64) {
+	key := op.Key
 	id := bucketOf(key)
 	s := l.shard(id)
 	s.mu.Lock()
@@ -171,6 +204,8 @@ func (l *memtable) set(key, value []byte, write, snapshot uint64) {
 	if it := s.items[string(key)]; it != nil {
 		if it.write != write {
 			l.bytes.Add(it.change(value, write, snapshot))
+		} else if it.born == uint32(write) {
+			it.fresh = op.New // the first operation of the Write tells
 		}
 		return
 	}
@@ -182,7 +217,7 @@ func (l *memtable) set(key, value []byte, write, snapshot uint64) {
 		b = btree.NewMap[string, *item](bucketDegree)
 		s.buckets[id] = b
 	}
-	name, it := nameOf(key, value), &item{value: value, write: write}
+	name, it := nameOf(key, value), &item{value: value, write: write, born: uint32(write), fresh: op.New}
 	s.items[name] = it
 	b.Set(name, it)
 	l.bytes.Add(int64(len(key)+len(value)) + itemCost)
@@ -204,7 +239,7 @@ func nameOf(key, value []byte) string {
 func (i *item) change(value []byte, write, snapshot uint64) int64 {
 	grown := int64(len(value) - len(i.value))
 	if older := i.older; i.write <= snapshot {
-		i.older = &item{i.value, i.write, older}
+		i.older = &item{value: i.value, write: i.write, older: older}
 		grown += int64(len(i.value)) + itemCost
 	} else if snapshot == 0 {
 		i.older = nil

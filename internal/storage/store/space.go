@@ -77,6 +77,9 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 			return err
 		}
 	}
+	if err := s.compactWasted(ctx); err != nil {
+		return err
+	}
 	if !quiet {
 		return nil
 	}

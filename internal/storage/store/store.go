@@ -26,6 +26,7 @@ type Store struct {
 	valueCache  *valueCache
 	minRun      int // defaultMinRun; tests lower it
 	lookup      lookup
+	wasted      wastedSteps
 	reads       activeReads
 	firstBytes  firstBytes
 	bareFS      vfs.FS    // cfg.FS before it was wrapped
@@ -197,7 +198,9 @@ func (s *Store) scan(version *uint64, d direction, lower, upper []byte, fn func(
 	if err != nil {
 		return err
 	}
-	return scan(d, above, it, fn)
+	var n steps
+	defer s.wasted.note(lower, upper, &n)
+	return scan(d, above, it, &n, fn)
 }
 
 // Snapshot implements kv.Store. An open snapshot keeps overwritten values alive, so close it soon.
@@ -317,7 +320,9 @@ func (r *snapshot) scan(d direction, lower, upper []byte, fn func(key, value []b
 	if err != nil {
 		return err
 	}
-	return scan(d, r.above.between(d, lower, upper, r.number), it, fn)
+	var n steps
+	defer r.store.wasted.note(lower, upper, &n)
+	return scan(d, r.above.between(d, lower, upper, r.number), it, &n, fn)
 }
 
 // enter registers a read. It returns false if the store or the snapshot is closed.
@@ -404,16 +409,25 @@ func (d direction) before(a, b string) bool {
 // steps, but the range of a deleted collection may have millions of keys.
 const maxHidden = 16
 
-// scan merges the keys of it with the changes above it, calls fn for each in order, and closes it.
-func scan(d direction, above *changes, it *pebble.Iterator, fn func(key, value []byte) bool) (err error) {
+// scan merges the keys of it with the changes above it, calls fn for each in order, and closes it. It counts the keys in n.
+func scan(d direction, above *changes, it *pebble.Iterator, n *steps, fn func(key, value []byte) bool) (err error) {
 	if it == nil {
 		return nil
 	}
 	defer func() {
+		n.addDeleted(it)
 		if closeErr := it.Close(); closeErr != nil && err == nil {
 			err = readError("scan", closeErr)
 		}
 	}()
+	visit := func(key string, value []byte) (more bool) { // a change of a memtable
+		if value == nil {
+			n.deleted++
+			return true
+		}
+		n.live++
+		return fn(bytesOf(key), value)
+	}
 	changed, value, there := above.next()
 	first, next := it.First, it.Next
 	if d == descending {
@@ -429,7 +443,7 @@ func scan(d direction, above *changes, it *pebble.Iterator, fn func(key, value [
 		}
 		key := it.Key()[1:]
 		for ; there && d.before(changed, string(key)); changed, value, there = above.next() {
-			if value != nil && !fn(bytesOf(changed), value) {
+			if !visit(changed, value) {
 				return nil
 			}
 		}
@@ -445,6 +459,7 @@ func scan(d direction, above *changes, it *pebble.Iterator, fn func(key, value [
 		if err != nil {
 			return readError("scan", err)
 		}
+		n.live++
 		if !fn(key, stored) {
 			return nil
 		}
@@ -453,7 +468,7 @@ func scan(d direction, above *changes, it *pebble.Iterator, fn func(key, value [
 		return nil // Close returns the error of the iterator
 	}
 	for ; there; changed, value, there = above.next() {
-		if value != nil && !fn(bytesOf(changed), value) {
+		if !visit(changed, value) {
 			return nil
 		}
 	}

@@ -47,18 +47,19 @@ func (d *deriver) changes(index uint64) (ops []kv.Op) {
 func (d *deriver) step(w *kv.Write, derived, truncate bool) {
 	d.applied++
 	ops := d.changes(d.applied)
-	if d.applied == uint64(len(d.states)) {
-		next := maps.Clone(d.states[d.applied-1])
-		for _, op := range ops {
-			switch op.Kind {
-			case kv.Set:
-				next[string(op.Key)] = string(op.Value)
-			case kv.Delete:
-				delete(next, string(op.Key))
-			case kv.DeleteRange:
-				maps.DeleteFunc(next, func(k, _ string) bool { return k >= string(op.Key) && k < string(op.Value) })
-			}
+	next := maps.Clone(d.states[d.applied-1])
+	for i, op := range ops {
+		switch op.Kind {
+		case kv.Set:
+			_, exists := next[string(op.Key)]
+			next[string(op.Key)], ops[i].New = string(op.Value), !exists
+		case kv.Delete:
+			delete(next, string(op.Key))
+		case kv.DeleteRange:
+			maps.DeleteFunc(next, func(k, _ string) bool { return k >= string(op.Key) && k < string(op.Value) })
 		}
+	}
+	if d.applied == uint64(len(d.states)) {
 		d.states = append(d.states, next)
 		w.Log = append(w.Log, kv.LogOp{Group: d.id, Append: entries(d.applied, d.applied+1, 1)})
 	}
