@@ -73,11 +73,11 @@ stages:
 	@mkdir -p bin/tools && go -C tools build -o ../bin/tools/ ./stages
 
 # The race detector needs a C compiler; the tests of the protocol compare with a real redis-server and use its tools, and the
-# end-to-end tests run programs in Python and JavaScript.
+# end-to-end tests run programs in Python, JavaScript and Ruby.
 .PHONY: packages
 packages:
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools gcc=gcc gcc=libc6-dev \
-		/usr/sbin/haproxy=haproxy node=nodejs npm=npm /usr/lib/python3/dist-packages/redis=python3-redis \
+		/usr/sbin/haproxy=haproxy node=nodejs npm=npm sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 
 # The expiry of single fields is compared with Valkey, if micromamba can install it.

@@ -64,7 +64,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.BoolVar(&v.opts.Collections, "collections", false, "clients use hashes, sets, sorted sets, lists and streams, too")
 	f.BoolVar(&v.opts.Copies, "copies", false, "clients want some writes on all replicas; not with faults that change the replicas or lose disks")
 	f.IntVar(&v.opts.Pipeliners, "pipelines", 1, "clients that send pipelines with scripts, and with commands over several tablets")
-	f.IntVar(&v.opts.Transactors, "transactions", 0, "clients that share keys of several tablets in transactions and scripts")
+	f.IntVar(&v.opts.Transactors, "transactions", 2, "clients that share keys of several tablets in transactions and scripts")
 	f.BoolVar(&v.opts.Upgrade, "upgrade", false, "the cluster begins in format 1, and an operator raises it among the faults")
 	f.IntVar(&v.opts.Attackers, "attackers", 0, "clients that send the most expensive commands there are")
 	f.IntVar(&v.opts.Subscribers, "subscribers", 0, "clients that subscribe to channels; half as many publish messages")

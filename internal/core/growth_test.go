@@ -230,3 +230,14 @@ func (w *world) mustStayWhole(why string) {
 		w.t.Errorf("the status does not say why: %+v", workers)
 	}
 }
+
+// From format 2 on, the coordinator executes such commands after a split. So their tablet stays whole only while every node holds all
+// data.
+func TestTabletsWithCrossSlotCommandsAreSplitForMoreNodes(t *testing.T) {
+	w := newCluster(t, growing(956, core.Growth{PerNode: 1}), 3)
+	w.must(w.nodes[0], "SET", "a", "1")
+	w.must(w.nodes[0], "RENAME", "a", "b")
+	w.run(10 * time.Second)
+	w.join()
+	w.until(time.Minute, "a split", func() bool { return w.nodes[0].Core().Slots().Len() > 1 })
+}

@@ -143,8 +143,8 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 // membersKnow is how long awaitMembers waits for nodes that do not answer.
 const membersKnow = 5 * time.Second
 
-// awaitMembers waits until the connected nodes have the registry of this one. A node that does not know a keyspace yet would answer
-// CROSSSLOT.
+// awaitMembers waits until the connected nodes have the registry of this one. A node that does not know a keyspace yet would look
+// for its keys in other tablets.
 func (b *backend) awaitMembers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, membersKnow)
 	defer cancel()

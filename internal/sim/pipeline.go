@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -47,6 +48,14 @@ func (m *Machine) Plan(commands [][]string) *Pipeline {
 		if args[0] == "SCRIPT" {
 			text := cmd.Args[len(args)-1]
 			q.calls = append(q.calls, q.plan.AddTo(pipeline.Home(slots, script.DigestOf(text)), pipeline.LoadScript(text), len(line), pipeline.Options{}))
+			continue
+		}
+		if cmd.Spec.Flags&command.Nested != 0 {
+			tablet, one := pipeline.TabletOf(slots, cmd)
+			if !one {
+				tablet = pipeline.Several
+			}
+			q.calls = append(q.calls, q.plan.AddTo(tablet, cmd, len(line), pipeline.Options{}))
 			continue
 		}
 		call, ok := q.plan.Add(&cmd, len(line), pipeline.Options{})

@@ -19,10 +19,8 @@ type Transactions struct {
 	w       *World
 	think   time.Duration
 	stopped bool
-	busy    int // clients that wait for a reply
-	// failed counts the operations without a reply that began after since.
-	since  time.Duration
-	failed int
+	busy    int           // clients that wait for a reply
+	settled time.Duration // an operation that begins later must not fail; 0 while there are faults
 }
 
 // Transactions starts clients. Each pauses for think between two operations, on average.
@@ -54,8 +52,8 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 	t.busy++
 	begun := t.w.now
 	end := func(replies []string) {
-		if !t.judge(o, replies) && begun >= t.since {
-			t.failed++
+		if !t.judge(o, replies) && t.settled > 0 && begun >= t.settled {
+			t.w.violate("an operation fails after the cluster has settled: %v: %.200q", o, replies)
 		}
 		t.busy--
 		then()
@@ -154,13 +152,13 @@ func (t *Transactions) judge(o *serial.Op, replies []string) bool {
 }
 
 // Settled makes it a violation if an operation fails that begins from now on.
-func (t *Transactions) Settled() { t.since, t.failed = t.w.now, 0 }
+func (t *Transactions) Settled() { t.settled = t.w.now }
 
 // Check stops the clients, reads all their keys, and checks the history. A wrong one is a violation. The cluster has to be settled.
 func (t *Transactions) Check() {
 	w := t.w
 	t.stopped = true
-	if t.since == 0 {
+	if t.settled == 0 {
 		t.Settled()
 	}
 	idle := func() bool { return t.busy == 0 }
@@ -172,11 +170,8 @@ func (t *Transactions) Check() {
 		}
 	}
 	audit(0)
-	switch {
-	case !w.Until(5*time.Minute, idle) && len(w.violations) == 0:
+	if !w.Until(5*time.Minute, idle) && len(w.violations) == 0 {
 		w.violate("clients with transactions still wait for an answer")
-	case t.failed > 0:
-		w.violate("%s over several tablets failed after the cluster had settled", plural(t.failed, "operation"))
 	}
 	if err := t.History.Check(); err != nil {
 		w.violate("%v", err)

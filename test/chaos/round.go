@@ -42,6 +42,7 @@ type round struct {
 	all     *workload.Nodes // nodes that the workloads use: all members
 	calm    *workload.Nodes // nodes that the probes use: members without a fault
 	batches *workload.Batches
+	across  *workload.Transactions
 	probes  *workload.Probes
 	report  *report
 	out     io.Writer
@@ -200,6 +201,8 @@ const (
 	sumClients     = 2
 	batchReaders   = 2
 	batchPause     = 100 * time.Millisecond
+	acrossClients  = 4
+	acrossPause    = 30 * time.Millisecond
 	probeKeys      = 24
 	probePause     = 40 * time.Millisecond
 	judgeWithin    = 2 * time.Minute
@@ -220,6 +223,8 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	sums.Pause, sums.Levels = historyPause, workload.AllLevels
 	r.batches = workload.NewBatches(r.all, "b:")
 	r.batches.Pause = batchPause
+	r.across = workload.NewTransactions(r.all, "t")
+	r.across.Pause = acrossPause
 	var keys []string
 	for i := range probeKeys {
 		keys = append(keys, fmt.Sprintf("p:%d", i))
@@ -232,6 +237,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	wg.Go(func() { ledger.Run(using, ledgerClients, ledgerPause) })
 	wg.Go(func() { _ = sums.Run(using, sumClients) })        // the errors are checked by Verify
 	wg.Go(func() { _ = r.batches.Run(using, batchReaders) }) // the errors are checked at the end
+	wg.Go(func() { r.across.Run(using, acrossClients) })
 	wg.Go(func() { r.probes.Run(using) })
 	if r.hostile {
 		wg.Go(func() { workload.RunHostile(using, r.all) })
@@ -369,7 +375,7 @@ func (r *round) awaitHealthy(ctx context.Context) error {
 func (r *round) judge(ctx context.Context, history *workload.History, ledger *workload.Ledger, sums *workload.Counters) error {
 	within, cancel := context.WithTimeoutCause(ctx, judgeWithin, fmt.Errorf("reading everything back took more than %s", judgeWithin))
 	defer cancel()
-	errs := []error{history.ReadAll(within, historyClients), r.batches.Err()}
+	errs := []error{history.ReadAll(within, historyClients), r.batches.Err(), r.across.Check(within)}
 	r.mu.Lock()
 	members := slices.Clone(r.members)
 	r.mu.Unlock()
@@ -378,8 +384,8 @@ func (r *round) judge(ctx context.Context, history *workload.History, ledger *wo
 	}
 	errs = append(errs, history.Wrong(), history.Check(judgeWithin, filepath.Join(r.cluster.Dir, "history.html")))
 	r.report.count(history, ledger, sums, r.net.Stats())
-	r.say("judged: %s; %d keys of the ledger; %s; %d reads of keys that are written together", history.Summary(), ledger.Count(), sums.Tally(),
-		r.batches.Reads())
+	r.say("judged: %s; %d keys of the ledger; %s; %d reads of keys that are written together; %s", history.Summary(), ledger.Count(), sums.Tally(),
+		r.batches.Reads(), r.across)
 	return errors.Join(errs...)
 }
 

@@ -2,17 +2,14 @@ package differential
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -33,7 +30,7 @@ func TestMain(m *testing.M) {
 func TestRingAgreesWithRedis(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 64, Flags: []string{"--max-value", "1MiB"}})
+	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 16, Flags: []string{"--max-value", "1MiB"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,19 +49,20 @@ func TestRingAgreesWithRedis(t *testing.T) {
 		nodes[i] = dialNode(t, n.Addr)
 	}
 	redis := newTestRedis(t)
-	everySlot := slices.DeleteFunc(gen.Commands(), func(name string) bool {
-		s := command.Lookup([]byte(name))
-		return s.Last != s.First && s.Split == command.None // fails with CROSSSLOT
-	})
 	t.Run("commands of operators", func(t *testing.T) { compareOperators(t, redis, nodes) })
 	t.Run("caches with NOLOOP", func(t *testing.T) { checkNoLoop(t, nodes) })
 	t.Run("publish and subscribe", func(t *testing.T) { comparePubSub(t, redis, nodes) })
 	t.Run("keys of one slot", func(t *testing.T) {
-		compareRing(t, redis, nodes, gen.Config{Seed: *seed, Tag: "tag"})
+		compareRing(t, redis, nodes, gen.Config{Seed: *seed, Tag: "tag"}, ringCommands)
 	})
 	t.Run("keys of many slots", func(t *testing.T) {
-		compareRing(t, redis, nodes, gen.Config{Seed: *seed + 1, Keys: 12, Only: everySlot})
+		compareRing(t, redis, nodes, gen.Config{Seed: *seed + 1, Keys: 12}, ringCommands)
 	})
+	for _, group := range gen.Groups() {
+		t.Run(group+" in many slots", func(t *testing.T) {
+			compareRing(t, redis, nodes, gen.Config{Seed: *seed + 2, Group: group}, ringCommands/5)
+		})
+	}
 	// By now the leaders are spread over the nodes: while another node takes over, events may change their order.
 	t.Run("keyspace notifications", func(t *testing.T) { compareRingEvents(t, redis, nodes) })
 }
@@ -126,7 +124,7 @@ func dialNode(t *testing.T, addr string) *Redis {
 	return r
 }
 
-func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config) {
+func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config, commands int) {
 	do(t, redis, "FLUSHALL")
 	do(t, nodes[0], "FLUSHALL")
 	do(t, redis, "FUNCTION", "LOAD", "REPLACE", gen.Library)
@@ -137,7 +135,7 @@ func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config) {
 	cfg.Now, cfg.MaxValue, cfg.Databases = time.Now().UnixMilli(), maxValue, true
 	sequence := gen.New(cfg)
 	var history [][][]byte
-	for i := range ringCommands {
+	for i := range commands {
 		args := sequence.Next()
 		history = append(history, args)
 		want, err := redis.Do(args)
@@ -152,9 +150,6 @@ func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config) {
 		got, err := nodes[i%len(nodes)].Do(args)
 		if err != nil {
 			t.Fatalf("command %d, %s, node %d: %v", i, gen.Format(args), i%len(nodes), err)
-		}
-		if want[0] == '-' && bytes.HasPrefix(got, []byte("-CROSSSLOT ")) {
-			continue // a wrong word in the place of a key
 		}
 		if !gen.Same(args, want, got) {
 			t.Fatalf("command %d of seed %d differs from Redis:\n%s\nredis: %s\nring:  %s\nbefore that:\n%s",

@@ -20,9 +20,15 @@ const transactions = 400
 // refused or executed, and to EXEC after another client has changed a watched key. The clients of the cluster use
 // different nodes.
 func TestTransactionsAgreeWithRedis(t *testing.T) {
+	for _, tablets := range []int{1, 16} {
+		t.Run(fmt.Sprint(tablets, " tablets"), func(t *testing.T) { compareTransactions(t, tablets) })
+	}
+}
+
+func compareTransactions(t *testing.T, tablets int) {
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 1, Flags: []string{"--max-value", "1MiB"}})
+	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: tablets, Flags: []string{"--max-value", "1MiB"}})
 	if err != nil {
 		t.Fatal(err)
 	}

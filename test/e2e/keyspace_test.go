@@ -39,9 +39,6 @@ func TestKeyspaceIsKeptTogether(t *testing.T) {
 		})
 		return err
 	}
-	if err := transact(db); err == nil || !strings.HasPrefix(err.Error(), "CROSSSLOT") {
-		t.Fatalf("keys of several tablets: %v", err)
-	}
 	if out, code := quord("keyspace", "set", "bull:", "--together"); code != 1 || !strings.Contains(out, fmt.Sprintf("%d keys", jobs)) {
 		t.Fatalf("keys are in the way: exit code %d: %s", code, out)
 	}
@@ -87,16 +84,16 @@ func TestKeyspaceIsKeptTogether(t *testing.T) {
 		t.Fatalf("database 3: exit code %d: %s", code, out)
 	}
 	must(t, three.MSetNX(ctx, "a", 1, "b", 2, "c", 3).Err())
-	slot := func(key string) string {
-		out, _ := quord("lookup", key, "--db", "3")
+	slot := func(key, database string) string {
+		out, _ := quord("lookup", key, "--db", database)
 		_, line, _ := strings.Cut(out, "slot")
 		line, _, _ = strings.Cut(line, "\n")
 		return line
 	}
-	if a, b := slot("a"), slot("b"); a == "" || a != b {
+	if a, b := slot("a", "3"), slot("b", "3"); a == "" || a != b {
 		t.Errorf("keys of database 3 are in the slots %q and %q", a, b)
 	}
-	if err := db.MSetNX(ctx, "a", 1, "b", 2, "c", 3).Err(); err == nil {
+	if slot("a", "0") == slot("b", "0") {
 		t.Error("database 0 is kept together as well")
 	}
 	if err := db.Do(ctx, "SWAPDB", 0, 3).Err(); err == nil {

@@ -22,8 +22,7 @@ func TestProgramsWithScripts(t *testing.T) {
 	c := newCluster(t, cluster.Config{Nodes: 3})
 	run(within(t, time.Minute, "locks.js"), t, c, "node", "programs/locks.js")
 	// These libraries use keys of several slots in one transaction or script.
-	one := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
-	run(within(t, time.Minute, "queues.py"), t, one, "/usr/bin/python3", "programs/queues.py")
+	run(within(t, time.Minute, "queues.py"), t, c, "/usr/bin/python3", "programs/queues.py")
 }
 
 // A worker of BullMQ removes 30,000 completed jobs in one script.
@@ -70,8 +69,8 @@ func TestJobsAreDoneAmongFailures(t *testing.T) {
 // A job queue of RQ runs each job once, although the node that leads its keys is killed meanwhile.
 func TestPythonJobsAreDoneOnceAmongFailures(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}) // RQ uses keys of several slots in one transaction
-	ctx := within(t, time.Minute, "finishing the jobs")
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 16}) // RQ uses keys of several slots in one transaction
+	ctx := within(t, 4*time.Minute, "finishing the jobs")
 	leader := leaderOf(ctx, t, c, "rq:queue:count")
 	args := []string{"programs/rq_jobs.py"}
 	for _, n := range c.Nodes {
@@ -79,7 +78,7 @@ func TestPythonJobsAreDoneOnceAmongFailures(t *testing.T) {
 			args = append(args, n.Addr)
 		}
 	}
-	cmd := exec.CommandContext(ctx, "/usr/bin/python3", append(args, "150")...)
+	cmd := exec.CommandContext(ctx, "/usr/bin/python3", append(args, "90")...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	must(t, err)

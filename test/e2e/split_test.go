@@ -11,9 +11,9 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// A cluster that grows does not break a program that uses keys of several slots together. An operator learns before a split that
-// it would, and can split nevertheless.
-func TestCrossSlotCommandsDelayASplit(t *testing.T) {
+// An operator learns before a split that a program uses keys of several slots together, and can forbid automatic splits. The
+// program still works after a split.
+func TestAnOperatorDecidesAboutSplits(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
 	ctx := within(t, 2*time.Minute, "splitting")
@@ -31,10 +31,13 @@ func TestCrossSlotCommandsDelayASplit(t *testing.T) {
 		t.Error(s.Answer)
 	}
 	must(t, db.Rename(ctx, "draft", "final").Err())
-	if s := split("--dry-run"); !s.CrossSlot || !strings.Contains(s.Answer, "CROSSSLOT") {
+	if s := split("--dry-run"); !s.CrossSlot || !strings.Contains(s.Answer, "coordinator") {
 		t.Error(s.Answer)
 	}
 	// A fourth node is a reason to split the tablet, but not now.
+	if out, errs, code, err := c.Quord(ctx, c.Nodes[1], "set", "split", "never"); err != nil || code != 0 {
+		t.Fatalf("%v, exit code %d: %s%s", err, code, out, errs)
+	}
 	n, err := c.Add()
 	must(t, err)
 	must(t, n.Start())
@@ -42,11 +45,11 @@ func TestCrossSlotCommandsDelayASplit(t *testing.T) {
 	until(ctx, t, func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool {
 			s, err := c.Status(ctx, n)
-			return err == nil && s.Tablets.Total == 1 && slices.ContainsFunc(s.Workers, func(w admin.Worker) bool { return strings.Contains(w.Why, "stays whole") })
+			return err == nil && s.Tablets.Total == 1 && slices.ContainsFunc(s.Workers, func(w admin.Worker) bool {
+				return strings.Contains(w.Why, "stays whole, because of `quord set split never`")
+			})
 		})
 	}, func() string { return "no status says that the tablet stays whole\n" + tails(c) })
 	split()
-	if err := db.Rename(ctx, "final", "draft").Err(); err == nil || !strings.HasPrefix(err.Error(), "CROSSSLOT") {
-		t.Errorf("after the split: %v", err) // slots 11175 and 3075
-	}
+	must(t, db.Rename(ctx, "final", "draft").Err()) // slots 11175 and 3075
 }

@@ -196,6 +196,9 @@ func (c *session) awaitData(asked *questions, cmd request.Command, since, until 
 		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list)):
 			return "", true
 		case len(asked.list) == 0 || answered > 0 && left > 0:
+			if !asked.before { // the leader reports a key of another type only to a client that has not waited
+				waited, asked.before = 0, true
+			}
 			if !asked.ask(c.command(cmd.Spec.Blocking.Condition(cmd.Args, max(left, 0)+time.Millisecond, waited)...)) {
 				return "", false // the command itself reports the error
 			}

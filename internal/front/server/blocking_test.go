@@ -167,3 +167,12 @@ func TestAWrongHintProlongsNoTimeout(t *testing.T) {
 		t.Errorf("the session asked %d times in 50 ms, though each answer took 30 ms", n)
 	}
 }
+
+// A key of another type is an error, however long the node takes before it asks the leader.
+func TestASlowNodeReportsTheWrongType(t *testing.T) {
+	var calls atomic.Int64
+	slow := func() time.Time { return time.Now().Add(time.Duration(calls.Add(1)) * 2 * time.Millisecond) }
+	c := newTestServer(t, Config{Now: slow}, newFakeNode(t, 1)).dial()
+	c.do("SET", "q", "text")
+	c.wantPrefix("(error) WRONGTYPE", "BLPOP", "q", "0.1")
+}

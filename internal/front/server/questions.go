@@ -17,6 +17,7 @@ type questions struct {
 	backend Backend
 	list    []*question
 	answers chan struct{} // has an element if a question was answered since the last receive
+	before  bool          // the command has asked before
 }
 
 // question is a condition on its way to the leader of a tablet. The session may stop waiting for the answer.

@@ -15,10 +15,9 @@ const introduction = `# Commands
 Quord follows the commands, options and error texts of Redis 7.2. This page is generated from the command table; COMMAND DOCS and
 COMMAND INFO return the same at run time, for tools.
 
-The keys of a command, a transaction or a script have to lie in one tablet, otherwise the reply is CROSSSLOT. A new cluster has one
-tablet. After splits, keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `, still lie together. So do all
-keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `. DEL, EXISTS, MGET, MSET, TOUCH and UNLINK
-accept any keys; each tablet executes its part atomically.
+Commands, transactions and scripts are atomic on any keys. They are faster if the keys lie in one tablet; otherwise they need the
+[coordinator](consistency.md#across-tablets), and format 2. Keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `,
+always lie together. So do all keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `.
 
 [limits.md](limits.md#commands) has the bounds of commands, for example of COPY and LREM on millions of elements.
 

@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"testing"
+	"time"
+)
+
+// Commands, transactions and scripts over several tablets are strictly serializable while tablets are split, nodes fail and the format is raised.
+func TestTransactionsAreStrictlySerializable(t *testing.T) {
+	for i, faults := range []string{"kill,isolate,pause", "divide,divide,power", "kill,divide"} {
+		t.Run(faults, func(t *testing.T) {
+			res := newRun(t, Options{
+				Config: Config{Seed: uint64(1 + i), Tablets: 4, Quiet: true}, Nodes: 3, Clients: 1, Transactors: 6, Upgrade: i == 2,
+				Mix: newMix(t, faults), Length: 20 * time.Second,
+			})
+			for _, v := range res.Violations {
+				t.Error(v)
+			}
+			if res.Transactions < 200 {
+				t.Errorf("only %d operations had a reply", res.Transactions)
+			}
+		})
+	}
+}
