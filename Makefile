@@ -221,8 +221,9 @@ mutants: ## breaks the product on purpose, one place at a time, and requires tha
 	cd test && go run ./mutants $(ARGS)
 
 .PHONY: bench
-bench: build ## Quord beside redis-server and etcd in one run; writes bench-results/
-	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools etcd=etcd-server
+bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
+	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server
+	@tools/conda.sh kvrocks 2.14 kvrocks
 	go -C test run ./peers $(ARGS)
 
 .PHONY: idle

@@ -1,5 +1,5 @@
-// Command peers compares Quord with other databases on one machine: Debian's redis-server for one node, Debian's
-// etcd-server for three. In each round, each system is started alone, filled, measured and stopped. The result is the
+// Command peers compares Quord with other databases on one machine: Valkey, Kvrocks and Debian's redis-server for one node, Redis with
+// replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started alone, filled, measured and stopped. The result is the
 // median of all rounds, so that changes in the machine's speed affect all systems alike.
 //
 // `quord bench` generates the load for Quord and Redis, which share a protocol. etcd is driven through its own Go
@@ -38,6 +38,10 @@ type options struct {
 	collections bool
 	rights      bool
 	kills       int
+	groups      string
+	memory      int // MiB
+	idle        time.Duration
+	work        string // a temporary directory
 }
 
 func main() {
@@ -51,10 +55,16 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
-	flag.BoolVar(&o.collections, "collections", false, "measure scripts and collections on one node, instead of the other loads")
 	flag.BoolVar(&o.rights, "rights", false, "measure only what ten key patterns of a user cost")
-	flag.BoolVar(&o.doc, "doc", false, "put the figures into doc/performance.md too, or with -collections into doc/performance-collections.md")
+	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
+	flag.BoolVar(&o.doc, "doc", false, "put the figures into the pages of doc too, and the picture into doc/figures")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,peers", "the groups to measure, with commas; there is also collections")
+	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
+	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
+	if o.collections {
+		o.groups = "collections"
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := errors.Join(run(ctx, o), cluster.Cleanup())
@@ -68,6 +78,10 @@ func run(ctx context.Context, o options) error {
 	if o.rights {
 		return measureRights(ctx, o)
 	}
+	chosen, err := parseGroups(o.groups)
+	if err != nil {
+		return err
+	}
 	root, err := cluster.Root()
 	if err != nil {
 		return err
@@ -78,47 +92,71 @@ func run(ctx context.Context, o options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
-	work, err := os.MkdirTemp("", "quord-peers-")
-	if err != nil {
+	if o.work, err = os.MkdirTemp("", "quord-peers-"); err != nil {
 		return err
 	}
 	workload.Quiet()
-	results := newResults()
+	var failures []error
+	for _, g := range chosen {
+		o.collections = g.name == "collections"
+		r, err := measureGroup(ctx, o, g)
+		if err == nil {
+			err = report(o, root, g, r)
+		}
+		if err != nil { // the other groups are still worth their time
+			failures = append(failures, fmt.Errorf("group %s: %w", g.name, err))
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	if failures != nil {
+		return fmt.Errorf("%w\n(directories and logs are kept in %s)", errors.Join(failures...), o.work)
+	}
+	return os.RemoveAll(o.work)
+}
+
+// measureGroup gives each system of a group its turns.
+func measureGroup(ctx context.Context, o options, g group) (r *results, err error) {
+	if o.work, err = os.MkdirTemp(o.work, g.name); err != nil {
+		return nil, err
+	}
+	r = newResults()
 	for round := range o.rounds {
-		for _, s := range systems(work, o.collections) {
+		for _, s := range g.systems(o) {
 			if !strings.Contains(s.Name(), o.only) {
 				continue
 			}
-			fmt.Printf("round %d of %d: %s\n", round+1, o.rounds, s.Name())
-			if err := turn(ctx, o, s, round, results); err != nil {
-				return fmt.Errorf("%s: %w (directories and logs are kept in %s)", s.Name(), err, work)
+			fmt.Printf("%s, round %d of %d: %s\n", g.name, round+1, o.rounds, s.Name())
+			if err := turn(ctx, o, s, round, r); err != nil {
+				return nil, fmt.Errorf("%s: %w", s.Name(), err)
 			}
 		}
 	}
-	var limits []limit
-	if o.limits && !o.collections && strings.Contains(quordThree, o.only) {
+	if o.limits && g.name == "peers" && strings.Contains(quordThree, o.only) {
 		fmt.Println("start, idle, a split, and kill -9 under load")
-		if limits, err = measureLimits(ctx, o.kills); err != nil {
-			return err
-		}
+		r.limits, err = measureLimits(ctx, o.kills)
 	}
+	return r, err
+}
+
+// report prints the figures of a group, and writes them to files.
+func report(o options, root string, g group, r *results) error {
 	var figures strings.Builder
-	write(&figures, o, results, limits)
-	name, page := "peers.md", "performance.md"
-	if o.collections {
-		name, page = "collections.md", "performance-collections.md"
-	}
-	path := filepath.Join(o.out, name)
-	if err := os.WriteFile(path, []byte(figures.String()), 0o644); err != nil {
-		return err
-	}
+	g.write(&figures, o, r)
+	path := filepath.Join(o.out, g.name+".md")
 	fmt.Printf("\n%s\nwritten to %s\n", figures.String(), path)
+	errs := []error{os.WriteFile(path, []byte(figures.String()), 0o644)}
 	if o.doc {
-		if err := update(filepath.Join(root, "doc", page), strings.TrimSuffix(name, ".md"), figures.String()); err != nil {
-			return err
+		errs = append(errs, update(filepath.Join(root, "doc", g.page), g.name, figures.String()))
+	}
+	if picture := valkeyPicture(r); picture != nil {
+		errs = append(errs, os.WriteFile(filepath.Join(o.out, "valkey.svg"), picture, 0o644))
+		if o.doc {
+			errs = append(errs, os.WriteFile(filepath.Join(root, "doc", "figures", "valkey.svg"), picture, 0o644))
 		}
 	}
-	return os.RemoveAll(work)
+	return errors.Join(errs...)
 }
 
 // turn starts a system with empty directories, fills it, measures every case and stops it.
@@ -131,7 +169,7 @@ func turn(ctx context.Context, o options, s system, round int, results *results)
 		return fmt.Errorf("fill: %w", err)
 	}
 	for _, c := range s.Cases() {
-		if err := errors.Join(s.Prepare(ctx, o, c), awaitIdle(ctx)); err != nil {
+		if err := errors.Join(s.Prepare(ctx, o, c), awaitIdle(ctx, o.idle)); err != nil {
 			return fmt.Errorf("prepare %s: %w", c, err)
 		}
 		m, err := measure(ctx, o, s, c)
@@ -139,16 +177,19 @@ func turn(ctx context.Context, o options, s system, round int, results *results)
 			return fmt.Errorf("%s: %w", c, err)
 		}
 		results.add(s.Name(), c, m)
-		fmt.Printf("  %-8s %9.0f/s  p50 %7s  p99 %8s  p99.9 %8s  %6.1f us CPU/op\n", c, m.perSecond, m.p50, m.p99, m.p999,
-			m.cpu)
+		fmt.Printf("  %-12s %9.0f/s  %6.1f us CPU/op", c, m.perSecond, m.cpu)
+		if m.p50 > 0 { // not every generator measures latencies
+			fmt.Printf("  p50 %7s  p99 %8s  p99.9 %8s", m.p50, m.p99, m.p999)
+		}
+		fmt.Println()
 	}
 	return nil
 }
 
 // awaitIdle waits until the machine has finished the work that earlier loads have left, such as checkpoints and rewrites of an append-only
 // file, but not for long.
-func awaitIdle(ctx context.Context) error {
-	const interval, longest = 250 * time.Millisecond, 15 * time.Second
+func awaitIdle(ctx context.Context, longest time.Duration) error {
+	const interval = 250 * time.Millisecond
 	for end := time.Now().Add(longest); time.Now().Before(end); {
 		before, err := idleTime()
 		if err != nil {

@@ -88,15 +88,16 @@ func systems(work string, onlyCollections bool) []system {
 // quord runs one or several `quord serve`, with default settings except for flags.
 type quord struct {
 	resp
-	nodes int
-	flags []string
-	c     *cluster.Cluster
+	nodes   int
+	flags   []string
+	release string // the commit of an earlier release, or empty
+	c       *cluster.Cluster
 }
 
 func (q *quord) Start(ctx context.Context, _ int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags})
+	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release})
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,8 @@ import (
 
 // results collects the measurements of all rounds.
 type results struct {
-	of map[string]map[load][]measurement
+	of     map[string]map[load][]measurement
+	limits []limit
 }
 
 func newResults() *results { return &results{of: map[string]map[load][]measurement{}} }

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+)
+
+// group is a part of the benchmark that can be run alone. It has a table of its own.
+type group struct {
+	name string
+	page string // in doc
+	// systems returns the systems in the order in which they are measured.
+	systems func(o options) []system
+	write   func(out io.Writer, o options, r *results)
+}
+
+// groups lists all groups.
+var groups = []group{
+	{"valkey", "performance.md", valkeySystems, writeValkey},
+	{"replicas", "performance.md", replicaSystems, writeReplicas},
+	{"disk", "performance.md", diskSystems, writeDisk},
+	{"tablets", "performance.md", tabletSystems, writeTablets},
+	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
+	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writePeers},
+}
+
+func writePeers(out io.Writer, o options, r *results) { write(out, o, r, r.limits) }
+
+// parseGroups returns the groups in a list of names with commas.
+func parseGroups(list string) (chosen []group, err error) {
+	var names []string
+	for _, g := range groups {
+		names = append(names, g.name)
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.Index(names, strings.TrimSpace(name))
+		if i < 0 {
+			return nil, fmt.Errorf("there is no group %q; the groups are %s", name, strings.Join(names, ", "))
+		}
+		chosen = append(chosen, groups[i])
+	}
+	return chosen, nil
+}
+
+// driven is a system whose loads do not come from its own generator.
+type driven struct {
+	system
+	server *resp // within system
+	driver
+}
+
+// driver generates the loads of a group.
+type driver interface {
+	fill(ctx context.Context, o options, server *resp) error
+	prepare(ctx context.Context, o options, server *resp, l load) error
+	run(ctx context.Context, o options, server *resp, l load) (measurement, error)
+}
+
+func (d driven) Fill(ctx context.Context, o options) error { return d.fill(ctx, o, d.server) }
+
+func (d driven) Prepare(ctx context.Context, o options, l load) error {
+	return d.prepare(ctx, o, d.server, l)
+}
+
+func (d driven) Run(ctx context.Context, o options, l load) (measurement, error) {
+	return d.run(ctx, o, d.server, l)
+}
+
+// share returns the median throughput of one system as a share of that of another. ok is false if one was not measured.
+func (r *results) share(ours, theirs string, l load) (share float64, ok bool) {
+	share, _, ok = (&goal{system: ours, load: l, peer: theirs}).reached(r)
+	return share, ok
+}
+
+// writeShares writes a row for each load: the throughput and processor time of two systems, and the goal for their ratio, unless it is 0.
+func writeShares(out io.Writer, r *results, ours, theirs string, loads []load, wanted func(load) float64) {
+	fmt.Fprintf(out, "| requests/s (server CPU us/op) | %s | %s | share | wanted | |\n|---|--:|--:|--:|--:|---|\n", ours, theirs)
+	for _, l := range loads {
+		fmt.Fprintf(out, "| %s |", l)
+		for _, name := range []string{ours, theirs} {
+			if m, ok := r.median(name, l); ok {
+				fmt.Fprintf(out, " %.0f (%.1f)", m.perSecond, m.cpu)
+			}
+			fmt.Fprint(out, " |")
+		}
+		switch share, ok := r.share(ours, theirs, l); {
+		case !ok:
+			fmt.Fprintln(out, " | | |")
+		case wanted(l) == 0:
+			fmt.Fprintf(out, " %.2f | | |\n", share)
+		default:
+			fmt.Fprintf(out, " %.2f | %.2f | %s |\n", share, wanted(l), verdict(share >= wanted(l)))
+		}
+	}
+}
+
+func geometricMean(values []float64) float64 {
+	sum := 0.0
+	for _, v := range values {
+		sum += math.Log(v)
+	}
+	return math.Exp(sum / float64(len(values)))
+}
+
+var replicaLoads = []load{{"SET", 16}}
+
+// replicaSystems returns three nodes, and Redis with two replicas.
+func replicaSystems(o options) []system {
+	return []system{
+		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
+		&redisServer{resp: resp{name: redisThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, replicas: 2, flags: syncedLog},
+	}
+}
+
+var syncedLog = []string{"--appendonly", "yes", "--appendfsync", "always"}
+
+func writeReplicas(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
+	writeShares(out, r, quordThree, redisThree, replicaLoads, func(load) float64 { return 1 })
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorddb/quord/test/workload"
+)
+
+// The group valkey measures one node and Valkey with redis-benchmark, as most people do.
+
+const valkeySync = "Valkey, appendfsync always"
+
+// benchmarkTests are the tests of redis-benchmark, in an order in which each removal follows the test that fills its collection.
+var benchmarkTests = []string{"SET", "GET", "INCR", "LPUSH", "RPOP", "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN"}
+
+var lrange100 = load{"LRANGE_100", 1}
+
+// pipelineGoals holds the depths of pipelines, with the wanted geometric mean and lowest value of the shares.
+var pipelineGoals = []struct {
+	pipeline    int
+	mean, worst float64
+}{{1, 0.9, 0.75}, {16, 0.85, 0.5}}
+
+func benchmarkLoads() (loads []load) {
+	for _, g := range pipelineGoals {
+		for _, test := range benchmarkTests {
+			loads = append(loads, load{test, g.pipeline})
+		}
+	}
+	return append(loads, lrange100)
+}
+
+func valkeySystems(o options) []system {
+	q := &quord{resp: resp{name: quordOne, loads: benchmarkLoads()}, nodes: 1}
+	v := &otherServer{resp: resp{name: valkeySync, loads: benchmarkLoads()}, work: o.work, tool: "valkey", program: "valkey-server"}
+	v.flags = append([]string{"--save", ""}, syncedLog...)
+	return []system{driven{q, &q.resp, redisBenchmark{}}, driven{v, &v.resp, redisBenchmark{}}}
+}
+
+// redisBenchmark is the driver for redis-benchmark.
+type redisBenchmark struct{}
+
+func (redisBenchmark) fill(context.Context, options, *resp) error { return nil }
+
+func (redisBenchmark) prepare(ctx context.Context, o options, server *resp, l load) error {
+	if l != lrange100 {
+		return nil
+	}
+	return server.fill(ctx, o, "LPUSH mylist"+strings.Repeat(" __data__", 100), 1, 1, 1)
+}
+
+// sizeOfRemoved holds the commands that tell how many elements a test can remove. Removing nothing would cost nothing.
+var sizeOfRemoved = map[string][]any{"RPOP": {"LLEN", "mylist"}, "SPOP": {"SCARD", "myset"}, "ZPOPMIN": {"ZCARD", "myzset"}}
+
+// requests returns the number of requests for a load. redis-benchmark takes no duration, and all systems must do the same work, so the
+// number is that for a usual rate.
+func (redisBenchmark) requests(ctx context.Context, o options, addr string, l load) (int64, error) {
+	perSecond := 40_000.0
+	if l.pipeline > 1 {
+		perSecond = 200_000
+	}
+	batch := int64(l.pipeline)
+	n := max(int64(perSecond*o.duration.Seconds()), 4*batch*int64(o.connections))
+	if size, removes := sizeOfRemoved[l.verb]; removes {
+		client := workload.NewClient(addr, 1)
+		defer client.Close()
+		elements, err := client.Do(ctx, size...).Int64()
+		if err != nil {
+			return 0, err
+		}
+		n = min(n, elements)
+	}
+	return max(n/batch, 1) * batch, nil
+}
+
+func (b redisBenchmark) run(ctx context.Context, o options, server *resp, l load) (measurement, error) {
+	n, err := b.requests(ctx, o, server.addrs[0], l)
+	if err != nil {
+		return measurement{}, err
+	}
+	host, port, _ := net.SplitHostPort(server.addrs[0])
+	args := strings.Fields(fmt.Sprintf("-h %s -p %s --csv -n %d -c %d -P %d -r %d -d %d", host, port, n, o.connections, l.pipeline, o.keys, o.size))
+	if l == lrange100 {
+		args = append(args, "LRANGE", "mylist", "0", "99") // the test of this name would also measure LPUSH
+	} else {
+		args = append(args, "-t", l.verb)
+	}
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "redis-benchmark", args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return measurement{}, fmt.Errorf("redis-benchmark: %w: %s", err, &stderr)
+	}
+	rate, err := benchmarkRate(out)
+	return measurement{operations: n, perSecond: rate}, err
+}
+
+// benchmarkRate returns the requests a second in the output of redis-benchmark --csv for one test.
+func benchmarkRate(out []byte) (float64, error) {
+	rows, err := csv.NewReader(bytes.NewReader(out)).ReadAll()
+	if err != nil || len(rows) != 2 || len(rows[0]) < 2 || rows[0][1] != "rps" {
+		return 0, fmt.Errorf("redis-benchmark has printed %.300q instead of the result of one test", out)
+	}
+	return strconv.ParseFloat(rows[1][1], 64)
+}
+
+// valkeyShares returns Quord's shares in the order of benchmarkTests, or nil if one was not measured.
+func valkeyShares(r *results, pipeline int) (shares []float64) {
+	for _, test := range benchmarkTests {
+		share, ok := r.share(quordOne, valkeySync, load{test, pipeline})
+		if !ok {
+			return nil
+		}
+		shares = append(shares, share)
+	}
+	return shares
+}
+
+func writeValkey(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s. `redis-benchmark -r %d -d %d -c %d`, median of %d alternating rounds. One node as a share of Valkey with `appendfsync always`:\n\n",
+		machine(), o.keys, o.size, o.connections, o.rounds)
+	fmt.Fprintf(out, "| | %s | geometric mean | wanted: mean, worst | |\n|---|%s---|\n", strings.Join(benchmarkTests, " | "), strings.Repeat("--:|", len(benchmarkTests)+2))
+	for _, g := range pipelineGoals {
+		shares := valkeyShares(r, g.pipeline)
+		if shares == nil {
+			continue
+		}
+		fmt.Fprintf(out, "| P%d |", g.pipeline)
+		for _, share := range shares {
+			fmt.Fprintf(out, " %.2f |", share)
+		}
+		mean := geometricMean(shares)
+		fmt.Fprintf(out, " %.2f | %.2f, %.2f | %s |\n", mean, g.mean, g.worst, verdict(mean >= g.mean && slices.Min(shares) >= g.worst))
+	}
+	fmt.Fprintln(out)
+	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return map[load]float64{lrange100: 0.7}[l] })
+}

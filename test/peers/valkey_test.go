@@ -1,0 +1,51 @@
+package main
+
+import (
+	"encoding/xml"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestSharesOfValkey(t *testing.T) {
+	r := newResults()
+	for _, l := range benchmarkLoads() {
+		ours := 100.0
+		if l == (load{"SPOP", 16}) {
+			ours = 40
+		}
+		r.add(quordOne, l, measurement{perSecond: ours})
+		r.add(valkeySync, l, measurement{perSecond: 100})
+	}
+	var table strings.Builder
+	writeValkey(&table, options{}, r)
+	for _, want := range []string{"| 1.00 | 0.90, 0.75 | reached |", "| 0.40 | 1.00 | 1.00 | 0.91 | 0.85, 0.50 | missed |", "| 1.00 | 0.70 | reached |"} {
+		if !strings.Contains(table.String(), want) {
+			t.Errorf("the table lacks %q:\n%s", want, &table)
+		}
+	}
+	var picture struct {
+		Texts []string `xml:"text"`
+	}
+	if err := xml.Unmarshal(valkeyPicture(r), &picture); err != nil || !strings.Contains(strings.Join(picture.Texts, "\n"), "pipeline: geometric mean 0.91") {
+		t.Errorf("the picture has the texts %q: %v", picture.Texts, err)
+	}
+}
+
+func TestTheRateOfRedisBenchmark(t *testing.T) {
+	if rate, err := benchmarkRate([]byte("\"test\",\"rps\",\"avg_latency_ms\"\n\"SET\",\"41000.50\",\"1.1\"\n")); rate != 41000.5 || err != nil {
+		t.Errorf("the rate is %v: %v", rate, err)
+	}
+	if _, err := benchmarkRate([]byte("\"test\",\"rps\"\n")); err == nil {
+		t.Error("output without a result is accepted")
+	}
+}
+
+func TestEveryGroupHasAPlaceInTheManual(t *testing.T) {
+	for _, g := range groups {
+		page, err := os.ReadFile("../../doc/" + g.page)
+		if err != nil || !strings.Contains(string(page), "<!-- "+g.name+": written by") {
+			t.Errorf("%s has no place for the group %s: %v", g.page, g.name, err)
+		}
+	}
+}
