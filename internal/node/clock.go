@@ -12,7 +12,7 @@ import (
 // because the machine was suspended.
 func monotonic() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(leaseClock, &ts); err != nil {
+	if err := readLeaseClock(&ts); err != nil {
 		panic("node: the machine has no clock that counts suspensions: " + err.Error())
 	}
 	return time.Duration(ts.Nano())

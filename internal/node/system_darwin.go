@@ -27,3 +27,5 @@ func newSocket(family int) (int, error) {
 	}
 	return socket, nil
 }
+
+func readLeaseClock(ts *unix.Timespec) error { return unix.ClockGettime(leaseClock, ts) }

@@ -1,9 +1,21 @@
 package node
 
-import "golang.org/x/sys/unix"
+import (
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
 
 // leaseClock is the monotonic clock that goes on while the machine is suspended.
 const leaseClock = unix.CLOCK_BOOTTIME
+
+// readLeaseClock is like unix.ClockGettime, but does not tell Go's scheduler of the system call, which would wake its monitor thread.
+func readLeaseClock(ts *unix.Timespec) error {
+	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, leaseClock, uintptr(unsafe.Pointer(ts)), 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
 
 // kernelSynchronised reports whether the kernel considers the wall clock synchronised (by NTP or PTP). Reading this needs no
 // privilege. If a sandbox forbids it, the clock counts as not synchronised.

@@ -10,6 +10,7 @@ package input
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -48,9 +49,10 @@ type Reader struct {
 	cfg  Config
 
 	// These belong to the session's goroutine.
-	ahead  *ahead // nil until it is needed
-	used   bool   // ahead may have input, or be reading
-	filled bool   // the latest Read has filled its buffer
+	direct io.Reader // of conn
+	ahead  *ahead    // nil until it is needed
+	used   bool      // ahead may have input, or be reading
+	filled bool      // the latest Read has filled its buffer
 }
 
 // ahead holds the input that was read ahead.
@@ -69,7 +71,7 @@ type ahead struct {
 // NewReader returns the Reader of a connection.
 func NewReader(conn net.Conn, cfg Config) *Reader {
 	cfg.Claim.StayPassive()
-	return &Reader{conn: conn, cfg: cfg}
+	return &Reader{conn: conn, cfg: cfg, direct: socket.NewReader(conn)}
 }
 
 // Read implements io.Reader. It obeys the read deadline of the connection.
@@ -78,7 +80,7 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 		n = r.take(p)
 	}
 	if n == 0 {
-		n, err = r.conn.Read(p)
+		n, err = r.direct.Read(p)
 	}
 	r.filled = n == len(p)
 	return n, err

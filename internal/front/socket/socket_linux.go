@@ -68,12 +68,7 @@ func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 		return 0
 	}
 	if w.control == nil { // made once, because it is allocated
-		w.control = func(fd uintptr) {
-			n, err := syscall.Write(int(fd), w.text) // like net.Conn, so the race detector sees that a reply follows its command
-			if err == nil {
-				w.sent = n
-			}
-		}
+		w.control = func(fd uintptr) { w.sent, _ = direct(unix.SYS_SENDTO, fd, w.text) }
 	}
 	w.text, w.sent = text, 0
 	_ = to.Control(w.control) // fails only on a closed connection
