@@ -21,6 +21,9 @@ type busyWorker struct {
 // scriptRuns implements core.Config.ScriptRuns.
 func (n *Node) scriptRuns() {
 	w, now := n.worker, elapsed()
+	if w == nil {
+		return // the replicas apply their logs again before the node has connections
+	}
 	b := &w.busy
 	if now-b.ticked < busyEvery {
 		return
