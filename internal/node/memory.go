@@ -13,14 +13,16 @@ type cacheShares struct {
 	blocks   int64 // Pebble's block cache
 	memTable int64 // each of Pebble's four memtables
 	values   int64 // the store's cache of values
-	// checkpoint is the size of the journal that triggers a checkpoint. The changes in memory may take three times as much, and four times
-	// that before writes wait.
-	checkpoint int64
+	// journal and changes are the sizes of the journal and of the changes in memory that trigger a checkpoint. Writes wait at three times
+	// as much. Larger checkpoints mean fewer compactions.
+	journal, changes int64
 }
 
 const (
-	// maxCheckpointBytes bounds the size of the journal that is replayed after a crash.
-	maxCheckpointBytes = 128 << 20
+	// maxJournalBytes bounds the size of the journal that is replayed after a crash.
+	maxJournalBytes = 128 << 20
+	// maxChangesBytes bounds the time of a checkpoint.
+	maxChangesBytes = 384 << 20
 	// maxMemTableBytes bounds a memtable of Pebble. A checkpoint that is larger than half of it needs none.
 	maxMemTableBytes = 1 << 20
 	// runtimeBytes is the part of the heap's limit that does not grow with --memory.
@@ -29,7 +31,7 @@ const (
 
 func sharesOf(memory config.Size) cacheShares {
 	m := int64(memory)
-	return cacheShares{blocks: m / 4, memTable: maxMemTableBytes, values: m / 4, checkpoint: min(m/32, maxCheckpointBytes)}
+	return cacheShares{blocks: m / 4, memTable: maxMemTableBytes, values: m / 4, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
 // HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory. The collector exceeds it a little at times,

@@ -196,7 +196,8 @@ func (n *Node) storeConfig() store.Config {
 	shares := sharesOf(n.cfg.Memory)
 	return store.Config{
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
-		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values, CheckpointBytes: shares.checkpoint,
+		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
+		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
 		Logger:    n.log,
 		OnFailure: func(err error) { n.broken <- err }, // called only once
 	}

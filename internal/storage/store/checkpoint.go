@@ -85,18 +85,17 @@ func (s *Store) runCheckpoints() {
 	}
 }
 
-// stallFactor is the factor by which the changes in memory may exceed CheckpointBytes before Writes wait.
-const stallFactor = 4
+// stallFactor is the factor by which the changes in memory may exceed their limit before Writes wait.
+const stallFactor = 3
 
-// memoryFactor is the number of bytes that the changes of state may take in memory for each byte of CheckpointBytes. Those
+// memoryFactor is the number of bytes that the changes of state may take by default for each byte of CheckpointBytes. Those
 // of long records take as much as in the journal, and those of short elements five times as much.
 const memoryFactor = 3
 
 // checkpointDue reports whether the changes that Pebble does not have reach times*CheckpointBytes in the journal, or
-// memoryFactor times as much in memory.
+// times*ChangesBytes in memory.
 func (s *Store) checkpointDue(times int64) bool {
-	limit := times * s.cfg.CheckpointBytes
-	return s.backlog.Load() >= limit || s.memtables.Load().bytes()+s.derived.bytes.Load() >= memoryFactor*limit
+	return s.backlog.Load() >= times*s.cfg.CheckpointBytes || s.memtables.Load().bytes()+s.derived.bytes.Load() >= times*s.cfg.ChangesBytes
 }
 
 // throttle triggers a checkpoint if it is due, and waits for it if it is long overdue. The caller must not hold

@@ -21,9 +21,9 @@ type Config struct {
 	// ValueCacheBytes bounds the cache of values in front of Pebble (default 64 MiB; a negative value disables it).
 	ValueCacheBytes int64
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
-	// each changed key stays in memory until then. If these take three times CheckpointBytes, they trigger one too. Writes
-	// wait when there is four times as much of either.
-	CheckpointBytes int64
+	// each changed key stays in memory until then. If these take ChangesBytes, they trigger one too (default three times
+	// CheckpointBytes). Writes wait when there is three times as much of either.
+	CheckpointBytes, ChangesBytes int64
 	// MemTableBytes is the size of Pebble's memtables (default 8 MiB). Up to four of them exist at a time, in addition
 	// to CacheBytes.
 	MemTableBytes int64
@@ -48,6 +48,9 @@ const (
 	// journalFiles is the number of files that CheckpointBytes are divided into.
 	journalFiles        = 8
 	minJournalFileBytes = 4 << 10
+	// checkpointsPerCompaction is the number of checkpoints that are merged into the next level together. Random keys touch all its
+	// tables, so each such compaction rewrites the whole level. A read asks one more filter for each checkpoint that waits.
+	checkpointsPerCompaction = 4
 )
 
 // Validate returns an error that names the invalid setting and the allowed values.
@@ -60,6 +63,8 @@ func (c *Config) Validate() error {
 	case c.CheckpointBytes < 0, c.CheckpointBytes > 0 && c.CheckpointBytes < minCheckpointBytes:
 		return fmt.Errorf("store: CheckpointBytes is %d: it must be 0 (default) or at least %d",
 			c.CheckpointBytes, minCheckpointBytes)
+	case c.ChangesBytes < 0:
+		return fmt.Errorf("store: ChangesBytes is %d: it must be 0 (default) or more", c.ChangesBytes)
 	case c.MemTableBytes < 0, c.MemTableBytes > 0 && c.MemTableBytes < minMemTableBytes:
 		return fmt.Errorf("store: MemTableBytes is %d: it must be 0 (default) or at least %d",
 			c.MemTableBytes, minMemTableBytes)
@@ -85,6 +90,9 @@ func (c *Config) setDefaults() {
 	if c.CheckpointBytes == 0 {
 		c.CheckpointBytes = defaultCheckpointBytes
 	}
+	if c.ChangesBytes == 0 {
+		c.ChangesBytes = memoryFactor * c.CheckpointBytes
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -102,14 +110,15 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		MemTableSize:                uint64(c.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
 		MaxOpenFiles:                c.OpenTables,
-		L0CompactionThreshold:       2,
+		L0CompactionThreshold:       2 * checkpointsPerCompaction, // Pebble counts each sublevel twice
 		L0StopWritesThreshold:       1000,
 		LBaseMaxBytes:               64 << 20,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 	o.Experimental.CompactionScheduler = newScheduler()
-	// Keep Snappy, Pebble's default. It is the cheapest, and without cgo, zstd opens a decoder for each block.
-	o.Levels[0].BlockSize = 8 << 10
+	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
+	// Values are not separated: a write reads the old record, which would take a second block.
+	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].IndexBlockSize = 256 << 10
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most keys are in the last level, so it needs a filter too
 	return o

@@ -26,7 +26,7 @@
 //     torn end of a journal after a crash. The replicas of a group repair this.
 //   - No reader sees a value older than one that was visible before the read began, whether cached or not. No reader
 //     sees an intermediate value within a Write.
-//   - The memory for changes is bounded: Writes wait for a checkpoint when there are four times as many changes as
+//   - The memory for changes is bounded: Writes wait for a checkpoint when there are three times as many changes as
 //     trigger one.
 //
 // A read looks for a key first in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes

@@ -1,5 +1,9 @@
 package store
 
+import (
+	"context"
+)
+
 // Checkpoint takes a checkpoint immediately.
 func (s *Store) Checkpoint() error { return s.checkpointNow() }
 
@@ -24,3 +28,8 @@ const Patience = patience
 
 // TableBytes returns the size of the tables that are in use.
 func (s *Store) TableBytes() int64 { return s.tableBytes() }
+
+// CompactAll moves all changes and tables to the last level.
+func (s *Store) CompactAll(ctx context.Context) error {
+	return s.compactSpan(ctx, []byte{0}, []byte{0xff})
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -131,14 +130,8 @@ func TestUnreadableEndOfATable(t *testing.T) {
 	for round := range byte(4) {
 		fillKeys(t, s, keys, round)
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) { // until all tables are in one level
-		m, err := s.Metrics()
-		if err == nil && m.ReadAmplification == 1 && m.CompactionsRunning == 0 {
-			break
-		}
-		if err != nil || time.Now().After(end) {
-			t.Fatalf("%+v, %v", m, err)
-		}
+	if err := s.CompactAll(t.Context()); err != nil {
+		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

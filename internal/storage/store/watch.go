@@ -31,7 +31,10 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 		}
 	}
 	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.Create(name, category) })
-	return fs.watch(f, "create", name, err)
+	if f, err = fs.watch(f, "create", name, err); err != nil {
+		return nil, err
+	}
+	return bufferTable(f, name), nil
 }
 
 func (fs watchedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {

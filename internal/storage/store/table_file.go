@@ -1,0 +1,66 @@
+package store
+
+import (
+	"bufio"
+	"errors"
+	"strings"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// tableBufferBytes is the number of bytes of a table that are written at a time.
+const tableBufferBytes = 256 << 10
+
+var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableBufferBytes) }}
+
+// tableFile is a table that is being written. Pebble writes each block with a system call of its own, which costs as much as to
+// compress it. It only appends to a table, and does not read it before Close.
+type tableFile struct {
+	vfs.File
+	buffer *bufio.Writer // nil after Close
+}
+
+// bufferTable returns f with a buffer if name is that of a table.
+func bufferTable(f vfs.File, name string) vfs.File {
+	if !strings.HasSuffix(name, ".sst") {
+		return f
+	}
+	buffer := tableBuffers.Get().(*bufio.Writer)
+	buffer.Reset(f)
+	return &tableFile{f, buffer}
+}
+
+func (f *tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
+
+func (f *tableFile) Sync() error {
+	if err := f.buffer.Flush(); err != nil {
+		return err
+	}
+	return f.File.Sync()
+}
+
+func (f *tableFile) SyncData() error {
+	if err := f.buffer.Flush(); err != nil {
+		return err
+	}
+	return f.File.SyncData()
+}
+
+func (f *tableFile) SyncTo(length int64) (fullSync bool, err error) {
+	if err := f.buffer.Flush(); err != nil {
+		return false, err
+	}
+	return f.File.SyncTo(length)
+}
+
+func (f *tableFile) Close() error {
+	var err error
+	if f.buffer != nil {
+		err = f.buffer.Flush()
+		f.buffer.Reset(nil)
+		tableBuffers.Put(f.buffer)
+		f.buffer = nil
+	}
+	return errors.Join(err, f.File.Close())
+}
