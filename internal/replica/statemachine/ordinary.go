@@ -6,6 +6,6 @@ func IsOrdinary(b []byte) bool {
 	if len(b) == 0 {
 		return false
 	}
-	kind := Kind(b[0] &^ headFull)
+	kind := Kind(b[0] &^ (headFull | headScriptLimit))
 	return kind == Write || kind == Expiry || kind == Eviction
 }

@@ -58,8 +58,8 @@ func TestWhichEntriesAreDerived(t *testing.T) {
 		g.head.state.RaiseFormat(f)
 		for kind := range statemachine.Kind(64) {
 			want := f == format.Two && (kind == statemachine.Write || kind == statemachine.Expiry || kind == statemachine.Eviction)
-			for _, full := range []bool{false, true} {
-				data := (&statemachine.Entry{Kind: kind, Full: full}).Encode()
+			for _, e := range []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}} {
+				data := e.Encode()
 				if g.derives(newEntry(1, 1, pb.EntryNormal, data)) != want || g.derives(newEntry(1, 1, pb.EntryConfChangeV2, data)) {
 					t.Errorf("format %d, kind %d: want derived = %v", f, kind, want)
 				}
