@@ -120,23 +120,25 @@ var layout = map[string]struct {
 		wire`,
 	},
 
-	"internal/front/auth":     {shell, ""},
-	"internal/front/budget":   {shell, ""},
-	"internal/front/socket":   {shell, ""},
-	"internal/front/input":    {shell, "budget socket"},
-	"internal/front/fanout":   {shell, "pipeline request slot"},
-	"internal/front/operator": {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
-	"internal/front/users":    {shell, "acl admin auth command format resp"},
-	"internal/front/topology": {pure, "resp slot"},
-	"internal/front/server":   {shell, "acl admin auth budget command fanout format input operator pipeline policy pubsub record request resp script slot socket topology users"},
-	"internal/front/sentinel": {shell, "command failover ident resp"},
-	"internal/front/console":  {shell, ""},
+	"internal/front/auth":      {shell, ""},
+	"internal/front/budget":    {shell, ""},
+	"internal/front/socket":    {shell, ""},
+	"internal/front/input":     {shell, "budget socket"},
+	"internal/front/fanout":    {shell, "pipeline request slot"},
+	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
+	"internal/front/users":     {shell, "acl admin auth command format resp"},
+	"internal/front/topology":  {pure, "resp slot"},
+	"internal/front/server":    {shell, "acl admin auth budget command fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
+	"internal/front/console":   {shell, "secure"},
+	"internal/front/secure":    {shell, "socket"},
+	"internal/front/authority": {shell, "admin registry"},
 
 	"internal/node/config": {shell, "duration jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin command config console core failover format ident jointoken kv membership operator peer
-		pipeline policy pubsub recovery registry request resp ring sentinel server slot statemachine store
+		`acl admin authority command config console core failover format ident jointoken kv membership operator peer
+		pipeline policy pubsub recovery registry request resp ring secure sentinel server slot statemachine store
 		topology wire`,
 	},
 

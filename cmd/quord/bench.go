@@ -59,6 +59,7 @@ func (a *app) bench() *cobra.Command {
 			return err
 		}
 		c.User, c.Password, c.Database = t.url.User, t.password, t.database
+		c.Dial = t.connect
 		c.Distribution = bench.Distribution(dist)
 		for _, zero := range []string{"clients", "pipeline", "keys", "timeout", "requests", "duration", "seed"} {
 			// In package bench, zero means the default. On the command line it is an error.
@@ -91,8 +92,8 @@ func (a *app) bench() *cobra.Command {
 
 // benchAddrs returns the addresses in the value of --addrs, or else that of --addr.
 func benchAddrs(t *target, list string) (addrs []string, err error) {
-	if t.url.TLS != nil || t.url.User != "" && t.url.User != "default" || strings.HasPrefix(t.addr, "/") {
-		return nil, usagef("--addr: bench connects by TCP, without TLS, as the default user")
+	if strings.HasPrefix(t.addr, "/") {
+		return nil, usagef("--addr: bench connects by TCP")
 	}
 	if list == "" {
 		return []string{t.addr}, nil

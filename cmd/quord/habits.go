@@ -20,7 +20,7 @@ var habits = []struct {
 	{"-u --uri --url", "addr", "--addr redis://USER:PASSWORD@HOST:PORT"},
 	{"-s --socket", "addr", "--addr unix:///PATH"},
 	{"-c --cluster", "addr", "only --addr: the other nodes are found"},
-	{"--tls --cacert --cert --key --insecure --sni", "addr", "a URL such as rediss://HOST:PORT?cacert=FILE&cert=FILE&key=FILE"},
+	{"--cert --key --insecure --sni", "addr", "a URL such as rediss://HOST:PORT?cacert=FILE&cert=FILE&key=FILE"},
 	{"-n --database", "db", "--db NUMBER"},
 	{"--pattern", "match", "--match PATTERN"},
 }

@@ -134,7 +134,7 @@ func (a *app) root() *cobra.Command {
 		a.get(), a.put(), a.del(), a.scan(), a.export(), a.importKeys(),
 		a.backup(), a.restore(), a.verifyBackup(),
 		a.lookup(), a.ring(), a.status(),
-		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.token(), a.users(), a.set(), a.recover(),
+		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.token(), a.users(), a.ca(), a.set(), a.recover(),
 		a.bench(), a.probe(), a.completion(), a.version(),
 	)
 	return root

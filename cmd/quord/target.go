@@ -48,6 +48,7 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 		}
 		return nil
 	}
+	a.tlsFlags(cmd, t)
 	return t
 }
 
@@ -84,8 +85,8 @@ func (a *app) variable(name string) string {
 
 // login returns how to log in at the node, with a version of the protocol.
 func (t *target) login(protocol int) client.Login {
-	l := t.url
-	l.Addr, l.Password, l.Protocol = t.addr, t.password, protocol
+	l := t.url.At(t.addr)
+	l.Password, l.Protocol = t.password, protocol
 	return l
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -70,6 +71,8 @@ type Config struct {
 	// knows. It may be nil.
 	OutOfMemory func(bool)
 	Sentinel    Sentinel
+	// PlainClients describes this node's clients without TLS, for the status. It may be nil.
+	PlainClients func() admin.PlainClients
 	// Growth determines when tablets are split without an operator. The zero value never splits any.
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -109,6 +110,9 @@ func (r *removal) outcome(m *registry.Member, loss *survey.Loss) string {
 	}
 	if why := loss.Why(c.describe); why != "" {
 		text += ", where there is a leader. By force, for " + why + ". With the node gone, " + loss.Cost()
+	}
+	if c.members.Registry().Authorities().Current != nil {
+		text = strings.TrimSuffix(text, ".") + ". Its disk holds the key of the cluster's certificate authority: unless it is destroyed, run `quord ca rotate`"
 	}
 	return text
 }

@@ -87,6 +87,10 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
 	p.Transactions = c.txn.status()
+	if c.cfg.PlainClients != nil {
+		plain := c.cfg.PlainClients()
+		p.PlainClients, p.PlainSeen = uint64(plain.Connections), uint64(plain.LastSeenSeconds+1)
+	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
@@ -174,6 +178,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	leads, pending, oversized, system := 0, 0, 0, false
 	var important []reportedTablet
+	out.PlainClients = &admin.PlainClients{LastSeenSeconds: -1}
 	for _, m := range c.members.Registry().Members() {
 		switch stateOf(c.members, &m) {
 		case "suspect":
@@ -213,6 +218,7 @@ func (c *Core) StatusInfo() admin.Status {
 		if p.SystemUnderReplicated {
 			out.Why = append(out.Why, "the system group, which records the members, lacks replicas")
 		}
+		out.PlainClients.Add(admin.PlainClients{Connections: int64(p.PlainClients), LastSeenSeconds: int64(p.PlainSeen) - 1})
 		leads += int(p.Leads)
 		out.Tablets.UnderReplicated += int(p.UnderReplicated)
 		out.Tablets.Moving += int(p.Moving)

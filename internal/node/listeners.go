@@ -36,6 +36,19 @@ func listen(cfg *config.Serve) (l listeners, err error) {
 	return l, err
 }
 
+// bound returns the addresses for Redis clients and for HTTP.
+func (l *listeners) bound() (addrs []string) {
+	for _, a := range []*boundAddress{l.client, l.cluster, l.sentinel, l.failover} {
+		if a != nil {
+			addrs = append(addrs, a.addr.String())
+		}
+	}
+	if l.http != nil {
+		addrs = append(addrs, l.http.Addr().String())
+	}
+	return addrs
+}
+
 func (l *listeners) close() {
 	for _, a := range []*boundAddress{l.client, l.cluster, l.sentinel, l.failover} {
 		if a != nil {

@@ -8,8 +8,8 @@ import (
 
 func (n *Node) consoleConfig() console.Config {
 	return console.Config{
-		Ready: n.Ready, Serving: n.serving, Expendable: n.expendable, Log: n.log, Build: n.build,
-		Sources: []console.Source{n.coreMetrics, n.storeMetrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics},
+		Ready: n.Ready, Serving: n.serving, Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
+		Sources: []console.Source{n.coreMetrics, n.storeMetrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics},
 	}
 }
 

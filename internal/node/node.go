@@ -43,6 +43,7 @@ type Node struct {
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *console.Server
 	sentinel  sentinelHost
+	tls       *tlsHost
 
 	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
 	self        ident.NodeID
@@ -86,6 +87,9 @@ func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.
 
 func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, start config.Start) error {
 	var err error
+	if n.tls, err = newTLSHost(&n.cfg, l, n.log); err != nil {
+		return err
+	}
 	// Open the store first. Its lock prevents two processes from creating a key at the same time. It also creates the
 	// data directory and syncs its parent, without which a crash could lose the directory with the key.
 	n.store, err = store.Open(n.storeConfig())
@@ -132,7 +136,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	}
 	cc := n.coreConfig(pub, boot)
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
-	cc.Sentinel = n.sentinel.config(l)
+	cc.Sentinel, cc.PlainClients = n.sentinel.config(l), n.tls.plainClients
 	n.sentinel.addr = cc.Sentinel.Addr
 	cc.SlowRead, cc.ScriptRuns = newSlowReads(), n.scriptRuns
 	switch {
@@ -164,6 +168,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	n.spawn(n.reclaimSpace)
 	n.spawn(n.watchProcessors)
 	n.spawn(n.findMembers)
+	n.spawn(n.createAuthority)
 	if err := n.awaitMember(ctx); err != nil {
 		return err
 	}
@@ -279,6 +284,7 @@ func (n *Node) newCluster() *membership.Bootstrap {
 func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boot uint64) error {
 	n.worker = newWorker(c, n.store, int(n.cfg.Memory)/8, n.log)
 	n.worker.broken, n.worker.evaluated = n.broken, n.store.Evaluated
+	n.worker.adoptTLS = n.tls.adopt
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
 	n.worker.publisher, n.publisher.watch = n.publisher, c.WatchChanges
 	lk := peerHandler{n.worker, n.publisher}
@@ -331,7 +337,7 @@ func (n *Node) serve(l listeners) error {
 		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
 	}
 	s, err := server.New(server.Config{
-		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log,
+		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})

@@ -150,6 +150,8 @@ type worker struct {
 	evaluated  func(took time.Duration) // tells the store how long it took to derive changes; may be nil
 	frames     func(to ident.NodeID, frame []byte)
 	unsent     uint64
+	// adoptTLS passes each registry to the node's certificate. It may be nil.
+	adoptTLS func(*registry.Registry)
 }
 
 // newWorker returns a worker for c. limit is the size of its inbox in bytes of frames.
@@ -400,6 +402,9 @@ func (w *worker) connectMembers(at time.Duration) {
 	}
 	w.revision = reg.Revision()
 	w.configureFront()
+	if w.adoptTLS != nil {
+		w.adoptTLS(reg)
+	}
 	wanted := map[ident.NodeID]bool{}
 	for _, m := range reg.Members() {
 		if m.ID != w.core.Membership().Self() {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
@@ -120,12 +121,20 @@ func (a *application) await(t *testing.T, after time.Time) (took time.Duration) 
 	return took
 }
 
-func countWithGoRedis(t *testing.T, a *application, addresses []string, _ ...string) {
+func countWithGoRedis(t *testing.T, a *application, addresses []string, env ...string) {
+	var config *tls.Config
+	for _, e := range env {
+		if file, ok := strings.CutPrefix(e, "CA_FILE="); ok {
+			certificates, err := os.ReadFile(file)
+			must(t, err)
+			config = trusting(string(certificates))
+		}
+	}
 	if len(addresses) == 1 {
-		a.count(t, redis.NewClient(&redis.Options{Addr: addresses[0], Password: applicationPassword}))
+		a.count(t, redis.NewClient(&redis.Options{Addr: addresses[0], Password: applicationPassword, TLSConfig: config}))
 		return
 	}
-	a.count(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addresses, Password: applicationPassword}))
+	a.count(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addresses, Password: applicationPassword, TLSConfig: config}))
 }
 
 // count increments a key until the test ends.

@@ -121,6 +121,8 @@ type Status struct {
 	LargestSlot *KeptSlot `json:"largest_slot"`
 	Upgrade     Upgrade   `json:"upgrade"`
 	Backups     Backups   `json:"backups"`
+	// PlainClients is nil if the node that answers is too old for TLS.
+	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 }
 
 // KeptSlot is a slot in which the keys of keyspaces are kept together. Keys and Bytes do not count the keys that were in the slot

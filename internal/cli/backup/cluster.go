@@ -51,7 +51,7 @@ func connect(ctx context.Context, l client.Login) (*cluster, error) {
 
 // dial connects to the first address. That of a member may lead to another cluster from here, for example through a tunnel.
 func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
-	c.login.Addr = c.addrs[0]
+	c.login = c.login.At(c.addrs[0])
 	c.client = client.New(c.login, replyTimeout)
 	err = c.client.Ask(ctx, &ring, "QUORD.RING")
 	if err == nil && c.id != "" && ring.Cluster != c.id {

@@ -3,14 +3,12 @@ package client
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,13 +97,9 @@ func tlsConfig(host string, options url.Values) (*tls.Config, error) {
 	c := &tls.Config{ServerName: cmp.Or(options.Get("sni"), host), MinVersion: tls.VersionTLS12}
 	c.InsecureSkipVerify = options.Get("skip_verify") == "true" || options.Get("skip_verify") == "1"
 	if options.Has("cacert") {
-		authorities, err := os.ReadFile(options.Get("cacert"))
-		if err != nil {
-			return nil, fmt.Errorf("cacert: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(authorities) {
-			return nil, fmt.Errorf("cacert: %s has no certificate in the PEM format", options.Get("cacert"))
+		var err error
+		if c.RootCAs, err = readAuthorities(options.Get("cacert")); err != nil {
+			return nil, err
 		}
 	}
 	if options.Has("cert") || options.Has("key") {

@@ -143,6 +143,8 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 			return fmt.Errorf("%s asks for a password: give it as in redis://:PASSWORD@host:port (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "NOAUTH"):
 			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%w)", c.Addr, answer)
+		case strings.HasPrefix(text, "DENIED this node requires TLS") && !c.Foreign:
+			return refused{fmt.Errorf("%s requires TLS: give --cacert with the output of `quord ca` on a node, or --tls", c.Addr)}
 		case strings.HasPrefix(text, "WRONGPASS"):
 			return fmt.Errorf("%s refuses the password (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "TRYAGAIN"):
@@ -156,6 +158,10 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	var dns *net.DNSError
 	var certificate *tls.CertificateVerificationError
 	switch {
+	case errors.As(err, &certificate) && !c.Foreign:
+		return fmt.Errorf("the certificate of %s is not accepted: %w%s", c.Addr, certificate.Err, nodeCertificateAdvice(certificate.Err))
+	case errors.As(err, &op) && op.Op == "remote error" && !c.Foreign:
+		return fmt.Errorf("%s refuses the connection: %w; its log says why. A cluster has no certificates of its own before `quord set format 2`", c.Addr, op.Err)
 	case errors.As(err, &certificate):
 		return fmt.Errorf("the certificate of %s is not accepted: %w; for a private CA, add ?cacert=FILE to the URL", c.Addr, certificate.Err)
 	case errors.As(err, &op) && op.Op == "remote error":

@@ -26,6 +26,8 @@ type Login struct {
 	Master, SentinelPassword string
 	// Foreign is set for the source of an import. Errors then give no advice about Quord's nodes and flags.
 	Foreign bool
+
+	firstTLS *tls.Config // TLS of the first server, after At
 }
 
 // maxReply bounds the size of a reply. A value of Redis has at most 512 MiB.
@@ -52,21 +54,25 @@ func Code(err error) string {
 	return code
 }
 
-// Connect connects to the server and logs in.
-func (l *Login) Connect(ctx context.Context) (*Connection, error) {
+// Dial connects to the server, with TLS if the login has it.
+func (l *Login) Dial(ctx context.Context) (net.Conn, error) {
 	network := "tcp"
 	if strings.HasPrefix(l.Addr, "/") {
 		network = "unix"
 	}
 	d := net.Dialer{Timeout: DialTimeout}
 	nc, err := d.DialContext(ctx, network, l.Addr)
+	if err != nil || l.TLS == nil {
+		return nc, err
+	}
+	return handshake(ctx, nc, l.TLS)
+}
+
+// Connect connects to the server and logs in.
+func (l *Login) Connect(ctx context.Context) (*Connection, error) {
+	nc, err := l.Dial(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if l.TLS != nil {
-		if nc, err = handshake(ctx, nc, l.TLS); err != nil {
-			return nil, err
-		}
 	}
 	c := &Connection{Conn: nc, replies: resp.NewReplyReader(nc, maxReply)}
 	if err := c.logIn(l); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -141,14 +140,7 @@ func (d *Deployment) server(addr string) *Server {
 	if d.servers[addr] != nil {
 		return d.servers[addr]
 	}
-	l := d.login
-	l.Addr = addr
-	// A certificate for a name rarely lists the IP addresses that the servers announce.
-	host, _, _ := net.SplitHostPort(addr)
-	if l.TLS != nil && addr != d.login.Addr && (net.ParseIP(host) == nil || net.ParseIP(l.TLS.ServerName) != nil) {
-		l.TLS = l.TLS.Clone()
-		l.TLS.ServerName = host
-	}
+	l := d.login.At(addr)
 	d.servers[addr] = &Server{Login: l, clients: map[int]*client.Client{}, waits: d.Waits}
 	return d.servers[addr]
 }

@@ -75,6 +75,8 @@ type Membership struct {
 	guard        rollbackGuard
 	state        state // on disk
 
+	leadsRegistry bool // at the latest Tick
+
 	revived    uint64        // registry revision whose members the ring was last given for its re-creation
 	statusAt   time.Duration // time of the next status message
 	detectAt   time.Duration // of the next failure detection
@@ -155,6 +157,7 @@ const (
 // Tick does all periodic work that is due, except for the status message. leadsRegistry is true if this node leads the
 // system group. It then marks members up and down for all.
 func (m *Membership) Tick(leadsRegistry bool) {
+	m.leadsRegistry = leadsRegistry
 	m.tickJoin()
 	if m.Registry() == nil {
 		return
@@ -175,6 +178,9 @@ func (m *Membership) Tick(leadsRegistry bool) {
 		m.out.Retain(func(id ident.NodeID) bool { return m.Live(id) || m.IsMember(id) })
 	}
 }
+
+// LeadsRegistry reports whether this node led the system group at the latest Tick.
+func (m *Membership) LeadsRegistry() bool { return m.leadsRegistry }
 
 // NextPeriod returns the next multiple of a period, shifted by an offset that depends on the node. Periodic work thus
 // falls on common moments, and an idle node wakes once for all of it. The offsets differ, so the nodes wake at different

@@ -73,6 +73,8 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.changePolicy(c.ChangePolicy)
 	case c.ChangeUsers != nil:
 		return r.changeUsers(c.ChangeUsers)
+	case c.ChangeAuthorities != nil:
+		return r.changeAuthorities(c.ChangeAuthorities)
 	case c.AddJoinToken != nil:
 		return r.addJoinToken(c.AddJoinToken, at)
 	case c.RemoveJoinToken != nil:

@@ -42,6 +42,8 @@ type encoded struct {
 
 	Policies policy.Policies `json:"policies,omitempty"`
 	Users    acl.Users       `json:"users,omitzero"`
+
+	Authorities Authorities `json:"authorities,omitzero"`
 }
 
 // decodeSlots returns the tablets that begin at the given slots, of a cluster that began with the given number of tablets;
@@ -60,7 +62,7 @@ func decodeSlots(first []uint16, tablets int) (*slot.Map, error) {
 
 // Encode returns the encoded registry. Equal registries have equal bytes.
 func (r *Registry) Encode() []byte {
-	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.policies, r.users}
+	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.policies, r.users, r.authorities}
 	if r.slots != nil && !r.slots.Equal(slot.Uniform(r.settings.Tablets)) {
 		e.Slots = r.slots.First()
 	}
@@ -92,7 +94,7 @@ func Decode(b []byte) (*Registry, error) {
 	if err := unmarshal(b, &e); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
-	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies, e.Users}
+	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies, e.Users, e.Authorities}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
@@ -159,6 +161,9 @@ func unmarshal(b []byte, into any) error {
 
 // validate returns an error if the registry breaks an invariant of Apply.
 func (r *Registry) validate() error {
+	if err := r.authorities.check(r.settings); err != nil {
+		return err
+	}
 	if r.cluster.IsZero() {
 		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List) != 0 || r.layout != nil || r.withdrawn != (Withdrawn{}) {
 			return errors.New("members or settings without a cluster")

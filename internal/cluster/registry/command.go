@@ -33,6 +33,8 @@ type Command struct {
 
 	ChangePolicy *policy.Change `json:"change_policy,omitempty"`
 	ChangeUsers  *acl.Change    `json:"change_users,omitempty"`
+
+	ChangeAuthorities *ChangeAuthorities `json:"change_authorities,omitempty"`
 }
 
 // Init creates the cluster. It succeeds only once. The first member is up at once.
@@ -136,7 +138,7 @@ var errOneOf = errors.New("want exactly one of init, admit, update, set_state, r
 // check returns an error unless exactly one field is set.
 func (c *Command) check() error {
 	n := 0
-	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.ChangePolicy != nil, c.ChangeUsers != nil} {
+	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.ChangePolicy != nil, c.ChangeAuthorities != nil, c.ChangeUsers != nil} {
 		if set {
 			n++
 		}

@@ -17,6 +17,7 @@
 //   - Every member knows the format in use, which never decreases.
 //   - A join token (package jointoken) admits no more nodes than it allows, and none after its end by the system tablet's
 //     time. A node that is a member already does not use it up again.
+//   - From format 2 on it may hold the key of a certificate authority, so its encoding is a secret of the nodes.
 //
 // States of a member, and the transitions:
 //

@@ -32,6 +32,8 @@ type Registry struct {
 	withdrawn  Withdrawn
 	policies   policy.Policies
 	users      acl.Users
+
+	authorities Authorities
 }
 
 // Cluster returns the identifier of the cluster; zero before Init.

@@ -32,7 +32,7 @@
 //	                    length, the format of the cluster, the number of tablets it leads that have this format,
 //	                    its Transactions (the fields in their order; a list begins with its length),
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
-//	                    the epoch of its master
+//	                    the epoch of its master, PlainClients, PlainSeen
 //	RegistryRequest     empty
 //	Registry            a registry (package registry)
 //	DescriptorRequest   tablet

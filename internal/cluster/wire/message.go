@@ -172,6 +172,9 @@ type NodeStatus struct {
 	// Failover is the node's part in the choice of the master that Sentinels name.
 	Failover     Failover
 	Transactions Transactions
+	// PlainClients counts the node's clients on other machines without TLS. PlainSeen is 1 more than the seconds since it last had
+	// one, or 0 if it had none.
+	PlainClients, PlainSeen uint64
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -373,7 +376,8 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(codec.AppendBlob(b, []byte(m.Collection.Key)), m.Tablets)
 	b = codec.AppendBlob(b, []byte(m.Version))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
-	return m.Failover.append(m.Transactions.append(b))
+	b = m.Failover.append(m.Transactions.append(b))
+	return binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)
 }
 
 func (RegistryRequest) append(b []byte) []byte { return b }
@@ -552,6 +556,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
 			p.Transactions = decodeTransactions(&r)
 			p.Failover = decodeFailover(&r)
+			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
 		}
 		m = p
 	case KindRegistryRequest:

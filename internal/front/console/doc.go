@@ -9,8 +9,8 @@
 // with another prefix is omitted and logged; all others are served. The metrics of the Go runtime and the process are
 // quord_go_* and quord_process_*.
 //
-// All endpoints are read-only: only GET and HEAD are allowed. There is no password, because monitoring systems have
-// none. An empty --http-addr disables the server.
+// All endpoints are read-only: only GET and HEAD are allowed. The probes have no password, because orchestrators have
+// none; /metrics may have one. The port serves HTTP and HTTPS. An empty --http-addr disables the server.
 //
 // Limits: maxConnections connections, a few concurrent scrapes, small headers, and a deadline for each phase of a
 // request. An orchestrator restarts a node if its probes fail, so slow requests must not block probes: a new connection

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/secure"
 )
 
 // Limits of the HTTP server.
@@ -33,6 +35,10 @@ type Config struct {
 	// Expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not. It may
 	// query other nodes for a few seconds. If it is nil, the node is never expendable.
 	Expendable func(context.Context) error
+	// Gate lets clients use HTTPS. It may be nil.
+	Gate *secure.Gate
+	// Login reports whether a user may read /metrics. If it is nil, that page is open to all.
+	Login func(ctx context.Context, user, password string, from net.Addr) bool
 	// Sources emit the metrics.
 	Sources []Source
 	// Build is the version of the running program.
@@ -57,7 +63,7 @@ func Handler(cfg Config) http.Handler {
 		cfg.Expendable = func(context.Context) error { return errors.New("this node cannot tell") }
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", metricsHandler(cfg))
+	mux.Handle("GET /metrics", withLogin(cfg, metricsHandler(cfg)))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, "alive")
 	})
@@ -111,6 +117,9 @@ func Open(l net.Listener, cfg Config) *Server {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Gate != nil {
+		l = gateListener{l, cfg.Gate}
+	}
 	connections := newLimitListener(l, maxConnections)
 	cfg.Sources = append([]Source{connections.metrics}, cfg.Sources...)
 	s := &Server{
@@ -124,6 +133,7 @@ func Open(l net.Listener, cfg Config) *Server {
 			IdleTimeout:       idleTimeout,
 			MaxHeaderBytes:    maxHeader,
 			ConnState:         connections.changed,
+			ConnContext:       withConn,
 			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug), // errors caused by clients
 		},
 	}

@@ -74,6 +74,9 @@ func NewReader(conn net.Conn, cfg Config) *Reader {
 	return &Reader{conn: conn, cfg: cfg, direct: socket.NewReader(conn)}
 }
 
+// Use replaces the connection before anything has been read.
+func (r *Reader) Use(conn net.Conn) { r.conn = conn }
+
 // Read implements io.Reader. It obeys the read deadline of the connection.
 func (r *Reader) Read(p []byte) (n int, err error) {
 	if r.used {
@@ -135,6 +138,9 @@ func (r *Reader) freeAll() {
 // Waiting returns the number of bytes that Read can return without waiting, as far as it is known.
 func (r *Reader) Waiting() int {
 	n := socket.Readable(r.conn)
+	if l, ok := r.conn.(socket.Layer); ok {
+		n += l.Buffered()
+	}
 	if r.used {
 		r.ahead.mu.Lock()
 		defer r.ahead.mu.Unlock()

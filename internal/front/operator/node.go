@@ -41,6 +41,8 @@ type Node interface {
 	AddJoinToken(ctx context.Context, v jointoken.Verifier, ttl time.Duration, uses int) error
 	// RevokeJoinToken ends a join token, which is given by its id or a prefix of it. It returns the id.
 	RevokeJoinToken(ctx context.Context, id string) (string, error)
+	// Authorities takes a step of a rotation, and returns the certificate authorities after it, without their keys.
+	Authorities(ctx context.Context, step Rotation) (admin.Authorities, error)
 
 	// ChangeSettings changes settings of the cluster, and returns when this node has adopted them.
 	ChangeSettings(ctx context.Context, s Settings) error

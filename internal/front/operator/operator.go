@@ -58,6 +58,7 @@ var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 	"quord.recover":  call.quordRecover,
 	"quord.setting":  call.quordSetting,
 	"quord.token":    call.quordToken,
+	"quord.ca":       call.quordCA,
 	"quord.keyspace": call.quordKeyspace,
 }
 

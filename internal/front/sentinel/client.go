@@ -19,10 +19,11 @@ var limits = resp.Limits{MaxArgs: 1 + maxSubscriptions, MaxBulk: 1 << 10, MaxCom
 // flushAt is the number of bytes of replies from which a client's further commands wait for a write.
 const flushAt = 16 << 10
 
-// client is one connection. Other goroutines use only socket and element.
+// client is one connection. Other goroutines use only socket, greeted and element, under Server.mu.
 type client struct {
 	server  *Server
 	socket  net.Conn
+	greeted bool          // socket is final, and no handshake is under way
 	element *list.Element // of Server.clients
 	id      int64
 

@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"container/list"
+	"context"
 	"errors"
 	"log/slog"
 	"net"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/failover"
+	"github.com/quorddb/quord/internal/front/secure"
 )
 
 const (
@@ -29,7 +31,9 @@ type Config struct {
 	Names []string
 	// MaxClients is the maximum number of connections, at least 1.
 	MaxClients int
-	Log        *slog.Logger
+	// Gate lets clients use TLS, or requires it. It may be nil.
+	Gate *secure.Gate
+	Log  *slog.Logger
 }
 
 // Server is the Sentinel of a node.
@@ -62,10 +66,11 @@ func (s *Server) Update(state *failover.State) {
 	close(s.changed)
 	s.changed = make(chan struct{})
 	for e := s.clients.Front(); e != nil; e = e.Next() {
-		if c := e.Value.(*client); state.Serving {
-			_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes it; fails only on a closed connection
-		} else {
+		switch c := e.Value.(*client); {
+		case !state.Serving:
 			c.socket.Close()
+		case c.greeted:
+			_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes it; fails only on a closed connection
 		}
 	}
 }
@@ -132,12 +137,34 @@ func (s *Server) admit(conn net.Conn) {
 	s.running.Add(1)
 	go func() {
 		defer s.running.Done()
-		c.serve()
-		conn.Close()
+		if stream, leave, err := s.greet(conn); err == nil {
+			s.mu.Lock()
+			c.socket, c.greeted = stream, true
+			s.mu.Unlock()
+			c.serve()
+			leave()
+		}
+		c.socket.Close()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.clients.Remove(c.element) // no effect if a new connection has replaced it
 	}()
+}
+
+// greet waits for the client's first byte, and returns the connection to use. The caller calls leave at its end.
+func (s *Server) greet(conn net.Conn) (stream net.Conn, leave func(), err error) {
+	if s.cfg.Gate == nil {
+		return conn, func() {}, nil
+	}
+	switch handshake, err := secure.Begins(conn); {
+	case err != nil:
+		return nil, nil, err
+	case handshake:
+		stream, err = s.cfg.Gate.Handshake(context.Background(), conn)
+		return stream, func() {}, err
+	}
+	leave, err = s.cfg.Gate.AdmitPlain(conn)
+	return conn, leave, err
 }
 
 // touch records that a client has sent a command.

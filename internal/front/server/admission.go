@@ -83,7 +83,10 @@ func (c *session) evict() {
 // disconnect closes the connection from another goroutine and wakes the session if it sleeps.
 func (c *session) disconnect() {
 	c.disconnectOnce.Do(func() { close(c.disconnected) })
-	_ = c.conn.Close() // the session notices the closed connection
+	c.mu.Lock()
+	conn := c.conn
+	c.mu.Unlock()
+	_ = conn.Close() // the session notices the closed connection
 }
 
 // sleep waits for d. It returns false if the connection or the server closes first.

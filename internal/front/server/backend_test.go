@@ -500,6 +500,10 @@ func (n *fakeNode) ChangeKeyspace(_ context.Context, change operator.KeyspaceCha
 	return fmt.Sprintf("%s together=%t apart=%t dryrun=%t", change.Keyspace, change.Together, change.Apart, change.DryRun), err
 }
 
+func (n *fakeNode) Authorities(context.Context, operator.Rotation) (admin.Authorities, error) {
+	return admin.Authorities{}, nil
+}
+
 func (n *fakeNode) JoinTokens(context.Context) (admin.JoinTokens, error) {
 	return admin.JoinTokens{Tokens: n.tokens}, nil
 }

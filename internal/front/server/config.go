@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -59,6 +60,8 @@ type Config struct {
 	// IdleTimeout closes a connection that has sent nothing for this time; 0 means never, as in Redis.
 	IdleTimeout time.Duration
 
+	// Gate lets clients use TLS, or requires it. Without one, all connections are plain.
+	Gate *secure.Gate `json:"-"`
 	// Now is the clock; default time.Now.
 	Now func() time.Time `json:"-"`
 	// Log receives messages for the operator; default slog.Default.

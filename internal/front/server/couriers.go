@@ -99,13 +99,11 @@ func (c *session) deliver(w *socket.Writer) {
 			w.Buffer = first
 		}
 		sent := 0
-		if c.raw != nil && c.broken == nil {
-			sent = w.Write(c.raw, first)
+		if c.broken == nil {
+			sent = writeNow(c, w, first)
 			if sent == len(first) {
-				sent += w.Write(c.raw, rest)
+				sent += writeNow(c, w, rest)
 			}
-			c.out.Add(int64(sent))
-			c.srv.counted.bytesOut.Add(uint64(sent))
 		}
 		if sent < len(first)+len(rest) {
 			unsent := bytes.Clone(first[min(sent, len(first)):]) // the buffer is reused

@@ -253,13 +253,9 @@ func (c *session) write(p []byte) error {
 	defer c.sending.SetPassive(false)
 	c.beginWriting()
 	for c.broken == nil && len(p) > 0 {
-		part, sent := p[:min(len(p), chunk)], 0
+		part := p[:min(len(p), chunk)]
 		p = p[len(part):]
-		if c.raw != nil {
-			sent = c.direct.Write(c.raw, part)
-			c.out.Add(int64(sent))
-			c.srv.counted.bytesOut.Add(uint64(sent))
-		}
+		sent := writeNow(c, &c.direct, part)
 		if sent < len(part) {
 			c.waitForClient(func() { _ = c.send(part[sent:]) }) // an error is in c.broken, too
 		}

@@ -243,7 +243,7 @@ func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	n := len(s.sessions)
 	for _, c := range s.sessions {
-		c.conn.Close()
+		c.disconnect()
 	}
 	s.mu.Unlock()
 	return fmt.Errorf("close server: %d sessions were still at work: %w", n, context.Cause(ctx))

@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/input"
+	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -36,8 +37,9 @@ const (
 // session is one client connection. Fields without a note belong to the session's goroutine.
 type session struct {
 	srv   *Server
-	conn  net.Conn
-	raw   syscall.RawConn // of conn, or nil
+	conn  net.Conn        // the handshake replaces it under mu
+	raw   syscall.RawConn // of conn, or nil; always nil with TLS
+	tls   *secure.Conn    // conn, or nil without TLS
 	input *input.Reader   // of conn
 	rd    *resp.Reader    // of input
 
@@ -93,6 +95,7 @@ type session struct {
 	name            string      // guarded by mu
 	libName, libVer string      // guarded by mu
 	capabilities    string      // guarded by mu: the letters for CLIENT CAPA
+	handshaking     bool        // guarded by mu: the read deadline must stay unset
 	closeDeadline   time.Time   // guarded by mu: deadline for all further writes while draining
 	draining        atomic.Bool // changed under mu: the server is closing
 }
@@ -175,12 +178,13 @@ func sortSessions(list []*session) {
 // serve runs the session until the connection ends.
 func (c *session) serve() {
 	defer c.input.Release()
-	defer c.conn.Close()
+	defer func() { c.conn.Close() }()
 	defer c.rd.Release()
 	if !c.authenticated {
 		c.setReadDeadline(time.Now().Add(c.srv.cfg.AuthTimeout))
 	}
-	var failure error
+	leave, failure := greet(c)
+	defer leave()
 	for failure == nil && !c.quit {
 		c.setIdleDeadline()
 		before := c.rd.Buffered()
@@ -376,7 +380,7 @@ func (c *session) linger() {
 func (c *session) setReadDeadline(t time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.isDraining() {
+	if !c.isDraining() && !c.handshaking {
 		_ = c.conn.SetReadDeadline(t) // fails only on a closed connection, which the next read reports
 	}
 }

@@ -29,6 +29,9 @@ func Closed(conn net.Conn) (ended bool) {
 
 // control calls fn with the file descriptor of a connection, if it has one.
 func control(conn net.Conn, fn func(fd int)) {
+	if l, ok := conn.(Layer); ok {
+		conn = l.Socket()
+	}
 	s, ok := conn.(syscall.Conn)
 	if !ok {
 		return

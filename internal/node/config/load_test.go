@@ -222,8 +222,9 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
+		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
 	}
-	needs := map[string][]string{"failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}}
+	needs := map[string][]string{"failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
 	for _, s := range settings {
 		value, ok := sample[s.key]
 		if !ok {

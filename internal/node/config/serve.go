@@ -87,6 +87,13 @@ type Serve struct {
 	Insecure bool
 	// Rescue gives all rights to clients on loopback, for a lost password.
 	Rescue bool
+	// RequireTLS refuses Redis clients without TLS unless they are on loopback.
+	RequireTLS bool
+	// TLSCert and TLSKey name the operator's certificate and its key. If they are "", the node makes a certificate, also for TLSNames.
+	TLSCert, TLSKey string
+	TLSNames        []string
+	// MetricsAuth lets only users who may run INFO read /metrics.
+	MetricsAuth bool
 	// LogFormat is "text" or "json"; "" means text on a terminal and json otherwise.
 	LogFormat string
 	// LogLevel is the lowest level that is logged.
@@ -167,6 +174,7 @@ func (s Serve) Validate() error {
 	bad := func(key, value, want string) {
 		errs = append(errs, &Error{Key: key, Value: value, Want: want})
 	}
+	s.checkTLS(bad)
 	taken := map[string]string{}
 	for _, a := range s.addresses() {
 		if other, ok := taken[a.value]; ok && !hasPortZero(a.value) {

@@ -187,6 +187,23 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.Rescue, v) },
 	},
 	{
+		key: "require-tls", kind: "bool", def: "false", usage: "refuse Redis clients without TLS, unless they are on loopback",
+		set: func(s *Serve, v string) error { return setBool(&s.RequireTLS, v) },
+	},
+	{key: "tls-name", kind: "HOST,...", unset: "none", usage: "further names for the certificate that the node makes, such as that of a load balancer", set: setTLSNames},
+	{
+		key: "tls-cert", kind: "FILE", unset: "the node makes a certificate", usage: "your own certificate with its chain (PEM); it is read again when it changes",
+		set: func(s *Serve, v string) error { s.TLSCert = v; return nil },
+	},
+	{
+		key: "tls-key", kind: "FILE", unset: "none", usage: "the key of tls-cert (PEM)",
+		set: func(s *Serve, v string) error { s.TLSKey = v; return nil },
+	},
+	{
+		key: "metrics-auth", kind: "bool", def: "false", usage: "/metrics wants the name and the password of a user who may run INFO",
+		set: func(s *Serve, v string) error { return setBool(&s.MetricsAuth, v) },
+	},
+	{
 		key: "log-format", kind: "FORMAT", unset: "text on a terminal, else json", usage: "text or json",
 		set: func(s *Serve, v string) error {
 			if v != "text" && v != "json" {

@@ -86,6 +86,12 @@ var ownCommands = []Spec{
 		},
 	},
 	{
+		Name: "quord.ca", Summary: "Returns the certificate authorities for TLS, or takes a step in their replacement.",
+		Since: "0.1.0", Complexity: constant,
+		Arity: -1, Flags: operator | NoMulti, Where: Cluster,
+		Arguments: []Argument{{Name: "step", Type: "oneof", Optional: true, Arguments: []Argument{word("ROTATE"), word("FINISH"), word("CANCEL")}}},
+	},
+	{
 		Name: "quord.keyspace", Summary: "Lists the keyspaces with policies of their own, sets policies of one, or ends them.",
 		Since: "0.1.0", Complexity: "O(1); to keep keys together or apart, O(N) where N is the number of keys.",
 		Arity: -2, Flags: operator | NoMulti, Where: Cluster,

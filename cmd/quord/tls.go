@@ -1,0 +1,68 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// tlsFlags adds --tls and --cacert to a subcommand that has the target's other flags.
+func (a *app) tlsFlags(cmd *cobra.Command, t *target) {
+	var enabled bool
+	var cacert string
+	cmd.Flags().BoolVar(&enabled, "tls", false, "connect with TLS")
+	cmd.Flags().StringVar(&cacert, "cacert", "", "connect with TLS, and trust the authorities in this `file`, as of \"quord ca\" (default QUORD_CACERT, or else the system's)")
+	checkTarget := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkTarget(cmd, args); err != nil {
+			return err
+		}
+		if !enabled && cmd.Flags().Changed("tls") {
+			if cacert != "" || t.url.TLS != nil {
+				return usagef("--tls=false: want neither --cacert nor rediss://")
+			}
+			return nil
+		}
+		if t.url.TLS != nil && t.url.TLS.RootCAs != nil {
+			if cacert != "" {
+				return usagef("--addr and --cacert both name authorities: want one")
+			}
+			return nil
+		}
+		if cacert = cmp.Or(cacert, a.variable("QUORD_CACERT")); enabled || cacert != "" {
+			if err := t.url.UseTLS(cacert); err != nil {
+				return usageError{err}
+			}
+		}
+		return nil
+	}
+}
+
+// connect connects to any node as the flags say, without logging in.
+func (t *target) connect(ctx context.Context, addr string) (net.Conn, error) {
+	l := t.url.At(addr)
+	conn, err := l.Dial(ctx)
+	if err != nil && l.TLS != nil {
+		err = client.New(l, 0).Explain(ctx, err)
+	}
+	return conn, err
+}
+
+// printPlainClients prints the line of `quord status` about the clients that --require-tls would refuse, if there were any.
+func printPlainClients(w io.Writer, p *admin.PlainClients) {
+	switch {
+	case p == nil || p.LastSeenSeconds < 0:
+	case p.Connections > 0:
+		fmt.Fprintf(w, "plain    %s without TLS from other machines, which --require-tls would refuse\n", plural(p.Connections, "connection"))
+	default:
+		fmt.Fprintf(w, "plain    no connection without TLS from other machines for %s\n", time.Duration(p.LastSeenSeconds)*time.Second)
+	}
+}

@@ -1,0 +1,82 @@
+package client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+)
+
+// UseTLS makes the login use TLS, if it does not yet. cacert names a file with the authorities to trust; "" means the system's.
+func (l *Login) UseTLS(cacert string) (err error) {
+	if l.TLS == nil {
+		host, _, _ := net.SplitHostPort(l.Addr)
+		l.TLS = &tls.Config{ServerName: cmp.Or(host, "localhost"), MinVersion: tls.VersionTLS12}
+	}
+	if cacert != "" {
+		l.TLS.RootCAs, err = readAuthorities(cacert)
+	}
+	return err
+}
+
+func readAuthorities(file string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("cacert: %w", err)
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("cacert: %s has no certificate in the PEM format", file)
+	}
+	return pool, nil
+}
+
+// At returns the same login at another server of the deployment, such as the master that a Sentinel names. The certificate of that
+// server must be for its own host. Or it is for the first server's name: a certificate for a name rarely lists the IP addresses
+// that the servers announce.
+func (l Login) At(addr string) Login {
+	host, _, _ := net.SplitHostPort(addr)
+	first := cmp.Or(l.firstTLS, l.TLS)
+	if first == nil || addr == l.Addr {
+		l.Addr = addr
+		return l
+	}
+	l.Addr, l.TLS, l.firstTLS = addr, first.Clone(), first
+	switch {
+	case net.ParseIP(host) == nil || net.ParseIP(first.ServerName) != nil:
+		l.TLS.ServerName = host
+	case !first.InsecureSkipVerify:
+		l.TLS.InsecureSkipVerify = true // only to replace the check of a single name
+		l.TLS.VerifyConnection = func(s tls.ConnectionState) error { return verify(s.PeerCertificates, first, host) }
+	}
+	return l
+}
+
+// verify accepts a chain of certificates that config trusts, for its ServerName or for another host.
+func verify(chain []*x509.Certificate, config *tls.Config, host string) error {
+	options := x509.VerifyOptions{Roots: config.RootCAs, DNSName: host, Intermediates: x509.NewCertPool()}
+	if chain[0].VerifyHostname(config.ServerName) == nil {
+		options.DNSName = config.ServerName
+	}
+	for _, c := range chain[1:] {
+		options.Intermediates.AddCert(c)
+	}
+	if _, err := chain[0].Verify(options); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
+}
+
+// nodeCertificateAdvice returns the remedy for an error in the verification of a node's certificate, or "".
+func nodeCertificateAdvice(err error) string {
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return "; --tls-name adds a name to a node's certificate"
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return "; give --cacert with the output of `quord ca` on a node, or with the authority of its --tls-cert"
+	}
+	return ""
+}

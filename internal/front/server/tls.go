@@ -1,0 +1,79 @@
+package server
+
+import (
+	"time"
+
+	"github.com/quorddb/quord/internal/front/secure"
+	"github.com/quorddb/quord/internal/front/socket"
+)
+
+// greet waits for the client's first byte, and makes the handshake if that begins one. The session calls leave at its end. An
+// error ends the session.
+//
+// The session holds the right to write meanwhile. So no message leaves before it is known whether it has to be encrypted.
+func greet(c *session) (leave func(), err error) {
+	gate, none := c.srv.cfg.Gate, func() {}
+	if gate == nil {
+		return none, nil
+	}
+	c.beginWriting()
+	defer func() {
+		if err != nil {
+			c.outbox.close(c.srv.replies)
+		}
+		c.endWriting()
+	}()
+	for {
+		c.setIdleDeadline()
+		begins, err := secure.Begins(c.conn)
+		switch {
+		case err != nil && c.dropObsoleteDeadline(err):
+		case err != nil:
+			return none, err
+		case begins:
+			return none, handshake(c, gate)
+		default:
+			if leave, err = gate.AdmitPlain(c.conn); err != nil {
+				return none, err
+			}
+			return leave, nil
+		}
+	}
+}
+
+// handshake replaces the session's socket by a TLS connection. Meanwhile the client counts as one without the password.
+func handshake(c *session, gate *secure.Gate) error {
+	c.srv.markAuthenticated(c, false)
+	c.mu.Lock()
+	c.handshaking = true
+	_ = c.conn.SetReadDeadline(time.Time{}) // fails only on a closed connection, which the handshake reports
+	c.mu.Unlock()
+	conn, err := gate.Handshake(c.srv.stopping, c.conn)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	c.conn, c.tls, c.raw, c.handshaking = conn, conn, nil, false
+	c.mu.Unlock()
+	c.input.Use(conn)
+	c.renewDeadline.Store(false)
+	c.srv.markAuthenticated(c, c.authenticated)
+	if !c.authenticated {
+		c.setReadDeadline(time.Now().Add(c.srv.cfg.AuthTimeout))
+	}
+	return nil
+}
+
+// writeNow writes as much of p as the connection takes without waiting, and returns the number of bytes. The caller must pass the
+// rest to session.send.
+func writeNow(c *session, w *socket.Writer, p []byte) (sent int) {
+	switch {
+	case c.tls != nil:
+		sent = c.tls.WriteNow(p)
+	case c.raw != nil:
+		sent = w.Write(c.raw, p)
+	}
+	c.out.Add(int64(sent))
+	c.srv.counted.bytesOut.Add(uint64(sent))
+	return sent
+}

@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/authority"
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/secure"
+	"github.com/quorddb/quord/internal/node/config"
+)
+
+// tlsHost holds what a node needs for TLS with its clients.
+type tlsHost struct {
+	keeper *authority.Keeper
+	gate   *secure.Gate
+	lacks  chan struct{} // capacity 1: the registry may have an authority, and has none
+}
+
+// newTLSHost returns an error if the operator's certificate cannot be used.
+func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, error) {
+	hostName, _ := os.Hostname() // "" is left out
+	keeper, err := authority.NewKeeper(authority.Config{
+		CertFile: cfg.TLSCert, KeyFile: cfg.TLSKey, Names: cfg.CertificateNames(hostName, l.bound()), Now: wall, Log: log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, Log: log})
+	return &tlsHost{keeper: keeper, gate: gate, lacks: make(chan struct{}, 1)}, nil
+}
+
+// adopt takes the authority of a new registry. It runs on the worker.
+func (h *tlsHost) adopt(reg *registry.Registry) {
+	current := reg.Authorities().Current
+	h.keeper.Adopt(current)
+	if current == nil && format.Number(reg.Settings().Format) >= format.Two {
+		select {
+		case h.lacks <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// createEvery is the interval at which a node checks whether it has to create the authority, while there is none.
+const createEvery = 50 * time.Millisecond
+
+// createAuthority gives the cluster its first authority, if this node leads the system group while there is none.
+func (n *Node) createAuthority() {
+	select {
+	case <-n.tls.lacks:
+	case <-n.ctx.Done():
+		return
+	}
+	for {
+		var reg *registry.Registry
+		leads := false
+		if !n.worker.do(n.ctx, func(c *core.Core) { reg, leads = c.Membership().Registry(), c.Membership().LeadsRegistry() }) ||
+			reg.Authorities().Current != nil {
+			return
+		}
+		if leads {
+			first, err := authority.New(reg.Cluster().String(), wall())
+			if err == nil {
+				err = (&backend{n}).changeAuthorities(n.ctx, registry.Authorities{}, registry.Authorities{Current: first})
+			}
+			if err != nil {
+				n.log.Debug("the certificate authority is not created yet", "error", err)
+			}
+		}
+		select {
+		case <-time.After(createEvery):
+		case <-n.ctx.Done():
+		}
+	}
+}
+
+func (b *backend) changeAuthorities(ctx context.Context, from, to registry.Authorities) error {
+	change := registry.Command{ChangeAuthorities: &registry.ChangeAuthorities{From: from, To: to}}
+	return b.change(ctx, change, func(r *registry.Registry) bool { return r.Authorities().Equal(to) })
+}
+
+// Authorities implements server.Backend.
+func (b *backend) Authorities(ctx context.Context, step operator.Rotation) (admin.Authorities, error) {
+	n := b.node
+	if err := n.tls.keeper.AwaitAuthority(ctx); err != nil {
+		return admin.Authorities{}, err
+	}
+	var reg *registry.Registry
+	if !n.worker.do(ctx, func(c *core.Core) { reg = c.Membership().Registry() }) {
+		return admin.Authorities{}, errStopping
+	}
+	now, err := rotated(reg, step)
+	if err == nil && step != operator.NoRotation {
+		if err = b.changeAuthorities(ctx, reg.Authorities(), now); err == nil {
+			b.awaitMembers(ctx) // `quord ca` shows the same at each of them
+		}
+	}
+	if err != nil {
+		return admin.Authorities{}, err
+	}
+	all := admin.Authorities{Current: authority.Describe(now.Current), Unused: n.cfg.TLSCert != ""}
+	if now.Next != nil {
+		all.Next = new(authority.Describe(now.Next))
+	}
+	return all, nil
+}
+
+// rotated returns the authorities of a registry after a step.
+func rotated(reg *registry.Registry, step operator.Rotation) (a registry.Authorities, err error) {
+	switch a = reg.Authorities(); {
+	case step == operator.NoRotation:
+	case step == operator.BeginRotation && a.Next != nil:
+		err = errors.New("a rotation is under way: `quord ca` prints both authorities; end it with `quord ca rotate --finish` or `--cancel`")
+	case step == operator.BeginRotation:
+		a.Next, err = authority.New(reg.Cluster().String(), wall())
+	case a.Next == nil:
+		err = errors.New("no rotation is under way: `quord ca rotate` begins one")
+	case step == operator.FinishRotation:
+		a = registry.Authorities{Current: a.Next}
+	default:
+		a.Next = nil
+	}
+	return a, err
+}
+
+// plainClients implements core.Config.PlainClients.
+func (h *tlsHost) plainClients() admin.PlainClients {
+	switch m := h.gate.Metrics(); {
+	case m.Plain > 0:
+		return admin.PlainClients{Connections: m.Plain}
+	case m.PlainLeft.IsZero():
+		return admin.PlainClients{LastSeenSeconds: -1}
+	default:
+		return admin.PlainClients{LastSeenSeconds: int64(time.Since(m.PlainLeft).Seconds())}
+	}
+}
+
+func (h *tlsHost) metrics(e console.Emitter) {
+	m := h.gate.Metrics()
+	e.Counter("quord_tls_handshakes_total", "Successful TLS handshakes of clients.", float64(m.Handshakes))
+	e.Counter("quord_tls_handshake_failures_total", "Failed TLS handshakes of clients.", float64(m.Failures))
+	e.Gauge("quord_clients_plain", "Connections without TLS that are not on loopback.", float64(m.Plain))
+	e.Counter("quord_clients_plain_refused_total", "Connections refused by --require-tls.", float64(m.Refused))
+	e.Gauge("quord_tls_certificate_expiry_seconds", "End of the node's certificate, since 1970; 0 without one.", float64(max(h.keeper.Expiry().Unix(), 0)))
+}
+
+// metricsLogin returns console.Config.Login. Nobody gets in until the node knows its users.
+func (n *Node) metricsLogin() func(ctx context.Context, user, password string, from net.Addr) bool {
+	if !n.cfg.MetricsAuth {
+		return nil
+	}
+	return func(ctx context.Context, user, password string, from net.Addr) bool {
+		s := n.server.Load()
+		return s != nil && s.MayReadMetrics(ctx, user, password, from)
+	}
+}
