@@ -129,11 +129,15 @@ func (c *session) put(b *batch, reply []byte) error {
 	} else {
 		b.out = appendRESP2(b.out, reply)
 	}
-	if len(b.out) >= chunk {
+	if len(b.out) >= chunk || len(reply) >= longish && len(b.out) >= longishChunk {
 		return c.flush(b)
 	}
 	return nil
 }
+
+// Replies from longish bytes on are written once there are longishChunk bytes. So a pipeline of them fits into a buffer that the batch keeps,
+// and growing a larger one each time would cost more than the further writes.
+const longish, longishChunk = 2 << 10, 40 << 10
 
 // appendRESP2 appends a reply, or the confirmations of several subscriptions, in RESP2.
 func appendRESP2(out, reply []byte) []byte {

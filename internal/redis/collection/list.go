@@ -80,7 +80,7 @@ func (l *List) Save() {
 		return
 	}
 	if l.paged != nil {
-		l.save(l.length, binary.AppendUvarint(nil, uint64(l.length)))
+		l.savePaged(l.length)
 		return
 	}
 	b := binary.AppendUvarint(make([]byte, 0, 64), uint64(l.length))

@@ -34,6 +34,9 @@ func OpenMap(s Store, key []byte, kind record.Kind) (m Map, ok bool) {
 	}
 	n, _ := binary.Uvarint(h.record.Value)
 	m.length = int(n)
+	if h.paged != nil {
+		m.buffer = h.paged.buffer[:0]
+	}
 	return m, true
 }
 
@@ -233,6 +236,10 @@ func (m *Map) Save() {
 	}
 	if m.large == nil {
 		m.save(m.packed.len(), m.packed.b)
+		return
+	}
+	if m.paged != nil {
+		m.savePaged(m.length)
 		return
 	}
 	m.save(m.length, binary.AppendUvarint(nil, uint64(m.length)))

@@ -12,9 +12,12 @@ import (
 // PageKeeper is implemented by Elements that have a faster way to pages than Get and Put.
 type PageKeeper interface {
 	// Pages returns the home of the pages, and the file that keeps their changes from command to command and stores them. The file is
-	// nil for a read.
-	Pages() (*pages.File, pages.Home)
+	// nil for a read. The collection may use the memory of room, unless that is nil.
+	Pages() (_ *pages.File, _ pages.Home, room *Trees)
 }
+
+// Trees is the memory for the trees of one collection during one command.
+type Trees struct{ paged paged }
 
 // paged holds the trees of a large collection from format 2 on. It implements Elements with the tree main, so most types use it as
 // they use the elements of format 1.
@@ -25,6 +28,8 @@ type paged struct {
 	// Without a PageKeeper, the changes stay in own until save puts them into home.
 	own  pages.File
 	home plainHome
+	// buffer is the first memory for the keys of elements.
+	buffer [64]byte
 }
 
 // The shapes of the trees. Where changes go to random leaves, each one writes a leaf, so these are short.
@@ -37,10 +42,18 @@ var (
 
 // newPaged returns the trees of a kind of collection. roots is the result of cutRoots, or nil for a new collection.
 func newPaged(s Store, stored Elements, kind record.Kind, roots []byte) *paged {
-	p := &paged{home: plainHome{s, stored}}
-	p.space.Home = &p.home
+	var space pages.Space
+	var room *Trees
 	if k, ok := stored.(PageKeeper); ok {
-		p.space.File, p.space.Home = k.Pages()
+		space.File, space.Home, room = k.Pages()
+	}
+	if room == nil {
+		room = new(Trees)
+	}
+	p := &room.paged
+	p.space, p.own, p.home = space, pages.File{}, plainHome{s, stored}
+	if p.space.Home == nil {
+		p.space.Home = &p.home
 	}
 	if p.space.File == nil {
 		p.space.File = &p.own
@@ -90,6 +103,18 @@ func (p *paged) save(dst []byte) []byte {
 	}
 	dst[start-1] = byte(len(dst) - start)
 	return dst
+}
+
+// savePaged is like save for a paged collection whose own value is its length.
+func (h *head) savePaged(length int) {
+	if !h.changed || length == 0 {
+		h.save(length, nil)
+		return
+	}
+	var room [maxRoots + 2*binary.MaxVarintLen64]byte
+	b := binary.AppendUvarint(h.paged.save(room[:0]), uint64(max(h.bytes, 0)))
+	h.record.Value, h.changed = bytes.Clone(binary.AppendUvarint(b, uint64(length))), false
+	h.store.Put(h.key, h.record)
 }
 
 // Get implements Elements.
@@ -165,14 +190,14 @@ func copyPages(kind record.Kind, roots []byte, from, to Elements) {
 
 func (z *SortedSet) addPaged(member []byte, score float64) {
 	order := &z.paged.order
-	if b, found := z.paged.main.Get(z.memberKey(member)); found {
-		order.Delete(z.orderKey(DecodeScore(b), member)[1:])
+	var b, old [8]byte
+	_, found := z.paged.main.Exchange(z.memberKey(member), appendScore(b[:0], score), old[:])
+	if found {
+		order.Delete(z.orderKey(DecodeScore(old[:]), member)[1:])
 	} else {
 		z.length++
 		z.bytes += memberSize(member)
 	}
-	var b [8]byte
-	z.paged.main.Put(z.memberKey(member), appendScore(b[:0], score))
 	order.Put(z.orderKey(score, member)[1:], nil)
 }
 

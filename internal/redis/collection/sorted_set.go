@@ -51,6 +51,7 @@ func OpenSortedSet(s Store, key []byte) (z SortedSet, ok bool) {
 	r := codec.NewReader(h.record.Value)
 	z.length = int(r.Uvarint())
 	if h.paged != nil {
+		z.buffer = h.paged.buffer[:0]
 		return z, true
 	}
 	z.least, z.most = r.Blob(), r.Blob()
@@ -77,7 +78,7 @@ func (z *SortedSet) Save() {
 		return
 	}
 	if z.paged != nil {
-		z.save(z.length, binary.AppendUvarint(nil, uint64(z.length)))
+		z.savePaged(z.length)
 		return
 	}
 	head := codec.AppendBlob(codec.AppendBlob(binary.AppendUvarint(nil, uint64(z.length)), z.least), z.most)

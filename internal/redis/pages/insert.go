@@ -3,16 +3,22 @@ package pages
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // Put stores the value of a key. If the key had a value, it returns the length of that. key and value must not alias a page that was
 // passed to a function.
-func (t *Tree) Put(key, value []byte) (old int, found bool) {
+func (t *Tree) Put(key, value []byte) (old int, found bool) { return t.Exchange(key, value, nil) }
+
+// Exchange is like Put, and copies as much of the old value as fits into before.
+func (t *Tree) Exchange(key, value, before []byte) (old int, found bool) {
 	var r room
 	p, found := t.find(&r, key)
 	t.countLong(p)
 	done := false
 	if found {
+		_, stored := p.last().node.at(p.last().at)
+		copy(before, stored)
 		old, done = t.update(p, key, value)
 	}
 	if found && !done {
@@ -92,11 +98,11 @@ func (t *Tree) insert(p path, key, value []byte) (done bool) {
 		t.Space.insert(leaf, leaf.at, key, value)
 	case leaf.at == count && (apart || t.Shape.Appends || p.inLastLeaf()):
 		t.add(p, 1)
-		added := t.Space.create(single(0, key, value))
+		added := t.Space.create(t.nextLeaf(key, value))
 		t.link(p, branch{leaf.number, count}, separator(leaf.node.key(count-1), key), branch{added, 1})
 	case leaf.at == 0 && (apart || p.inFirstLeaf()):
 		t.add(p, 1)
-		added := t.Space.create(single(0, key, value))
+		added := t.Space.create(t.nextLeaf(key, value))
 		t.link(p, branch{added, 1}, separator(key, leaf.node.key(0)), branch{leaf.number, count})
 	case long || t.Shape.Appends && leaf.at > count/2:
 		t.divide(p, leaf.at)
@@ -106,6 +112,12 @@ func (t *Tree) insert(p path, key, value []byte) (done bool) {
 		return false
 	}
 	return true
+}
+
+// nextLeaf returns a leaf with one element, and memory for those that will follow.
+func (t *Tree) nextLeaf(key, value []byte) node {
+	n := single(0, key, value)
+	return slices.Grow(n, max(t.Shape.Leaf+spare-len(n), 0))
 }
 
 func (p path) inFirstLeaf() bool {

@@ -36,6 +36,7 @@ func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 			return replies[:i]
 		}
 		v.start, v.writtenBefore = m.savepoint(), v.written
+		v.spare.used = false
 		begin(v, &c)
 		v.slots = usedSlots{}
 		before := v.work
@@ -107,7 +108,10 @@ func corruptReply(dst []byte, err error) []byte {
 // Read implements Machine.
 func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte) (out [][]byte, expired KeyList) {
 	v := readViews.Get().(*readView)
-	defer func() { *v = readView{view: view{key: v.key[:0], compiled: v.compiled[:0]}}; readViews.Put(v) }()
+	defer func() {
+		*v = readView{view: view{key: v.key[:0], compiled: v.compiled[:0], spare: v.spare.released()}}
+		readViews.Put(v)
+	}()
 	v.data, v.now, v.r = d, r.Time, r
 	v.locks = r.Locks
 	v.random.Seed(r.Seed, 0)
@@ -124,6 +128,7 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 			replies = append(replies, unknownReply(c.Args[0]))
 			continue
 		}
+		v.spare.used = false
 		begin(v, &c)
 		v.copies = r.Lend && c.Spec.Copies
 		v.slots = usedSlots{}

@@ -147,8 +147,8 @@ func (d *Draft) Undo(to Mark) {
 	d.tx.err = err
 }
 
-// Bytes returns the size of the changes, with their overhead.
-func (d *Draft) Bytes() int { return d.tx.size() }
+// Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
+func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
 
 // Err returns the first error of the store. The draft is then useless.
 func (d *Draft) Err() error { return d.tx.err }

@@ -25,6 +25,8 @@ type elements struct {
 	free    []byte // memory for the next ones
 	// room is the first memory of prefix and key.
 	room [48]byte
+	// trees is nil unless the elements are the spare ones of their view.
+	trees *collection.Trees
 }
 
 // elementState is the state behind elements.
@@ -40,10 +42,42 @@ type elementState interface {
 const readWork, changeWork = 64, 512
 
 func newElements(s elementState, v *view, prefix []byte) *elements {
-	l := &elements{state: s, view: v}
+	l := v.spare.take()
+	l.state, l.view = s, v
 	l.prefix = append(l.room[:0:maxPrefix], prefix...)
 	l.key = l.room[maxPrefix:maxPrefix]
 	return l
+}
+
+// spareElements is the memory for the first collection that a command opens. Allocating it would be a fifth of a short command's work.
+type spareElements struct {
+	memory *spareMemory
+	used   bool // by the current command
+}
+
+type spareMemory struct {
+	elements elements
+	trees    collection.Trees
+}
+
+// take returns empty elements, which are valid until the command ends.
+func (s *spareElements) take() *elements {
+	if s.used {
+		return new(elements)
+	}
+	if s.memory == nil {
+		s.memory = new(spareMemory)
+	}
+	s.used, s.memory.elements = true, elements{trees: &s.memory.trees}
+	return &s.memory.elements
+}
+
+// released returns the memory for another view, without references to data.
+func (s *spareElements) released() spareElements {
+	if s.memory != nil && s.memory.elements.view != nil {
+		*s.memory = spareMemory{}
+	}
+	return spareElements{memory: s.memory}
 }
 
 // maxPrefix is the maximum length of a result of record.AppendElements.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -33,9 +34,9 @@ type pageFile struct {
 	closed bool
 }
 
-// maxCommandPages is the maximum size of the pages that one command changes, so that they fit into a Write. Like maxCommandBytes, it is
-// part of the log format.
-const maxCommandPages = 512 << 20
+// pagesPerLimit is the factor by which the pages that one command changes may exceed the limit of its changes. So they fit into a Write.
+// Like maxCommandBytes, it is part of the log format.
+const pagesPerLimit = 2
 
 // file returns the file of the collection whose elements have a prefix.
 func (p *pageFiles) file(prefix []byte) *pageFile {
@@ -153,11 +154,13 @@ func (t *Tx) entryChecksum(before uint32, mark int) uint32 {
 }
 
 // Pages implements collection.PageKeeper.
-func (l *elements) Pages() (*pages.File, pages.Home) {
+func (l *elements) Pages() (*pages.File, pages.Home, *collection.Trees) {
+	trees := l.trees
+	l.trees = nil
 	if l.tx == nil {
-		return nil, l
+		return nil, l, trees
 	}
-	return &l.tx.pages.file(l.prefix).File, l
+	return &l.tx.pages.file(l.prefix).File, l, trees
 }
 
 // Load implements pages.Home.

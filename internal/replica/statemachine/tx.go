@@ -183,7 +183,7 @@ func (t *Tx) size() int { return t.bytes + len(t.ops)*changeOverhead + t.pages.s
 
 // beginCommand limits the changes until endCommand.
 func (t *Tx) beginCommand() {
-	t.limit, t.pageLimit = t.size()+t.maxCommand, t.pages.journal.Touched+maxCommandPages
+	t.limit, t.pageLimit = t.size()+t.maxCommand, t.pages.journal.Touched+pagesPerLimit*t.maxCommand
 	t.pages.journal.BeginCommand()
 }
 

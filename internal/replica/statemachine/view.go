@@ -21,6 +21,7 @@ type view struct {
 	db       record.Database // its number in stored keys
 	resp3    bool
 	key      []byte // scratch
+	spare    spareElements
 	slots    usedSlots
 	random   rand.PCG
 	work     int // see command.View.Spend

@@ -47,7 +47,7 @@ func (d *Data) newWriteView(m *ApplyContext) *writeView {
 }
 
 func (v *writeView) release() {
-	*v = writeView{view: view{key: v.key[:0], compiled: v.compiled[:0]}, latest: lookup{key: v.latest.key[:0]}}
+	*v = writeView{view: view{key: v.key[:0], compiled: v.compiled[:0], spare: v.spare.released()}, latest: lookup{key: v.latest.key[:0]}}
 	writeViews.Put(v)
 }
 
