@@ -119,7 +119,7 @@ func TestForgottenKeysUncoverNothing(t *testing.T) {
 		for i := range 8 {
 			key := fmt.Sprint("k", i)
 			if value, _ := from.Get([]byte(key)); string(value) != want[key] {
-				t.Fatalf("%s is %q, want %q", key, value, want[key])
+				t.Fatalf("the key %s has the wrong value %q, want %q", key, value, want[key])
 			}
 		}
 		if err != nil || !maps.Equal(got, want) {
