@@ -75,7 +75,7 @@ func NewReader(conn net.Conn, cfg Config) *Reader {
 }
 
 // Use replaces the connection before anything has been read.
-func (r *Reader) Use(conn net.Conn) { r.conn = conn }
+func (r *Reader) Use(conn net.Conn) { r.conn, r.direct = conn, socket.NewReader(conn) }
 
 // Read implements io.Reader. It obeys the read deadline of the connection.
 func (r *Reader) Read(p []byte) (n int, err error) {
