@@ -69,11 +69,12 @@ var layout = map[string]struct {
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
+	"internal/redis/eviction":        {pure, "format kv record slot"},
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "acl codec collection format geo hyperloglog longstring lua parts rdb record resp script slot"},
+	"internal/redis/command":         {pure, "acl codec collection eviction format geo hyperloglog longstring lua parts rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -94,8 +95,8 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command format ident kv longstring pages parts record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec format ident kv request slot statemachine tabletime txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eviction format ident kv longstring pages parts record request resp script slot txn"},
+	"internal/replica/tablet":       {pure, "codec eviction format ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -108,13 +109,13 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
-	"internal/serving/localread":    {pure, "kv request slot statemachine tablet txn"},
+	"internal/serving/localread":    {pure, "eviction kv request slot statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eventlog failover format heavy ident kv localread
+		`admin collection command coordinator copies cut eventlog eviction failover format heavy ident kv localread
 		longread membership participant pipeline placement policy pubsub quorum record recovery registry
 		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
 		wire`,
@@ -128,13 +129,13 @@ var layout = map[string]struct {
 	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin auth budget command fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/server":    {shell, "acl admin auth budget command eviction fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/secure":    {shell, "socket"},
 	"internal/front/authority": {shell, "admin registry"},
 
-	"internal/node/config": {shell, "duration jointoken slot"},
+	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
 		`acl admin authority command config console core failover format ident jointoken kv membership operator peer

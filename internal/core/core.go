@@ -67,6 +67,8 @@ type Config struct {
 	ScriptRuns func()
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
+	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.
+	AccessBytes int
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
 	// knows. It may be nil.
 	OutOfMemory func(bool)
@@ -178,6 +180,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.groups.Out, c.groups.Lanes = c.out, cfg.Lanes
 	c.caches.origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
+	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
 	c.transfers.init()
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -26,7 +27,8 @@ type dataLimit struct {
 	bytes    int64              // 0 means no limit
 	evicts   bool
 	full     bool // the last value for Config.OutOfMemory
-	soonest  bool // only keys with an expiry are evicted, in the order of their expiry
+	by       eviction.Settings
+	accesses eviction.Tracker
 
 	own      membership.DataSize // in the tablets led here
 	reported int64               // own.Bytes in the last status
@@ -58,12 +60,11 @@ func (c *Core) adoptLimit(r *registry.Registry) {
 	l := &c.limit
 	parameters := r.Parameters()
 	bytes, _ := strconv.ParseInt(parameters["maxmemory"], 10, 64) // 0 without the parameter
-	policy := parameters["maxmemory-policy"]
 	begins := l.bytes == 0 && bytes > 0
 	l.step = bytes / int64(unreported*len(r.Members()))
-	l.registry, l.bytes, l.soonest = r, bytes, policy == "volatile-ttl"
-	l.evicts = l.soonest || policy == "allkeys-random"
-	l.evicts = l.evicts && parameters[admin.RestoreParameter] == "" // a restore fails instead
+	l.registry, l.bytes, l.by = r, bytes, eviction.SettingsOf(parameters)
+	l.evicts = l.by.Order != eviction.Never && parameters[admin.RestoreParameter] == "" // a restore fails instead
+	l.accesses.Configure(l.by, c.now.Wall)
 	if begins {
 		l.own = membership.DataSize{}
 		for _, p := range c.tablets {
@@ -107,7 +108,7 @@ func (c *Core) measure(p *tabletState) {
 
 // noteFull tells Config.OutOfMemory if the data of the cluster has crossed the limit, and reports whether it has.
 func (l *dataLimit) noteFull(all membership.DataSize, tell func(bool)) (crossed bool) {
-	full := l.bytes > 0 && all.Bytes > l.bytes && (!l.evicts || l.soonest && all.Expiring == 0)
+	full := l.bytes > 0 && all.Bytes > l.bytes && (!l.evicts || l.by.Volatile && all.Expiring == 0)
 	crossed, l.full = full != l.full, full
 	if crossed && tell != nil {
 		tell(full)
@@ -150,7 +151,7 @@ func (c *Core) evict(p *tabletState) {
 		return
 	}
 	part := float64(d.size.Bytes) / float64(max(all.Bytes, 1))
-	if l.soonest {
+	if l.by.Volatile {
 		part = float64(d.size.Expiring) / float64(max(all.Expiring, 1))
 	}
 	// The other leaders evict at the same time, and their status does not show it yet. So the part of this tablet is that of
@@ -160,7 +161,7 @@ func (c *Core) evict(p *tabletState) {
 		return
 	}
 	keys := wanted * float64(p.group.Keys()) / float64(max(d.size.Bytes, 1))
-	err := p.group.Evict(c.now.Mono, l.soonest, 1+int(min(keys, maxEvicted)))
+	err := p.group.Evict(c.now.Mono, l.by, 1+int(min(keys, maxEvicted)))
 	if errors.Is(err, kv.ErrCorrupt) {
 		p.group.NoteCorruption(err)
 	} else if err != nil {
@@ -193,7 +194,7 @@ func (c *Core) checkLimit() request.Outcome {
 		return request.Accepted
 	case !l.evicts && c.sweepSoon():
 		return request.Busy // until it is known whether the expired keys make enough room
-	case !l.evicts || l.soonest && all.Expiring == 0:
+	case !l.evicts || l.by.Volatile && all.Expiring == 0:
 		return request.OutOfMemory
 	case over > l.bytes/tolerated:
 		return request.Busy // until the evictions have caught up

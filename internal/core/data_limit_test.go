@@ -2,12 +2,14 @@ package core_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -57,7 +59,7 @@ func (w *world) data() (keys, bytes int) {
 
 // A cache goes on taking writes, and keeps about as much as it may.
 func TestKeysMakeRoomForOthers(t *testing.T) {
-	for _, policy := range []string{"allkeys-random", "volatile-ttl"} {
+	for _, policy := range slices.DeleteFunc(eviction.PolicyNames(), func(name string) bool { return name == "noeviction" }) {
 		t.Run(policy, func(t *testing.T) {
 			w := newLimited(t, 1, policy)
 			w.load("permanent", 50)
@@ -77,7 +79,7 @@ func TestKeysMakeRoomForOthers(t *testing.T) {
 			if evicted != 1050-keys {
 				t.Errorf("%d keys were evicted, %d have gone", evicted, 1050-keys)
 			}
-			for i := 0; policy == "volatile-ttl" && i < 50; i++ {
+			for i := 0; strings.HasPrefix(policy, "volatile-") && i < 50; i++ {
 				if got := w.must(w.nodes[0], "EXISTS", fmt.Sprint("permanent", i)); got != ":1\r\n" {
 					t.Fatalf("permanent key %d has gone", i)
 				}
@@ -92,7 +94,7 @@ func TestKeysMakeRoomForOthers(t *testing.T) {
 
 // Without eviction, writes that need space are refused, and reads and deletions work.
 func TestAFullClusterRefusesWrites(t *testing.T) {
-	for policy, options := range map[string][]string{"noeviction": {"EX", "1000"}, "volatile-ttl": nil} {
+	for policy, options := range map[string][]string{"noeviction": {"EX", "1000"}, "volatile-ttl": nil, "volatile-lru": nil} {
 		t.Run(policy, func(t *testing.T) {
 			w := newLimited(t, 2, policy)
 			full := 0

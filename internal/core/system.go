@@ -152,7 +152,7 @@ func (c *Core) expireJoinToken() {
 
 // createCluster writes the cluster for which a majority has voted.
 func (c *Core) createCluster() {
-	w, err := c.cfg.NewCluster(registry.Init{Cluster: c.cfg.Bootstrap.Cluster, Settings: c.cfg.Bootstrap.Settings}, c.now.Wall)
+	w, err := c.cfg.NewCluster(c.cfg.Bootstrap.Init(), c.now.Wall)
 	if err != nil {
 		c.fail(err)
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -202,7 +203,7 @@ func TestLockedKeysAreNotEvicted(t *testing.T) {
 	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"maxmemory": "1", "maxmemory-policy": "allkeys-random"}}})
 	g := n.Core().Replica(tabletSlots)
 	n.Do(func(*core.Core) {
-		if err := g.Evict(n.Now().Mono, false, 1); err != nil {
+		if err := g.Evict(n.Now().Mono, eviction.Settings{Policy: eviction.Policy{Order: eviction.Random}}, 1); err != nil {
 			t.Error(err)
 		}
 	})

@@ -221,7 +221,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind,
-		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store,
+		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)
@@ -248,7 +248,7 @@ func (n *Node) createCluster(cc *core.Config) error {
 		}
 	}
 	b := n.newCluster()
-	w, err := cc.NewCluster(registry.Init{Cluster: b.Cluster, Settings: b.Settings}, wall().UnixMilli())
+	w, err := cc.NewCluster(b.Init(), wall().UnixMilli())
 	if err != nil {
 		return err
 	}
@@ -276,6 +276,7 @@ func (n *Node) newCluster() *membership.Bootstrap {
 	b := &membership.Bootstrap{List: n.cfg.Join, Creates: n.cfg.Init, Settings: registry.Settings{
 		Replicas: n.cfg.Replicas, Tablets: n.cfg.Tablets, ReplaceAfter: n.cfg.ReplaceAfter, Format: registry.Format,
 	}}
+	b.Parameters = n.cfg.Parameters
 	rand.Read(b.Cluster[:]) //nolint:errcheck // never fails
 	return b
 }
@@ -350,6 +351,7 @@ func (n *Node) serve(l listeners) error {
 			s.Configure(r.Parameters())
 		}
 		n.worker.configureFront()
+		n.warnOfIgnored(c.Membership().Registry().Parameters())
 		n.worker.connectMembers(monotonic()) // the first PUBLISH waits for the subscriptions on all members
 	})
 	n.server.Store(s)

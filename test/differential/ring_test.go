@@ -71,6 +71,7 @@ func TestRingAgreesWithRedis(t *testing.T) {
 var operators = []string{
 	"CONFIG SET maxmemory 100mb", "CONFIG GET maxmemory", "CONFIG SET maxmemory 1x", "CONFIG SET maxmemory 1gx", "CONFIG SET maxmemory -1",
 	"CONFIG SET maxmemory 2G maxmemory-policy Allkeys-random", "CONFIG GET maxmemory", "CONFIG GET maxmemory-policy", "CONFIG SET maxmemory 0 maxmemory-policy noeviction",
+	"CONFIG SET maxmemory-policy lru", "CONFIG SET maxmemory-samples 0", "CONFIG SET lfu-log-factor -1", "CONFIG GET lfu-decay-time",
 	"CONFIG SET notify-keyspace-events Elg", "CONFIG GET notify-keyspace-events", "CONFIG SET notify-keyspace-events mxeKt$hzsnlgE", "CONFIG GET notify-keyspace-events",
 	"CONFIG SET notify-keyspace-events Kq", "CONFIG SET notify-keyspace-events A", "CONFIG GET notify-keyspace-events",
 	"CONFIG SET slowlog-max-len x", "CONFIG SET slowlog-log-slower-than -2", "CONFIG SET timeout -1",

@@ -19,9 +19,15 @@ type Bootstrap struct {
 	Own  string
 	// Creates is true if this node may create the cluster. Otherwise it only votes.
 	Creates bool
-	// Cluster and Settings are those of the cluster that this node would create.
-	Cluster  ident.ClusterID
-	Settings registry.Settings
+	// Cluster, Settings and Parameters are those of the cluster that this node would create.
+	Cluster    ident.ClusterID
+	Settings   registry.Settings
+	Parameters map[string]string
+}
+
+// Init returns the command that creates the cluster.
+func (b *Bootstrap) Init() registry.Init {
+	return registry.Init{Cluster: b.Cluster, Settings: b.Settings, Parameters: b.Parameters}
 }
 
 // bootstrapState is this node's part in the creation of a cluster.

@@ -97,6 +97,9 @@ func (r *Registry) init(c *Init, at int64) *Error {
 	if refusal := checkJoiner(&c.First, c.Settings); refusal != nil {
 		return refusal
 	}
+	if refusal := checkParameters(c.Parameters); refusal != nil {
+		return refusal
+	}
 	if c.JoinToken != nil {
 		if !c.JoinToken.Valid() {
 			return refuse(ErrInvalid, "join token: want a public key and a cluster key")
@@ -104,6 +107,7 @@ func (r *Registry) init(c *Init, at int64) *Error {
 		r.tokens = []JoinToken{{Verifier: *c.JoinToken}}
 	}
 	r.cluster, r.settings, r.slots = c.Cluster, c.Settings, c.Slots
+	r.parameters = c.Parameters
 	if r.slots == nil {
 		r.slots = slot.Uniform(c.Settings.Tablets)
 	}

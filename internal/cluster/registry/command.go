@@ -46,6 +46,8 @@ type Init struct {
 	JoinToken *jointoken.Verifier `json:"join_token,omitempty"`
 	// Slots are the tablets to begin with; nil means Settings.Tablets of equal size. Only simulations set it.
 	Slots *slot.Map `json:"-"`
+	// Parameters are the first ones of CONFIG SET. They need no encoding, because the creator applies Init without a log.
+	Parameters map[string]string `json:"-"`
 }
 
 // Admit makes a node a member in the state joining. If the node is a member already, because the answer to its first

@@ -53,8 +53,8 @@ func (c *session) clientSetInfo(args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-// clientFlag implements CLIENT NO-EVICT and CLIENT NO-TOUCH. They have no effect, because Quord neither evicts keys nor
-// tracks their last access.
+// clientFlag implements CLIENT NO-EVICT and CLIENT NO-TOUCH. They have no effect: no connection is evicted, and a request
+// does not tell a tablet its client.
 func (c *session) clientFlag(args [][]byte, out []byte) []byte {
 	if !is(args[2], "on") && !is(args[2], "off") {
 		return resp.AppendError(out, errSyntax)

@@ -223,7 +223,7 @@ func TestConfig(t *testing.T) {
 	c := newTestServer(t, Config{}, newFakeNode(t, 16)).dial()
 	c.want(`["save" ""]`, "CONFIG", "GET", "save")
 	c.want(`["appendonly" "yes" "databases" "16"]`, "CONFIG", "GET", "DATABASES", "append??l[xy]")
-	c.want(`["maxmemory" "0" "maxmemory-policy" "noeviction"]`, "config", "get", "maxmemory*")
+	c.want(`["maxmemory" "0" "maxmemory-policy" "noeviction" "maxmemory-samples" "5"]`, "config", "get", "maxmemory*")
 	c.want(`[]`, "CONFIG", "GET", "nothing")
 	c.want("(error) ERR CONFIG SET failed (possibly related to argument 'maxclients') - can't set immutable config", "CONFIG", "SET", "maxclients", "1")
 	c.want("(error) ERR Unknown option or number of arguments for CONFIG SET - 'x'", "CONFIG", "SET", "x", "1")

@@ -23,7 +23,7 @@ func (c *session) configParams() map[string]string {
 		"tcp-keepalive": "60", "dir": id.Dir, "availability-zone": id.Zone,
 		"client-output-buffer-limit": fmt.Sprintf("normal 0 0 0 slave 0 0 0 pubsub %d 0 0", cfg.MaxPushed),
 		"client-query-buffer-limit":  strconv.Itoa(cfg.limits(true).MaxCommand), "loglevel": "notice",
-		"lfu-log-factor": "10", "lazyfree-lazy-user-flush": "yes",
+		"lazyfree-lazy-user-flush":  "yes",
 		"hash-max-listpack-entries": "512", "tls-port": "0", "replica-read-only": "yes",
 		"replicaof": "", "slaveof": "", "aclfile": "", "acl-pubsub-default": "resetchannels", "acllog-max-len": strconv.Itoa(users.MaxLog),
 	}
@@ -84,7 +84,11 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		if name == "requirepass" && value == "" && c.srv.cfg.Password != "" {
 			return fail(args[i], users.ErrOwnPassword.Error())
 		}
-		if problem := p.apply(&parameters{}, value); problem != "" {
+		problem := p.apply(&parameters{}, value)
+		if problem == "" && name == "maxmemory-policy" {
+			problem = c.srv.checkPolicy(value)
+		}
+		if problem != "" {
 			return fail(args[i], problem)
 		}
 		if p.encode != nil {

@@ -19,4 +19,7 @@ func TestLaterCommandsNameTheRaise(t *testing.T) {
 	c.wantPrefix("(error) EXECABORT", "EXEC")
 	c.want("(nil)", "GET", "k")
 	c.want(`"OK"`, "CLIENT", "CAPA", "redirect")
+	c.want("(error) ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - this policy"+advice,
+		"CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	c.want(`"OK"`, "CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
 }

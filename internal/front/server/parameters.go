@@ -3,8 +3,6 @@ package server
 import (
 	"fmt"
 	"math"
-	"math/bits"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -75,11 +74,15 @@ var runtimeParameters = []parameter{
 		return strconv.FormatUint(n, 10)
 	}},
 	{"maxmemory-policy", always("noeviction"), func(p *parameters, v string) string {
-		if p.policy = strings.ToLower(v); !slices.Contains(policies, p.policy) {
-			return "argument(s) must be one of the following: " + strings.Join(policies, ", ")
+		if _, _, ok := eviction.ParsePolicy(v); !ok {
+			return "argument(s) must be one of the following: " + strings.Join(eviction.PolicyNames(), ", ")
 		}
+		p.policy = strings.ToLower(v)
 		return ""
 	}, strings.ToLower},
+	numberOfCore("maxmemory-samples", eviction.DefaultSamples, 1, eviction.MaxSamples),
+	numberOfCore("lfu-log-factor", eviction.DefaultLogFactor, 0, math.MaxInt32),
+	numberOfCore("lfu-decay-time", eviction.DefaultDecayMinutes, 0, math.MaxInt32),
 	{"notify-keyspace-events", always(""), func(_ *parameters, v string) string { // the core publishes the events
 		if _, ok := command.ParseEvents(v); !ok {
 			return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
@@ -95,20 +98,20 @@ var runtimeParameters = []parameter{
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
 
-// policies are the values of maxmemory-policy.
-var policies = []string{"volatile-ttl", "allkeys-random", "noeviction"}
+// numberOfCore returns a parameter that the server only checks.
+func numberOfCore(name string, initial int, least, most int64) parameter {
+	return parameter{name, always(strconv.Itoa(initial)), func(_ *parameters, v string) string {
+		return intParameter(v, least, most, func(int64) {})
+	}, nil}
+}
 
-// memoryValue parses a number of bytes with an optional unit, such as 100mb. As in Redis, k is 1000 and kb is 1024.
+// memoryValue parses a number of bytes with an optional unit, such as 100mb.
 func memoryValue(v string) (n uint64, problem string) {
-	v = strings.ToLower(v)
-	v = strings.NewReplacer("kib", "kb", "mib", "mb", "gib", "gb", "ki", "kb", "mi", "mb", "gi", "gb").Replace(v) // 512Mi and 512MiB, as in the settings
-	digits := strings.TrimRight(v, "bkmg")
-	unit, known := map[string]uint64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}[v[len(digits):]]
-	n, err := strconv.ParseUint(digits, 10, 63)
-	if high, _ := bits.Mul64(n, unit); !known || err != nil || high > 0 || n*unit > math.MaxInt64 {
+	n, ok := eviction.ParseLimit(v)
+	if !ok {
 		return 0, "argument must be a memory value"
 	}
-	return n * unit, ""
+	return n, ""
 }
 
 // scaled returns n units, or the longest duration if that is shorter.

@@ -131,6 +131,8 @@ func TestErrors(t *testing.T) {
 		{name: "size", args: []string{"--max-value=32X"}, want: []string{`max-value "32X" (flag): want a size such as`}},
 		{name: "size out of range", args: []string{"--max-value=1GiB"}, want: []string{`max-value "1GiB" (flag): want a size from 1KiB to 48MiB`}},
 		{name: "memory", args: []string{"--memory=1MB"}, want: []string{`memory "1MB" (flag): want a size of at least 64MiB`}},
+		{name: "maxmemory", args: []string{"--maxmemory=1x"}, want: []string{`maxmemory "1x" (flag): want bytes with the units of Redis`}},
+		{name: "maxmemory-policy", args: []string{"--maxmemory-policy=lru"}, want: []string{`want one of volatile-lru, volatile-lfu`}},
 		{name: "max-clients", args: []string{"--max-clients=0"}, want: []string{`max-clients "0" (flag): want a whole number from 1`}},
 		{name: "log-format", args: []string{"--log-format=xml"}, want: []string{`log-format "xml" (flag): want text or json`}},
 		{name: "log-level", args: []string{"--log-level=loud"}, want: []string{`log-level "loud" (flag): want debug, info, warn or error`}},
@@ -223,6 +225,7 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
+		"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru",
 	}
 	needs := map[string][]string{"failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
 	for _, s := range settings {

@@ -26,9 +26,10 @@ var counterparts = []struct{ names, advice string }{
 	{"cluster-port", "nodes connect to --peer-addr"},
 	{"cluster-enabled", "cluster-aware clients connect to --cluster-addr"},
 	{"replicaof slaveof masterauth primaryauth", "a node joins a cluster with --join; `quord import --from` copies the keys of Redis"},
-	{"maxmemory", "CONFIG SET maxmemory limits the data of the running cluster, and --memory sizes the caches of a node"},
+	{"maxmemory", "use --maxmemory, which limits the data of the whole cluster; --memory sizes the caches of a node"},
+	{"maxmemory-policy", "use --maxmemory-policy"},
 	{
-		"maxmemory-policy notify-keyspace-events timeout slowlog-log-slower-than slowlog-max-len latency-monitor-threshold",
+		"maxmemory-samples lfu-log-factor lfu-decay-time notify-keyspace-events timeout slowlog-log-slower-than slowlog-max-len latency-monitor-threshold",
 		"set it once with CONFIG SET, which holds for the whole cluster and survives restarts",
 	},
 	{"lua-time-limit busy-reply-threshold", "a script ends by itself, without effects, after the work that CONFIG SET script-time-limit allows"},

@@ -64,6 +64,9 @@ type Serve struct {
 	// ReplaceAfter is the time after which the replicas of an unreachable node are copied to other nodes. It is a
 	// setting of the cluster and is used only when the cluster is created.
 	ReplaceAfter time.Duration
+	// Parameters holds maxmemory and maxmemory-policy as CONFIG SET stores them, if they are given. They are used only when the
+	// cluster is created.
+	Parameters map[string]string
 	// RequestTimeout is the maximum time that a request waits until it can be served.
 	RequestTimeout time.Duration
 	// MaxValue is the maximum size of a value, and of any argument.

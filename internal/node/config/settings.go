@@ -144,6 +144,8 @@ var settings = []setting{
 			return setDuration(&s.ReplaceAfter, v, minReplaceAfter, maxReplaceAfter)
 		},
 	},
+	{key: "maxmemory", kind: "SIZE", unset: "no limit", usage: "limit of the keys and values of the whole cluster; for a new cluster", set: setMaxMemory},
+	{key: "maxmemory-policy", kind: "POLICY", unset: "noeviction", usage: "which keys are evicted at that limit; for a new cluster", set: setPolicy},
 	{
 		key: "request-timeout", kind: "DURATION", def: "4s", usage: "maximum time that a request waits until it can be served",
 		set: func(s *Serve, v string) error {

@@ -39,7 +39,7 @@
 //   - BITFIELD with OVERFLOW SAT stores the smallest value of a type in place of any smaller one. Redis stores the largest
 //     value if the number is near the minimum of 64 bits.
 //   - BITOP reads at most 256 MiB.
-//   - Times and frequencies of access are not stored: OBJECT IDLETIME is always 0.
+//   - Accesses are noted only under an LRU or LFU policy, and a log entry sees none (see Observer).
 //   - MEMORY USAGE returns the bytes that each replica stores.
 //   - MGET returns at most MaxReply bytes from one tablet.
 //   - A write that would read or change more than 256 MiB of elements has no effect, and ZREMRANGEBYSCORE and its relatives remove at most 2^20

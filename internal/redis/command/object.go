@@ -7,9 +7,6 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-const errNotLFU = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when " +
-	"switching between policies at runtime LRU and LFU data will take some time to adjust."
-
 const (
 	// Redis keeps a string of up to shortString bytes and its header in one piece of memory.
 	shortString = 44
@@ -96,21 +93,6 @@ func evalObjectRefCount(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendInt(out, sharedCount)
 	}
 	return resp.AppendInt(out, 1)
-}
-
-// evalObjectIdleTime returns 0, the time after an access: times of access are not stored.
-func evalObjectIdleTime(v View, args [][]byte, out []byte) []byte {
-	if _, found := v.Get(args[2]); !found {
-		return resp.AppendNull(out)
-	}
-	return resp.AppendInt(out, 0)
-}
-
-func evalObjectFreq(v View, args [][]byte, out []byte) []byte {
-	if _, found := v.Get(args[2]); !found {
-		return resp.AppendNull(out)
-	}
-	return resp.AppendError(out, errNotLFU)
 }
 
 // evalMemoryUsage returns the bytes that each replica stores for a key.

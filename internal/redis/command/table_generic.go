@@ -19,10 +19,10 @@ var genericCommands = []Spec{
 	{
 		Name: "exists", Summary: "Counts how many of the named keys exist.", Since: "1.0.0", Complexity: perKey,
 		Arity: -2, Flags: ReadOnly | Fast, First: 1, Last: -1, Step: 1, KeyFlags: "RO",
-		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: evalExists,
+		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: untouched(evalExists),
 	},
 	{
-		Name: "touch", Summary: "Counts how many of the named keys exist; nothing here keeps times of access.",
+		Name: "touch", Summary: "Counts how many of the named keys exist, as an access of each.",
 		Since: "3.2.1", Complexity: perKey,
 		Arity: -2, Flags: ReadOnly | Fast, First: 1, Last: -1, Step: 1, KeyFlags: "RO",
 		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: evalExists,
@@ -30,7 +30,7 @@ var genericCommands = []Spec{
 	{
 		Name: "type", Summary: "Returns what kind of value a key holds.", Since: "1.0.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO",
-		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalType,
+		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: untouched(evalType),
 	},
 	{
 		Name: "expire", Summary: "Lets a key expire after some seconds.", Since: "1.0.0", Complexity: constant,
@@ -55,23 +55,23 @@ var genericCommands = []Spec{
 	{
 		Name: "ttl", Summary: "Returns the seconds until a key expires.", Since: "1.0.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: evalTTL,
+		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: untouched(evalTTL),
 	},
 	{
 		Name: "pttl", Summary: "Returns the milliseconds until a key expires.", Since: "2.6.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: evalPTTL,
+		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: untouched(evalPTTL),
 	},
 	{
 		Name: "expiretime", Summary: "Returns the Unix time at which a key expires.", Since: "7.0.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalExpireTime,
+		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: untouched(evalExpireTime),
 	},
 	{
 		Name: "pexpiretime", Summary: "Returns the Unix time in milliseconds at which a key expires.",
 		Since: "7.0.0", Complexity: constant,
 		Arity: 2, Flags: ReadOnly | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalPExpireTime,
+		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: untouched(evalPExpireTime),
 	},
 	{
 		Name: "move", Summary: "Moves a key to another database.", Since: "1.0.0", Complexity: constant,
@@ -131,8 +131,8 @@ var genericCommands = []Spec{
 		Complexity: "Depends on the subcommand.", Arity: -2,
 		Subcommands: []*Spec{
 			objectCommand("encoding", "Returns the encoding that Redis gives to such a value.", "2.2.3", evalObjectEncoding),
-			objectCommand("freq", "Refused as by a Redis without an LFU policy: accesses are not counted.", "4.0.0", evalObjectFreq),
-			objectCommand("idletime", "Returns 0: times of access are not stored.", "2.2.3", evalObjectIdleTime),
+			objectCommand("freq", "Returns the logarithmic count of a key's accesses, under an LFU policy.", "4.0.0", evalObjectFreq),
+			objectCommand("idletime", "Returns the seconds since a key's latest access, under an LRU policy.", "2.2.3", evalObjectIdleTime),
 			objectCommand("refcount", "Returns the number of references that Redis has to such a value.", "2.2.3", evalObjectRefCount),
 			helpFor("6.2.0"),
 		},
@@ -171,6 +171,6 @@ func objectCommand(name, summary, since string, eval Eval) *Spec {
 	return &Spec{
 		Name: name, Summary: summary, Since: since, Complexity: constant,
 		Arity: 3, Flags: ReadOnly, First: 2, Last: 2, Step: 1, KeyFlags: "RO",
-		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: eval,
+		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: untouched(eval),
 	}
 }

@@ -171,7 +171,7 @@ var clientSubcommands = []*Spec{
 		Arity: 3, Flags: operator, Categories: ConnectionCategory, Arguments: []Argument{onOffArg},
 	},
 	{
-		Name: "no-touch", Summary: "Accepted for compatibility: nothing here keeps times of access.",
+		Name: "no-touch", Summary: "Accepted for compatibility: the client's commands count as accesses all the same.",
 		Since: "7.2.0", Complexity: constant,
 		Arity: 3, Flags: onClient, Categories: ConnectionCategory, Arguments: []Argument{onOffArg},
 	},
@@ -375,7 +375,7 @@ var memorySubcommands = []*Spec{
 		Name: "usage", Summary: "Returns the bytes that each replica stores for a key.", Since: "4.0.0", Complexity: constant,
 		Arity: -3, Flags: ReadOnly, First: 2, Last: 2, Step: 1, KeyFlags: "RO",
 		Arguments: []Argument{keyArg, optional(after("SAMPLES", Argument{Name: "count", Type: "integer"}))},
-		Scope:     OneRecord, Eval: evalMemoryUsage,
+		Scope:     OneRecord, Eval: untouched(evalMemoryUsage),
 	},
 	helpFor("4.0.0"),
 }

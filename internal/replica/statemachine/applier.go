@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -25,9 +26,12 @@ type Applier struct {
 	Lookups *Lookups
 	// Term is the term of the entry. The caller sets it before each one.
 	Term uint64
+	// Accesses is that of ApplyContext. The caller may set it before each entry.
+	Accesses *eviction.Accesses
 	// context is the context of the entry that is being applied. It is a field so that it is not allocated for each entry.
 	context  ApplyContext
 	expiries ExpirySchedule
+	coldest  eviction.Pool
 	maxMoved int // maxMovedBytes; tests lower it
 }
 
@@ -79,7 +83,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
 		ScriptLimit: int(e.ScriptLimit), Locks: s.Locks(), Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
-		Lookups: a.Lookups,
+		Lookups: a.Lookups, Accesses: a.Accesses,
 		// After damage in an earlier entry, this entry must have no effect either.
 		OnlyReplica: onlyReplica && a.tx.err == nil,
 	}

@@ -67,6 +67,7 @@ func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 // Otherwise one command could stop all replicas of the tablet, and each of them again after every start.
 func (v *writeView) evaluate(c *request.Command) (reply []byte) {
 	v.m.Tx.beginCommand()
+	v.touches.last = 0
 	v.read, v.maxRead = 0, v.m.Tx.maxCommand
 	defer func() {
 		v.m.Tx.endCommand()
@@ -115,6 +116,7 @@ func (d *Data) Read(r *ReadContext, commands []request.Command, replies [][]byte
 	v.data, v.now, v.r = d, r.Time, r
 	v.locks = r.Locks
 	v.random.Seed(r.Seed, 0)
+	v.touches.table, v.touches.seed = r.Accesses, r.Seed
 	size := 0
 	for i, c := range commands {
 		if size > maxReplyBytes || v.work > maxEntryWork {
@@ -204,6 +206,7 @@ func (d *Data) FindCorruption(state kv.Reader, databases DatabaseOrder, commands
 func (d *Data) Expire(m *ApplyContext, keys KeyList) (n int) {
 	v := d.newWriteView(m)
 	defer v.release()
+	v.SetTouching(false)
 	for _, c := range keys {
 		v.Select(m.Databases.client(record.Database(c.Database)))
 		for _, k := range c.Args {

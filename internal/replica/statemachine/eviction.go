@@ -8,16 +8,18 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // EvictingMachine is a Machine that can delete keys to make room for others.
 type EvictingMachine interface {
 	Machine
-	// FindEvictable returns at most limit keys to delete: those that expire soonest, or random ones if soonest is not set.
-	// It may find none although there are some; another call then continues the search.
-	FindEvictable(r *ReadContext, s *ExpirySchedule, soonest bool, limit int) (KeyList, error)
+	// FindEvictable returns at most limit keys to delete by a policy. s and pool hold the state of the search. It may find none
+	// although there are some; another call then continues the search.
+	FindEvictable(r *ReadContext, s *ExpirySchedule, pool *eviction.Pool, by eviction.Settings, limit int) (KeyList, error)
 	// Evict deletes those of the given keys whose last write is not after the entry at index chosen. It returns their number.
 	Evict(m *ApplyContext, keys KeyList, chosen uint64) int
 }
@@ -28,9 +30,9 @@ func EvictionCommands(keys KeyList, chosen uint64) []request.Command {
 }
 
 // FindEvictable returns keys for an Eviction; see EvictingMachine.
-func (a *Applier) FindEvictable(r *ReadContext, soonest bool, limit int) (KeyList, error) {
+func (a *Applier) FindEvictable(r *ReadContext, by eviction.Settings, limit int) (KeyList, error) {
 	if m, ok := a.machine.(EvictingMachine); ok {
-		return m.FindEvictable(r, &a.expiries, soonest, limit)
+		return m.FindEvictable(r, &a.expiries, &a.coldest, by, limit)
 	}
 	return nil, nil
 }
@@ -74,12 +76,12 @@ func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 }
 
 // FindEvictable implements EvictingMachine.
-func (d *Data) FindEvictable(r *ReadContext, s *ExpirySchedule, soonest bool, limit int) (KeyList, error) {
+func (d *Data) FindEvictable(r *ReadContext, s *ExpirySchedule, pool *eviction.Pool, by eviction.Settings, limit int) (KeyList, error) {
 	random := rand.New(rand.NewPCG(r.Seed, 0))
-	if soonest {
+	if by.Order == eviction.Soonest {
 		return d.findSoonest(r, s, random, limit)
 	}
-	return d.findRandom(r, random, limit)
+	return d.findColdest(r, pool, &eviction.Search{Settings: by, Accesses: r.Accesses, Now: r.Time, Random: random}, limit)
 }
 
 // findSoonest returns the keys that expire soonest.
@@ -154,42 +156,41 @@ func (q *slotQueue) Pop() any {
 	return x
 }
 
-// neighbours is the number of keys that findRandom takes at most from one position.
-const neighbours = 16
-
-// findRandom returns keys at random positions. Each key of the tablet has about the same chance.
-func (d *Data) findRandom(r *ReadContext, random *rand.Rand, limit int) (keys KeyList, err error) {
-	for found, size := 0, 0; found < limit && size < maxListedBytes && r.Sizes.Keys.Total() > 0; {
-		n, db := random.Int64N(r.Sizes.Keys.Total()), record.Database(0)
-		for ; n >= r.Sizes.Keys[db]; db++ {
-			n -= r.Sizes.Keys[db]
-		}
-		first, end := record.Range(record.Head, db, d.first, d.last)
-		from := record.AppendPosition(nil, db, d.first+uint16(random.IntN(int(d.last-d.first)+1)), random.Uint64())
-		before := found
-		for _, part := range [...][2][]byte{{from, end}, {first, from}} { // the positions wrap around
-			wanted := min(limit, before+neighbours)
-			if found == wanted {
-				break
-			}
-			var bad error
-			err = r.State.Scan(part[0], part[1], func(stored, _ []byte) bool {
-				var key []byte
-				_, _, key, bad = record.ParseKey(stored)
-				if bad == nil {
-					keys.add(db, key)
-					found++
-					size += len(key)
-				}
-				return bad == nil && found < wanted
-			})
-			if err = errors.Join(err, bad); err != nil {
-				return nil, err
-			}
-		}
-		if found == before {
-			break // a count is too high, because a damaged record was deleted
+// findColdest returns the first keys of a sample, in the order of a search.
+func (d *Data) findColdest(r *ReadContext, pool *eviction.Pool, s *eviction.Search, limit int) (keys KeyList, err error) {
+	s.Keys = eviction.Keys{Store: r.State, Slots: d.Slots()}
+	for db, n := range r.Sizes.Keys {
+		if n > 0 && (!s.Volatile || r.Sizes.Expiring[db] > 0) {
+			s.Keys.Databases = append(s.Keys.Databases, record.Database(db))
 		}
 	}
-	return keys, nil
+	err = pool.Take(s, limit, func(c eviction.Candidate) (bool, error) {
+		if s.Volatile {
+			if expires, err := stillExpires(r, c); !expires {
+				return false, err
+			}
+		}
+		keys.add(c.Database, c.Key)
+		return true, nil
+	})
+	return keys, err
+}
+
+// stillExpires reports whether a candidate from the index of expiries is a key with an expiry. It may have lost that since it was
+// sampled, or be a hash of which only fields expire. Damage to the record is noted in r.
+func stillExpires(r *ReadContext, c eviction.Candidate) (bool, error) {
+	stored := record.AppendKey(nil, c.Database, c.Slot, c.Key)
+	b, err := r.State.Get(stored)
+	var rec record.Record
+	if err == nil {
+		rec, err = record.Decode(stored, b)
+	}
+	switch {
+	case errors.Is(err, kv.ErrNotFound):
+		return false, nil
+	case errors.Is(err, kv.ErrCorrupt):
+		r.Corruption = err
+		return true, nil
+	}
+	return err == nil && rec.ExpireAt != 0, err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"pgregory.net/rapid"
@@ -20,12 +21,16 @@ func (p *part) fill(database uint8, key string, life int) {
 	p.apply(Entry{Kind: Write, ID: RequestID{Number: p.index}, Time: someTime, Commands: []request.Command{c}})
 }
 
+func policy(name string) eviction.Settings {
+	return eviction.SettingsOf(map[string]string{"maxmemory-policy": name})
+}
+
 // find returns keys to evict.
 func (p *part) find(soonest bool, limit int) KeyList {
 	p.t.Helper()
 	p.flush()
 	r := ReadContext{State: p.store, Time: someTime, Seed: p.index, Databases: p.state.Databases, Sizes: &p.state.Sizes}
-	keys, err := p.applier.FindEvictable(&r, soonest, limit)
+	keys, err := p.applier.FindEvictable(&r, map[bool]eviction.Settings{true: policy("volatile-ttl"), false: policy("allkeys-random")}[soonest], limit)
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func (a *Applier) Fetch(r *ReadContext, f *txn.Fetch) (answer txn.Answer, err er
 		stored := r.Databases.Stored(db)
 		answer.Sizes = append(answer.Sizes, txn.Size{Keys: uint64(r.Sizes.Keys[stored]), Expiring: uint64(r.Sizes.Expiring[stored])})
 	}
-	v := &readView{view: view{data: d, now: r.Time}, r: r}
+	v := &readView{view: view{data: d, now: r.Time, touches: touches{table: r.Accesses, seed: r.Seed}}, r: r}
 	defer func() {
 		if v.err != nil {
 			_ = recover() // of the panic in fail
@@ -49,6 +49,9 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 	}
 	key := []byte(w.Key.Name)
 	r := v.evenExpired(key)
+	if r != nil && w.Kind == txn.Record {
+		v.touch(key, false)
+	}
 	switch {
 	case r != nil:
 		f.Version = max(r.Version, v.r.Swaps.at(v.selected))

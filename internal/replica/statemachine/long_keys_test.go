@@ -21,12 +21,16 @@ func TestAnEntryListsBoundedBytesOfKeys(t *testing.T) {
 	}
 	for name, find := range map[string]func() (KeyList, error){
 		"expired": func() (KeyList, error) { return f.applier.FindExpired(&r, keys) },
-		"soonest": func() (KeyList, error) { return f.applier.FindEvictable(&r, true, keys) },
-		"random":  func() (KeyList, error) { return f.applier.FindEvictable(&r, false, keys) },
+		"soonest": func() (KeyList, error) { return f.applier.FindEvictable(&r, policy("volatile-ttl"), keys) },
 	} {
 		found, err := find()
-		if size := found.Len() * keySize; err != nil || size < maxListedBytes/2 || size > maxListedBytes+neighbours*keySize {
+		if size := found.Len() * keySize; err != nil || size < maxListedBytes/2 || size > maxListedBytes+16*keySize {
 			t.Errorf("the %s keys have %d bytes, want about %d; error %v", name, size, maxListedBytes, err)
 		}
+	}
+	// A sample has a lower bound of its own.
+	found, err := f.applier.FindEvictable(&r, policy("allkeys-random"), keys)
+	if size := found.Len() * keySize; err != nil || size == 0 || size > maxListedBytes {
+		t.Errorf("the random keys have %d bytes, want up to %d; error %v", size, maxListedBytes, err)
 	}
 }

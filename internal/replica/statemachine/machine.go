@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -80,6 +81,8 @@ type ApplyContext struct {
 	Long *LongValues
 	// ScriptLimit is Entry.ScriptLimit.
 	ScriptLimit int
+	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
+	Accesses *eviction.Accesses
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
 	Changed ChangeFunc
 	ID      *RequestID
@@ -162,6 +165,8 @@ type ReadContext struct {
 	TooSlow bool
 	// Known learns the lengths of long strings, and holds the limit of scripts; it may be nil.
 	Known *LongValues
+	// Accesses notes the keys that are read; it may be nil.
+	Accesses *eviction.Accesses
 	// Found and Missed are set by Read to what it has added to Lookups.
 	Found, Missed uint64
 	// Removed is State.Removed. It is unknown if Sizes is nil.

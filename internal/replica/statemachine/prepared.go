@@ -130,6 +130,7 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
 	v := d.newWriteView(m)
 	defer v.release()
 	v.now = p.Time
+	v.SetTouching(false) // Fetch has noted the accesses
 	before := m.savepoint()
 	for _, c := range p.Checks {
 		v.Select(c.Key.Database)

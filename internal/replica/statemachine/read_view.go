@@ -39,6 +39,7 @@ func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 	if limit := v.r.Class.maxWork(); limit > 0 {
 		v.maxWork = v.work + limit
 	}
+	v.touches.last = 0
 	defer func() {
 		if v.maxWork > 0 && v.work > v.maxWork && v.err == nil {
 			v.err = errSlow
@@ -102,6 +103,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 		v.r.Long = true
 		v.fail(errLong)
 	}
+	v.touch(key, false)
 	return r, true
 }
 

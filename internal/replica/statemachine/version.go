@@ -46,9 +46,10 @@ func (v *writeView) Version(key []byte) uint64 {
 
 // Version implements command.View.
 func (v *readView) Version(key []byte) uint64 {
-	lookedUp, missed := v.lookedUp, v.missed
+	lookedUp, missed, off := v.lookedUp, v.missed, v.touches.off
+	v.touches.off = true
 	r, found := v.Get(key)
-	v.lookedUp, v.missed = lookedUp, missed // no client has read the key
+	v.lookedUp, v.missed, v.touches.off = lookedUp, missed, off // no client has read the key
 	if found {
 		return max(r.Version, v.r.Swaps.at(v.selected))
 	}

@@ -23,6 +23,7 @@ type view struct {
 	key      []byte // scratch
 	spare    spareElements
 	slots    usedSlots
+	touches  touches
 	random   rand.PCG
 	work     int // see command.View.Spend
 	maxWork  int // of a read, see ReadClass; 0 means no limit

@@ -42,6 +42,7 @@ func (d *Data) newWriteView(m *ApplyContext) *writeView {
 	v.data, v.now, v.m = d, m.Time, m
 	v.locks = m.Locks
 	v.random.Seed(m.Seed, m.Index)
+	v.touches.table, v.touches.seed = m.Accesses, m.Index<<32
 	v.Select(0)
 	return v
 }
@@ -82,6 +83,7 @@ func (v *writeView) Get(key []byte) (record.Record, bool) {
 	if !ok || r.Expired(v.now) {
 		return record.Record{}, false
 	}
+	v.touch(key, false)
 	return r, true
 }
 
@@ -113,6 +115,7 @@ func (v *writeView) Put(key []byte, r record.Record) {
 	if expired || !had {
 		v.Notify(command.NewEvent, "new", key)
 	}
+	v.touch(key, expired || !had)
 	v.m.count(v.key, one(!had), one(r.ExpireAt != 0)-one(old.ExpireAt != 0), grown)
 	v.m.noteChange(Change{Database: v.selected, Key: key, Kind: r.Kind, Grown: grown > 0 || expired || had && old.Kind != r.Kind})
 	if old.Elements != r.Elements {

@@ -92,6 +92,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
 	g.applier.Notify, g.applier.Lookups = g.cfg.Events.Classes(), g.cfg.Lookups
+	g.applier.Accesses = g.cfg.Accesses.Accesses()
 	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
 		g.applier.Notify = 0 // another replica has proposed the entry
 	}

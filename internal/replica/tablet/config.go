@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Long, Changed, Events and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Accesses, Long, Changed, Events and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -22,6 +23,8 @@ type Config struct {
 	MaxValue int
 	// Lookups counts the keys that reads look up; it may be nil.
 	Lookups *statemachine.Lookups
+	// Accesses notes which keys are used; it may be nil.
+	Accesses *eviction.Tracker
 	// Long records the sizes of long values; it may be nil.
 	Long *statemachine.LongValues
 	// Changed is told of changed collections; it may be nil.

@@ -3,13 +3,14 @@ package tablet
 import (
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// eviction is the state of the evictions that this replica has proposed as the leader.
-type eviction struct {
+// evictions is the state of the evictions that this replica has proposed as the leader.
+type evictions struct {
 	last  kv.Position // approximate position of the last one
 	freed int64       // see Group.Freed
 }
@@ -17,14 +18,14 @@ type eviction struct {
 // evictLimit is the number of keys that one entry evicts at most.
 const evictLimit = 1024
 
-// Evict proposes to delete some keys to make room for others: those that expire soonest, or random ones if soonest is not
-// set. An entry deletes at most evictLimit keys. Evict has no effect while the previous entry is not applied.
-func (g *Group) Evict(now time.Duration, soonest bool, keys int) error {
+// Evict proposes to delete some keys by a policy, to make room for others. An entry deletes at most evictLimit keys. Evict has
+// no effect while the previous entry is not applied.
+func (g *Group) Evict(now time.Duration, by eviction.Settings, keys int) error {
 	if !g.Serving() || g.eviction.last.Term == g.term && g.eviction.last.Index > g.head.applied.Index {
 		return nil
 	}
 	r := g.readContext(now)
-	found, err := g.applier.FindEvictable(&r, soonest, max(1, min(keys, evictLimit)))
+	found, err := g.applier.FindEvictable(&r, by, max(1, min(keys, evictLimit)))
 	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
 		err = r.Corruption // the damage must be repaired first
 	}

@@ -43,7 +43,7 @@ type Group struct {
 	compare comparison
 	locking locking
 
-	eviction    eviction
+	eviction    evictions
 	formatAgain time.Duration // when the leader may propose a format again
 
 	// Requests that wait for an outcome.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -25,6 +26,8 @@ type Reader struct {
 	Store kv.Store
 	// MaxValue bounds the size of a value, in bytes.
 	MaxValue int
+	// Accesses notes which keys are read; it may be nil.
+	Accesses *eviction.Tracker
 	// Long learns the lengths of the long strings that are read. It may be nil.
 	Long *statemachine.LongValues
 	// Slow calls read, which has turned out to need a slower class than statemachine.Quick. It may wait for other reads of the class. If
@@ -162,7 +165,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
-		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class,
+		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class, Accesses: l.reader.Accesses.Accesses(),
 		Seed: uint64(l.at) ^ l.count<<40,
 	}
 	if l.reader.Slow != nil {

@@ -1,0 +1,150 @@
+package eviction
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// sortedKeys is a store of keys without values.
+type sortedKeys struct {
+	kv.Reader
+	keys []string
+}
+
+func (s *sortedKeys) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	i, _ := slices.BinarySearch(s.keys, string(lower))
+	for ; i < len(s.keys) && s.keys[i] < string(upper) && fn([]byte(s.keys[i]), nil); i++ {
+	}
+	return nil
+}
+
+func stored(db record.Database, key string) string {
+	return string(record.AppendKey(nil, db, slot.Of([]byte(key)), []byte(key)))
+}
+
+// cache is a tablet from which keys are evicted.
+type cache struct {
+	sortedKeys
+	pool   Pool
+	search Search
+}
+
+func newCache(policy string, seed uint64) *cache {
+	c := new(cache)
+	c.search = Search{
+		Settings: settings(policy), Accesses: newAccesses(policy, 0), Now: start, Random: rand.New(rand.NewPCG(seed, 0)),
+		Keys: Keys{Store: &c.sortedKeys, Databases: []record.Database{0, 3}, Slots: slot.Range{End: slot.Count}},
+	}
+	return c
+}
+
+// add adds n keys, a millisecond after the previous ones.
+func (c *cache) add(db record.Database, prefix string, n int) {
+	c.search.Now++
+	for i := range n {
+		key := fmt.Sprint(prefix, i)
+		c.keys = append(c.keys, stored(db, key))
+		if a := c.search.Accesses; a != nil {
+			a.Add(KeyOf(db, []byte(key)), c.search.Now)
+		}
+	}
+	slices.Sort(c.keys)
+}
+
+func (c *cache) evict(t *testing.T, limit int) (keys []string) {
+	t.Helper()
+	err := c.pool.Take(&c.search, limit, func(victim Candidate) (bool, error) {
+		i, found := slices.BinarySearch(c.keys, stored(victim.Database, string(victim.Key)))
+		if !found {
+			t.Fatalf("%s is offered twice", victim.Key)
+		}
+		c.keys, keys = slices.Delete(c.keys, i, i+1), append(keys, string(victim.Key))
+		return true, nil
+	})
+	if err != nil || len(keys) > limit {
+		t.Fatalf("%d keys for a limit of %d: %v", len(keys), limit, err)
+	}
+	return keys
+}
+
+// Keys with one tag, and those of one database, are neighbours in the store.
+func TestColdKeysGoFirstWhereverTheyLie(t *testing.T) {
+	for _, where := range []struct {
+		cold, hot     string
+		coldDB, hotDB record.Database
+		percent       int // of the evicted keys may be hot; with five random keys for each, 2 would be
+	}{
+		{"cold", "hot", 0, 0, 2},
+		{"cold", "hot{tag}", 0, 0, 2},
+		{"cold", "hot", 3, 0, 2},
+		{"cold{tag}", "hot", 0, 0, 25}, // until the first hands arrive at the slot
+	} {
+		hot, all := 0, 0
+		for seed := range uint64(4) {
+			c := newCache("allkeys-lru", seed)
+			c.add(where.coldDB, where.cold, 4000)
+			c.add(where.hotDB, where.hot, 2000)
+			for len(c.keys) > 4500 {
+				for _, key := range c.evict(t, 10) {
+					all++
+					if strings.HasPrefix(key, "hot") {
+						hot++
+					}
+				}
+			}
+		}
+		if hot*100 > all*where.percent {
+			t.Errorf("%+v: %d of %d evicted keys were hot", where, hot, all)
+		}
+	}
+}
+
+func TestRandomEvictionsAreFairToKeysWithOneTag(t *testing.T) {
+	c, tagged := newCache("allkeys-random", 1), 0
+	c.add(0, "{tag}", 3000)
+	c.add(0, "key", 3000)
+	for len(c.keys) > 3000 {
+		tagged += strings.Count(strings.Join(c.evict(t, 10), ""), "{tag}")
+	}
+	if tagged < 1100 || tagged > 1900 {
+		t.Errorf("%d of 3000 evicted keys had the tag, want about half", tagged)
+	}
+}
+
+func TestACandidateThatIsUsedAgainStays(t *testing.T) {
+	c := newCache("allkeys-lru", 1)
+	c.add(0, "old", 10)
+	c.add(0, "new", 40)
+	gone := c.evict(t, 1)[0]
+	c.search.Now++
+	for i := range 10 {
+		c.search.Accesses.Touch(KeyOf(0, fmt.Append(nil, "old", i)), c.search.Now, 0)
+	}
+	if next := slices.Concat(c.evict(t, 1), c.evict(t, 1)); !strings.HasPrefix(gone, "old") || len(next) != 1 || !strings.HasPrefix(next[0], "new") {
+		t.Errorf("%s went first, and then %v", gone, next)
+	}
+}
+
+func TestEveryKeyOfATabletCanGoAndNoOther(t *testing.T) {
+	c := newCache("allkeys-lfu", 1)
+	c.add(0, "a", 500)
+	c.add(3, "b", 500)
+	c.evict(t, 1)
+	c.pool.candidates = nil
+	half := slot.Range{First: 4096, End: 8192} // after splits
+	c.search.Keys.Slots = half
+	inside := func(stored string) bool { return half.Contains(record.SlotOf([]byte(stored))) }
+	others := slices.DeleteFunc(slices.Clone(c.keys), inside)
+	for len(c.evict(t, 100)) > 0 {
+	}
+	if !slices.Equal(c.keys, others) {
+		t.Errorf("%d keys are left, want the %d of other tablets", len(c.keys), len(others))
+	}
+}
