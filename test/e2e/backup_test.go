@@ -75,6 +75,7 @@ func fillAllKinds(ctx context.Context, t *testing.T, db *redis.Client) {
 		{"XREADGROUP", "GROUP", "g", "c", "STREAMS", "fixed:stream", ">"},
 		{"SCRIPT", "LOAD", savedScript},
 		{"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 'called' end)"},
+		{"ACL", "SETUSER", "reader", "on", ">secret", "~fixed:*", "+@read"},
 		{"SELECT", 4},
 		{"SET", "fixed:swapped", "v", "PXAT", hour},
 		{"SELECT", 0},
@@ -178,7 +179,11 @@ func TestBackupAndRestore(t *testing.T) {
 
 	for _, cfg := range []cluster.Config{{Nodes: 3, Tablets: 4}, {Nodes: 1, Tablets: 1}} {
 		to := newCluster(t, cfg)
-		expect(ctx, t, to.Nodes[0], 0, "1 script, 1 library", "restore", dest)
+		withUsers := cfg.Nodes > 1
+		expect(ctx, t, to.Nodes[0], 0, "1 script, 1 library", "restore", dest, fmt.Sprint("--users=", withUsers))
+		if err := client(t, to.Nodes[0]).Do(ctx, "AUTH", "reader", "secret").Err(); (err == nil) != withUsers {
+			t.Errorf("a login after --users=%t: %v", withUsers, err)
+		}
 		if got := fixedKeys(ctx, t, to.Nodes[0]); !slices.Equal(got, want) {
 			t.Errorf("%d nodes have other keys: %d lines instead of %d", cfg.Nodes, len(got), len(want))
 		}
@@ -259,4 +264,32 @@ func TestARestoreRefusesOrContinues(t *testing.T) {
 		}
 	}
 	expect(ctx, t, n, 1, "no unfinished restore", "restore", "--abandon")
+}
+
+// Every version restores the files that an earlier one has written. These have the content of fillAllKinds.
+func TestRestoreOfFormat1(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0]
+	ctx := within(t, 2*time.Minute, "the restore")
+	expect(ctx, t, n, 0, "restored 6 keys, 1 script, 1 library", "restore", "testdata/backup-format-1", "--shift-ttl", "--users")
+	one := client(t, n).Conn()
+	defer one.Close()
+	for _, c := range []struct {
+		command []any
+		want    string
+	}{
+		{[]any{"SCARD", "fixed:{s}set"}, "10000"},
+		{[]any{"LRANGE", "fixed:jobs:list", 0, -1}, "[a  \xff]"},
+		{[]any{"ZMSCORE", "fixed:zset", "a", "b"}, "[1.5 +Inf]"},
+		{[]any{"HPERSIST", "fixed:hash", "FIELDS", 2, "f", "g"}, "[1 -1]"},
+		{[]any{"XPENDING", "fixed:stream", "g"}, "[1 1-1 1-1 [[c 1]]]"},
+		{[]any{"FCALL", "f", 0}, "called"},
+		{[]any{"SELECT", 7}, "OK"},
+		{[]any{"PERSIST", "fixed:swapped"}, "1"},
+		{[]any{"AUTH", "reader", "secret"}, "OK"},
+	} {
+		if got, err := one.Do(ctx, c.command...).Result(); err != nil || fmt.Sprint(got) != c.want {
+			t.Errorf("%v: %q, %v; want %q", c.command, got, err, c.want)
+		}
+	}
 }

@@ -6,7 +6,7 @@
 //	An acknowledged write is on no disk when ...          the effect on users
 //	test: internal/replica/tablet TestPromisesAreOnDisk   the directed test that catches it
 //	fails: its log on disk ends at                        words of that test's failure, as its source has them
-//	world: --nodes 3 --minutes 1 --faults power           arguments of `quordsim world`, for -worlds
+//	world: --nodes 3 --minutes 1 --faults power           arguments of `quordsim world`, for -worlds; none if no world runs the code
 //	--- internal/replica/tablet/ready.go                  for each edit: the file,
 //	write, t.Sync = true, true                            the original text, which the file holds exactly once,
 //	+++

@@ -54,6 +54,7 @@ func run(o options) error {
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
 	if o.worlds {
+		all = slices.DeleteFunc(all, func(m *mutation) bool { return m.world[0] == "none" })
 		fmt.Printf("first seed %d\n", o.search.first)
 		return hunt(all, o.parallel, func(m *mutation) (string, error) { return o.search.catch(m, root, dir) })
 	}

@@ -150,15 +150,12 @@ func (r *restoring) countKeys(ctx context.Context) (keys int64, err error) {
 
 // checkRoom returns an error if the limits of the cluster are too low for the content.
 func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
-	var limits struct {
-		Value  string `json:"proto-max-bulk-len"`
-		Memory string `json:"maxmemory"`
-	}
+	var limits map[string]string
 	if err := r.cluster.ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory"); err != nil {
 		return err
 	}
-	maxValue, err1 := strconv.Atoi(limits.Value)
-	maxMemory, err2 := strconv.ParseInt(limits.Memory, 10, 64)
+	maxValue, err1 := strconv.Atoi(limits["proto-max-bulk-len"])
+	maxMemory, err2 := strconv.ParseInt(limits["maxmemory"], 10, 64)
 	_, size := r.backup.data()
 	switch err := errors.Join(err1, err2); {
 	case err != nil:

@@ -166,7 +166,11 @@ func (t *taking) copySettings(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	reply, err := t.cluster.do(ctx, "QUORD.USERS", "DUMP")
+	if users, _ := reply.(string); users != "" {
+		return t.files.add(ctx, parts.Item{Kind: parts.UsersItem, Body: []byte(users)})
+	}
+	return err
 }
 
 // keyspace is the body of a parts.KeyspaceItem. Its fields are those of admin.Keyspace.
