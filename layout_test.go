@@ -158,7 +158,7 @@ var layout = map[string]struct {
 	"internal/cli/deployment": {shell, "client keycopy slot"},
 	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},
 	"internal/cli/redisfile":  {shell, "command keycopy rdb resp scratch"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy redisfile"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy rdb redisfile"},
 }
 
 // commands may import any package of the module except those for tests.

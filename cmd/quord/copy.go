@@ -18,7 +18,7 @@ import (
 
 func (a *app) export() *cobra.Command {
 	var from migrate.Source
-	var format string
+	var format, fieldTTL string
 	cmd := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Write keys to a file as JSON Lines or RDB; - is standard output",
@@ -33,12 +33,17 @@ func (a *app) export() *cobra.Command {
 	t.databaseFlag(cmd, migrate.AllDatabases, "only the keys of this database, a `number` (-1: all)")
 	cmd.Flags().StringVar(&from.Match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
 	cmd.Flags().StringVar(&format, "format", "jsonl", "the file's `format`: jsonl, or rdb, which Redis 7 and Valkey load as their dump.rdb")
+	cmd.Flags().StringVar(&fieldTTL, "field-ttl", "", "with --format rdb, write the expiries of hash fields for this `server`: "+
+		"redis (7.4 and later) or valkey (9 and later); drop leaves them out without an error")
 	noFunctionsFlag(cmd, &from.NoFunctions)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		export := migrate.Export
+		file, known := migrate.ParseRDB(fieldTTL)
 		switch {
+		case !known || fieldTTL != "" && format != "rdb":
+			return usagef("--field-ttl %q: want redis, valkey or drop, together with --format rdb", fieldTTL)
 		case format == "rdb":
-			export = migrate.ExportRDB
+			export = file.Export
 		case format != "jsonl":
 			return usagef("--format %q: want jsonl or rdb", format)
 		case filepath.Ext(args[0]) == ".rdb" && !cmd.Flags().Changed("format"):

@@ -117,17 +117,38 @@ func TestRDBFiles(t *testing.T) {
 	})
 }
 
-// Fields keep their expiries from a file of Valkey. An exported RDB file cannot have them, and says so.
+// Fields keep their expiries from a file of Valkey, and in the file for one kind of server. That for all has the fields, and says what
+// they lose.
 func TestFieldsThatExpireInRDBFiles(t *testing.T) {
 	t.Parallel()
 	to := newTestValkey(t)
 	from := startProcess(t, to.cmd.Path, "")
 	must(t, from.Redis, "HSET session a 1 b 2")
 	must(t, from.Redis, "HPEXPIREAT session 4000000000123 FIELDS 1 a")
+	do(t, from.Redis, "EVAL", "for i = 1, 3000 do redis.call('HSET', 'large', i, i) end", "0")
+	must(t, from.Redis, "HPEXPIREAT large 4000000000456 FIELDS 2 7 2999")
 	must(t, from.Redis, "SAVE")
-	verb(t, 0, "imported 1 key", "import", from.file("dump.rdb"), "--addr", addrOf(to))
-	untilReply(t, to, "HPEXPIRETIME session FIELDS 2 a b", ":4000000000123\r\n:-1")
-	verb(t, 1, `"session" in database 0: no RDB file has expiries of fields`, "export", tempFile(t, nil), "--format", "rdb", "--addr", addrOf(to))
+	expire := func(r *Redis, small, large string) {
+		t.Helper()
+		untilReply(t, r, "HPEXPIRETIME session FIELDS 2 a b", small+"\r\n:-1")
+		untilReply(t, r, "HPEXPIRETIME large FIELDS 3 7 8 2999", large+"\r\n:-1\r\n"+large)
+		untilReply(t, r, "HLEN large", ":3000")
+	}
+	verb(t, 0, "imported 2 keys", "import", from.file("dump.rdb"), "--addr", addrOf(to))
+	expire(to, ":4000000000123", ":4000000000456")
+
+	dir := t.TempDir()
+	export := []string{"export", filepath.Join(dir, "dump.rdb"), "--format", "rdb", "--addr", addrOf(to)}
+	verb(t, 1, "3 fields will never expire", export...)
+	expire(startProcess(t, to.cmd.Path, "dir "+dir).Redis, ":-1", ":-1")
+	verb(t, 0, "exported 2 keys", append(export, "--field-ttl", "drop")...)
+	untilReply(t, startProcess(t, "redis-server", "dir "+dir).Redis, "HLEN large", ":3000")
+	verb(t, 0, "exported 2 keys", append(export, "--field-ttl", "valkey")...)
+	expire(startProcess(t, to.cmd.Path, "dir "+dir).Redis, ":4000000000123", ":4000000000456")
+	verb(t, 0, "exported 2 keys", append(export, "--field-ttl", "redis")...) // which Debian's Redis is too old for
+	must(t, to, "FLUSHALL")
+	verb(t, 0, "imported 2 keys", "import", export[1], "--addr", addrOf(to))
+	expire(to, ":4000000000123", ":4000000000456")
 }
 
 // An append-only file gives the keys that its server has, whatever the target has: its commands do not run there, and an

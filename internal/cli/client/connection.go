@@ -1,11 +1,13 @@
 package client
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -138,23 +140,12 @@ func withoutArguments(refusal ReplyError) ReplyError {
 // Exchange sends commands at once and returns their replies: nil, string, int64, float64, bool, []any, map[any]any or ReplyError.
 // within is the time for each reply; 0 means that there is no limit. After an error the connection is unusable.
 func (c *Connection) Exchange(commands [][]any, within time.Duration) ([]any, error) {
-	var sent []byte
-	for _, command := range commands {
-		sent = resp.AppendArray(sent, len(command))
-		for _, arg := range command {
-			if b, ok := arg.([]byte); ok {
-				sent = resp.AppendBulk(sent, b)
-			} else {
-				sent = resp.AppendBulk(sent, fmt.Sprint(arg))
-			}
-		}
-	}
 	// The server may stop reading until its replies are read.
 	written := make(chan error, 1)
 	go func() {
 		err := c.SetWriteDeadline(time.Now().Add(ReplyTimeout))
 		if err == nil {
-			_, err = c.Write(sent)
+			err = send(c.Conn, commands)
 		}
 		written <- err
 	}()
@@ -170,6 +161,26 @@ func (c *Connection) Exchange(commands [][]any, within time.Duration) ([]any, er
 		}
 	}
 	return replies, <-written
+}
+
+// send writes commands. It makes no copy of a long argument.
+func send(to io.Writer, commands [][]any) error {
+	w := bufio.NewWriterSize(to, 64<<10) // Flush returns the first error of a write
+	for _, command := range commands {
+		_, _ = w.Write(resp.AppendArray(w.AvailableBuffer(), len(command)))
+		for _, arg := range command {
+			text, isText := arg.(string)
+			b, isBytes := arg.([]byte)
+			if !isText && !isBytes {
+				text = fmt.Sprint(arg)
+			}
+			_, _ = w.Write(resp.AppendBulkHeader(w.AvailableBuffer(), len(text)+len(b)))
+			_, _ = w.Write(b)
+			_, _ = w.WriteString(text)
+			_, _ = w.WriteString("\r\n")
+		}
+	}
+	return w.Flush()
 }
 
 // Receive returns the next reply.

@@ -4,10 +4,13 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"strings"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // Export writes the keys of a source as JSON Lines, and then its libraries.
@@ -27,18 +30,69 @@ func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) error
 	return errors.Join(err, w.Flush())
 }
 
-// ExportRDB writes the keys and libraries of a source as an RDB file.
-func ExportRDB(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
+// RDB describes an RDB file that is to be written.
+type RDB struct {
+	dialect rdb.Dialect
+	drops   bool // the loss of the expiries of fields is wanted
+}
+
+// ParseRDB returns the kind of file for a value of --field-ttl, which may be empty.
+func ParseRDB(fieldTTL string) (_ RDB, ok bool) {
+	r, ok := map[string]RDB{"": {}, "drop": {drops: true}, "redis": {dialect: rdb.OfRedis}, "valkey": {dialect: rdb.OfValkey}}[fieldTTL]
+	return r, ok
+}
+
+// Export writes the keys and libraries of a source as an RDB file.
+func (r RDB) Export(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
 	w, err := redisfile.NewWriter()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
+	var lost lostExpiries
+	w.Dialect = r.dialect
+	if !r.drops {
+		w.Lost = lost.add
+	}
 	if err := from.visit(ctx, p, w.Visitor(ctx)); err != nil {
 		return err
 	}
 	p.show("writing " + plural(p.Keys, "key"))
-	return w.Finish(ctx, out, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
+	err = w.Finish(ctx, out, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
+	if lost.hashes > 0 {
+		p.lack(&lost)
+	}
+	return err
+}
+
+// lostExpiries is the error for fields that an RDB file has without their expiries.
+type lostExpiries struct {
+	hashes, fields int64
+	names          []string // of the first hashes
+	database       int      // of the latest one
+	name           string
+}
+
+// add adds a hash, or its next part.
+func (l *lostExpiries) add(k *keycopy.Key) {
+	l.fields += int64(len(k.FieldExpiresAt))
+	if l.hashes > 0 && k.Database == l.database && k.Name == l.name {
+		return
+	}
+	l.hashes, l.database, l.name = l.hashes+1, k.Database, k.Name
+	if l.hashes <= maxRefusals {
+		l.names = append(l.names, fmt.Sprintf("\n  %.*q in database %d", maxShownName, k.Name, k.Database))
+	}
+}
+
+func (l *lostExpiries) Error() string {
+	more := ""
+	if l.hashes > maxRefusals {
+		more = fmt.Sprintf("\n  and %d more", l.hashes-maxRefusals)
+	}
+	return fmt.Sprintf("the file has all values, but %s will never expire, in these hashes:%s%s\n"+
+		"No RDB file has expiries of fields for both servers: want --field-ttl redis (for Redis 7.4 and later), valkey (for Valkey 9), or drop",
+		plural(l.fields, "field"), strings.Join(l.names, ""), more)
 }
 
 // visit passes the keys and libraries that can be copied to v, and the others to p.

@@ -26,7 +26,7 @@ type Progress struct {
 	Expired       int64    // keys of a file that have expired since it was written; Keys does not include them
 	Libraries     int64    // libraries of functions that were written
 	expiring      int64    // keys that were written shortly before their expiry
-	lacking       []error  // the reasons why libraries are not copied
+	lacking       []error  // the reasons why libraries or expiries of fields are not copied
 	start, shown  time.Time
 }
 
@@ -70,7 +70,7 @@ func (p *Progress) noteWritten(expiresAt int64) {
 	}
 }
 
-// lack records why a library is not copied.
+// lack records why something other than a key is not copied.
 func (p *Progress) lack(reason error) { p.lacking = append(p.lacking, reason) }
 
 // Copied returns the number of keys that were written.

@@ -2,6 +2,7 @@ package redisfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -134,4 +135,28 @@ func FuzzReadRDB(f *testing.F) {
 		}
 		_, _ = readRDB(bytes.NewReader(file), Visitor{Key: check, Library: func(keycopy.Library) error { return nil }}, func(string) {})
 	})
+}
+
+// A long string goes through the scratch server in pieces, and keeps its expiry, its conditions and its errors.
+func TestLongStrings(t *testing.T) {
+	const size = 5 << 20
+	long := strings.Repeat("0123456", size/7)
+	path := filepath.Join(t.TempDir(), "file")
+	file := commands("SET s "+long+" PXAT 4000000000000", "APPEND s "+long[:3<<20], "SET s "+long[:2<<20]+" NX", "LPUSH l 1", "APPEND l "+long[:2<<20])
+	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var keys []string
+	err = d.Each(t.Context(), Visitor{Key: func(k *keycopy.Key) error {
+		whole := len(k.Elements) == 1 && strings.HasPrefix(k.Elements[0], long) && k.Elements[0][len(long):] == long[:3<<20]
+		keys = append(keys, fmt.Sprint(k.Name, whole, k.ExpiresAt, k.Refused != nil))
+		return nil
+	}})
+	if err := errors.Join(err, d.Close()); err != nil || !slices.Equal(keys, []string{"strue 4000000000000 false", "lfalse 0 true"}) {
+		t.Errorf("%q, %v", keys, err)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,14 +13,17 @@ import (
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
-// errFieldExpiry is the reason why a hash is left out.
-var errFieldExpiry = errors.New("no RDB file has expiries of fields for both Redis and Valkey; JSON Lines has them")
-
-// Writer writes an RDB file that Redis 7 and Valkey load.
+// Writer writes an RDB file.
 type Writer struct {
+	// Dialect decides which servers load the file. With rdb.Common, hashes keep their fields but not the expiries of fields. Lost, if
+	// not nil, is then called for each part of a hash that has some.
+	Dialect rdb.Dialect
+	Lost    func(*keycopy.Key)
+
 	keys      *replay
 	libraries []keycopy.Library
 	stream    *stream // the large stream whose parts are arriving
+	expiring  bool    // the fields of the present hash are written with expiries
 }
 
 // NewWriter returns a writer without keys. The caller must close it.
@@ -34,12 +38,7 @@ func (w *Writer) Close() error { return w.keys.server.Close() }
 // Visitor returns the visitor that adds to the content. A key replaces an earlier one with the same name.
 func (w *Writer) Visitor(ctx context.Context) Visitor {
 	return Visitor{
-		Key: func(k *keycopy.Key) error {
-			if len(k.FieldExpiresAt) > 0 {
-				return w.keys.refuse(ctx, k.Database, k.Name, errFieldExpiry)
-			}
-			return w.keys.writer.Write(ctx, k)
-		},
+		Key: func(k *keycopy.Key) error { return w.keys.writer.Write(ctx, k) },
 		Library: func(l keycopy.Library) error {
 			w.libraries = append(w.libraries, l)
 			return nil
@@ -52,7 +51,7 @@ func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycop
 	if err := w.keys.writer.Flush(ctx); err != nil {
 		return err
 	}
-	f := rdb.NewFileWriter(out)
+	f := rdb.NewFileWriter(out, w.Dialect)
 	for _, l := range w.libraries {
 		f.Library([]byte(l.Code))
 	}
@@ -111,7 +110,22 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 			return fmt.Errorf("key %q: %w", k.Name, err)
 		}
 		length, _ := reply.(int64)
-		f.Begin(key, length)
+		// The later parts of a large hash may have expiries.
+		w.expiring = k.Type == keycopy.Hash && w.Dialect != rdb.Common && (len(k.FieldExpiresAt) > 0 || int64(len(k.Elements)) < 2*length)
+		if w.expiring {
+			f.BeginExpiring(key, length)
+		} else {
+			f.Begin(key, length)
+		}
+	}
+	if w.expiring {
+		for pair := range slices.Chunk(k.Elements, 2) {
+			f.Field(rdb.Field{Name: []byte(pair[0]), Value: []byte(pair[1]), ExpireAt: k.FieldExpiresAt[pair[0]]})
+		}
+		return nil
+	}
+	if len(k.FieldExpiresAt) > 0 && w.Lost != nil {
+		w.Lost(k)
 	}
 	for i, e := range k.Elements {
 		if k.Type != keycopy.SortedSet || i%2 == 0 {

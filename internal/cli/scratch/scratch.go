@@ -82,12 +82,8 @@ func (s *Server) Ask(ctx context.Context, database int, commands [][]any) ([]any
 	}
 	replies := make([]any, len(commands))
 	for i, command := range commands {
-		args := make([][]byte, len(command))
-		for j, word := range command {
-			args[j] = bytesOf(word)
-		}
 		var err error
-		if replies[i], err = s.execute(database, args); err != nil {
+		if replies[i], err = s.run(database, command); err != nil {
 			return nil, fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir, err)
 		}
 	}

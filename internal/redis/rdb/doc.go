@@ -11,7 +11,7 @@
 // # Versions
 //
 // The package writes version 10, that of Redis 7.0, and every later version of Redis and Valkey reads it. Only hashes
-// with expiring fields need version 12, that of Redis 7.4.
+// with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect.
 //
 // It reads the payloads of Redis 2.6 to 8.8 and Valkey 7.2 to 9.0, except modules, arrays and hash templates.
 //

@@ -1,7 +1,6 @@
 package rdb
 
 import (
-	"bytes"
 	"errors"
 	"hash/crc64"
 	"io"
@@ -43,9 +42,8 @@ func (r *reader) has(n uint64) bool {
 		return false
 	}
 	s.sum = s.checksum(r.b)
-	buffer := bytes.NewBuffer(append(make([]byte, 0, len(r.b)+readAhead+bytes.MinRead), r.b...))
-	read, err := io.CopyN(buffer, s.r, max(int64(n)-int64(len(r.b)), readAhead))
-	s.read, s.last, r.b = s.read+read, buffer.Bytes(), buffer.Bytes()
+	buffer, err := fill(r.b, s.r, max(int(n), len(r.b)+readAhead))
+	s.read, s.last, r.b = s.read+int64(len(buffer)-len(r.b)), buffer, buffer
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		r.fail(err)
@@ -53,6 +51,23 @@ func (r *reader) has(n uint64) bool {
 		r.fail(io.ErrUnexpectedEOF)
 	}
 	return r.err == nil
+}
+
+// growth is the factor by which a buffer grows. It is large, so that the smaller buffers of a long text add little to its size.
+const growth = 8
+
+// fill returns a new buffer with b, and with further bytes up to a size. After an error it is shorter.
+func fill(b []byte, from io.Reader, size int) (_ []byte, err error) {
+	b = b[:len(b):len(b)]
+	for len(b) < size && err == nil {
+		if len(b) == cap(b) {
+			b = append(make([]byte, 0, min(size, growth*len(b)+readAhead)), b...)
+		}
+		var n int
+		n, err = from.Read(b[len(b):cap(b)])
+		b = b[:len(b)+n]
+	}
+	return b, err
 }
 
 // largestElement is the largest size for which count is called for the elements of a value.

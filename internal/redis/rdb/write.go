@@ -106,16 +106,24 @@ func AppendHash(dst []byte, expires bool, fields iter.Seq[Field]) []byte {
 	}
 	dst, c := beginCount(dst)
 	for f := range fields {
-		if expires && f.ExpireAt > 0 {
-			dst = appendLength(dst, uint64(f.ExpireAt)+1)
-		} else if expires {
-			dst = append(dst, 0)
+		if expires {
+			dst = appendExpiringField(dst, f)
+		} else {
+			dst = appendText(appendText(dst, f.Name), f.Value)
 		}
-		dst = appendText(appendText(dst, f.Name), f.Value)
 		c.n++
 	}
 	c.end(dst)
 	return seal(dst, start, version)
+}
+
+// appendExpiringField appends a field of the type typeHashExpiring, whose expiries count from 0.
+func appendExpiringField(dst []byte, f Field) []byte {
+	after := uint64(0)
+	if f.ExpireAt > 0 {
+		after = uint64(f.ExpireAt) + 1
+	}
+	return appendText(appendText(appendLength(dst, after), f.Name), f.Value)
 }
 
 // counter is the place of a length that becomes known later.

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc64"
@@ -8,8 +9,22 @@ import (
 	"math"
 )
 
-// FileWriter writes an RDB file of version 10. The caller gives it each key once, and each element of a key once.
+// Dialect is a version of the file format. Redis and Valkey write expiries of fields in different ways, and neither loads the other's.
+type Dialect uint8
+
+// The dialects.
+const (
+	// Common is version 10, which Redis 7 and Valkey load. It has no expiries of fields.
+	Common Dialect = iota
+	// OfRedis is version 12, for Redis 7.4 and later.
+	OfRedis
+	// OfValkey is version 80, for Valkey 9 and later.
+	OfValkey
+)
+
+// FileWriter writes an RDB file. The caller gives it each key once, and each element of a key once.
 type FileWriter struct {
+	dialect  Dialect
 	w        io.Writer
 	buffer   []byte
 	sum      uint64 // the checksum of the bytes before buffer
@@ -18,8 +33,15 @@ type FileWriter struct {
 }
 
 // NewFileWriter begins a file.
-func NewFileWriter(w io.Writer) *FileWriter {
-	return &FileWriter{w: w, buffer: fmt.Appendf(nil, "REDIS%04d", writtenVersion), database: -1}
+func NewFileWriter(w io.Writer, d Dialect) *FileWriter {
+	header := fmt.Appendf(nil, "REDIS%04d", writtenVersion)
+	switch d {
+	case OfRedis:
+		header = fmt.Appendf(nil, "REDIS%04d", expiryVersion)
+	case OfValkey:
+		header = fmt.Appendf(nil, "VALKEY%03d", firstValkey)
+	}
+	return &FileWriter{dialect: d, w: w, buffer: header, database: -1}
 }
 
 // Library writes a library of functions.
@@ -35,6 +57,27 @@ func (f *FileWriter) Payload(key Record, payload []byte) {
 func (f *FileWriter) Begin(key Record, length int64) {
 	encoding := [...]byte{List: typeList, Set: typeSet, Hash: typeHash, SortedSet: typeSortedSet}[key.Kind]
 	f.write(appendLength(f.appendKey(key, encoding), uint64(length)))
+}
+
+// BeginExpiring writes the key of a hash whose fields may expire. The dialect must not be Common. The caller then writes length times
+// a Field.
+func (f *FileWriter) BeginExpiring(key Record, length int64) {
+	if f.dialect == OfValkey {
+		f.write(appendLength(f.appendKey(key, typeHashValkey), uint64(length)))
+		return
+	}
+	b := binary.LittleEndian.AppendUint64(f.appendKey(key, typeHashExpiring), 0) // expiries count from 0
+	f.write(appendLength(b, uint64(length)))
+}
+
+// Field writes a field of a hash after BeginExpiring.
+func (f *FileWriter) Field(field Field) {
+	if f.dialect == OfValkey {
+		b := appendText(appendText(f.buffer, field.Name), field.Value)
+		f.write(binary.LittleEndian.AppendUint64(b, uint64(cmp.Or(field.ExpireAt, -1))))
+		return
+	}
+	f.write(appendExpiringField(f.buffer, field))
 }
 
 // Text writes a part of an element.
