@@ -55,7 +55,7 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 	c.client = client.New(c.login, replyTimeout)
 	err = c.client.Ask(ctx, &ring, "QUORD.RING")
 	if err == nil && c.id != "" && ring.Cluster != c.id {
-		err = fmt.Errorf("%s belongs to another cluster", c.login.Addr)
+		err = fmt.Errorf("%s belongs to another cluster", c.addrs[0])
 	}
 	if err != nil {
 		c.close()
