@@ -41,7 +41,7 @@ const (
 	// maxEffort is the time of evaluation after which a checkpoint is due. It bounds the time of a start after a crash, because
 	// short entries may take long to apply.
 	maxEffort = 3 * time.Second
-	// maxWithheld is the size of the memtables from which on nothing is withheld, so that the withheld changes fit into one record.
+	// maxWithheld is the size of the memtables and notes from which on nothing is withheld, so that the changes fit into one record.
 	maxWithheld = maxWriteBytes / 4 * 3
 	// maxKeyChunk is the size up to which the chunks of changedKeys grow.
 	maxKeyChunk = 64 << 10
@@ -57,7 +57,7 @@ func (s *Store) Evaluated(took time.Duration) {
 // record appends w to the journal, as far as it is not derived, and returns its number. applyMu is held.
 func (s *Store) record(w *kv.Write) uint64 {
 	d, written := &s.derived, w
-	withhold := len(w.Derived) > 0 && s.memtables.Load().bytes() < maxWithheld
+	withhold := len(w.Derived) > 0 && s.memtables.Load().bytes()+d.bytes.Load() < maxWithheld
 	if withhold {
 		written = &d.underived
 		w.Underived(written)
