@@ -26,6 +26,7 @@ import (
 // before it removes the keys.
 type memtable struct {
 	shards [memtableShards]memtableShard
+	used   bucketSet
 	// tombstones holds the ranges that DeleteRange deleted in the memtables below and in Pebble. Changes in this memtable
 	// are newer than that.
 	tombstones rangeTombstones
@@ -190,6 +191,7 @@ func (l *memtable) forget(key []byte, write uint64) {
 	b.Delete(unsafe.String(unsafe.SliceData(key), len(key)))
 	if b.Len() == 0 {
 		delete(s.buckets, id)
+		l.used.remove(id)
 	}
 	s.forgot = write
 	l.bytes.Add(-int64(len(key)) - itemCost)
@@ -216,6 +218,7 @@ func (l *memtable) set(op *kv.Op, value []byte, write, snapshot uint64) {
 	if b == nil {
 		b = btree.NewMap[string, *item](bucketDegree)
 		s.buckets[id] = b
+		l.used.add(id)
 	}
 	name, it := nameOf(key, value), &item{value: value, write: write, born: uint32(write), fresh: op.New}
 	s.items[name] = it
@@ -286,6 +289,7 @@ func (l *memtable) deleteRange(lower, upper []byte, write, snapshot uint64) {
 		}
 		if b.Len() == 0 {
 			delete(s.buckets, id)
+			l.used.remove(id)
 		}
 	})
 }
@@ -322,38 +326,9 @@ func bucketRange(lower, upper []byte) (first, last uint32) {
 	return bucketOf(lower), bucketOf(upper)
 }
 
-// buckets calls fn for each bucket from first to last, in no particular order.
+// buckets calls fn for each bucket from first to last, in ascending order.
 func (l *memtable) buckets(first, last uint32, fn func(s *memtableShard, id uint32)) {
-	if last-first < memtableShards { // one lookup for each bucket
-		for id := first; ; id++ {
-			if s := l.shard(id); s.has(id) {
-				fn(s, id)
-			}
-			if id == last {
-				return
-			}
-		}
-	}
-	for i := range l.shards {
-		s := &l.shards[i]
-		s.mu.RLock()
-		ids := make([]uint32, 0, len(s.buckets))
-		for id := range s.buckets {
-			if id >= first && id <= last {
-				ids = append(ids, id)
-			}
-		}
-		s.mu.RUnlock()
-		for _, id := range ids {
-			fn(s, id)
-		}
-	}
-}
-
-func (s *memtableShard) has(id uint32) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.buckets[id] != nil
+	l.used.each(first, last, func(id uint32) { fn(l.shard(id), id) })
 }
 
 // len returns the number of changed keys that are not in runs.

@@ -205,7 +205,6 @@ func (c *cursor) list() {
 	}
 	c.window *= windowGrowth
 	c.table.buckets(first, last, func(_ *memtableShard, id uint32) { c.listed = append(c.listed, id) })
-	slices.Sort(c.listed)
 	if c.direction == descending {
 		slices.Reverse(c.listed)
 	}
