@@ -70,11 +70,12 @@ var layout = map[string]struct {
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
 	"internal/redis/eviction":        {pure, "format kv record slot"},
+	"internal/redis/ledger":          {pure, "codec collection ident slot"},
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/command":         {pure, "acl codec collection eviction format geo hyperloglog longstring lua parts rdb record resp script slot"},
+	"internal/redis/command":         {pure, "acl codec collection eviction format geo hyperloglog ledger longstring lua parts rdb record resp script slot"},
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -95,7 +96,7 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eviction format ident kv longstring pages parts record request resp script slot txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eviction format ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -105,6 +106,7 @@ var layout = map[string]struct {
 	"internal/serving/router":       {pure, "ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format kv request statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
+	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
@@ -118,7 +120,7 @@ var layout = map[string]struct {
 		`admin collection command coordinator copies cut eventlog eviction failover format heavy ident kv localread
 		longread membership participant pipeline placement policy pubsub quorum record recovery registry
 		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
-		wire`,
+		wire witness`,
 	},
 
 	"internal/front/auth":      {shell, ""},
@@ -126,7 +128,7 @@ var layout = map[string]struct {
 	"internal/front/socket":    {shell, ""},
 	"internal/front/input":     {shell, "budget socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
-	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken policy request resp slot upgrade wire"},
+	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/topology":  {pure, "resp slot"},
 	"internal/front/server":    {shell, "acl admin auth budget command eviction fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
@@ -138,9 +140,9 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin authority command config console core failover format ident jointoken kv membership operator peer
-		pipeline policy pubsub recovery registry request resp ring secure sentinel server slot statemachine store
-		topology wire`,
+		`acl admin authority command config console core failover format ident jointoken kv ledger membership
+		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot
+		statemachine store topology wire`,
 	},
 
 	"internal/sim/serial": {pure, "resp"},
@@ -153,7 +155,8 @@ var layout = map[string]struct {
 	"internal/cli/keycopy":    {pure, "rdb"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client parts record slot"},
+	"internal/cli/backup":     {shell, "admin bucket client ledger parts record slot"},
+	"internal/cli/writerkey":  {shell, ""},
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "client keycopy slot"},
 	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},

@@ -28,6 +28,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/waits"
+	"github.com/quorddb/quord/internal/serving/witness"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -47,6 +48,8 @@ type Config struct {
 	Store kv.Store
 	// Version is the version of the binary, for the status.
 	Version string
+	// Sign signs a message with the key of the node, for receipts. It may be nil.
+	Sign func(message []byte) []byte
 	// MaxValue bounds the size of a value, in bytes.
 	MaxValue int
 	// RequestTimeout is how long a request is retried before it fails.
@@ -133,6 +136,7 @@ type Core struct {
 	waits     waits.Waits       // clients that wait for data
 	copies    copies.Writes     // writes that wait for replicas
 	txn       transactions      // over several tablets
+	witness   *witness.Witness  // signatures for receipts
 	caches    caches            // changed keys, for clients with a cache
 	events    events            // keyspace notifications
 	local     localread.Reader  // reads on the goroutines of clients
@@ -194,7 +198,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	}
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
-	c.txn = newTransactions(c)
+	c.txn, c.witness = newTransactions(c), newWitness(c)
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
 	c.backups = cut.New(c.self, cfg.Boot, cfg.Store, cutHost{c}, c.out)
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
@@ -240,6 +244,7 @@ func (c *Core) At(now Now) {
 	c.router.At(now.Mono)
 	c.waits.At(now.Mono)
 	c.txn.at(now.Mono)
+	c.witness.At(now.Mono)
 	c.copies.At(now.Mono)
 	c.backups.At(now.Mono)
 	c.heavy.At(now.Mono)

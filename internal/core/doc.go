@@ -31,6 +31,7 @@
 //	router            the connection to package router, which brings all others to their leaders
 //	hosts             the connection to the other packages in serving/
 //	transactions      the connection to the coordinator and the participant of transactions over several tablets
+//	receipts          signatures of replicas for the root of a ledger
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
 //	backups           the connection to package cut

@@ -100,7 +100,9 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 // differ reports whether a key of the commands has different slots in two layouts.
 func differ(a, b *slot.Layout, commands []request.Command) bool {
 	for _, cmd := range commands {
-		if cmd.Spec != nil && !cmd.Spec.EachKey(cmd.Database, cmd.Args, func(db uint8, key []byte) bool { return a.Slot(db, key) == b.Slot(db, key) }) {
+		if cmd.Spec != nil && !cmd.Spec.EachKey(cmd.Database, cmd.Args, func(db uint8, key []byte) bool {
+			return a.Slot(db, key) == b.Slot(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
+		}) {
 			return true
 		}
 	}
@@ -126,6 +128,7 @@ type keyCount struct {
 	core    *Core
 	version uint64 // the tablets must have this layout, or a newer one
 	next    []slot.Keyspace
+	ledger  *slot.Ledger // all its keys count; may be nil
 	parts   []*countPart
 	asked   int
 	live    int64 // keys
@@ -143,13 +146,14 @@ type countPart struct {
 	asked  bool
 }
 
-// CountMisplaced counts the keys whose slot would be wrong if the given keyspaces were kept together. It calls done once.
-func (c *Core) CountMisplaced(next []slot.Keyspace, done func(live, expired int64, err error)) {
-	c.countMisplaced(0, next, done)
+// CountMisplaced counts the keys whose slot would be wrong if the given keyspaces were kept together, and those with the prefix of a
+// new ledger, which may be nil. It calls done once.
+func (c *Core) CountMisplaced(next []slot.Keyspace, ledger *slot.Ledger, done func(live, expired int64, err error)) {
+	c.countMisplaced(0, next, ledger, done)
 }
 
-func (c *Core) countMisplaced(version uint64, next []slot.Keyspace, done func(live, expired int64, err error)) {
-	n := &keyCount{core: c, version: version, next: next, done: done}
+func (c *Core) countMisplaced(version uint64, next []slot.Keyspace, ledger *slot.Ledger, done func(live, expired int64, err error)) {
+	n := &keyCount{core: c, version: version, next: next, ledger: ledger, done: done}
 	slots := c.Slots()
 	switch {
 	case slots == nil:
@@ -181,7 +185,7 @@ func (c *Core) tickLayout() {
 	}
 	c.layouts.settles = true
 	end := func(error) { c.layouts.settles, c.layouts.again = false, c.now.Mono+settleLayoutAgain }
-	c.countMisplaced(l.Version, l.Next, func(live, expired int64, err error) {
+	c.countMisplaced(l.Version, l.Next, l.Adding, func(live, expired int64, err error) {
 		if err != nil || live == 0 && expired > 0 {
 			end(err) // the expired keys will have gone soon
 			return
@@ -205,6 +209,9 @@ func (n *keyCount) ask(limit int64) int64 {
 		p.asked = true
 		n.asked++
 		args := [][]byte{[]byte(misplacedCommand), slot.AppendKept(nil, n.next), p.cursor}
+		if n.ledger != nil {
+			args[1] = append(args[1], n.ledger.Prefix...)
+		}
 		n.core.submit(&request.Request{
 			Tablet: p.slots.Tablet(), TabletEnd: p.slots.End, Layout: max(n.version, n.core.Slots().Layout().Number()),
 			Commands: []request.Command{request.NewCommand(args...)}, Owner: p,

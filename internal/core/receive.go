@@ -78,6 +78,10 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		handleBusy(c, from, m)
 	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
 		c.backups.Receive(from, m)
+	case *wire.RootRequest:
+		c.witness.HandleRequest(from, m)
+	case *wire.RootSignature:
+		c.witness.HandleSignature(from, m)
 	case *wire.Survey:
 		c.handleSurvey(from, m)
 	case *wire.Report:
@@ -168,6 +172,7 @@ func (c *Core) Tick() {
 	c.tickLayout()
 	c.waits.Tick()
 	c.txn.tick()
+	c.witness.Tick()
 	c.copies.Tick()
 	c.master.tick(c)
 	c.backups.Tick()
@@ -200,7 +205,7 @@ func (c *Core) Next() time.Duration {
 	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	if len(c.transfers.ready) > 0 {
 		next = min(next, c.transfers.resumeAt)
 	}

@@ -96,7 +96,11 @@ func (b *backend) changeTogether(ctx context.Context, change operator.KeyspaceCh
 	if slices.Contains(kept, change.Keyspace) == change.Together {
 		return "", nil
 	}
-	return b.changeLayout(ctx, change, l.Number(), slot.With(kept, change.Keyspace, change.Together))
+	next := slot.With(kept, change.Keyspace, change.Together)
+	if err := slot.CheckLedgers(l.AllLedgers(), next); err != nil {
+		return "", err
+	}
+	return b.changeLayout(ctx, change, l.Number(), next)
 }
 
 // changeLayout changes the layout, which has the given version, if no keys are in the way. It returns a sentence about the effect. It
@@ -106,7 +110,7 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 		return "", err
 	}
 	keys, err := ask(ctx, b.node.worker, func(c *core.Core, done func(int64, error)) {
-		c.CountMisplaced(next, func(live, _ int64, err error) { done(live, err) })
+		c.CountMisplaced(next, change.Ledger, func(live, _ int64, err error) { done(live, err) })
 	})
 	if err != nil {
 		return "", err
@@ -118,7 +122,7 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 		return "would change it: no key is in the way", nil
 	}
 	_, err = ask(ctx, b.node.worker, func(c *core.Core, done func(struct{}, error)) {
-		begin := registry.BeginLayout{Version: version, Kept: next}
+		begin := registry.BeginLayout{Version: version, Kept: next, Ledger: change.Ledger}
 		c.Change(registry.Command{BeginLayout: &begin}, func(err error) { done(struct{}{}, err) })
 	})
 	if err != nil {
@@ -168,6 +172,9 @@ func inTheWay(change operator.KeyspaceChange, keys int64) error {
 	is := fmt.Sprintf("%d keys of %s exist, and would", keys, change.Keyspace)
 	if keys == 1 {
 		is = fmt.Sprintf("a key of %s exists, and would", change.Keyspace)
+	}
+	if change.Ledger != nil {
+		return fmt.Errorf("a ledger needs an empty prefix, and %s has keys (%d, in all databases). Nothing has changed", change.Keyspace, keys)
 	}
 	return fmt.Errorf("%s need another slot. Nothing has changed. Save them with `quord export`, delete them, change the keyspace, and load them with `quord import`", is)
 }

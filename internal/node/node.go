@@ -135,6 +135,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		}
 	}
 	cc := n.coreConfig(pub, boot)
+	cc.Sign = func(message []byte) []byte { return ed25519.Sign(key, message) }
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
 	cc.Sentinel, cc.PlainClients = n.sentinel.config(l), n.tls.plainClients
 	n.sentinel.addr = cc.Sentinel.Addr

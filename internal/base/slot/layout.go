@@ -59,6 +59,9 @@ type Layout struct {
 	// Next replaces Kept after a change that is under way (Changing). Until then, keys that get another slot are not served.
 	Next     []Keyspace `json:"next,omitempty"`
 	Changing bool       `json:"changing,omitempty"`
+	// Ledgers need format 2. Adding joins them after the change that is under way; until then its keys are not served.
+	Ledgers []Ledger `json:"ledgers,omitempty"`
+	Adding  *Ledger  `json:"adding,omitempty"`
 }
 
 // Number returns the version, and 0 for nil.
@@ -77,9 +80,9 @@ func (l *Layout) Slot(database uint8, key []byte) uint16 {
 	return SlotIn(l.Kept, database, key)
 }
 
-// Moves reports whether a change that is under way gives the key another slot.
+// Moves reports whether a change that is under way gives the key another slot, or to a ledger.
 func (l *Layout) Moves(database uint8, key []byte) bool {
-	return l != nil && l.Changing && SlotIn(l.Kept, database, key) != SlotIn(l.Next, database, key)
+	return l != nil && l.Changing && (SlotIn(l.Kept, database, key) != SlotIn(l.Next, database, key) || l.Adding.Holds(key))
 }
 
 // Keeps reports whether the keys of a database are kept together, or may soon be. Such a database cannot be exchanged.
@@ -164,17 +167,27 @@ func DecodeKept(r *codec.Reader) []Keyspace {
 	return kept
 }
 
-// Append appends the encoded layout: the version, then 1 during a change and otherwise 0, both as uvarint, then the keyspaces
-// (AppendKept), and during a change the next ones. Nothing follows version 0, which is that of nil.
+// Append appends the encoded layout: the version, then bits (1: during a change, 2: with ledgers, 4: the last one is being added),
+// both as uvarint, then the keyspaces (AppendKept), during a change the next ones, then the ledgers. Nothing follows version 0, which is that of nil.
 func (l *Layout) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, l.Number())
 	if l.Number() == 0 {
 		return dst
 	}
-	if !l.Changing {
-		return AppendKept(append(dst, 0), l.Kept)
+	bits := len(dst)
+	dst = AppendKept(append(dst, 0), l.Kept)
+	if l.Changing {
+		dst[bits] |= bitChanging
+		dst = AppendKept(dst, l.Next)
 	}
-	return AppendKept(AppendKept(append(dst, 1), l.Kept), l.Next)
+	if l.Adding != nil {
+		dst[bits] |= bitAdding
+	}
+	if ledgers := l.NextLedgers(); len(ledgers) > 0 {
+		dst[bits] |= bitLedgers
+		dst = appendLedgers(dst, ledgers)
+	}
+	return dst
 }
 
 // DecodeLayout decodes the output of Append. The caller checks r for a failure.
@@ -183,12 +196,15 @@ func DecodeLayout(r *codec.Reader) *Layout {
 	if l.Version == 0 {
 		return nil
 	}
-	changing := r.Byte()
-	l.Kept, l.Changing = DecodeKept(r), changing == 1
+	bits := r.Byte()
+	l.Kept, l.Changing = DecodeKept(r), bits&bitChanging != 0
 	if l.Changing {
 		l.Next = DecodeKept(r)
 	}
-	if changing > 1 {
+	if bits&bitLedgers != 0 {
+		l.decodeLedgers(r, bits&bitAdding != 0)
+	}
+	if bits >= 2*bitAdding || bits&(bitLedgers|bitAdding) == bitAdding {
 		r.Fail()
 	}
 	return l

@@ -51,10 +51,16 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil {
 		err = r.checkRoom(ctx, content)
 	}
+	if err == nil {
+		err = r.checkLedgers(ctx, content)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w\nnothing was written", err)
 	}
 	if err := r.keepTogether(ctx, content.keyspaces); err != nil {
+		return nil, err
+	}
+	if err := r.addLedgers(ctx, content); err != nil {
 		return nil, err
 	}
 	if err := r.storeAll(ctx); err != nil {

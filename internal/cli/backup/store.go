@@ -69,6 +69,7 @@ type write struct {
 	command []any
 	key     parts.Key  // without a Part for a script or a library
 	head    parts.Head // Last is set for those, too
+	leaf    bool       // of a ledger
 	// chunk and item are the position of the next item.
 	chunk, item int
 }
@@ -105,6 +106,8 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 		w.command = []any{"SCRIPT", "LOAD", item.Body}
 	case parts.LibraryItem:
 		w.command = []any{"FUNCTION", "LOAD", "REPLACE", item.Body}
+	case parts.LeafItem:
+		return s.addLeaf(ctx, item, w)
 	case parts.KeyItem:
 		if w.key, err = item.Key(); err != nil {
 			return err
@@ -124,6 +127,11 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	}
 	if err != nil {
 		return err
+	}
+	if len(s.batch) > 0 && s.batch[0].leaf { // see addLeaf
+		if err := s.flush(ctx); err != nil {
+			return err
+		}
 	}
 	s.batch, s.bytes = append(s.batch, w), s.bytes+len(item.Body)
 	if s.bytes >= batchBytes || len(s.batch) >= batchCommands || w.head.Number > 0 && w.head.Last {
@@ -167,6 +175,9 @@ func (s *storer) flush(ctx context.Context) error {
 }
 
 func (w *write) describe() string {
+	if w.leaf {
+		return fmt.Sprintf("a leaf of the ledger %q", w.command[1])
+	}
 	if w.key.Part == nil {
 		return "a script or a library"
 	}

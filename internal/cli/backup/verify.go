@@ -18,6 +18,7 @@ type Content struct {
 	items     int64
 	keyspaces []keyspace
 	users     string
+	ledgers   []backedLedger
 	// longest is the length of the longest value or element, which longestKey has.
 	longest    int
 	longestKey string
@@ -77,6 +78,8 @@ func (c *Content) add(item parts.Item) (err error) {
 		c.Scripts++
 	case parts.LibraryItem:
 		c.Libraries++
+	case parts.LeafItem:
+		return c.addLeaf(item)
 	case parts.UsersItem:
 		c.users = string(item.Body)
 	case parts.KeyspaceItem:

@@ -1,8 +1,10 @@
 package registry
 
 import (
+	"errors"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
@@ -12,6 +14,8 @@ type BeginLayout struct {
 	Version uint64 `json:"version"`
 	// Kept are the keyspaces afterwards.
 	Kept []slot.Keyspace `json:"kept"`
+	// Ledger is a ledger to add, or nil. It needs format 2.
+	Ledger *slot.Ledger `json:"ledger,omitempty"`
 }
 
 // EndLayout ends the change that gave the layout its version.
@@ -48,11 +52,17 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 		return refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
 	case l.Version != c.Version:
 		return refuse(ErrStale, "the keyspaces have changed since version %d, the present one is %d: try again", c.Version, l.Version)
-	case slices.Equal(l.Kept, c.Kept):
+	case c.Ledger != nil && format.Number(r.settings.Format) < format.Two:
+		return refuse(ErrFormat, "ledgers need format %d, and the cluster uses format %d", format.Two, r.settings.Format)
+	case slices.Equal(l.Kept, c.Kept) && c.Ledger == nil:
 		return nil
 	}
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true, Ledgers: l.Ledgers, Adding: c.Ledger}
+	if err := next.CheckLedgers(); err != nil {
+		return refuse(ErrInvalid, "%v", err)
+	}
 	r.revision++
-	r.layout = &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true}
+	r.layout = next
 	return nil
 }
 
@@ -62,9 +72,9 @@ func (r *Registry) endLayout(c *EndLayout) *Error {
 		return refuse(ErrStale, "the change of the keyspaces with version %d has ended already", c.Version)
 	}
 	r.revision++
-	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next}
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next, Ledgers: l.NextLedgers()}
 	if c.Misplaced > 0 {
-		next.Kept, r.withdrawn = l.Kept, Withdrawn{next.Version, c.Misplaced}
+		next.Kept, next.Ledgers, r.withdrawn = l.Kept, l.Ledgers, Withdrawn{next.Version, c.Misplaced}
 	}
 	r.layout = next
 	return nil
@@ -81,5 +91,5 @@ func checkLayout(l *slot.Layout) error {
 	if err := slot.CheckKept(l.Kept); err != nil {
 		return err
 	}
-	return slot.CheckKept(l.Next)
+	return errors.Join(slot.CheckKept(l.Next), l.CheckLedgers())
 }

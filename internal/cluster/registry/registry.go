@@ -72,6 +72,9 @@ func (r *Registry) Removed(id ident.NodeID) (RemovedMember, bool) {
 	return r.removed[i], true
 }
 
+// RemovedMembers returns the removed nodes that are still remembered, in the order of their removal.
+func (r *Registry) RemovedMembers() []RemovedMember { return slices.Clone(r.removed) }
+
 // Zone returns the zone of a member; "" if the node is not a member. It is a placement.ZoneOf.
 func (r *Registry) Zone(id ident.NodeID) string {
 	m, _ := r.Member(id)

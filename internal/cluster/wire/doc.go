@@ -33,6 +33,8 @@
 //	                    its Transactions (the fields in their order; a list begins with its length),
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
 //	                    the epoch of its master, PlainClients, PlainSeen
+//	RootRequest         ticket, number of leaves, the bytes to sign, then a key of the ledger
+//	RootSignature       ticket, public key of the node, then its signature; both are empty for a refusal
 //	RegistryRequest     empty
 //	Registry            a registry (package registry)
 //	DescriptorRequest   tablet

@@ -43,6 +43,8 @@ const (
 	KindBackupRead
 	KindBackupPage
 	KindBackupNotice
+	KindRootRequest
+	KindRootSignature
 )
 
 // Message is a message from one node to another.
@@ -516,6 +518,10 @@ func decode(kind Kind, body []byte) (any, error) {
 			ID: r.Uvarint(), Outcome: request.Outcome(r.Byte()), Replica: r.Uvarint(), Epoch: r.Uvarint(), Applied: r.Uvarint(), Pending: r.Uvarint(),
 			Replies: r.Rest(),
 		}
+	case KindRootRequest:
+		m = &RootRequest{Ticket: r.Uvarint(), Size: r.Uvarint(), Signed: r.Blob(), Key: r.Rest()}
+	case KindRootSignature:
+		m = &RootSignature{Ticket: r.Uvarint(), Key: r.Blob(), Signature: r.Rest()}
 	case KindBackupRead, KindBackupPage, KindBackupNotice:
 		m = decodeBackup(kind, &r)
 	case KindRing:

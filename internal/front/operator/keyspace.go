@@ -60,6 +60,8 @@ type KeyspaceChange struct {
 	policy.Change
 	// Together keeps the keys together in one slot, Apart ends that.
 	Together, Apart bool
+	// Ledger makes the keyspace a ledger, too. It may be nil.
+	Ledger *slot.Ledger
 	// DryRun only finds out what the change would do, and how many keys are in the way.
 	DryRun bool
 }

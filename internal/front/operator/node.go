@@ -12,6 +12,7 @@ import (
 // Node is the node, as seen by the commands of operators. All methods are safe for concurrent use.
 type Node interface {
 	BackupNode
+	LedgerNode
 
 	// Policies returns the policies of the keyspaces. It only loads a pointer.
 	Policies() policy.Policies

@@ -60,6 +60,8 @@ var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 	"quord.token":    call.quordToken,
 	"quord.ca":       call.quordCA,
 	"quord.keyspace": call.quordKeyspace,
+	"quord.ledger":   call.quordLedger,
+	"quord.receipt":  call.quordReceipt,
 }
 
 // Handles reports whether a name of the command table is that of a command of operators.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -12,12 +13,13 @@ import (
 // misplacedWork bounds the work of one evaluation of _misplaced, with the last key.
 const misplacedWork = 8 << 20
 
-// evalMisplaced counts the tablet's keys whose slot would be wrong if the given keyspaces were kept together (slot.AppendKept). It
-// begins at a cursor, which is empty or has the number of a database (1 byte) and a cursor of SCAN (8 bytes). It returns the number
+// evalMisplaced counts the tablet's keys whose slot would be wrong if the given keyspaces were kept together (slot.AppendKept). If the
+// prefix of a new ledger follows them, all its keys count. It begins at a cursor, which is empty or has the number of a database (1 byte) and a cursor of SCAN (8 bytes). It returns the number
 // of live keys, that of expired ones, the number of all keys that it has examined, and the next cursor, which is empty at the end.
 func evalMisplaced(v View, args [][]byte, out []byte) []byte {
 	r := codec.NewReader(args[1])
 	kept := slot.DecodeKept(&r)
+	ledger := r.Bytes(uint64(len(r.Rest())))
 	var first, cursor uint64
 	if c := codec.NewReader(args[2]); len(args[2]) > 0 {
 		first, cursor = uint64(c.Byte()), c.Uint64()
@@ -45,7 +47,7 @@ func evalMisplaced(v View, args [][]byte, out []byte) []byte {
 			last = cursor
 			looked++
 			switch {
-			case slot.SlotIn(kept, uint8(db), key) == at:
+			case slot.SlotIn(kept, uint8(db), key) == at && (len(ledger) == 0 || !bytes.HasPrefix(key, ledger)):
 			case r.Expired(now):
 				expired++
 			default:

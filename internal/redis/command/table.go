@@ -36,9 +36,11 @@ var table = []group{
 	{name: "cluster", specs: clusterCommands},
 	{name: "module", specs: ownCommands},
 	{name: "module", specs: backupCommands},
+	{name: "module", specs: ledgerCommands},
 	{name: "module", specs: userCommands},
 	{name: "internal", specs: internalCommands},
 	{name: "internal", specs: stepCommands},
+	{name: "internal", specs: internalLedgerCommands},
 	{name: "internal", specs: internalBackupCommands},
 	{name: "internal", specs: restrictedScripts(scriptingCommands)},
 }

@@ -12,6 +12,7 @@ import (
 // The sections of a tablet after those of the databases.
 const (
 	Scripts = record.Databases + iota
+	Ledgers
 	Libraries
 	End
 )
@@ -19,7 +20,7 @@ const (
 // Cursor is a position in the content of a tablet. It means the same on all replicas that have applied the same entries. The zero
 // value is the beginning. No file has a cursor.
 type Cursor struct {
-	// Section is the number of a database, Scripts, Libraries or End.
+	// Section is the number of a database, Scripts, Ledgers, Libraries or End.
 	Section uint8
 	// Slot and Hash are those of the next key. Skip is the number of earlier keys with the same ones, or that of earlier scripts.
 	Slot       uint16

@@ -17,6 +17,8 @@
 //	4 Time      the tablet time at which the following keys were read, in milliseconds since 1970
 //	5 Keyspace  its policies as JSON: prefix, db, together, read and w, as in admin.Keyspace
 //	6 Users     all users, as a file users.acl
+//	7 Leaf      the id of a ledger (16 bytes), its prefix (text), a leaf (text; package ledger), its value. The first item of a ledger has
+//	            an empty leaf
 //
 // The parts of a key are numbered from 0, and follow each other in this order. A string always has one part. A part:
 //

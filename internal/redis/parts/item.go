@@ -20,6 +20,7 @@ const (
 	TimeItem
 	KeyspaceItem
 	UsersItem
+	LeafItem
 	endOfKinds
 )
 

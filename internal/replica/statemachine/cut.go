@@ -50,6 +50,12 @@ func (f *Frozen) Page(store kv.Reader, at parts.Cursor, pattern []byte) (items [
 	if err == nil && at.Section == parts.Scripts {
 		items, at, err = f.appendScripts(items, store, at)
 	}
+	if err == nil && at.Section == parts.Ledgers && len(pattern) > 0 {
+		at.Section = parts.Libraries
+	}
+	if err == nil && at.Section == parts.Ledgers {
+		items, at, err = f.appendLedgers(items, store, at)
+	}
 	if err != nil || at.Section != parts.Libraries {
 		return items, at, err
 	}
@@ -82,7 +88,7 @@ const scriptPage = 1 << 20
 
 // appendScripts appends the scripts that the tablet keeps. Those that were used only once are left out.
 func (f *Frozen) appendScripts(items []byte, store kv.Reader, at parts.Cursor) (_ []byte, next parts.Cursor, err error) {
-	next = parts.Cursor{Section: parts.Libraries}
+	next = parts.Cursor{Section: parts.Ledgers}
 	seen := uint64(0)
 	var bad error
 	lower, upper := scriptRange(f.first, f.last)

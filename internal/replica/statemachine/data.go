@@ -77,6 +77,10 @@ func (v *writeView) evaluate(c *request.Command) (reply []byte) {
 			return
 		}
 		v.undoCommand()
+		if cause == errLedger {
+			reply = resp.AppendError(nil, errLedger.Error())
+			return
+		}
 		if cause == errTooMuch {
 			reply = resp.AppendError(nil, "ERR the command has no effect, because it would read or change "+tooMuch(maxCommandBytes))
 			return
@@ -282,7 +286,7 @@ func (d *Data) Ranges() [][2][]byte {
 	scripts, end := scriptRange(d.first, d.last)
 	libraries, libraryEnd := kv.PrefixRange(libraryPrefix(d.first))
 	batches, batchEnd := kv.PrefixRange(batchPrefix(d.first))
-	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd}, [2][]byte{batches, batchEnd})
+	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd}, [2][]byte{batches, batchEnd}, d.ledgerRange())
 }
 
 // Slots implements SlotMachine.

@@ -117,6 +117,10 @@ func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, co
 		}
 		v.undoCommand()
 		complete = d.cfg.Source.Guesses() == 0
+		if cause == errLedger {
+			reply = resp.AppendError(nil, errLedger.Error())
+			return
+		}
 		if cause == errTooMuch {
 			reply = resp.AppendError(nil, "ERR the command has no effect, because its keys are in several tablets and it would read or change "+tooMuch(MaxDraftBytes))
 			return

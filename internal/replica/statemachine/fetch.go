@@ -77,6 +77,12 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 
 // evenExpired returns the stored record of a key, or nil.
 func (v *readView) evenExpired(key []byte) *record.Record {
+	if l := v.data.layout.LedgerOf(key); l != nil {
+		if r, found := latestVersion(v.openLedger(l), key); found {
+			return &r
+		}
+		return nil
+	}
 	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
 	b, err := v.r.State.Get(v.key)
 	v.CountRead(len(b))

@@ -81,6 +81,11 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
 	v.lookedUp++
+	if l := v.data.layout.LedgerOf(key); l != nil {
+		r, found := latestVersion(v.openLedger(l), key)
+		v.missed += uint64(one(!found))
+		return r, found
+	}
 	b, err := v.r.State.Get(v.key)
 	if err != nil {
 		v.missed++

@@ -18,6 +18,7 @@ var storedKinds = map[byte]storedKind{
 	prefixScript:          {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixLibrary:         {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixBatch:           {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
+	prefixLedger:          {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixResult:          {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 }
 

@@ -59,6 +59,10 @@ func (v *writeView) Select(database uint8) {
 
 // stored returns the record of key, even if it has expired, and leaves the key in the store in v.key.
 func (v *writeView) stored(key []byte) (record.Record, bool) {
+	if l := v.data.layout.LedgerOf(key); l != nil && v.m.Index != draftVersion { // the Source of a Draft has its record
+		v.storedKey(key)
+		return latestVersion(v.openLedger(l), key)
+	}
 	l := &v.latest
 	if !l.valid || !bytes.Equal(l.key, key) {
 		b := v.m.Tx.Get(v.storedKey(key))
@@ -98,6 +102,7 @@ func (v *writeView) storedKey(key []byte) []byte {
 
 // Put implements command.View.
 func (v *writeView) Put(key []byte, r record.Record) {
+	v.mustNotBeLedger(key)
 	mark := v.m.Tx.err
 	old, had := v.stored(key)
 	if mark == nil && v.m.OnlyReplica && errors.Is(v.m.Tx.err, kv.ErrCorrupt) {
@@ -156,6 +161,7 @@ func one(b bool) int64 {
 
 // Delete implements command.View.
 func (v *writeView) Delete(key []byte) {
+	v.mustNotBeLedger(key)
 	old, had := v.stored(key)
 	if had {
 		v.dropElements(&old)
@@ -165,6 +171,7 @@ func (v *writeView) Delete(key []byte) {
 
 // Take implements command.View.
 func (v *writeView) Take(key []byte) (record.Record, bool) {
+	v.mustNotBeLedger(key)
 	r, found := v.stored(key)
 	if !found {
 		return record.Record{}, false

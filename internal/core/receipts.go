@@ -1,0 +1,34 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/witness"
+)
+
+func newWitness(c *Core) *witness.Witness {
+	return witness.New(witness.Config{Key: c.cfg.Key, Sign: c.cfg.Sign, Out: c.out, Replica: func(key []byte) *tablet.Group {
+		if c.Slots() == nil {
+			return nil
+		}
+		return c.Replica(c.Slots().TabletOf(0, key))
+	}})
+}
+
+// CollectSignatures asks the replicas of a ledger to sign its root, and calls done once. This node may know outdated replicas; with everybody
+// it asks all members.
+func CollectSignatures(c *Core, q wire.RootRequest, everybody bool, done func([]wire.RootSignature)) {
+	nodes := c.members.Others()
+	if !everybody {
+		t := c.Slots().TabletOf(0, q.Key)
+		replicas, _ := c.router.Replicas(t)
+		if c.balance.placement != nil {
+			replicas = slices.Concat(replicas, c.balance.placement.Targets(t))
+		}
+		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n ident.NodeID) bool { return !slices.Contains(replicas, n) })
+	}
+	c.witness.Collect(q, nodes, done)
+}
