@@ -109,3 +109,26 @@ func (in *inbox) await(n int) int {
 	in.wanted = n
 	return len(in.reqs)
 }
+
+// holdsWrites reports whether the writes that arrive during a sync wait for its end.
+func (w *worker) holdsWrites() bool { return len(w.members) == 0 && !w.commits.late }
+
+func isRead(r *request.Request) bool { return !r.Write }
+
+// setQuiet sets whether writes arrive without waking the worker. When that ends, it wakes the worker for those that have arrived.
+func (in *inbox) setQuiet(quiet bool) {
+	in.mu.Lock()
+	missed := in.quiet && !quiet && len(in.reqs) > 0
+	in.quiet = quiet
+	in.mu.Unlock()
+	if missed {
+		in.signal()
+	}
+}
+
+// holdWrites moves the writes in the inbox to g.
+func (in *inbox) holdWrites(g *groupCommit) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.reqs = g.hold(in.reqs)
+}

@@ -62,3 +62,31 @@ func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
 		t.Error("a busy worker waits for clients")
 	}
 }
+
+// During a sync, a write does not wake the worker only to be held. It is not forgotten either.
+func TestWritesDuringASyncWakeNobody(t *testing.T) {
+	var in inbox
+	in.init(1 << 20)
+	woken := func() bool {
+		select {
+		case <-in.wake:
+			return true
+		default:
+			return false
+		}
+	}
+	in.setQuiet(true)
+	if in.requests([]*request.Request{{Write: true}}); woken() {
+		t.Error("a write wakes the worker")
+	}
+	if in.requests([]*request.Request{{Write: true}, {}}); !woken() {
+		t.Error("a read does not wake the worker")
+	}
+	if in.setQuiet(false); !woken() {
+		t.Error("the worker does not learn of the writes")
+	}
+	var g groupCommit
+	if in.holdWrites(&g); len(g.held) != 2 || len(in.reqs) != 1 {
+		t.Errorf("%d requests are held, and %d are left", len(g.held), len(in.reqs))
+	}
+}

@@ -36,7 +36,8 @@ type inbox struct {
 	bytes  int
 	limit  int // maximum of bytes; readers of connections wait while it is exceeded
 	closed bool
-	wanted int // number of requests that wake the worker; see groupCommit
+	wanted int  // number of requests that wake the worker; see groupCommit
+	quiet  bool // writes do not wake the worker, because it would only hold them
 
 	wake chan struct{} // has one token while there is input
 }
@@ -67,7 +68,7 @@ func (in *inbox) requests(reqs []*request.Request) bool {
 	if !closed {
 		in.reqs = append(in.reqs, reqs...)
 	}
-	enough := len(in.reqs) >= in.wanted
+	enough := len(in.reqs) >= in.wanted && (!in.quiet || slices.ContainsFunc(reqs, isRead))
 	in.mu.Unlock()
 	if enough {
 		in.signal()
@@ -233,7 +234,7 @@ func (w *worker) handleInput(syncing bool) bool {
 	clear(w.reqs)
 	clear(w.events)
 	w.reqs, w.events = w.inbox.take(w.reqs[:0], w.events[:0])
-	if syncing && len(w.members) == 0 && !w.commits.late {
+	if syncing && w.holdsWrites() {
 		w.reqs = w.commits.hold(w.reqs)
 	} else {
 		w.reqs = w.commits.release(w.reqs)
@@ -278,12 +279,17 @@ func (w *worker) awaitSync() error {
 	w.disk.number.Add(1)
 	defer w.disk.number.Add(1)
 	w.commits.late = false
+	defer w.inbox.setQuiet(false)
 	begun, idle := elapsed(), time.Duration(0)
 	for at := begun; ; at = elapsed() {
+		w.inbox.setQuiet(w.holdsWrites())
 		select {
 		case err := <-w.synced:
 			now := elapsed()
 			w.asleep += now - at
+			if w.holdsWrites() {
+				w.inbox.holdWrites(&w.commits)
+			}
 			w.commits.ended(now, now-begun, idle+now-at)
 			return err
 		case <-w.inbox.wake:
