@@ -36,12 +36,12 @@ func (n *Node) scriptRuns() {
 	}
 }
 
-// newSlowReads returns a core.Config.SlowRead that runs as many reads of each class at once as there are processors. With more, every
-// other goroutine of the node would wait for a time slice of each.
+// newSlowReads returns a core.Config.SlowRead with which the reads of a class leave one processor to others. Otherwise every
+// other goroutine of the node would wait for a time slice of each read.
 func newSlowReads() func(statemachine.ReadClass, func()) {
 	var running [statemachine.ReadClasses]chan struct{}
 	for c := range running {
-		running[c] = make(chan struct{}, runtime.GOMAXPROCS(0))
+		running[c] = make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1))
 	}
 	return func(c statemachine.ReadClass, read func()) {
 		running[c] <- struct{}{}
