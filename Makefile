@@ -17,8 +17,8 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 failover chaos upgrade aging misses seeds mutants fuzz
-SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint
+SOAK_STAGES := s3 failover chaos upgrade aging packaged misses seeds mutants fuzz
+SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
@@ -52,6 +52,15 @@ build: lab ## builds bin/quord, bin/quordsim and bin/lab
 lab: ## builds bin/lab: the experiments of the papers on the ring
 	@mkdir -p bin
 	go -C lab build -o ../bin/ .
+
+# Only the command line changes these: such names are common in the environment.
+VERSION :=
+TARGETS :=
+OUT := dist
+
+.PHONY: dist
+dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VERSION=v1.2.3 TARGETS='linux/amd64')
+	@go -C tools run ./dist -root .. -out '$(OUT)' -version '$(VERSION)' $(if $(TARGETS),-targets '$(TARGETS)')
 
 .PHONY: run
 run: build ## starts a ring of three on loopback (more: make run ARGS='--nodes 5')
@@ -163,6 +172,17 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 misses: packages ## the miss ratios of LRU and LFU beside those of redis-server (ARGS='-policies allkeys-random')
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak ./misses -seed $(SEED) $(ARGS)
 
+.PHONY: packaged cross
+packaged: packages ## installs the deb, and starts nodes from the image, the compose file and the chart; needs root
+	@tools/debian-packages.sh systemd-analyze=systemd strace=strace ip=iproute2 rpm=rpm \
+		/usr/share/bash-completion/bash_completion=bash-completion
+	@tools/conda.sh helm 4 kubernetes-helm
+	@$(MAKE) --no-print-directory dist OUT=bin/dist TARGETS=linux/$$(go env GOARCH)
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./packaged $(ARGS)
+
+cross: ## builds the release for all systems and processors, into bin/cross
+	@$(MAKE) --no-print-directory dist OUT=bin/cross
+
 .PHONY: job
 job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile)
 	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e
@@ -248,4 +268,4 @@ delay: ## how long the most expensive commands of one client delay others; takes
 
 .PHONY: clean
 clean: ## removes what was built
-	rm -rf bin bench-results
+	rm -rf bin bench-results dist

@@ -1,0 +1,21 @@
+# The image of `make dist`, for those who build with Docker. In the root of the repository:
+#   docker build -f deploy/Dockerfile --build-arg VERSION=v1.2.3 -t quord .
+FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+ARG TARGETARCH VERSION
+WORKDIR /source
+COPY go.mod go.sum ./
+RUN go mod download
+COPY cmd cmd
+COPY internal internal
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.release=$VERSION" -o /image/usr/local/bin/quord ./cmd/quord
+RUN install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data && \
+    install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
+
+FROM scratch
+COPY --from=build /image /
+USER 65532:65532
+ENV PATH=/usr/local/bin QUORD_DIR=/data QUORD_ADDR=0.0.0.0:6379 QUORD_SENTINEL_ADDR=0.0.0.0:26379
+EXPOSE 6379 7379 8379 16379 26379 27379
+VOLUME /data
+ENTRYPOINT ["/usr/local/bin/quord"]
+CMD ["serve"]

@@ -1,0 +1,9 @@
+apiVersion: v2
+name: quord
+description: One big Redis that does not lose writes
+type: application
+home: https://github.com/quorddb/quord
+# `make dist` sets both versions.
+version: 0.0.0
+appVersion: latest
+kubeVersion: ">=1.25.0-0"

@@ -1,0 +1,32 @@
+{{/* The name of all objects. Kubernetes adds up to 11 characters in labels, which have at most 63. */}}
+{{- define "quord.name" -}}
+{{- ternary .Release.Name (printf "%s-quord" .Release.Name) (contains "quord" .Release.Name) | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "quord.selector" -}}
+{app.kubernetes.io/name: quord, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
+{{- end -}}
+
+{{- define "quord.metadata" -}}
+namespace: {{ .Release.Namespace | quote }}
+labels: {{ include "quord.selector" . }}
+{{- end -}}
+
+{{/* The domain of the pods. It is complete, because clients in other namespaces are told these names. */}}
+{{- define "quord.domain" -}}
+{{ include "quord.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "quord.secret" -}}
+{{ .Values.existingSecret | default (include "quord.name" .) }}
+{{- end -}}
+
+{{/* The pods that create the cluster. The list stays the same when the cluster grows, so no pod restarts. */}}
+{{- define "quord.join" -}}
+{{- if lt (int .Values.replicaCount) (int .Values.initialNodes) -}}
+{{- fail "replicaCount is below initialNodes: set both for a new cluster of fewer than three nodes" -}}
+{{- end -}}
+{{- range $i := until (int .Values.initialNodes) -}}
+{{ if $i }},{{ end }}{{ include "quord.name" $ }}-{{ $i }}.{{ include "quord.domain" $ }}:16379
+{{- end -}}
+{{- end -}}

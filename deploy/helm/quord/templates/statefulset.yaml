@@ -1,0 +1,131 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "quord.name" . }}
+  {{- include "quord.metadata" . | nindent 2 }}
+spec:
+  serviceName: {{ include "quord.name" . }}-peers
+  replicas: {{ .Values.replicaCount }}
+  # No node is ready before a majority runs.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{ include "quord.selector" . }}
+  template:
+    metadata:
+      labels: {{ include "quord.selector" . }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # A node takes at most 30 s to stop.
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 45 }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: {{ include "quord.selector" . }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{ include "quord.selector" . }}
+          {{- end }}
+      topologySpreadConstraints:
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector:
+          matchLabels: {{ include "quord.selector" . }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      priorityClassName: {{ .Values.priorityClassName | quote }}
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      containers:
+      - name: quord
+        image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString | replace "+" "_") | quote }}
+        imagePullPolicy: {{ .Values.image.pullPolicy }}
+        args:
+        - serve
+        - --advertise=$(POD_NAME).{{ include "quord.domain" . }}
+        - --init
+        - --join={{ include "quord.join" . }}
+        env:
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        - {name: QUORD_PASSWORD, valueFrom: {secretKeyRef: {name: {{ include "quord.secret" . | quote }}, key: password}}}
+        - {name: QUORD_TOKEN, valueFrom: {secretKeyRef: {name: {{ include "quord.secret" . | quote }}, key: token}}}
+        {{- if not (hasKey .Values.settings "zone") }}
+        # Empty unless Kubernetes copies this label of the machine to the pod.
+        - {name: QUORD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+        {{- end }}
+        {{- range $name, $value := .Values.settings }}
+        - {name: QUORD_{{ $name | upper | replace "-" "_" }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | replace "$" "$$" | quote }}}
+        {{- end }}
+        {{- range .Values.extraEnv }}
+        - {{ toJson . }}
+        {{- end }}
+        ports:
+        - {name: redis, containerPort: 6379}
+        - {name: http, containerPort: 7379}
+        - {name: cluster, containerPort: 8379}
+        - {name: peer, containerPort: 16379}
+        - {name: sentinel, containerPort: 26379}
+        - {name: failover, containerPort: 27379}
+        # A pod has started when its replicas have caught up, so an update waits for that. A new node may copy data for
+        # hours, and a restart would not help it: the limit is a day.
+        startupProbe:
+          httpGet: {path: /readyz, port: http}
+          periodSeconds: 2
+          timeoutSeconds: 5
+          failureThreshold: 43200
+        readinessProbe:
+          httpGet: {path: /servingz, port: http}
+          periodSeconds: 2
+          timeoutSeconds: 2
+          failureThreshold: 2
+        livenessProbe:
+          httpGet: {path: /healthz, port: http}
+          timeoutSeconds: 5
+          failureThreshold: 6
+        {{- /* With one or two nodes, none is ever expendable. */}}
+        {{- if ge (int .Values.replicaCount) 3 }}
+        lifecycle:
+          preStop:
+            exec:
+              command: [quord, probe, expendable, --wait={{ .Values.stopWaitSeconds }}s]
+        {{- end }}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
+        resources: {{ toJson .Values.resources }}
+        volumeMounts:
+        - {name: data, mountPath: /data}
+        - {name: tmp, mountPath: /tmp}
+        {{- range .Values.extraVolumeMounts }}
+        - {{ toJson . }}
+        {{- end }}
+      volumes:
+      - {name: tmp, emptyDir: {}}
+      {{- range .Values.extraVolumes }}
+      - {{ toJson . }}
+      {{- end }}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with .Values.storage.className }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+      resources:
+        requests: {storage: {{ .Values.storage.size | quote }}}

@@ -1,0 +1,43 @@
+# The number of nodes. It may grow at any time. Before it shrinks, run `quord leave` in the last pod.
+replicaCount: 3
+# The number of pods that create the cluster by a vote; the others join it. Never change it: new pods could be a majority,
+# and create a second cluster.
+initialNodes: 3
+
+image:
+  repository: quord
+  # The default is the version of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The name of a Secret with the keys `password` and `token` (quord1- and 32 hexadecimal digits). Without one the chart makes
+# both at random, and keeps them. Tools that only render the chart, such as Argo CD, need this: they would make new ones.
+existingSecret: ""
+
+# Settings of `quord serve` by the names of their flags, such as `max-clients: 20000`.
+settings: {}
+
+storage:
+  size: 10Gi
+  className: ""
+
+# A node takes a quarter of the limit for its caches.
+resources:
+  requests: {cpu: 500m, memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# `required` gives each node a machine of its own. `preferred` also fits a Kubernetes with fewer machines.
+antiAffinity: required
+# How long a pod that is to stop waits until the cluster can do without it.
+stopWaitSeconds: 300
+
+clusterDomain: cluster.local
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+priorityClassName: ""
+# For certificates, and for variables from other Secrets.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

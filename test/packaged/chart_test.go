@@ -1,0 +1,236 @@
+//go:build soak
+
+package packaged
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"go.yaml.in/yaml/v3"
+)
+
+const namespace = "data"
+
+// object holds the fields of the chart's objects that decide how a pod runs.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		ClusterIP   string `yaml:"clusterIP"`
+		ServiceName string `yaml:"serviceName"`
+		Replicas    int
+		Template    struct {
+			Spec struct{ Containers []podContainer }
+		}
+	}
+}
+
+type podContainer struct {
+	Args []string
+	Env  []struct {
+		Name, Value string
+		From        struct {
+			Field struct {
+				Path string `yaml:"fieldPath"`
+			} `yaml:"fieldRef"`
+			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
+		} `yaml:"valueFrom"`
+	}
+	Ports []struct {
+		Name   string
+		Number int `yaml:"containerPort"`
+	}
+	Startup   probe `yaml:"startupProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+	Liveness  probe `yaml:"livenessProbe"`
+	Lifecycle struct {
+		PreStop struct {
+			Exec struct{ Command []string }
+		} `yaml:"preStop"`
+	}
+}
+
+type probe struct {
+	Get struct{ Path, Port string } `yaml:"httpGet"`
+}
+
+// rendered holds the objects of a release by kind and name, such as "Secret quord".
+type rendered map[string]object
+
+func helmTemplate(t *testing.T, values string) (string, error) {
+	t.Helper()
+	if _, err := os.Stat(*helm); err != nil {
+		t.Skip("helm is not installed: tools/conda.sh installs it, or says why it cannot")
+	}
+	return output(exec.Command(*helm, "template", "quord", released(t, "quord-*.tgz"), "--namespace", namespace, "--set", values))
+}
+
+func render(t *testing.T, values string) rendered {
+	t.Helper()
+	text, err := helmTemplate(t, values)
+	must(t, err)
+	objects := rendered{}
+	for d := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var o object
+		err := d.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return objects
+		}
+		must(t, err)
+		objects[o.Kind+" "+o.Metadata.Name] = o
+	}
+}
+
+func (r rendered) container() podContainer {
+	return r["StatefulSet quord"].Spec.Template.Spec.Containers[0]
+}
+
+func (r rendered) secret(t *testing.T, name, key string) string {
+	t.Helper()
+	value, err := base64.StdEncoding.DecodeString(r["Secret "+name].Data[key])
+	if err != nil || len(value) == 0 {
+		t.Fatalf("the secret %s has no %s: %v", name, key, err)
+	}
+	return string(value)
+}
+
+// reference matches what Kubernetes replaces in arguments and variables.
+var reference = regexp.MustCompile(`\$\$|\$\(\w+\)`)
+
+// addPod adds the next pod of the StatefulSet to the network.
+func (r rendered) addPod(n *network) *container {
+	pod := fmt.Sprint("quord-", len(n.containers))
+	fields := map[string]string{"metadata.name": pod, "metadata.labels['topology.kubernetes.io/zone']": fmt.Sprint("zone", len(n.containers)%3)}
+	values := map[string]string{"$$": "$"}
+	expand := func(text string) string {
+		return reference.ReplaceAllStringFunc(text, func(name string) string { return values[name] })
+	}
+	// The chart switches these off, but a pod must also start with them.
+	env := []string{"QUORD_CLIENT_SERVICE_HOST=10.96.0.7", "QUORD_CLIENT_PORT=tcp://10.96.0.7:6379"}
+	for _, v := range r.container().Env {
+		value := expand(v.Value) + fields[v.From.Field.Path]
+		if s := v.From.Secret; s.Name != "" {
+			value = r.secret(n.t, s.Name, s.Key)
+		}
+		values["$("+v.Name+")"] = value
+		env = append(env, v.Name+"="+value)
+	}
+	var args []string
+	for _, arg := range r.container().Args {
+		args = append(args, expand(arg))
+	}
+	service := r["StatefulSet quord"].Spec.ServiceName
+	if r["Service "+service].Spec.ClusterIP != "None" {
+		n.t.Fatalf("no headless service %s gives the pods their names", service)
+	}
+	return n.add(fmt.Sprintf("%s.%s.%s.svc.cluster.local", pod, service, namespace), args, env)
+}
+
+// awaitProbes waits until every pod passes the three probes.
+func (r rendered) awaitProbes(n *network) {
+	spec := r.container()
+	ports := map[string]int{}
+	for _, p := range spec.Ports {
+		ports[p.Name] = p.Number
+	}
+	kubelet := http.Client{Transport: &http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
+	for _, c := range n.containers {
+		for _, p := range []probe{spec.Startup, spec.Readiness, spec.Liveness} {
+			eventually(n.t, func() error {
+				resp, err := kubelet.Get(fmt.Sprintf("http://%s:%d%s", c.host, ports[p.Get.Port], p.Get.Path))
+				if err != nil {
+					return err
+				}
+				defer resp.Body.Close()
+				if why, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+					return fmt.Errorf("%s of %s: %s", p.Get.Path, c.host, why)
+				}
+				return nil
+			})
+		}
+	}
+}
+
+// Three pods create a cluster, two more join it, and all come back with new addresses after they were killed at once.
+func TestChart(t *testing.T) {
+	const settings = "settings.memory=256MiB,settings.max-value=2000000,settings.log-level=info"
+	release, n := render(t, settings), newNetwork(t)
+	run(t, *helm, "lint", "--strict", released(t, "quord-*.tgz"))
+	scale := func(to int) {
+		running := len(n.containers)
+		for len(n.containers) < to {
+			release.addPod(n)
+		}
+		n.start(n.containers[running:]...)
+		release.awaitProbes(n)
+		n.awaitHealthy()
+	}
+	// connect finds a node as a client in another namespace does, by a Sentinel.
+	connect := func() *redis.Client {
+		c := redis.NewFailoverClient(&redis.FailoverOptions{
+			MasterName: "mymaster", SentinelAddrs: []string{n.containers[len(n.containers)-1].host + ":26379"},
+			Password: release.secret(t, "quord", "password"), Dialer: n.dial,
+		})
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
+	const keys = 500
+
+	scale(release["StatefulSet quord"].Spec.Replicas)
+	if len(n.containers) != 3 {
+		t.Fatalf("the chart has %d pods", len(n.containers))
+	}
+	writer := connect()
+	for i := range keys {
+		must(t, writer.Set(t.Context(), fmt.Sprint("key", i), i, 0).Err())
+	}
+	must(t, writer.Close())
+
+	larger := render(t, settings+",replicaCount=5")
+	if !reflect.DeepEqual(larger.container(), release.container()) {
+		t.Error("more pods change the template, so all pods would restart")
+	}
+	scale(larger["StatefulSet quord"].Spec.Replicas)
+
+	n.kill(n.containers...)
+	n.start(n.containers...)
+	release.awaitProbes(n)
+	n.awaitHealthy()
+	reader := connect()
+	for i := range keys {
+		if got, err := reader.Get(t.Context(), fmt.Sprint("key", i)).Int(); err != nil || got != i {
+			t.Fatalf("key%d is %d: %v", i, got, err)
+		}
+	}
+	n.containers[4].exec(release.container().Lifecycle.PreStop.Exec.Command...)
+}
+
+func TestChartOfOneNode(t *testing.T) {
+	release, n := render(t, "replicaCount=1,initialNodes=1,antiAffinity=preferred"), newNetwork(t)
+	n.start(release.addPod(n))
+	release.awaitProbes(n)
+	if hook := release.container().Lifecycle.PreStop.Exec.Command; hook != nil {
+		t.Errorf("the only node is never expendable, but it waits with %v", hook)
+	}
+}
+
+func TestChartRefusesWrongValues(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicaCount=1": "below initialNodes", "replicas=5": "replicas", "antiAffinity=hard": "antiAffinity", "settings.a.b=c": "settings",
+	} {
+		if said, err := helmTemplate(t, values); err == nil || !strings.Contains(said, want) {
+			t.Errorf("%s: want an error about %s, got %v", values, want, err)
+		}
+	}
+}

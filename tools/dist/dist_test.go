@@ -1,0 +1,114 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/zip"
+)
+
+func TestVersionsAreThoseOfGo(t *testing.T) {
+	at := time.Date(2026, 12, 25, 21, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		described string
+		changed   bool
+		want      string
+	}{
+		{"", false, "v0.0.0-20261225210000-0123456789ab"},
+		{"v1.2.3-0-g0123456", false, "v1.2.3"},
+		{"v1.2.3-0-g0123456", true, "v1.2.3+dirty"},
+		{"v1.2.3-rc.1-0-g0123456", false, "v1.2.3-rc.1"},
+		{"v1.2.3-10-g0123456", false, "v1.2.4-0.20261225210000-0123456789ab"},
+	} {
+		if got := versionOf(c.described, at, "0123456789ab", c.changed); got != c.want {
+			t.Errorf("%q: got %s, want %s", c.described, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAReleaseIsReplaced(t *testing.T) {
+	dir := t.TempDir()
+	check := func(name, content string, ok bool) {
+		t.Helper()
+		if err := writeTree(dir, []file{{name: name, content: []byte(content)}}); err != nil {
+			t.Fatal(err)
+		}
+		if err := checkReplaceable(dir); (err == nil) != ok {
+			t.Errorf("with %s: %v", name, err)
+		}
+	}
+	check("quord.deb", "", false)
+	check(checksums, "00  quord.deb\n", true)
+	check("notes", "", false)
+	if err := checkReplaceable(filepath.Join(dir, "new")); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
+	text, err := os.ReadFile("../../deploy/Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string][]string{}
+	for line := range strings.Lines(string(text)) {
+		instruction, rest, _ := strings.Cut(line, " ")
+		var words []string
+		if json.Unmarshal([]byte(rest), &words) != nil {
+			words = strings.Fields(rest)
+		}
+		got[instruction] = words
+	}
+	c := imageConfig()
+	var ports []string
+	for port := range c.ExposedPorts {
+		ports = append(ports, strings.TrimSuffix(port, "/tcp"))
+	}
+	slices.Sort(ports)
+	slices.Sort(got["EXPOSE"])
+	for instruction, want := range map[string][]string{
+		"USER": {c.User}, "ENV": c.Env, "EXPOSE": ports, "VOLUME": slices.Collect(maps.Keys(c.Volumes)), "ENTRYPOINT": c.Entrypoint, "CMD": c.Cmd,
+	} {
+		if !slices.Equal(got[instruction], want) {
+			t.Errorf("%s is %q, but the image has %q", instruction, got[instruction], want)
+		}
+	}
+}
+
+// `go install PACKAGE@VERSION` refuses a module with replacements, and one with names of files that some system forbids.
+func TestGoCanInstallTheModule(t *testing.T) {
+	t.Chdir("../..")
+	text, err := os.ReadFile("go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if mod, err := modfile.Parse("go.mod", text, nil); err != nil || len(mod.Replace)+len(mod.Exclude) > 0 {
+		t.Errorf("go.mod is invalid, or replaces or excludes modules: %v", err)
+	}
+	names, err := output(nil, "git", "ls-files", "-z")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var files []zip.File
+	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\x00"), "\x00") {
+		files = append(files, trackedFile(name))
+	}
+	if _, err := zip.CheckFiles(files); err != nil {
+		t.Error(err)
+	}
+}
+
+// trackedFile implements zip.File.
+type trackedFile string
+
+func (f trackedFile) Path() string                 { return string(f) }
+func (f trackedFile) Lstat() (os.FileInfo, error)  { return os.Lstat(string(f)) }
+func (f trackedFile) Open() (io.ReadCloser, error) { return os.Open(string(f)) }
