@@ -130,8 +130,9 @@ var layout = map[string]struct {
 	"internal/front/fanout":    {shell, "pipeline request slot"},
 	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
+	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin auth budget command eviction fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format input operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/secure":    {shell, "socket"},
@@ -140,7 +141,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin authority command config console core failover format ident jointoken kv ledger membership
+		`acl admin audit authority command config console core failover format ident jointoken kv ledger membership
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot
 		statemachine store topology wire`,
 	},

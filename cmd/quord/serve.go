@@ -6,16 +6,17 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/lmittmann/tint"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/quorddb/quord/internal/node/config"
 )
 
 // closeWithin is the time limit for a graceful stop. After it the process ends anyway, because all acknowledged writes
@@ -90,7 +91,12 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 		}
 		return fmt.Errorf("start the node: %w", err)
 	}
-	fmt.Fprintln(a.out, n.Banner())
+	banner := a.out
+	if cfg.Audit == "-" {
+		banner = a.err
+		signal.Ignore(syscall.SIGPIPE) // the node goes on if the reader of its audit log ends
+	}
+	fmt.Fprintln(banner, n.Banner())
 
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }()

@@ -143,6 +143,9 @@ func (n *Node) serverMetrics(e console.Emitter) {
 	e.Counter("quord_client_received_bytes_total", "Bytes received from clients.", float64(m.BytesIn))
 	e.Counter("quord_client_sent_bytes_total", "Bytes sent to clients.", float64(m.BytesOut))
 	e.Counter("quord_auth_failures_total", "Wrong passwords of clients.", float64(m.AuthFailed))
+	if n.audit != nil {
+		e.Counter("quord_audit_dropped_total", "Lines that the audit log has lost.", float64(n.audit.Dropped()))
+	}
 	e.Counter("quord_commands_total", "Commands of clients.", float64(m.Commands))
 	e.Counter("quord_commands_oversize_total", "Commands refused because an argument was too long.", float64(m.Oversize))
 	e.Counter("quord_commands_split_total", "Commands that were split over several tablets.", float64(m.SplitUps))

@@ -21,6 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/console"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/node/config"
@@ -44,6 +45,7 @@ type Node struct {
 	console   *console.Server
 	sentinel  sentinelHost
 	tls       *tlsHost
+	audit     *audit.Log // nil without --audit
 
 	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
 	self        ident.NodeID
@@ -103,6 +105,9 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	}
 	pub := key.Public().(ed25519.PublicKey) //nolint:forcetypeassert // guaranteed by package ed25519
 	n.self = ident.NodeOf(pub)
+	if err := n.openAudit(key); err != nil {
+		return err
+	}
 	n.addrs = registry.Addresses{
 		RESP: n.cfg.Advertised(l.client.addr.String()), Peer: n.cfg.Advertised(l.peer.Addr().String()),
 	}
@@ -340,6 +345,7 @@ func (n *Node) serve(l listeners) error {
 	}
 	s, err := server.New(server.Config{
 		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		Audit: n.audit, AuditWrites: n.cfg.AuditWrites,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})
@@ -348,6 +354,7 @@ func (n *Node) serve(l listeners) error {
 	}
 	n.worker.do(n.ctx, func(c *core.Core) {
 		n.worker.configure = func(r *registry.Registry) {
+			n.auditMembers(n.worker.configured, r)
 			s.AdoptUsers(r.Users())
 			s.Configure(r.Parameters())
 		}
@@ -488,6 +495,7 @@ func (n *Node) stop() error {
 			cancel()
 		}
 		n.group.Wait()
+		n.failed = errors.Join(n.failed, n.closeAudit())
 		if n.store != nil {
 			n.failed = errors.Join(n.failed, n.store.Close())
 		}

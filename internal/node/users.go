@@ -14,8 +14,8 @@ import (
 // configureFront passes a new registry to the front end.
 func (w *worker) configureFront() {
 	if reg := w.core.Membership().Registry(); w.configure != nil && reg != w.configured {
-		w.configured = reg
 		w.configure(reg)
+		w.configured = reg
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	verbs "github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
@@ -161,15 +162,19 @@ func TestEveryKeyAndChannelNeedsItsRight(t *testing.T) {
 				refused("in MULTI", args, replies[2].Err(), "NOPERM No permissions")
 				refused("in MULTI", args, replies[3].Err(), "EXECABORT")
 				if e.spec.Flags&command.NoScript == 0 && (e.spec.Eval != nil || e.spec.Inside != nil) {
-					refused("in a script", args, u.Eval(ctx, acrossTablets(tag), []string{"allowed:" + tag}, args...).Err(), "ACL failure in script: No permissions")
+					refused("in a script", args, u.Eval(ctx, callingScript(tag), []string{"allowed:" + tag}, args...).Err(), "ACL failure in script: No permissions")
 				}
 			}
 		}
 	}
-	for _, e := range all {
-		if e.spec.Blocking != nil {
-			refusedWhileBlocked(t, c, e)
-		}
+	log := fmt.Sprint(client(t, c.Nodes[1]).Do(ctx, "ACL", "LOG", 128).Val())
+	if !strings.Contains(log, "lua") {
+		t.Errorf("ACL LOG lacks the refusals in scripts: %s", log)
+	}
+	refusedAtExec(t, admin, c.Nodes[1])
+	for _, e := range slices.DeleteFunc(all, func(e example) bool { return e.spec.Blocking == nil }) {
+		refusedWhileBlocked(t, c, e, "{t}")
+		refusedWhileBlocked(t, c, e, "")
 	}
 	if after := allData(t, admin); !maps.Equal(after, before) {
 		t.Errorf("a refused command has had an effect:\n%q\n%q", before, after)
@@ -180,15 +185,37 @@ func TestEveryKeyAndChannelNeedsItsRight(t *testing.T) {
 	}
 }
 
-// acrossTablets returns a script that calls its arguments.
-func acrossTablets(tag string) string {
-	return "return redis.call(unpack(ARGV))"
+// callingScript returns a script that calls its arguments. Without a tag it first reads keys of several tablets, so that the
+// coordinator executes it.
+func callingScript(tag string) string {
+	return "for i = 1, 8 do redis.call('exists', 'allowed:" + tag + "' .. i) end return redis.call(unpack(ARGV))"
+}
+
+// refusedAtExec revokes a right between MULTI and the EXEC of a transaction on several tablets.
+func refusedAtExec(t *testing.T, admin *redis.Client, n *cluster.Node) {
+	ctx := t.Context()
+	must(t, admin.Do(ctx, "ACL", "SETUSER", "u", "~refused:*").Err())
+	u, err := (&verbs.Login{Addr: n.Addr, User: "u", Password: "p", Protocol: 3}).Connect(ctx) // go-redis cannot read these errors in an array
+	must(t, err)
+	defer u.Close()
+	_, err = u.Exchange([][]any{
+		{"MULTI"},
+		{"MGET", "allowed:1", "allowed:2", "allowed:3"},
+		{"DEL", "refused:string", "refused:list"},
+		{"EVAL", callingScript(""), 0, "DEL", "refused:hash"},
+	}, time.Minute)
+	must(t, err)
+	must(t, admin.Do(ctx, "ACL", "SETUSER", "u", "resetkeys", "~allowed:*").Err())
+	replies, err := u.Exchange([][]any{{"EXEC"}}, time.Minute)
+	if got := fmt.Sprint(replies); err != nil || !strings.HasPrefix(got, "[[[<nil> <nil> <nil>] NOPERM ACLs rules changed") || !strings.Contains(got, "ACL failure in script") {
+		t.Errorf("EXEC across tablets: %s, %v", got, err)
+	}
 }
 
 // refusedWhileBlocked lets a command wait for a key, revokes the right, and then adds an element, which must stay.
-func refusedWhileBlocked(t *testing.T, c *cluster.Cluster, e example) {
+func refusedWhileBlocked(t *testing.T, c *cluster.Cluster, e example, tag string) {
 	ctx, admin, key := t.Context(), client(t, c.Nodes[1]), "awaited{t}"
-	args := e.with(-1, "{t}none")
+	args := e.with(-1, tag+"none")
 	args[e.names[0]] = key
 	for i, a := range args {
 		switch {
@@ -207,7 +234,8 @@ func refusedWhileBlocked(t *testing.T, c *cluster.Cluster, e example) {
 	}
 	must(t, admin.Do(ctx, "ACL", "SETUSER", "u", "~"+key).Err())
 	ended := make(chan error, 1)
-	go func() { ended <- clientAs(t, c.Nodes[1], "u", "p").Do(ctx, args...).Err() }()
+	u := clientAs(t, c.Nodes[1], "u", "p")
+	go func() { ended <- u.Do(ctx, args...).Err() }()
 	until(within(t, time.Minute, "blocking"), t, func() bool { return len(ended) > 0 || strings.Contains(admin.ClientList(ctx).Val(), "flags=b") },
 		func() string { return fmt.Sprint(args) })
 	must(t, admin.Do(ctx, "ACL", "SETUSER", "u", "resetkeys", "~allowed:*").Err())

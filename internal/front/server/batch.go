@@ -66,6 +66,7 @@ type call struct {
 	failed   bool            // the reply in inline is a failure of tablets
 	queued   bool            // part of a transaction, which EXEC executes
 	queue    []queuedCommand // the commands that EXEC executes
+	origin   *origin         // nil without an audit log
 	planned  pipeline.Call
 	from, to int // range in inline; or from is the index of the publication
 }

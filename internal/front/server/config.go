@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -16,6 +17,9 @@ type Config struct {
 	Password string
 	// Rescue gives all rights to clients on loopback, whatever password they send.
 	Rescue bool
+	// Audit is the audit log, or nil. It also gets the writes of the users in AuditWrites.
+	Audit       *audit.Log `json:"-"`
+	AuditWrites []string
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
 	MaxClients int
 	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,

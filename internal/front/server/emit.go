@@ -22,6 +22,9 @@ func (c *session) emit(b *batch, start time.Time) error {
 	for i := range b.calls {
 		k := &b.calls[i]
 		reply, value := c.replyOf(b, k)
+		if c.trail != nil {
+			c.trail.ended(k, reply)
+		}
 		switch {
 		case k.queued: // counts when it is executed
 		case k.rejected:
@@ -35,11 +38,11 @@ func (c *session) emit(b *batch, start time.Time) error {
 		}
 		if !k.muted {
 			if err := c.put(b, reply); err != nil {
-				return err
+				return c.trail.abandoned(b.calls[i+1:], err)
 			}
 			if value != nil {
 				if err := c.putValue(b, value); err != nil {
-					return err
+					return c.trail.abandoned(b.calls[i+1:], err)
 				}
 			}
 		}

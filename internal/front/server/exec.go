@@ -71,6 +71,10 @@ func (c *session) planExec(b *batch, k *call) {
 	if !ok {
 		return
 	}
+	if problem := c.trail.announceQueue(k, t.queue); problem != "" {
+		b.inline = resp.AppendError(b.inline, problem)
+		return
+	}
 	k.queue = t.queue
 	if len(t.queue) > 0 {
 		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis

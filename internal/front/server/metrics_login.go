@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -22,6 +23,9 @@ func (s *Server) MayReadMetrics(ctx context.Context, user, password string, clie
 	account := s.users.Login(s.stopping, []byte(user), []byte(password), from, ctx.Done())
 	if account == nil {
 		s.counted.authFailed.Add(1)
+		if s.cfg.Audit != nil {
+			s.cfg.Audit.NoteRefusal(audit.Event{Kind: audit.Login, User: audit.Text([]byte(user)), Address: addrOf(client), Command: "/metrics", Outcome: "WRONGPASS"})
+		}
 		if n := s.loginThrottle.Wrong(from, time.Now()); n > 0 {
 			s.cfg.Log.Warn("wrong passwords for /metrics", "client", addrOf(client), "count", n)
 		}

@@ -15,7 +15,7 @@ import (
 // plan adds one command to the batch. It executes a command of the session immediately and adds a command on keys to the
 // plan.
 func (c *session) plan(b *batch, cmd resp.Command) {
-	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute()})
+	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute(), origin: c.trail.origin()})
 	b.bytes += cmd.Size
 	b.mark = len(b.inline)
 	c.decide(b, &b.calls[len(b.calls)-1], cmd)
@@ -176,6 +176,11 @@ func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Com
 	var o pipeline.Options
 	if b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
 		o.Level, o.Copies = c.readLevel(b.policies, spec, to.Args), c.copies(b.policies, to.Database, spec, to.Args)
+	}
+	if problem := c.trail.announceCall(k); problem != "" {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, problem)
+		return
 	}
 	added := c.rights.restrict(&to)
 	b.bytes += added

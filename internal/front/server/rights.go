@@ -39,16 +39,18 @@ func (r *rights) begin(c *session) (authenticated bool) {
 
 // login checks a password, and makes its user that of the session.
 func (r *rights) login(name, password, command []byte) bool {
+	c := r.c
 	if r.rescued {
+		c.trail.login(command)
 		return true
 	}
-	c := r.c
 	a := c.srv.users.Login(c.srv.stopping, name, password, c.from, c.disconnected)
 	if a == nil {
-		r.note(users.NewRefusal("auth", r.context(), command, name))
+		r.note(users.NewRefusal("auth", r.context(), command, name), "")
 		return false
 	}
 	r.account.Store(a)
+	c.trail.login(command)
 	c.quit = c.quit || a.Now().Deleted // AdoptUsers may have missed the session
 	return true
 }
@@ -64,15 +66,16 @@ func (r *rights) context() string {
 	return "toplevel"
 }
 
-// note records a refusal.
-func (r *rights) note(refusal users.Refusal) {
+// note records the refusal of a command with a name.
+func (r *rights) note(refusal users.Refusal, name string) {
+	r.c.trail.refusal(refusal, name)
 	now := r.c.srv.cfg.Now()
 	r.c.srv.users.Refusals.Add(refusal, r.c.describe(now), now)
 }
 
 // refuse records the refusal of a command, and returns the text of its error.
-func (r *rights) refuse(refusal command.Refusal, context string) (problem string) {
-	r.note(users.NewRefusal(refusal.Reason.String(), context, refusal.Object, []byte(r.name())))
+func (r *rights) refuse(e *entry, refusal command.Refusal, context string) (problem string) {
+	r.note(users.NewRefusal(refusal.Reason.String(), context, refusal.Object, []byte(r.name())), e.name)
 	return refusal.Reply("NOPERM ", r.name())
 }
 
@@ -87,7 +90,7 @@ func (r *rights) check(e *entry, args [][]byte) (problem string) {
 		return ""
 	}
 	r.c.last.Store(e)
-	return r.refuse(refusal, r.context())
+	return r.refuse(e, refusal, r.context())
 }
 
 // rejects is check for the last call of a batch. It appends the error to the replies.
@@ -148,7 +151,7 @@ func (r *rights) recheck(queue []queuedCommand) {
 		if refusal.Reason == acl.Allowed {
 			continue
 		}
-		problem := r.refuse(refusal, "multi")
+		problem := r.refuse(queue[i].entry, refusal, "multi")
 		if !refusal.BySort() {
 			problem = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
 				"This command is no longer allowed for the following reason: " + changedRules[refusal.Reason]

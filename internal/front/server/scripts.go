@@ -31,7 +31,7 @@ func (b *batch) CountUse(d script.Digest) int {
 	return s.uses.Count(d)
 }
 
-// Effect implements pipeline.Host: it logs a line or a refusal, or publishes a message.
+// Effect implements pipeline.Host: it logs a line, a refusal or a flush, or publishes a message.
 func (b *batch) Effect(words [][]byte) {
 	switch {
 	case is(words[0], "log"):
@@ -44,7 +44,9 @@ func (b *batch) Effect(words [][]byte) {
 		}
 		b.srv.cfg.Log.Log(context.Background(), level, "redis.log in a script", "line", string(words[2]))
 	case is(words[0], command.RefusedEffect):
-		b.session.rights.note(users.NewRefusal(string(words[1]), "lua", words[2], words[3]))
+		b.session.rights.note(users.NewRefusal(string(words[1]), "lua", words[2], words[3]), "script")
+	case is(words[0], command.FlushedEffect):
+		b.session.trail.flushedByScript(words[1:])
 	case is(words[0], "spublish"):
 		b.send(b.srv, pubsub.Shard, words[1], words[2])
 	default:

@@ -98,6 +98,11 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	for spec, e := range s.table {
+		if cfg.Audit != nil && e.handle != nil && mayAdminister(spec) {
+			e.handle = audited(spec, e.handle)
+		}
+	}
 	s.batches.New = func() any { return newBatch(s) }
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.ctx)

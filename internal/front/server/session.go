@@ -69,6 +69,7 @@ type session struct {
 	subscriptions subscriptions
 	transaction   transaction
 	rights        rights
+	trail         *trail // nil without an audit log
 	outbox        outbox
 	// These belong to the goroutine that may write to the connection.
 	broken        error // error of the first failed write
@@ -106,7 +107,7 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 		addr: addrOf(conn.RemoteAddr()), laddr: addrOf(conn.LocalAddr()),
 		expect: s.leastReply(), disconnected: make(chan struct{}), from: auth.PrefixOf(conn.RemoteAddr()),
 	}
-	c.authenticated = c.rights.begin(c)
+	c.authenticated, c.trail = c.rights.begin(c), newTrail(c)
 	c.resp.Store(2)
 	c.queued.Store(-1)
 	c.active.Store(c.since.UnixNano())

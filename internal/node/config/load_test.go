@@ -38,7 +38,7 @@ func newTestLoad(t *testing.T, m machine, environ []string, args ...string) (Ser
 
 // Without any settings, the defaults are the documented ones.
 func TestDefaults(t *testing.T) {
-	got, err := newTestLoad(t, machine{"/proc/meminfo": "MemTotal:        8388608 kB\n"}, []string{"HOME=/root", "PATH"})
+	got, err := newTestLoad(t, machine{"/proc/meminfo": "MemTotal: 8388608 kB\n"}, []string{"HOME=/root", "PATH"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,13 +221,13 @@ func TestEverySettingEverywhere(t *testing.T) {
 	sample := map[string]string{
 		"dir": "/d", "addr": "127.0.0.1:1", "peer-addr": "127.0.0.1:2", "http-addr": "127.0.0.1:3", "cluster-addr": "127.0.0.1:4", "advertise": "h", "init": "true",
 		"join": "h:1", "zone": "z", "weight": "2", "tokens": "17", "replicas": "7", "tablets": "2", "replace-after": "1s",
-		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true",
+		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "audit": "-", "audit-writes": "a,b",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
 		"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru",
 	}
-	needs := map[string][]string{"failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
+	needs := map[string][]string{"audit-writes": {"QUORD_AUDIT=-"}, "failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
 	for _, s := range settings {
 		value, ok := sample[s.key]
 		if !ok {

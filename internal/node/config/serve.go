@@ -97,6 +97,9 @@ type Serve struct {
 	TLSNames        []string
 	// MetricsAuth lets only users who may run INFO read /metrics.
 	MetricsAuth bool
+	// Audit is the file of the audit log; "-" means standard output, "" none. It has the writes of the users in AuditWrites.
+	Audit       string
+	AuditWrites []string
 	// LogFormat is "text" or "json"; "" means text on a terminal and json otherwise.
 	LogFormat string
 	// LogLevel is the lowest level that is logged.
@@ -190,6 +193,9 @@ func (s Serve) Validate() error {
 			bad(a.key, a.value, "without a password only loopback addresses (127.0.0.1, [::1], localhost) are accepted: "+
 				"set a password (--password, QUORD_PASSWORD or the file), or --insecure to accept all clients that reach this address")
 		}
+	}
+	if s.Audit == "" && len(s.AuditWrites) > 0 {
+		bad("audit-writes", strings.Join(s.AuditWrites, ","), "there is no audit log: give --audit FILE too")
 	}
 	if math.Round(float64(s.Tokens)*s.Weight) > maxTokens {
 		bad("weight", strconv.FormatFloat(s.Weight, 'g', -1, 64), fmt.Sprintf(

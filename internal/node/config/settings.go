@@ -206,6 +206,17 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.MetricsAuth, v) },
 	},
 	{
+		key: "audit", kind: "FILE", unset: "none", usage: "signed log of logins, refusals and administrative commands; - is the standard output",
+		set: func(s *Serve, v string) error { s.Audit = v; return nil },
+	},
+	{
+		key: "audit-writes", kind: "USER,...", unset: "none", usage: "users whose writes the audit log has too",
+		set: func(s *Serve, v string) error {
+			s.AuditWrites = strings.Fields(strings.ReplaceAll(v, ",", " "))
+			return nil
+		},
+	},
+	{
 		key: "log-format", kind: "FORMAT", unset: "text on a terminal, else json", usage: "text or json",
 		set: func(s *Serve, v string) error {
 			if v != "text" && v != "json" {

@@ -2,6 +2,7 @@ package acl
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -41,8 +42,23 @@ func (e *RuleError) Error() string {
 func redacted(rule string) string {
 	for i := range len(rule) {
 		if hasSecret(rule[i:]) && (i == 0 || strings.ContainsAny(rule[i-1:i], spaces+"(")) {
-			return rule[:i+1] + "(redacted)"
+			return rule[:i+1] + Redacted
 		}
 	}
 	return rule
+}
+
+// Redacted stands in the place of a secret.
+const Redacted = "(redacted)"
+
+// keywords are the rules that are words.
+var keywords = split("on off nopass resetpass reset clearselectors allkeys resetkeys allchannels resetchannels allcommands nocommands " +
+	"alldbs sanitize-payload skip-sanitize-payload )")
+
+// WithoutSecret returns a rule for a log. A word that is no rule may be a password without its >, so it is not shown either.
+func WithoutSecret(rule string) string {
+	if rule == "" || strings.ContainsAny(rule[:1], "+-~%&(><#!") || slices.Contains(keywords, lower(rule)) {
+		return redacted(rule)
+	}
+	return Redacted
 }

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -32,6 +34,18 @@ func CutEffect(reply []byte) (words [][]byte, rest []byte) {
 
 // effectWork is the work of an effect, without its bytes.
 const effectWork = 2000
+
+// FlushedEffect is the first word of the effect by which the front end learns that a script has flushed or swapped databases. The name of
+// the command, the selected database and the arguments follow.
+const FlushedEffect = "flushed"
+
+// reportFlush emits a FlushedEffect if a command of a script has changed all keys.
+func reportFlush(v View, s *Spec, args [][]byte, reply []byte) {
+	if s.Where == Cluster && s.IsWrite() && !hidesFlushes(v) && len(reply) > 0 && reply[0] != '-' {
+		v.Spend(effectWork)
+		v.Emit(append([][]byte{[]byte(FlushedEffect), []byte(s.Name), strconv.AppendInt(nil, int64(v.Selected()), 10)}, args[1:]...)...)
+	}
+}
 
 // evalPublish publishes a message after the script is committed. The number of its subscribers is unknown until then, so the
 // reply is 0.

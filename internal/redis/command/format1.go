@@ -39,3 +39,6 @@ func hasFixedScriptLimit(v View) bool { return v.Format() == format.One }
 
 // keepsLastIDOfFailedClaim reports whether the option LASTID has an effect although XCLAIM is undone because of the size of its reply.
 func keepsLastIDOfFailedClaim(v View) bool { return v.Format() == format.One }
+
+// hidesFlushes reports whether a script's FLUSHALL, FLUSHDB and SWAPDB have no FlushedEffect.
+func hidesFlushes(v View) bool { return v.Format() == format.One }

@@ -93,6 +93,16 @@ func (s *Spec) CheckRights(r *acl.Rights, args [][]byte) Refusal {
 	return Refusal{}
 }
 
+// UsedKeys returns the keys that the arguments name.
+func (s *Spec) UsedKeys(args [][]byte) (names [][]byte) {
+	for _, key := range s.appendNeededKeys(nil, args) {
+		if key.Access != acl.ReadAll {
+			names = append(names, key.Name)
+		}
+	}
+	return names
+}
+
 // channels returns the channels or patterns for which a command needs rights.
 func (s *Spec) channels(args [][]byte) [][]byte {
 	switch s.Name {

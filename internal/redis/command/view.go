@@ -94,7 +94,7 @@ type View interface {
 	// Libraries returns the libraries of functions, see catalog.
 	Libraries() collection.Elements
 	// Emit gives words to the front end, which acts on them once, after the write is committed: "publish" or "spublish" with a
-	// channel and a message, "log" with a level and a line, or a RefusedEffect.
+	// channel and a message, "log" with a level and a line, a RefusedEffect or a FlushedEffect.
 	Emit(words ...[]byte)
 	// Notify reports an event of a key of the selected database to the subscribers of keyspace notifications. They get it once, after
 	// the write is committed. name is a constant.
