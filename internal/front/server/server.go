@@ -100,7 +100,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	}
 	for spec, e := range s.table {
 		if cfg.Audit != nil && e.handle != nil && mayAdminister(spec) {
-			e.handle = audited(spec, e.handle)
+			e.handle, e.barrier = audited(spec, e.handle), true // the lines keep the order of the commands
 		}
 	}
 	s.batches.New = func() any { return newBatch(s) }
