@@ -261,6 +261,13 @@ func TestASilentTabletStopsNoOthers(t *testing.T) {
 	dead.Kill()
 	stuck := n.Coordinate(line("MSET", kept[0], "lost", lost, "lost"))
 	for i := range 20 {
+		var many []*sim.Call // together more than the writes that may follow an unfinished one
+		for range 100 * min(i, 1) {
+			many = append(many, n.Coordinate(line("MSET", kept[0], "x", kept[1], "x")))
+		}
+		for _, call := range many {
+			w.want("one of many MSETs", w.reply(call), "+OK\r\n")
+		}
 		call := n.Coordinate(line("MSET", kept[0], fmt.Sprint(i), kept[1], fmt.Sprint(i)))
 		w.want("MSET", w.reply(call), "+OK\r\n")
 		if limit := 20 * time.Millisecond; i > 0 && call.Took > limit {
@@ -370,4 +377,15 @@ func TestADeathEndsLocksSoon(t *testing.T) {
 		w.want("the transfer", w.reply(call), "*2\r\n:-1\r\n:1\r\n")
 		w.want("its keys", w.coordinated(others[1], "MGET", a, b), "*2\r\n"+bulk("-1")+bulk("1"))
 	}
+}
+
+// The steps of a batch do not compete with its requests for the writes that a node may have under way.
+func TestAFullQueueIsCommitted(t *testing.T) {
+	w := newRing(t, 14, 1)
+	var calls []*sim.Call
+	for range 1024 {
+		calls = append(calls, w.nodes[0].Coordinate(multi(nil, "INCR "+key(0), "INCR "+key(tabletSlots))))
+	}
+	w.answered(200*time.Millisecond, calls...)
+	w.want("the count", w.plain(w.nodes[0], "GET", key(0)), bulk("1024"))
 }

@@ -18,6 +18,8 @@ const (
 	maxEvaluation = 2 * time.Second
 	// maxFetched bounds the data that is fetched for a batch, and then again for its first command alone.
 	maxFetched = statemachine.MaxDraftBytes + maxPage
+	// tabletBytes is what each tablet of a batch adds to the time for all, as if they had to take so many bytes.
+	tabletBytes = 4 << 10
 	// renewEvery is the interval at which a long batch renews its reservations.
 	renewEvery = participant.ReserveFor / 2
 )
@@ -99,11 +101,13 @@ func (c *Coordinator) begin() {
 func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
 	k := b.c.send(r, func(k *call) {
 		if b.c.batch == b {
-			b.calls = slices.DeleteFunc(b.calls, func(other *call) bool { return other == k })
+			last := b.calls[len(b.calls)-1]
+			last.at, b.calls[k.at] = k.at, last
+			b.calls = b.calls[:len(b.calls)-1]
 			then(k)
 		}
 	})
-	k.limit = b.c.silence.limit(bytes)
+	k.limit, k.at = b.c.silence.limit(bytes+tabletBytes*len(b.data.parts)), len(b.calls)
 	b.calls = append(b.calls, k)
 }
 
@@ -263,7 +267,10 @@ func (b *batch) tick() {
 	case c.now >= b.renewedAt+renewEvery && b.phase != preparing:
 		b.renewedAt = c.now
 		for _, p := range b.asked {
-			c.send(b.fetchRequest(p, b.reserve, nil), nil)
+			if p.first != nil && !p.renewing {
+				p.renewing = true
+				c.send(b.fetchRequest(p, b.reserve, nil), func(*call) { p.renewing = false })
+			}
 		}
 	}
 }

@@ -13,6 +13,7 @@ type call struct {
 	coordinator *Coordinator
 	tablet      uint32
 	request     *request.Request // nil if it goes straight to tablet 0
+	at          int              // its index among the calls that a batch waits for
 	sent        time.Duration
 	limit       time.Duration // the tablet is silent if it has not answered so long after sent
 

@@ -142,9 +142,9 @@ func (b *batch) results() (list []statemachine.CommitResult) {
 		for i := 0; i < len(items) && items[i].request == p && items[i].reply != nil; i++ {
 			result.Replies = append(result.Replies, items[i].reply)
 			for _, used := range items[i].parts {
-				at := txn.Position{Tablet: used.tablet(), End: used.slots.End, Index: used.index}
-				if used.prepared && !slices.Contains(positions, at) {
-					positions = append(positions, at)
+				if used.prepared && used.listedFor != p {
+					used.listedFor = p
+					positions = append(positions, txn.Position{Tablet: used.tablet(), End: used.slots.End, Index: used.index})
 				}
 			}
 		}

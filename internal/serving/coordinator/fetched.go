@@ -59,10 +59,12 @@ type part struct {
 	wants  []txn.Want  // for the next fetch
 	keys   []*keyData
 
-	asked    bool // it may have a reservation
-	prepared bool // it may have locks
-	changes  txn.Changes
-	index    uint64 // of its Prepare
+	asked     bool // it may have a reservation
+	renewing  bool // a renewal of that is under way
+	prepared  bool // it may have locks
+	changes   txn.Changes
+	index     uint64   // of its Prepare
+	listedFor *pending // the latest request whose result has its position
 }
 
 func (p *part) tablet() uint32 { return p.slots.Tablet() }
@@ -199,7 +201,7 @@ func (f *fetched) Use(k txn.Key) int64 {
 	d := f.key(k)
 	d.used = true
 	f.command.refused = f.command.refused || !f.available(d)
-	if !slices.Contains(f.command.parts, d.part) {
+	if len(f.command.parts) < len(f.parts) && !slices.Contains(f.command.parts, d.part) {
 		f.command.parts = append(f.command.parts, d.part)
 	}
 	if d.part.first == nil {

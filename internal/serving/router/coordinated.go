@@ -5,6 +5,22 @@ import (
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
+const (
+	// maxSteps is how many steps of transactions may be under way beyond MaxPending.
+	maxSteps = 1 << 16
+	// unsequenced marks the number of a step, which is not one of the writeSequence. A tablet stores no result for it.
+	unsequenced = 1 << 63
+)
+
+// renumber gives a new number to a request that the coordinator has refused, if no attempt was executed. It may wait for a silent tablet
+// until its deadline, and with the lowest number it would soon keep all other writes to tablet 0 from beginning.
+func (q *pendingRequest) renumber() {
+	if s := &q.route.sequence; q.req.Coordinated && !q.maybeExecuted && q.number == s.low() {
+		s.done(q.number)
+		q.number = s.take()
+	}
+}
+
 // extraReplies returns how many replies follow those to the commands: the coordinator adds the positions of the tablets.
 func (q *pendingRequest) extraReplies() int {
 	if q.req.Coordinated {

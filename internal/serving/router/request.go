@@ -239,6 +239,7 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 	}
 	switch m.Outcome {
 	case request.NotLeader, request.Busy, request.NoMajority:
+		q.renumber()
 		r.refused(q, m)
 	case request.Invalid:
 		r.deny(q, &request.Failure{Outcome: m.Outcome, Message: m.Text})

@@ -128,7 +128,9 @@ func (r *Router) At(now time.Duration) { r.now = now }
 func (r *Router) Submit(req *request.Request) {
 	t := r.routes[req.Tablet]
 	var refusal *request.Failure
+	step := statemachine.IsStep(req.Commands)
 	switch {
+	case step && len(r.pending) < MaxPending+maxSteps: // the requests of clients wait for it
 	case len(r.pending) >= MaxPending:
 		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d requests under way, its bound", MaxPending)}
 	case req.Write && len(t.sequence.inFlight) >= maxInFlight:
@@ -152,7 +154,9 @@ func (r *Router) Submit(req *request.Request) {
 		req.Deadline = latest
 	}
 	q.deadline = req.Deadline
-	if req.Write {
+	if req.Write && step {
+		q.number = unsequenced | q.id
+	} else if req.Write {
 		q.number = t.sequence.take()
 		if req.Named {
 			id := r.requestID(q)
@@ -266,7 +270,7 @@ func (r *Router) Footprint() []tablet.Usage {
 		writes = max(writes, len(t.sequence.inFlight))
 	}
 	return []tablet.Usage{
-		{Name: "requests under way", Size: len(r.pending), Limit: MaxPending},
+		{Name: "requests under way", Size: len(r.pending), Limit: MaxPending + maxSteps},
 		{Name: "bytes of one request under way", Size: largest, Limit: maxRequest},
 		{Name: "writes to one tablet under way", Size: writes, Limit: maxInFlight},
 		{Name: "forwarded requests of other nodes", Size: len(r.forwarded.pending), Limit: maxForwarded},
