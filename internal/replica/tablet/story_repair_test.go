@@ -141,11 +141,11 @@ func TestASnapshotIsMovedInSmallSteps(t *testing.T) {
 	w := grown(t, 3, 3, 3)
 	c := w.newClient(0)
 	for i := range 10 {
-		fields := []string{"HSET", key("large")}
+		pairs := []string{"MSET"}
 		for f := range 1000 {
-			fields = append(fields, strconv.Itoa(i*1000+f), "v")
+			pairs = append(pairs, key(strconv.Itoa(i*1000+f)), "v")
 		}
-		c.expect(":1000\r\n", fields...)
+		c.expect("+OK\r\n", pairs...)
 	}
 	w.until("all have applied it", w.replicasEqual)
 	n := w.nodes[1]
