@@ -23,6 +23,9 @@ func TestMetrics(t *testing.T) {
 	c.must("$-1", "GET", "none")
 	c.must("+OK", "READONLY")
 	c.must("$-1", "GET", "none")
+	if _, err := c.do("QUORD.SETTING", "multi-key", "split"); err != nil {
+		t.Fatal(err)
+	}
 	c.must("+OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
 
 	w := httptest.NewRecorder()
