@@ -47,7 +47,8 @@ func TestMetrics(t *testing.T) {
 		"quord_client_input_bytes 0\n", "quord_client_input_limit_bytes ",
 		"quord_peer_queue_limit_bytes 6.7", "quord_auth_failures_total 1\n",
 		`quord_reads_total{by="replica",level="leader"} 1` + "\n", `quord_reads_total{by="replica",level="session"} 1` + "\n",
-		"quord_commands_oversize_total 0\n", "quord_commands_split_total 1\n",
+		"quord_commands_oversize_total 0\n", "quord_commands_split_total 0\n", "quord_coordinator_commands_total 1\n",
+		"quord_coordinator_batches_total 1\n", "quord_oldest_lock_seconds ",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("metrics lack %q", want)

@@ -8,7 +8,7 @@ type Transactions struct {
 	// RetriesPerSecond counts the batches that were repeated, because their data had changed or a tablet was silent.
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	// OldestLockMillis is the age of the oldest locks, or 0 if no key is locked.
-	OldestLockMillis int64 `json:"oldest_lock_millis"`
+	OldestLockMillis int64 `json:"oldest_lock_ms"`
 	// BusiestPrefixes holds the first few prefixes, the busiest one first.
 	BusiestPrefixes []Prefix `json:"busiest_prefixes"`
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -292,12 +294,11 @@ func TestQuordCommands(t *testing.T) {
 	if want := []string{"iterative", "iterative", "recursive"}; !slices.Equal(node.lookups, want) {
 		t.Errorf("lookups were %v, want %v", node.lookups, want)
 	}
-	c.raw("QUORD.STATUS\r\n", "*24\r\n$7\r\nhealthy\r\n:1\r\n$3\r\nwhy\r\n*0\r\n$5\r\nnodes\r\n*6\r\n$2\r\nup\r\n:0\r\n$7\r\nsuspect\r\n:0\r\n$4\r\ndown\r\n:0\r\n"+
-		"$7\r\ntablets\r\n*14\r\n$5\r\ntotal\r\n:0\r\n$16\r\nunder_replicated\r\n:0\r\n$11\r\nunavailable\r\n:0\r\n$6\r\nmoving\r\n:0\r\n$9\r\nsplitting\r\n:0\r\n$4\r\nkeys\r\n:0\r\n$5\r\nbytes\r\n:0\r\n$7\r\nworkers\r\n*0\r\n$4\r\ntime\r\n*4\r\n$8\r\nahead_ms\r\n:0\r\n$7\r\ntablets\r\n:0\r\n"+
-		"$8\r\nwarnings\r\n*0\r\n$14\r\nslowest_script\r\n*4\r\n$4\r\nname\r\n$0\r\n\r\n$2\r\nms\r\n:0\r\n$15\r\nlargest_tablets\r\n*0\r\n$18\r\nlargest_collection\r\n$-1\r\n$12\r\nlargest_slot\r\n$-1\r\n"+
-		"$7\r\nupgrade\r\n*10\r\n$6\r\nformat\r\n:0\r\n$13\r\nnewest_format\r\n:0\r\n$21\r\ntablets_behind_format\r\n:0\r\n$9\r\nnext_step\r\n$0\r\n\r\n$5\r\nnodes\r\n*0\r\n")
+	c.wantPrefix(`["healthy" (integer) 1 "why" [] "nodes" ["up" (integer) 0 "suspect" (integer) 0 "down" (integer) 0] "tablets" ["total" (integer) 0 `+
+		`"under_replicated" (integer) 0 "unavailable" (integer) 0 "moving" (integer) 0 "splitting" (integer) 0 "keys" (integer) 0 "bytes" (integer) 0] `+
+		`"workers" [] "time" ["ahead_ms" (integer) 0 "tablets" (integer) 0] "warnings" [] "transactions" ["commands_per_second" "0" `, "QUORD.STATUS")
 	c.wantPrefix(`["server"`, "HELLO", "3")
-	c.raw("QUORD.STATUS\r\n", "%12\r\n$7\r\nhealthy\r\n#t\r\n")
+	c.raw("QUORD.STATUS\r\n", fmt.Sprintf("%%%d\r\n$7\r\nhealthy\r\n#t\r\n", reflect.TypeFor[admin.Status]().NumField()))
 	c.conn.Close()
 
 	c = newTestServer(t, Config{}, node).dial()

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ func TestCommandsOfOperatorsAreNotQueued(t *testing.T) {
 		}
 		barred++
 		c.want(`"OK"`, "MULTI")
-		c.want("(error) ERR Command not allowed inside a transaction", spec.Name, "1", "1")
+		c.want("(error) ERR Command not allowed inside a transaction", slices.Insert(slices.Repeat([]string{"1"}, max(spec.Arity-1, 2)), 0, spec.Name)...)
 		c.want("(error) "+errDiscarded, "EXEC")
 	}
 	if barred < 8 {
