@@ -24,6 +24,7 @@ var groups = []group{
 	{"replicas", "performance.md", replicaSystems, writeReplicas},
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
+	{"tls", "security.md", tlsSystems, writeTLS},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writePeers},
 }

@@ -58,7 +58,7 @@ func main() {
 	flag.BoolVar(&o.rights, "rights", false, "measure only what ten key patterns of a user cost")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures into the pages of doc too, and the picture into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,peers", "the groups to measure, with commas; there is also collections")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,tls,peers", "the groups to measure, with commas; there is also collections")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
