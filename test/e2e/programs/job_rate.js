@@ -21,19 +21,21 @@ function fail(error) {
 const queue = new Queue("mail", { connection: connection(0) });
 const worker = new Worker("mail", async () => "sent", { connection: connection(1), concurrency: underWay });
 const add = () => queue.add("welcome", { to: "user@example.com" }).catch(fail);
-let completed = 0;
+let completed = -2 * underWay; // the first jobs load the scripts, and do not count
 let begun;
 worker.on("error", fail);
 worker.on("failed", (_, error) => fail(error));
 worker.on("completed", () => {
   add();
-  begun ??= performance.now(); // the scripts are loaded by now
+  if (++completed <= 0) {
+    begun = performance.now();
+    return;
+  }
   const took = performance.now() - begun;
   if (took >= Number(milliseconds)) {
     console.log(completed, (1000 * completed) / took);
     process.exit(0);
   }
-  completed++;
 });
 await worker.waitUntilReady();
 for (let i = 0; i < underWay; i++) add();
