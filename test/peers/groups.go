@@ -26,6 +26,7 @@ var groups = []group{
 	{"tablets", "performance.md", tabletSystems, writeTablets},
 	{"tls", "security.md", tlsSystems, writeTLS},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
+	{"users", "security.md", userSystems, writeUsers},
 	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writePeers},
 }
 

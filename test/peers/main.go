@@ -36,7 +36,6 @@ type options struct {
 	only        string
 	limits, doc bool
 	collections bool
-	rights      bool
 	kills       int
 	groups      string
 	memory      int // MiB
@@ -55,10 +54,9 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
-	flag.BoolVar(&o.rights, "rights", false, "measure only what ten key patterns of a user cost")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures into the pages of doc too, and the picture into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,tls,peers", "the groups to measure, with commas; there is also collections")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,tls,peers,users", "the groups to measure, with commas; there is also collections")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
@@ -75,9 +73,6 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	if o.rights {
-		return measureRights(ctx, o)
-	}
 	chosen, err := parseGroups(o.groups)
 	if err != nil {
 		return err
@@ -177,9 +172,9 @@ func turn(ctx context.Context, o options, s system, round int, results *results)
 			return fmt.Errorf("%s: %w", c, err)
 		}
 		results.add(s.Name(), c, m)
-		fmt.Printf("  %-12s %9.0f/s  %6.1f us CPU/op", c, m.perSecond, m.cpu)
+		fmt.Printf(" %-12s %9.0f/s %6.1f us CPU/op", c, m.perSecond, m.cpu)
 		if m.p50 > 0 { // not every generator measures latencies
-			fmt.Printf("  p50 %7s  p99 %8s  p99.9 %8s", m.p50, m.p99, m.p999)
+			fmt.Printf(" p50 %7s p99 %8s p99.9 %8s", m.p50, m.p99, m.p999)
 		}
 		fmt.Println()
 	}

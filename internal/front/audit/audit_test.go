@@ -101,7 +101,7 @@ func TestEveryChangeIsFound(t *testing.T) {
 	}
 }
 
-// Anybody can compute the hashes.
+// The hashes need no key.
 func TestAChainThatWasComputedAnewIsFound(t *testing.T) {
 	log, _ := sample("a", "b")
 	for _, keepSignatures := range []bool{true, false} {

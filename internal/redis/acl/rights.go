@@ -56,6 +56,13 @@ func (r *Rights) Check(n *Needs) (reason Reason, at int) {
 	return reason, at
 }
 
+// AllowsOneKey reports whether the first selector allows a command with one key. It is a short cut for the most common case: if it
+// returns false, Check decides.
+func (r *Rights) AllowsOneKey(command int, key []byte, access Access) bool {
+	s := &r.Selectors[0]
+	return s.commands.has(command) && (s.allKeys || s.table.grants(s.keys, key, access))
+}
+
 // All reports whether the rights allow everything, so that no check is needed.
 func (r *Rights) All() bool { return r.all }
 

@@ -26,7 +26,9 @@ const absent = `failover psync replconf replicaof slaveof sync restore-asking mi
 type specRights struct {
 	number int // in ruleTable
 	// plain is set if the command needs access to the keys of KeyRange, and nothing else.
-	plain  bool
+	plain bool
+	// oneKey is set if the command uses one key, its first argument, and never needs more than access to it.
+	oneKey bool
 	access acl.Access
 }
 
@@ -37,6 +39,7 @@ func init() {
 			s.rights = specRights{number: len(all), access: accessOf(s.KeyFlags)}
 			s.rights.plain = s.First > 0 && s.Flags&PubSub == 0 && s.OtherKeyFlags == "" && s.Keyword == "" && !s.Derived &&
 				!strings.Contains(s.KeyFlags, "variable_flags")
+			s.rights.oneKey = s.First == 1 && !s.HasSeveralKeys() && (s.rights.plain || s.Name == "set")
 			all = append(all, acl.Command{Name: s.FullName(), Categories: s.ACL().Names()})
 		}
 	}
@@ -71,9 +74,13 @@ type Refusal struct {
 
 // CheckRights returns the right that a client lacks for the command. The number of arguments may be wrong.
 func (s *Spec) CheckRights(r *acl.Rights, args [][]byte) Refusal {
-	if s.Flags&NoAuth != 0 {
+	if s.Flags&NoAuth != 0 || s.rights.oneKey && len(args) > 1 && r.AllowsOneKey(s.rights.number, args[1], s.rights.access) {
 		return Refusal{}
 	}
+	return s.checkAllRights(r, args)
+}
+
+func (s *Spec) checkAllRights(r *acl.Rights, args [][]byte) Refusal {
 	var few [4]acl.Key
 	n := acl.Needs{Command: s.rights.number, Keys: s.appendNeededKeys(few[:0], args)}
 	if len(args) > 1 {
