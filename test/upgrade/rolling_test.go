@@ -77,6 +77,9 @@ func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
 	r.restart(c.Nodes[4], r.today)
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], 2))
 	r.awaitNextStep("")
+	if ca := quord(t, c, c.Nodes[2], "ca"); !strings.Contains(ca, "BEGIN CERTIFICATE") {
+		t.Errorf("the upgraded cluster has no certificate authority: %s", ca)
+	}
 	r.check()
 	r.generate(true)
 
