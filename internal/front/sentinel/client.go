@@ -114,7 +114,7 @@ var commands = map[string]handler{
 	"client|id":      {0, 0, func(c *client, _ []string) { c.reply(resp.AppendInt(nil, c.id)) }},
 
 	"subscribe":    {1, maxSubscriptions, func(c *client, args []string) { c.subscribe("subscribe", &c.channels, args) }},
-	"psubscribe":   {1, maxSubscriptions, func(c *client, args []string) { c.subscribe("psubscribe", &c.patterns, args) }},
+	"psubscribe":   {1, maxSubscriptions, (*client).subscribePatterns},
 	"unsubscribe":  {0, maxSubscriptions, func(c *client, args []string) { c.unsubscribe("unsubscribe", &c.channels, args) }},
 	"punsubscribe": {0, maxSubscriptions, func(c *client, args []string) { c.unsubscribe("punsubscribe", &c.patterns, args) }},
 

@@ -15,16 +15,22 @@ const maxSubscriptions = 64
 // event is a message of Redis Sentinel.
 type event struct{ channel, text string }
 
+// words returns an address as events have it.
+func words(addr string) string {
+	host, port := split(addr)
+	return host + " " + port
+}
+
+func masterDown(name, addr string) event {
+	return event{"+sdown", "master " + name + " " + words(addr)}
+}
+
 // events returns the messages that lead from one state with a master to another one.
 func events(name string, from, to *failover.State) (list []event) {
-	words := func(addr string) string {
-		host, port := split(addr)
-		return host + " " + port
-	}
 	switched := from.Master.Addr != to.Master.Addr
 	if switched {
 		old := words(from.Master.Addr)
-		list = append(list, event{"+sdown", "master " + name + " " + old}, event{"+switch-master", name + " " + old + " " + words(to.Master.Addr)})
+		list = append(list, masterDown(name, from.Master.Addr), event{"+switch-master", name + " " + old + " " + words(to.Master.Addr)})
 	}
 	for _, n := range to.Nodes {
 		add := func(channel, kind, id, addr string) {
@@ -59,11 +65,28 @@ func (c *client) report() {
 			if slices.Contains(c.channels, e.channel) {
 				c.reply(asPush(appendList(nil, "message", e.channel, e.text)))
 			}
-			for _, p := range c.patterns {
-				if command.MatchChannel([]byte(p), []byte(e.channel)) {
-					c.reply(asPush(appendList(nil, "pmessage", p, e.channel, e.text)))
-				}
-			}
+			c.sendMatching(c.patterns, e)
+		}
+	}
+}
+
+// sendMatching queues an event once for each pattern that matches its channel.
+func (c *client) sendMatching(patterns []string, e event) {
+	for _, p := range patterns {
+		if command.MatchChannel([]byte(p), []byte(e.channel)) {
+			c.reply(asPush(appendList(nil, "pmessage", p, e.channel, e.text)))
+		}
+	}
+}
+
+// subscribePatterns implements PSUBSCRIBE, and repeats the +sdown of a recent master. node-redis first asks for the master and then
+// subscribes, so it would miss a change in between, and keep the dead master until a command times out.
+func (c *client) subscribePatterns(patterns []string) {
+	before := len(c.patterns)
+	c.subscribe("psubscribe", &c.patterns, patterns)
+	if lost := c.server.recentlyLost(); lost != "" {
+		for _, name := range c.server.cfg.Names {
+			c.sendMatching(c.patterns[before:], masterDown(name, lost))
 		}
 	}
 }

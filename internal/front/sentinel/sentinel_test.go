@@ -119,6 +119,12 @@ func TestSubscribersLearnOfTheNewMaster(t *testing.T) {
 	byName.expect("UNSUBSCRIBE", "*[unsubscribe +switch-master :0]")
 }
 
+func TestLateSubscriberOfAPatternLearnsOfTheLostMaster(t *testing.T) {
+	s := start(t, 1)
+	s.Update(stateOf(1))
+	connect(t, s).expect("PSUBSCRIBE +slave [-+]sdown", ":1]", ":2]", "[-+]sdown +sdown master one a 27379]")
+}
+
 func TestQuestionWaitsForTheNewMaster(t *testing.T) {
 	s := start(t, 1)
 	s.Update(stateOf(-1))

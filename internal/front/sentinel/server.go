@@ -17,6 +17,8 @@ import (
 const (
 	// masterWait is how long a question waits for a master. Then its connection is closed.
 	masterWait = 3 * time.Second
+	// recently is how long new subscribers are told of the loss of a master.
+	recently = time.Minute
 	// writeTimeout is the time in which a client must take its replies.
 	writeTimeout = 10 * time.Second
 	// acceptPause follows a failed accept, which mostly means that the process has no free file descriptors.
@@ -41,13 +43,15 @@ type Server struct {
 	cfg     Config
 	running sync.WaitGroup // connections; Add only under mu while not closed
 
-	mu      sync.Mutex
-	state   *failover.State // guarded by mu
-	named   *failover.State // guarded by mu: the latest state with a master, or nil
-	changed chan struct{}   // guarded by mu: closed when state is replaced
-	clients list.List       // guarded by mu: of *client, by the time of their latest command
-	lastID  int64           // guarded by mu
-	closed  bool            // guarded by mu
+	mu       sync.Mutex
+	state    *failover.State // guarded by mu
+	named    *failover.State // guarded by mu: the latest state with a master, or nil
+	former   string          // guarded by mu: the address of the master before the one of named
+	switched time.Time       // guarded by mu: when that one was replaced
+	changed  chan struct{}   // guarded by mu: closed when state is replaced
+	clients  list.List       // guarded by mu: of *client, by the time of their latest command
+	lastID   int64           // guarded by mu
+	closed   bool            // guarded by mu
 }
 
 // New returns a Server that closes all connections until Update tells it that the node serves.
@@ -61,6 +65,9 @@ func (s *Server) Update(state *failover.State) {
 	defer s.mu.Unlock()
 	s.state = state
 	if hasMaster(state) {
+		if s.named != nil && s.named.Master.Addr != state.Master.Addr {
+			s.former, s.switched = s.named.Master.Addr, time.Now()
+		}
 		s.named = state
 	}
 	close(s.changed)
@@ -82,6 +89,16 @@ func (s *Server) latest() *failover.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.named
+}
+
+// recentlyLost returns the address of the former master if it was replaced recently, or "".
+func (s *Server) recentlyLost() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.switched) > recently {
+		return ""
+	}
+	return s.former
 }
 
 // await returns a state with a master. It returns nil if the node cannot serve, or after masterWait.
