@@ -64,13 +64,13 @@ func startS3(ctx context.Context, t *testing.T) {
 }
 
 func TestBackupToS3(t *testing.T) {
+	from, to := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
 	ctx := within(t, 5*time.Minute, "the backups to S3")
 	startS3(ctx, t)
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	identity := filepath.Join(t.TempDir(), "key.txt")
 	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
-	from, to := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
 	db := client(t, from)
 	fillAllKinds(ctx, t, db)
 	fillBlobs(ctx, t, db, "fixed:blob:", 10)

@@ -75,9 +75,11 @@ func (c *cluster) close() {
 	}
 }
 
-// try calls fn until it succeeds, the cluster refuses, or patience has passed. After a failure it goes on with the next node.
+// try calls fn until it succeeds, the cluster refuses, or patience has passed since the first failure. After a failure it goes on with
+// the next node.
 func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error {
-	for until := time.Now().Add(patience); ; {
+	var until time.Time
+	for {
 		var err error
 		if c.client == nil {
 			_, err = c.dial(ctx)
@@ -89,6 +91,9 @@ func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error 
 			}
 		}
 		c.close() // an interruption has closed the client, too
+		if until.IsZero() {
+			until = time.Now().Add(patience)
+		}
 		if err == nil || time.Now().After(until) {
 			return err
 		}
