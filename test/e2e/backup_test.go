@@ -132,6 +132,32 @@ func keepBusy(ctx context.Context, t *testing.T, db *redis.Client) (b *atomic.In
 	return b, stop
 }
 
+// backUpAround makes a backup into an empty directory. It stops the command at its first file, and calls meanwhile.
+func backUpAround(ctx context.Context, t *testing.T, n *cluster.Node, dest string, meanwhile func()) {
+	t.Helper()
+	binary, err := cluster.Binary()
+	must(t, err)
+	var output bytes.Buffer
+	backup := exec.CommandContext(ctx, binary, "backup", dest, "--addr", n.Addr)
+	backup.Stdout, backup.Stderr = &output, &output
+	must(t, backup.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- backup.Wait() }()
+	for len(ended) == 0 {
+		if files, _ := os.ReadDir(dest); len(files) > 0 {
+			break
+		}
+		time.Sleep(time.Millisecond)
+	}
+	_ = backup.Process.Signal(syscall.SIGSTOP) // it fails only if the backup has ended
+	meanwhile()
+	_ = backup.Process.Signal(syscall.SIGCONT)
+	if err := <-ended; err != nil {
+		t.Fatalf("%v: %s", err, &output)
+	}
+	t.Log(output.String())
+}
+
 // Five nodes are backed up while clients write, a tablet is split, and the node through which the backup reads dies. Three nodes and a
 // single one get the same moment from it.
 func TestBackupAndRestore(t *testing.T) {
@@ -149,28 +175,10 @@ func TestBackupAndRestore(t *testing.T) {
 	until(ctx, t, func() bool { return b.Load() > 20 }, func() string { return "the client does not write" })
 	before, begun := b.Load(), time.Now().Unix()
 
-	binary, err := cluster.Binary()
-	must(t, err)
-	var output bytes.Buffer
-	backup := exec.CommandContext(ctx, binary, "backup", dest, "--addr", c.Nodes[4].Addr)
-	backup.Stdout, backup.Stderr = &output, &output
-	must(t, backup.Start())
-	ended := make(chan error, 1)
-	go func() { ended <- backup.Wait() }()
-	for len(ended) == 0 {
-		if files, _ := os.ReadDir(dest); len(files) > 0 {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
-	_ = backup.Process.Signal(syscall.SIGSTOP) // it fails only if the backup has ended
-	expect(ctx, t, c.Nodes[1], 0, "is split", "split", "14336")
-	must(t, c.Nodes[4].Kill())
-	_ = backup.Process.Signal(syscall.SIGCONT)
-	if err := <-ended; err != nil {
-		t.Fatalf("%v: %s", err, &output)
-	}
-	t.Log(output.String())
+	backUpAround(ctx, t, c.Nodes[4], dest, func() {
+		expect(ctx, t, c.Nodes[1], 0, "is split", "split", "14336")
+		must(t, c.Nodes[4].Kill())
+	})
 	stop()
 	until(ctx, t, func() bool { return db.LastSave(ctx).Val() >= begun }, func() string { return "LASTSAVE does not report the backup" })
 	expect(ctx, t, c.Nodes[0], 0, " old: ", "status")
@@ -202,6 +210,23 @@ func TestBackupAndRestore(t *testing.T) {
 		expect(ctx, t, to.Nodes[0], 0, `"together":true`, "keyspace", "list", "--json")
 		expect(ctx, t, to.Nodes[0], 0, `"read":"session"`, "keyspace", "list", "--json")
 		to.Stop()
+	}
+}
+
+// The only node loses its snapshots with a restart. The backup begins again, and leaves no files of the first attempt.
+func TestABackupBeginsAgain(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0]
+	ctx, dest := within(t, 5*time.Minute, "the backup"), t.TempDir()
+	fillBlobs(ctx, t, client(t, n), "saved:", 12)
+	backUpAround(ctx, t, n, dest, func() {
+		must(t, n.Kill())
+		must(t, n.Start())
+		must(t, n.WaitReady(ctx))
+	})
+	expect(ctx, t, nil, 0, "is intact: 384 keys", "verify-backup", dest)
+	if folders, err := os.ReadDir(dest); err != nil || len(folders) != 1 {
+		t.Errorf("the directory has %v: %v", folders, err)
 	}
 }
 

@@ -84,7 +84,7 @@ func decodeManifest(b []byte) (*Manifest, error) {
 	m := new(Manifest)
 	err := json.Unmarshal(file.Backup, m)
 	switch {
-	case m.Format > Format: // whose fields may have other types
+	case m.Format > Format: // before the error, because its fields may have other types
 		return nil, fmt.Errorf("it has format %d, and this version reads up to %d: a newer version of Quord is needed", m.Format, Format)
 	case err != nil:
 		return nil, fmt.Errorf("it is damaged: %w", err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -76,7 +77,7 @@ func (b *backedUp) items(pattern string) (all []parts.Item, pages int) {
 			all = append(all, item)
 		}
 		if err != nil {
-			b.t.Fatal(err)
+			b.t.Fatalf("the backup cannot read all of the tablet: %v", err)
 		}
 		at = next
 	}
@@ -183,6 +184,23 @@ func TestLargeKeysAreRestored(t *testing.T) {
 		b.mustEqual(to, 0, key)
 	}
 	to.mustCount()
+}
+
+// An upgraded cluster has large keys in the stored forms of format 1.
+func TestKeysOfFormat1AreRestored(t *testing.T) {
+	b := newBackedUp(t)
+	b.state.raised = 0
+	b.fill(5000, named("e"), "RPUSH", "list")
+	b.fill(5000, named("m"), "SADD", "draft")
+	b.must("RENAME", "draft", "set")
+	b.fill(5000, func(i int) []string { return []string{fmt.Sprint(i % 7), fmt.Sprint("m", i)} }, "ZADD", "zset")
+	b.must("SETRANGE", "string", "900000", "end")
+	b.must("XADD", "stream", "1-1", "f", "v")
+	b.state.RaiseFormat(format.Two)
+	to := b.restored(b.keys(""))
+	for _, key := range []string{"list", "set", "zset", "string", "stream"} {
+		b.mustEqual(to, 0, key)
+	}
 }
 
 // The keys that generated commands leave come back as they were.

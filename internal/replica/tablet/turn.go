@@ -39,7 +39,7 @@ type Turn struct {
 	// Swapped lists the groups whose databases were exchanged by State. Before State is written, the caller must end all
 	// reads that use the former numbers of the databases.
 	Swapped []*Group
-	// Cuts are those that have ended State. The caller opens their snapshots when State is written, before it calls Apply again.
+	// Cuts lists the entries Cut with which State ends. The caller opens their snapshots when State is written, before it calls Apply again.
 	Cuts []*Cut
 	// Expired counts the expired keys that this turn has deleted in groups whose leader is on this node.
 	Expired int
