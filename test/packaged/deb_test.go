@@ -3,6 +3,7 @@
 package packaged
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -102,11 +103,13 @@ func testServices(t *testing.T) {
 }
 
 func testMainJob(t *testing.T) {
-	cmd := exec.Command(filepath.Join(scratch, "e2e"), "-test.v", "-test.run", "^TestMainJob$")
+	cmd := exec.Command(filepath.Join(scratch, "e2e"), "-test.v", "-test.timeout", "20m", "-test.run", "^TestMainJob$")
 	cmd.Dir, cmd.Env = "../e2e", append(os.Environ(), "QUORD_BINARY=/usr/bin/quord")
-	out, err := output(cmd)
-	must(t, err)
-	if !strings.Contains(out, "--- PASS: TestMainJob") {
-		t.Errorf("the main job has not run:\n%s", out)
+	var report strings.Builder
+	cmd.Stdout = io.MultiWriter(&report, t.Output())
+	cmd.Stderr = cmd.Stdout
+	must(t, cmd.Run())
+	if !strings.Contains(report.String(), "--- PASS: TestMainJob") {
+		t.Error("the main job has not run")
 	}
 }

@@ -80,7 +80,7 @@ var runtimeParameters = []parameter{
 		p.policy = strings.ToLower(v)
 		return ""
 	}, strings.ToLower},
-	numberOfCore("maxmemory-samples", eviction.DefaultSamples, 1, eviction.MaxSamples),
+	numberOfCore("maxmemory-samples", eviction.DefaultSamples, 1, math.MaxInt32),
 	numberOfCore("lfu-log-factor", eviction.DefaultLogFactor, 0, math.MaxInt32),
 	numberOfCore("lfu-decay-time", eviction.DefaultDecayMinutes, 0, math.MaxInt32),
 	{"notify-keyspace-events", always(""), func(_ *parameters, v string) string { // the core publishes the events

@@ -76,10 +76,10 @@ func ParseLimit(text string) (bytes uint64, ok bool) {
 	return n * unit, true
 }
 
-// The defaults of Redis, and its bound of maxmemory-samples.
+// The defaults of Redis, and the highest maxmemory-samples that has an effect.
 const (
 	DefaultSamples      = 5
-	MaxSamples          = 64
+	maxSamples          = 64
 	DefaultLogFactor    = 10
 	DefaultDecayMinutes = 1
 )
@@ -106,7 +106,7 @@ func SettingsOf(parameters map[string]string) Settings {
 	}
 	policy, _, _ := ParsePolicy(parameters["maxmemory-policy"])
 	return Settings{
-		Policy: policy, Samples: min(cmp.Or(number("maxmemory-samples", 0), DefaultSamples), MaxSamples),
+		Policy: policy, Samples: min(cmp.Or(number("maxmemory-samples", 0), DefaultSamples), maxSamples),
 		LogFactor: number("lfu-log-factor", DefaultLogFactor), DecayMinutes: number("lfu-decay-time", DefaultDecayMinutes),
 	}
 }
