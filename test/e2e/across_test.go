@@ -15,6 +15,9 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
+// keyOfSlot0 lies in the first tablet, whose leader is the coordinator.
+const keyOfSlot0 = "{06S}"
+
 // Programs use any keys together in a cluster with several tablets.
 func TestWorkAcrossTablets(t *testing.T) {
 	t.Parallel()

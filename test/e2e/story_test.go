@@ -1,3 +1,5 @@
+//go:build soak
+
 package e2e
 
 import (
@@ -90,9 +92,6 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 		q.finish(t)
 	}
 }
-
-// keyOfSlot0 lies in the first tablet, whose leader is the coordinator.
-const keyOfSlot0 = "{06S}"
 
 // jobQueue is one of the programs story.*.
 type jobQueue struct {
