@@ -121,8 +121,8 @@ func TestFootprintInMemory(t *testing.T) {
 func TestFootprintOfExpiredKeys(t *testing.T) {
 	ctx := within(t, 10*time.Minute, "writing keys that expire")
 	_, rdb := loneNode(ctx, t)
-	must(t, rdb.ConfigSet(ctx, "maxmemory", "30mb").Err())
-	setRandom(ctx, t, rdb, 1_000_000, 100, 50*time.Millisecond) // five times as much
+	must(t, rdb.ConfigSet(ctx, "maxmemory", "5mb").Err())
+	setRandom(ctx, t, rdb, 50_000, 500, 20*time.Millisecond) // five times as much
 	left := int64(0)
 	until(ctx, t, func() bool {
 		var err error
