@@ -18,7 +18,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		}}},
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
-		c.router = &router.Router{}
+		c.router, c.txn = &router.Router{}, newTransactions(c)
 		var got []string
 		for _, h := range c.Footprint() {
 			if h.Size > h.Limit {

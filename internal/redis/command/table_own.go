@@ -1,5 +1,7 @@
 package command
 
+import "github.com/quorddb/quord/internal/base/format"
+
 // ownCommands holds Quord's own commands, with the prefix "quord.". Their Since is a version of Quord.
 var ownCommands = []Spec{
 	{
@@ -87,7 +89,7 @@ var ownCommands = []Spec{
 	},
 	{
 		Name: "quord.ca", Summary: "Returns the certificate authorities for TLS, or takes a step in their replacement.",
-		Since: "0.1.0", Complexity: constant,
+		Since: "0.1.0", Complexity: constant, Format: format.Two,
 		Arity: -1, Flags: operator | NoMulti, Where: Cluster,
 		Arguments: []Argument{{Name: "step", Type: "oneof", Optional: true, Arguments: []Argument{word("ROTATE"), word("FINISH"), word("CANCEL")}}},
 	},

@@ -21,9 +21,10 @@ const (
 	// maxQueue and maxQueueBytes bound the requests that wait or are in the batch.
 	maxQueue      = 1 << 16
 	maxQueueBytes = 256 << 20
-	// maxWait is how long a request waits for a batch. It then ends with request.Busy, before its node stops waiting for an answer and has to
-	// call the outcome uncertain.
-	maxWait = 800 * time.Millisecond
+	// maxWait is how long a request waits while no batch is committed. It then ends with request.Busy, before its node stops waiting for an
+	// answer and has to call the outcome uncertain. Behind batches that are committed it keeps its place for maxQueued.
+	maxWait   = 800 * time.Millisecond
+	maxQueued = 3 * time.Second
 	// retryAfter is the pause before a batch that has failed twice in a row is repeated.
 	retryAfter = 5 * time.Millisecond
 	// cacheFor is how long the cache outlives the latest commit. After the recovery of a tablet, versions can be used a second time.
@@ -209,7 +210,7 @@ func (c *Coordinator) Step() {
 	c.work = false
 	c.handleEnded()
 	c.checkLeadership()
-	for len(c.queue) > 0 && c.now >= c.queue[0].since+maxWait {
+	for len(c.queue) > 0 && c.now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued) {
 		c.refuse(c.pop(), request.Busy)
 	}
 	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.now < max(c.retry.at, c.pausedUntil) {
