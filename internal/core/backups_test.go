@@ -220,11 +220,11 @@ func TestALateTabletRepeatsTheCut(t *testing.T) {
 	late := w.nodes[(slices.Index(w.nodes, maker)+1)%5]
 	chains := w.chains(w.nodes[(slices.Index(w.nodes, maker)+2)%5])
 	repeated := 0
-	for backup := range uint64(8) { // the link fails at another step each time
+	for backup := range uint64(40) { // the link fails at another step each time
 		if _, err := w.askForCut(maker, backup+1); err != nil {
 			t.Fatal(err)
 		}
-		w.run(time.Duration(backup) * 300 * time.Microsecond)
+		w.run(time.Duration(1+backup%8) * 250 * time.Microsecond)
 		w.Sever(maker, late)
 		w.run(400 * time.Millisecond)
 		w.Heal()
