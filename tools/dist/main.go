@@ -1,7 +1,7 @@
 // Command dist builds the files of a release: archives with static binaries, deb and rpm packages, images, the Helm chart,
 // and their checksums. It needs only Go and git.
 //
-// The files depend on the commit and the version of Go alone: every time in them is that of the commit.
+// Every time in the files is that of the commit.
 package main
 
 import (
