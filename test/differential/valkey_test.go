@@ -68,7 +68,7 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 func TestLaterCommandsHaveTheInfoOfValkey(t *testing.T) {
 	server := newTestValkey(t)
 	for _, s := range command.List() {
-		if s.Format <= format.One || s.First == 0 {
+		if s.Format <= format.One || s.First == 0 || strings.HasPrefix(s.Name, "quord.") {
 			continue
 		}
 		want := infoOf(t, do(t, server, "COMMAND", "INFO", s.Name))
