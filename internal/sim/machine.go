@@ -328,7 +328,11 @@ func (m *Machine) hasLeft() bool {
 
 func (m *Machine) cannotStart(err error) {
 	m.ended = err
-	if m.mayEnd || m.doubtful && errors.Is(err, membership.ErrOutdated) {
+	// A start writes when it applies entries again. A full disk ends it like a running process, and the end of that fault restarts it.
+	if excused(err) {
+		m.dir.disk = m.dir.disk.Tear(nothing) // the next process opens the store anew
+	}
+	if m.mayEnd || excused(err) || m.doubtful && errors.Is(err, membership.ErrOutdated) {
 		m.w.logf("%s does not start: %v", m.Name(), err)
 		return
 	}
