@@ -23,6 +23,7 @@ func TestMetrics(t *testing.T) {
 	c.must("$-1", "GET", "none")
 	c.must("+OK", "READONLY")
 	c.must("$-1", "GET", "none")
+	c.must("+OK", "MSET", "a", "1", "b", "2")
 	if _, err := c.do("QUORD.SETTING", "multi-key", "split"); err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,7 @@ func TestMetrics(t *testing.T) {
 		"quord_client_input_bytes 0\n", "quord_client_input_limit_bytes ",
 		"quord_peer_queue_limit_bytes 6.7", "quord_auth_failures_total 1\n",
 		`quord_reads_total{by="replica",level="leader"} 1` + "\n", `quord_reads_total{by="replica",level="session"} 1` + "\n",
-		"quord_commands_oversize_total 0\n", "quord_commands_split_total 0\n", "quord_coordinator_commands_total 1\n",
+		"quord_commands_oversize_total 0\n", "quord_commands_split_total 1\n", "quord_coordinator_commands_total 1\n",
 		"quord_coordinator_batches_total 1\n", "quord_oldest_lock_seconds ",
 	} {
 		if !strings.Contains(page, want) {
