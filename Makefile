@@ -17,7 +17,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 failover story chaos upgrade aging packaged misses seeds mutants fuzz
+SOAK_STAGES := s3 failover watched story chaos upgrade aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
@@ -171,6 +171,11 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 .PHONY: story
 story: packages ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run JobQueuesWhileTheClusterGrows ./e2e
+
+.PHONY: watched
+watched: ## Prometheus scrapes a real cluster, and raises the alerts for killed nodes
+	@tools/debian-packages.sh prometheus=prometheus
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./watched $(ARGS)
 
 .PHONY: misses
 misses: packages ## the miss ratios of LRU and LFU beside those of redis-server (ARGS='-policies allkeys-random')

@@ -39,6 +39,7 @@ for package in "${missing[@]}"; do
   case $package in
     redis-server) quiet_service redis-server ;;
     haproxy) quiet_service haproxy ;;
+    prometheus) quiet_service prometheus ;;
     etcd-server) quiet_service etcd ;;
   esac
 done

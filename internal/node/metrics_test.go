@@ -32,7 +32,7 @@ func TestMetrics(t *testing.T) {
 	w := httptest.NewRecorder()
 	console.Handler(m.node.consoleConfig()).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	page := w.Body.String()
-	line := regexp.MustCompile(`^(# (HELP|TYPE) quord_\w+ .+|quord_\w+(\{(\w+="[^"]*",?)+\})? [-+.0-9eE]+)\n$`)
+	line := regexp.MustCompile(`^(# (HELP|TYPE) \w+ .+|(quord|go|process)_\w+(\{(\w+="[^"]*",?)+\})? [-+.0-9eE]+)\n$`)
 	for l := range strings.Lines(page) {
 		if !line.MatchString(l) {
 			t.Errorf("not a line of the text format: %q", l)

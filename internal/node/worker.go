@@ -136,6 +136,7 @@ type worker struct {
 	events    []event
 	syncs     chan kv.Pending // to the goroutine that waits for the disk
 	synced    chan error
+	syncTimes syncTimes
 	broken    <-chan error  // the reason why the store refuses writes, even if there are none; may be nil
 	asleep    time.Duration // how long the worker has waited for input or for the disk, since its start
 	done      chan struct{}
@@ -251,7 +252,10 @@ func (w *worker) handleInput(syncing bool) bool {
 // waitForDisk waits for the sync of each Write, so that the worker can continue in the meantime.
 func (w *worker) waitForDisk() {
 	for p := range w.syncs {
-		w.synced <- p.Wait()
+		begun := elapsed()
+		err := p.Wait()
+		w.syncTimes.add(elapsed() - begun)
+		w.synced <- err
 	}
 }
 

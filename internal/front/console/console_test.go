@@ -91,14 +91,14 @@ func TestMetrics(t *testing.T) {
 		`quord_command_duration_seconds_bucket{command="get",le="+Inf"} 9`,
 		`quord_command_duration_seconds_sum{command="get"} 7.5`,
 		`quord_build_info{commit="abc",go="go`,
-		"quord_go_goroutines ", "quord_process_resident_memory_bytes ",
+		"quord_go_goroutines ", "quord_process_resident_memory_bytes ", "\ngo_goroutines ", "\nprocess_cpu_seconds_total ",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("metrics lack %q", want)
 		}
 	}
 	for line := range strings.Lines(body) {
-		if !strings.HasPrefix(line, "quord_") && !strings.HasPrefix(line, "# ") {
+		if family, _, _ := strings.Cut(line, "_"); family != "quord" && family != "go" && family != "process" && line[0] != '#' {
 			t.Errorf("a line that is not ours: %q", line)
 		}
 	}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/console"
+)
+
+// healthMetrics emits the state of the whole cluster, as `quord status` reports it at this node.
+func (n *Node) healthMetrics(e console.Emitter) {
+	var s admin.Status
+	if !n.worker.do(n.ctx, func(c *core.Core) { s = c.StatusInfo() }) {
+		return
+	}
+	e.Gauge("quord_cluster_healthy", "1 while this node finds the cluster healthy.", gauge(s.Healthy))
+	e.Gauge("quord_cluster_tablets", "Tablets of the cluster.", float64(s.Tablets.Total))
+	e.Gauge("quord_cluster_tablets_leaderless", "Tablets of the cluster for which this node knows no leader.", float64(s.Tablets.Unavailable))
+	for state, count := range map[string]int{"up": s.Nodes.Up, "suspect": s.Nodes.Suspect, "down": s.Nodes.Down} {
+		e.Gauge("quord_cluster_nodes", "Members of the cluster, by their state at this node.", float64(count), "state", state)
+	}
+	if b := s.Backups.Latest; b != nil {
+		e.Gauge("quord_backup_time_seconds", "Moment of the latest backup, since 1970; missing without a backup.", float64(b.TimeMillis)/1000)
+	}
+	e.Gauge("quord_backup_failed", "1 if the latest attempt of a backup has failed.", gauge(s.Backups.Failed != nil))
+}
+
+// syncBounds are the bucket bounds of quord_fsync_seconds.
+var syncBounds = [...]float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10}
+
+// syncTimes is the distribution of the time that synced writes take. Any goroutine may use it.
+type syncTimes struct {
+	mu     sync.Mutex
+	counts [len(syncBounds) + 1]uint64 // guarded by mu
+	sum    time.Duration               // guarded by mu
+}
+
+func (s *syncTimes) add(took time.Duration) {
+	bucket, _ := slices.BinarySearch(syncBounds[:], took.Seconds())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.counts[bucket]++
+	s.sum += took
+}
+
+func (s *syncTimes) metrics(e console.Emitter) {
+	s.mu.Lock()
+	counts, sum := s.counts, s.sum
+	s.mu.Unlock()
+	e.Histogram("quord_fsync_seconds", "Time to write a batch to the journal and sync it.",
+		console.Histogram{Bounds: syncBounds[:], Counts: counts[:], Sum: sum.Seconds()})
+}

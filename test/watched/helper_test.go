@@ -1,0 +1,60 @@
+//go:build soak
+
+package watched
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/test/cluster"
+)
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	if err := cluster.Cleanup(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	os.Exit(code)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newCluster starts a cluster that ends with the test, and returns a context that bounds the test.
+func newCluster(t *testing.T, cfg cluster.Config) (context.Context, *cluster.Cluster) {
+	t.Helper()
+	_, err := cluster.Binary()
+	must(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	t.Cleanup(cancel)
+	cfg.Logf = t.Logf
+	c, err := cluster.Start(ctx, cfg)
+	must(t, err)
+	t.Cleanup(func() {
+		if c.Stop(); t.Failed() {
+			t.Logf("directories and logs are kept in %s", c.Dir)
+			return
+		}
+		must(t, c.Remove())
+	})
+	return ctx, c
+}
+
+// eventually repeats a check until it passes, or ctx ends.
+func eventually(ctx context.Context, t *testing.T, check func() error) {
+	t.Helper()
+	for err := check(); err != nil; err = check() {
+		select {
+		case <-ctx.Done():
+			t.Fatal(err)
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
