@@ -145,3 +145,13 @@ func BenchmarkCheckRights(b *testing.B) {
 		s.CheckRights(r, args)
 	}
 }
+
+func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
+	program := rightsOf(t, "~* &* +@read +@write")
+	for _, s := range command.List() {
+		allowed := s.CheckRights(program, [][]byte{[]byte(s.Name), []byte("invoice:")}).Reason == acl.Allowed
+		if s.Flags&command.Admin != 0 && allowed || s.Name == "quord.append" && !allowed {
+			t.Errorf("%s is allowed: %t", s.Name, allowed)
+		}
+	}
+}

@@ -364,7 +364,7 @@ func CategoryOf(name []byte) Categories {
 // ACL returns all ACL categories of the command: Categories and those implied by Flags.
 func (s *Spec) ACL() Categories {
 	c := s.Categories
-	if s.Flags&Write != 0 {
+	if s.Flags&(Write|Admin) == Write { // otherwise +@write would let a program choose the writers of a ledger
 		c |= WriteCategory
 	}
 	if s.Flags&ReadOnly != 0 && c&ScriptingCategory == 0 {
