@@ -127,3 +127,15 @@ func TestAReplicaSignsOnlyItsOwnRoot(t *testing.T) {
 	q.Signed[len(q.Signed)-1] ^= 1
 	w.want("the signers of another root", signers(q, leader), "")
 }
+
+// WATCH and the coordinator compare versions. That of SWAPDB must not hide the one of a leaf.
+func TestALeafChangesTheVersionOfItsKeyAfterSwapDB(t *testing.T) {
+	w := newLedger(t, 4)
+	n := w.nodes[0]
+	w.want("SWAPDB", w.coordinated(n, "SWAPDB", "0", "1"), "+OK\r\n")
+	before := w.plain(n, "_versions", "invoice:7")
+	w.want("QUORD.APPEND", w.sign(n, "invoice:7", "bill"), ":1\r\n")
+	if after := w.plain(n, "_versions", "invoice:7"); after == before {
+		t.Errorf("the version is still %q", after)
+	}
+}

@@ -13,7 +13,7 @@ import (
 )
 
 // Ledgers lie outside the databases, so flushes, SWAPDB, expiry and eviction cannot reach them. The views show the latest version of a key
-// as a string, whose version is the number of its leaf.
+// as a string, whose version follows from the number of its leaf.
 
 // prefixLedger begins the stored keys of a ledger: 'g' slot (2 bytes) id (16), and the key of an element (package ledger).
 const prefixLedger = 'g'
@@ -38,13 +38,16 @@ func (v *view) mustNotBeLedger(key []byte) {
 	}
 }
 
+// leafVersions is the version of leaf 0. It is beyond all log positions, which are the versions of absent keys and of exchanged databases.
+const leafVersions = 1 << 62
+
 // latestVersion returns the latest version of a key as a record.
 func latestVersion(l *ledger.Ledger, key []byte) (record.Record, bool) {
 	n := l.Latest(key)
 	if n == 0 {
 		return record.Record{}, false
 	}
-	return record.Record{Kind: record.String, Version: uint64(n), Value: l.Value(n)}, true
+	return record.Record{Kind: record.String, Version: leafVersions + uint64(n), Value: l.Value(n)}, true
 }
 
 func (v *readView) openLedger(l *slot.Ledger) *ledger.Ledger {
