@@ -94,6 +94,9 @@ func (p *Plan) gather() (found bool) {
 // costly reports whether a command is still to be executed, and needs the coordinator or a wave of its own.
 func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched() }
 
+// onlyAtTablets are the commands that the coordinator cannot execute. They keep their order by waves.
+var onlyAtTablets = specs("_loadscript quord.append quord.history quord.writer quord.leaf")
+
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds
 // the neighbours that would otherwise remain as a wave before or after them.
 func (p *Plan) coordinate(first, last int) (changed bool) {
@@ -107,7 +110,7 @@ func (p *Plan) coordinate(first, last int) (changed bool) {
 		last++
 	}
 	for i := first; i <= last; i++ {
-		if k := &p.calls[i]; !k.coordinated && k.untouched() && k.whole().Spec != specLoad {
+		if k := &p.calls[i]; !k.coordinated && k.untouched() && !onlyAtTablets[k.whole().Spec] {
 			k.coordinated, changed = true, true
 		}
 	}

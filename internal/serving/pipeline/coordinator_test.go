@@ -51,6 +51,11 @@ func TestRequestsWithACoordinator(t *testing.T) {
 		{"write and unlock", "SET @0 1; DEL @1; DEL @2", "0: set | 1: del | 2: del", Rules{}},
 		{"many waits", "DEL @0; DEL @0; DEL @1; DEL @2; DEL @3; DEL @3", "C: del del del del del del", Rules{}},
 		{"ordered", "SET @0 1; SET @1 1; SET @2 1; SET @3 1", "C: set set set set", Rules{Ordered: true}},
+		{
+			"ledgers", "QUORD.APPEND @0 v w p s; DEL @1; DEL @2; DEL @3; QUORD.HISTORY @0; QUORD.APPEND @0 v w p s; DEL @1",
+			"0: quord.append | C: del del del | 0: quord.history | 0: quord.append | C: del",
+			Rules{},
+		},
 		{"ordered reads", "GET @0; GET @1", "0: get, 1: get", Rules{Ordered: true}},
 		{"a script is awaited", "SET @0 1; FCALL f 1 @1; SET @1 1; GET @2", "0: set | 1: fcall set | 2: get", Rules{}},
 		{
