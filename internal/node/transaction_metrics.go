@@ -2,6 +2,7 @@ package node
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/console"
@@ -18,6 +19,9 @@ func transactionMetrics(e console.Emitter, f *core.Metrics) {
 	e.Gauge("quord_coordinator_requests_waiting", "Requests at this node's coordinator that are not answered yet.", float64(s.Waiting))
 	e.Gauge("quord_oldest_lock_seconds", "Age of the oldest locks of a transaction in the tablets that this node leads.", f.OldestLock.Seconds())
 	for _, p := range s.Rates.Prefixes {
+		if !strings.HasSuffix(p.Prefix, ":") { // a whole key may be the id of a session, and the page is open to all
+			continue
+		}
 		name := strconv.QuoteToASCII(p.Prefix) // a label has to be UTF-8
 		e.Gauge("quord_coordinator_prefix_commands_per_second", "Commands on several tablets by the prefix of their first key, for the busiest prefixes.",
 			p.Commands, "prefix", name[1:len(name)-1])
