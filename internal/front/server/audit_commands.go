@@ -2,12 +2,14 @@ package server
 
 import (
 	"bytes"
+	"encoding/hex"
 	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/ledger"
 )
 
 // A new command with the flag Admin is recorded, without its arguments, unless this file says otherwise.
@@ -27,7 +29,7 @@ var (
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list save bgsave
 		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
-		quord.backup|end quord.ledger|list quord.ledger|trust quord.leaf`)
+		quord.backup|end quord.ledger|list quord.ledger|trust`)
 	// withoutSecrets have only arguments that the log may show.
 	withoutSecrets = nameSet(`acl|deluser swapdb function|delete client|kill client|pause client|unblock quord.remove quord.replace
 		quord.split quord.recover quord.setting quord.keyspace quord.ledger quord.writer`)
@@ -45,6 +47,8 @@ func administrative(spec *command.Spec, args [][]byte) bool {
 		return false
 	case spec.Name == "quord.ca":
 		return len(args) > 1
+	case spec.Name == "quord.leaf": // the versions have the signatures of their writers
+		return writerIn(args[2]) != nil
 	case spec.FullName() == "acl|log":
 		return len(args) == 3 && is(args[2], "reset")
 	}
@@ -59,7 +63,14 @@ func shownInAudit(spec *command.Spec, args [][]byte) (shown audit.Names) {
 	args = args[1+strings.Count(name, "|"):]
 	for i, arg := range args {
 		switch {
-		case withoutSecrets[name], name == "acl|setuser" && i == 0, isToken(spec.Arguments, arg) && name != "acl|setuser":
+		case name == "quord.writer" && i == 2 && len(arg) == len(ledger.Writer{}):
+			arg = hex.AppendEncode(nil, arg) // as in `quord ledger list`
+		case name == "quord.leaf" && i == 1:
+			for _, word := range writerIn(arg) {
+				shown.Add([]byte(word))
+			}
+			return shown
+		case withoutSecrets[name], name == "quord.leaf", name == "acl|setuser" && i == 0, isToken(spec.Arguments, arg) && name != "acl|setuser":
 		case name == "acl|setuser":
 			arg = []byte(acl.WithoutSecret(audit.Text(arg)))
 		case name == "config|set" && showsParameter(args, i):
@@ -73,6 +84,18 @@ func shownInAudit(spec *command.Spec, args [][]byte) (shown audit.Names) {
 		shown.Add(arg)
 	}
 	return shown
+}
+
+// writerIn returns the arguments of QUORD.WRITER that have the effect of a leaf, or nil if the leaf neither allows nor revokes a writer.
+func writerIn(encoded []byte) []string {
+	switch leaf, err := ledger.DecodeLeaf(encoded); {
+	case err != nil || leaf.Kind == ledger.Version:
+		return nil
+	case leaf.Kind == ledger.Allow:
+		return []string{"ALLOW", hex.EncodeToString(leaf.Writer[:])}
+	default:
+		return []string{"REVOKE", hex.EncodeToString(leaf.Writer[:])}
+	}
 }
 
 // maxTokenID is the length of a join token's id. A longer text may be the token itself.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/ledger"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -129,6 +130,28 @@ admin default 0 quord.writer ["p" "ALLOW" "w"] ERR
 admin default 0 slowlog|reset [] BEGUN
 `
 	if got := d.events(t); !strings.HasPrefix(got, want) || strings.Contains(got, "secret") {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+// The command of a restore must not be a way to allow a writer unnoticed.
+func TestEachChangeOfAWriterIsRecorded(t *testing.T) {
+	s, d := withAudit(t, newFakeNode(t, 1))
+	c, writer := s.dial(), ledger.Writer{0xab}
+	for _, kind := range []ledger.Kind{ledger.Allow, ledger.Version, ledger.Revoke} {
+		c.do("QUORD.LEAF", "p", string((&ledger.Leaf{Kind: kind, Writer: writer}).Encode()), "secret")
+	}
+	c.do("QUORD.WRITER", "p", "ALLOW", string(writer[:]))
+	var got, want string
+	for line := range strings.Lines(d.events(t)) {
+		if strings.HasSuffix(line, "BEGUN\n") {
+			got += line
+		}
+	}
+	for _, words := range []string{`leaf ["p" "ALLOW"`, `leaf ["p" "REVOKE"`, `writer ["p" "ALLOW"`} {
+		want += fmt.Sprintf("admin default 0 quord.%s \"%x\"] BEGUN\n", words, writer)
+	}
+	if got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
