@@ -67,7 +67,7 @@ func linesOf(t *testing.T, log []byte, kind string) (lines []Line) {
 // sample returns a short log with a signature after each user.
 func sample(users ...string) (log []byte, c chain) {
 	c = newChain(testKey)
-	log = c.append(nil, Line{Event: Event{Kind: start}}, time.Unix(1, 0))
+	log = c.sign(c.append(nil, Line{Event: Event{Kind: start}}, time.Unix(1, 0)), time.Unix(1, 0))
 	for _, user := range users {
 		log = c.sign(c.append(log, Line{Event: Event{Kind: Login, User: user}}, time.Unix(2, 0)), time.Unix(3, 0))
 	}
@@ -76,7 +76,7 @@ func sample(users ...string) (log []byte, c chain) {
 
 func TestEveryChangeIsFound(t *testing.T) {
 	log, _ := sample("a", "b")
-	if r, err := verify(log); err != nil || r.Lines != 5 || r.First != 1 {
+	if r, err := verify(log); err != nil || r.Lines != 6 || r.First != 1 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	found := func(how string, changed []byte) {
@@ -187,12 +187,32 @@ func TestLinesBeforeACrashStayUnsigned(t *testing.T) {
 			cfg.Path, cfg.Stream = "", out
 			session(t, cfg)
 		} else {
-			must(t, os.WriteFile(cfg.Path, append(log, "{\"serial\":5,\"ti\x00\x00"...), 0o600))
+			must(t, os.WriteFile(cfg.Path, append(log, "{\"serial\":6,\"ti\x00\x00"...), 0o600))
 			session(t, cfg)
 			out = bytes.NewBuffer(read(t, cfg.Path))
 		}
-		if r, err := verify(out.Bytes()); err != nil || !slices.Equal(r.Unsigned, []Range{{4, 4}}) {
+		if r, err := verify(out.Bytes()); err != nil || !slices.Equal(r.Unsigned, []Range{{5, 5}}) {
 			t.Errorf("stream %t: %+v, %v", stream, r, err)
+		}
+	}
+}
+
+// Lines after a stop cannot be those of a crash, so a warning would not do.
+func TestLinesThatWereAddedAfterAStopAreFound(t *testing.T) {
+	for _, kinds := range [][]string{{Login}, {start, Login}} {
+		cfg, _ := testConfig(t)
+		session(t, cfg, "a")
+		head, err := readHead(cfg.HeadFile)
+		must(t, err)
+		c, log := newChain(testKey), read(t, cfg.Path)
+		c.last = head
+		for _, kind := range kinds {
+			log = c.append(log, Line{Event: Event{Kind: kind}}, time.Now())
+		}
+		must(t, os.WriteFile(cfg.Path, log, 0o600))
+		session(t, cfg)
+		if r, err := verify(read(t, cfg.Path)); err == nil || !strings.Contains(err.Error(), "was added") {
+			t.Errorf("%q: %+v, %v", kinds, r, err)
 		}
 	}
 }
@@ -315,7 +335,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add(log)
 	f.Fuzz(func(t *testing.T, input []byte) {
 		r, err := verify(input)
-		if err == nil && r.Last != 3 && r.Last != 5 {
+		if err == nil && r.Last != 2 && r.Last != 4 && r.Last != 6 {
 			t.Fatalf("%q has passed: %+v", input, r)
 		}
 	})

@@ -36,6 +36,7 @@ type Range struct {
 type Verifier struct {
 	report     Report
 	node       string // of the last line
+	event      string // the kind of the last line that is no signature
 	last       Link
 	signatures []Link // the latest ones
 	pending    uint64 // lines since the last signature
@@ -69,6 +70,7 @@ func (v *Verifier) Add(text []byte) error {
 	case signature:
 		return v.addSignature(&l, text)
 	}
+	v.event = l.Kind
 	return nil
 }
 
@@ -90,6 +92,8 @@ func (v *Verifier) checkLink(l *Line) error {
 		return errors.New("the hash of the line before does not match: one of the two was changed")
 	case l.Node != v.node && l.Kind != start:
 		return errors.New("another node continues the log without a start")
+	case l.Kind != start && l.Kind != signature && (v.event == stop || v.event == start && v.pending > 0):
+		return errors.New("the line was added: a node writes no event after its stop, or before it has signed its start")
 	}
 	return nil
 }
