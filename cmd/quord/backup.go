@@ -173,7 +173,7 @@ func (a *app) restore() *cobra.Command {
 	open := a.backupSource(cmd)
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "allow a cluster with keys: overwrite those that the backup has")
 	cmd.Flags().BoolVar(&o.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
-	cmd.Flags().BoolVar(&o.Users, "users", false, "replace the cluster's users with those of the backup")
+	cmd.Flags().BoolVar(&o.Users, "users", false, "store the users of the backup in the place of those with the same names")
 	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore; its keys stay")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if abandon == (len(args) == 1) {

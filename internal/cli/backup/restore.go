@@ -17,7 +17,7 @@ type RestoreOptions struct {
 	Replace bool
 	// ShiftTTL gives keys the time that they had left at the cut.
 	ShiftTTL bool
-	// Users replaces the cluster's users.
+	// Users stores the users of the backup in the place of those with the same names.
 	Users bool
 	Progress
 }
