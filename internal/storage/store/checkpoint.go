@@ -68,6 +68,7 @@ func (k *checkpointer) close(wedged <-chan struct{}) {
 // Errors make the store fail, so the next caller of the store gets them.
 func (s *Store) runCheckpoints() {
 	defer close(s.checkpointer.done)
+	defer s.lastCheckpoint()
 	for range s.checkpointer.wake {
 		if s.journal.NeedsFile() && s.Err() == nil {
 			if err := s.journal.Prepare(); err != nil {
@@ -82,6 +83,14 @@ func (s *Store) runCheckpoints() {
 		if !s.checkpointer.signalEnd() {
 			return
 		}
+	}
+}
+
+// lastCheckpoint writes the derived changes when the store closes. It belongs to the goroutine of the checkpointer, for which Close
+// does not wait if Pebble is wedged.
+func (s *Store) lastCheckpoint() {
+	if s.derived.bytes.Load() > 0 {
+		_ = s.checkpointNow() // the store fails with the error
 	}
 }
 

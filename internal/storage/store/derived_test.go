@@ -98,3 +98,16 @@ func TestEffortTriggersACheckpoint(t *testing.T) {
 		t.Error("the checkpoint lacks the derived change")
 	}
 }
+
+// A node whose disk has failed must be able to exit, although its derived changes need a checkpoint.
+func TestCloseDoesNotWaitForAWedgedCheckpoint(t *testing.T) {
+	h := newHarness(t, store.Config{})
+	h.derive(t, "key", []byte("1"))
+	free := h.store.WedgeCheckpoint()
+	if err := h.store.Close(); !errors.Is(err, kv.ErrFailed) { // the limit of the test run ends a wait
+		t.Errorf("close: %v", err)
+	}
+	if err := free(); err != nil {
+		t.Error(err)
+	}
+}

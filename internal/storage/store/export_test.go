@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 )
 
 // Checkpoint takes a checkpoint immediately.
@@ -32,4 +33,18 @@ func (s *Store) TableBytes() int64 { return s.tableBytes() }
 // CompactAll moves all changes and tables to the last level.
 func (s *Store) CompactAll(ctx context.Context) error {
 	return s.compactSpan(ctx, []byte{0}, []byte{0xff})
+}
+
+// WedgeCheckpoint makes Pebble give up during a checkpoint, which then does not end. After Close, the caller calls free, which ends
+// the goroutines of the store.
+func (s *Store) WedgeCheckpoint() (free func() error) {
+	s.checkpointer.running.Lock()
+	s.wedge()
+	_ = s.fail("pebble gave up", errors.New("no manifest"))
+	return func() error {
+		s.checkpointer.running.Unlock()
+		<-s.checkpointer.done
+		defer s.blocks.Unref()
+		return errors.Join(s.journal.Close(), s.db.Close(), s.timers.Close(), s.dirIdentity.close(), s.lock.Close())
+	}
 }

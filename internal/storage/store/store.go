@@ -239,9 +239,6 @@ func (s *Store) Close() error {
 	defer s.timers.Close()
 	s.closeOnce.Do(func() { close(s.closing) })
 	s.checkpointer.close(s.wedged)
-	if s.derived.bytes.Load() > 0 {
-		_ = s.checkpointNow() // the store fails with the error
-	}
 	if s.isWedged() {
 		return s.Err()
 	}
