@@ -13,7 +13,7 @@ import (
 )
 
 // Ledgers lie outside the databases, so flushes, SWAPDB, expiry and eviction cannot reach them. The views show the latest version of a key
-// as a string, whose version follows from the number of its leaf.
+// as a string.
 
 // prefixLedger begins the stored keys of a ledger: 'g' slot (2 bytes) id (16), and the key of an element (package ledger).
 const prefixLedger = 'g'

@@ -95,7 +95,7 @@ func (p *Plan) gather() (found bool) {
 func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched() }
 
 // onlyAtTablets are the commands that the coordinator cannot execute. They keep their order by waves.
-var onlyAtTablets = specs("_loadscript quord.append quord.history quord.writer quord.leaf")
+var onlyAtTablets = specs("_loadscript quord.append quord.history quord.writer quord.leaf quord.store")
 
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds
 // the neighbours that would otherwise remain as a wave before or after them.

@@ -56,6 +56,7 @@ func TestRequestsWithACoordinator(t *testing.T) {
 			"0: quord.append | C: del del del | 0: quord.history | 0: quord.append | C: del",
 			Rules{},
 		},
+		{"parts of a backup", "DEL @1; DEL @2; QUORD.STORE @0 1 p; DEL @3", "C: del del | 0: quord.store | C: del", Rules{}},
 		{"ordered reads", "GET @0; GET @1", "0: get, 1: get", Rules{Ordered: true}},
 		{"a script is awaited", "SET @0 1; FCALL f 1 @1; SET @1 1; GET @2", "0: set | 1: fcall set | 2: get", Rules{}},
 		{
