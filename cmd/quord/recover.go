@@ -167,6 +167,9 @@ func describeRecovery(s *node.Survivors) recoveryResult {
 	return out
 }
 
+// halfTransactions is the warning of a recovery that may lose writes of a tablet.
+const halfTransactions = "A transaction, script or command on several tablets may be left half done: in some of them, and not in others."
+
 func (a *app) printRecovered(r recoveryResult) error {
 	fmt.Fprintf(a.out, "cluster %s\n\n", r.Cluster)
 	rows := [][]string{{"DIRECTORY", "NODE", "TABLETS", "NOTES"}}
@@ -188,9 +191,10 @@ func (a *app) printRecovered(r recoveryResult) error {
 	}
 	fmt.Fprintln(a.out)
 	rows = [][]string{{"TABLET", "BEST LOG", "TERM", "LAST ENTRY", "APPLIED", "LAST WRITE", "MAY BE MISSING"}}
-	newest := false
+	newest, some := false, false
 	for _, t := range r.Tablets {
 		newest = newest || t.Missing == recovery.NewestWrites.String()
+		some = some || newest || t.Missing == recovery.AllData.String()
 		row := []string{fmt.Sprint(t.Tablet), "-", "-", "-", "-", "-", t.Missing}
 		if t.Node != "" {
 			row = []string{fmt.Sprint(t.Tablet), short(t.Node), fmt.Sprint(t.Term), fmt.Sprint(t.Index), fmt.Sprint(t.Applied), t.LastWrite, t.Missing}
@@ -203,6 +207,9 @@ func (a *app) printRecovered(r recoveryResult) error {
 	fmt.Fprintln(a.out)
 	if newest {
 		fmt.Fprintln(a.out, "newest writes: lost nodes may have acknowledged writes after the last entry. All entries up to it are kept.")
+	}
+	if some && len(r.Tablets) > 1 {
+		fmt.Fprintln(a.out, halfTransactions)
 	}
 	fmt.Fprintln(a.out, r.Answer)
 	return nil

@@ -49,6 +49,7 @@ func (a *app) recoverTablet(ctx context.Context, t *target, number int, yes, for
 		return printJSON(a.out, r)
 	}
 	fmt.Fprintln(a.out, r.Answer)
+	fmt.Fprintln(a.out, halfTransactions)
 	if !yes {
 		fmt.Fprintln(a.out, "Nothing was changed. If those nodes are lost for good, run this again with --yes.")
 	}
