@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eviction"
@@ -259,4 +260,23 @@ func TestADeposedLeaderDecidesNothing(t *testing.T) {
 	if got := b.send(0, txn.DecisionCommand, txn.Question{Batch: b.prepare.Batch, Tablet: b.tablet}.Append(nil)); got[0] != '-' {
 		t.Errorf("the deposed leader answers %q", got)
 	}
+}
+
+// The stored replies to a retry name a tablet of which the new coordinator has not heard. It still asks that one for its replicas.
+func TestARetryNamesAnUnknownTablet(t *testing.T) {
+	w := newRing(t, 10, 3)
+	leader, others := w.nodesOf(0)
+	const upper = tabletSlots + tabletSlots/2
+	id := statemachine.RequestID{Node: others[0].Node(), Boot: 1 << 30, Number: 1, Low: 1}
+	positions := txn.AppendPositions(nil, []txn.Position{{Tablet: upper, End: 2 * tabletSlots, Index: 1}})
+	commit := statemachine.Commit{
+		Batch:   txn.ID{Term: leader.Core().Replica(0).Term(), Serial: 1},
+		Results: []statemachine.CommitResult{{ID: id, Replies: [][]byte{[]byte("+OK\r\n"), positions}}},
+	}
+	w.want("the commit", w.reply(leader.Submit(txn.NewRequest(0, txn.CommitCommand, commit.Append(nil), nil))), ":1\r\n")
+	w.tell(leader, id.Node, &wire.Request{
+		ID: 1, Known: request.Known{Layout: request.AnyLayout, Coordinated: true}, Write: true, Copies: 3, Boot: id.Boot, Number: 1, Low: 1,
+		Commands: statemachine.AppendCommands(nil, []request.Command{line("MSET", "a", "1", "b", "2")}),
+	})
+	w.until(time.Second, "the coordinator knows the tablet", func() bool { return leader.Core().Slots().Tablet(upper) == upper })
 }

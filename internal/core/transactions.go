@@ -104,7 +104,10 @@ type transactionHost struct{ host }
 
 func (h transactionHost) Slots() *slot.Map { return h.core.Slots() }
 
-func (h transactionHost) Submit(r *request.Request) { h.core.router.Submit(r) }
+func (h transactionHost) Submit(r *request.Request) {
+	h.core.namedTablet(r.Tablet) // the replies that an earlier coordinator has stored may name one that is new to this node
+	h.core.router.Submit(r)
+}
 
 func (h transactionHost) Background(work, done func()) { h.core.inBackground(work, done) }
 
