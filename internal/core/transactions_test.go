@@ -389,3 +389,18 @@ func TestAFullQueueIsCommitted(t *testing.T) {
 	w.answered(200*time.Millisecond, calls...)
 	w.want("the count", w.plain(w.nodes[0], "GET", key(0)), bulk("1024"))
 }
+
+// A batch ends after a slow script, so that a pipeline of them gets its first replies before the timeout.
+func TestABatchEndsAfterASlowScript(t *testing.T) {
+	w := newRing(t, 15, 1)
+	n := w.nodes[0]
+	slow := line("EVAL", "for i = 1, 3e7 do end return redis.call('incr', 'a')", "0")
+	call := n.Coordinate(line("INCR", "a"), slow, slow)
+	w.want("the first command", w.reply(call), ":1\r\n")
+	second, _ := call.ReplyTo(1)
+	w.want("the first script", second, ":2\r\n")
+	if third, answered := call.ReplyTo(2); answered {
+		t.Errorf("the same batch has executed the second script: %q", third)
+	}
+	w.want("the count", w.plain(n, "GET", "a"), bulk("2"))
+}

@@ -31,6 +31,7 @@ type Draft struct {
 	scripts []draftScript
 	// libraries is set once a command has changed the libraries of functions.
 	libraries bool
+	work      int // of the latest command
 }
 
 // Source is the data of the tablets before a batch. It may guess that data is absent which it has not read yet. The databases are those
@@ -108,6 +109,7 @@ func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, co
 	intact := m.Tx.err == nil
 	defer func() {
 		m.Tx.endCommand()
+		d.work = v.work
 		cause := recover()
 		if m.Tx.err != nil && intact && d.cfg.Source.Guesses() > 0 { // a page that is not fetched yet looks like damage
 			m.Tx.err, cause = nil, errGuessing
@@ -153,6 +155,9 @@ func (d *Draft) Undo(to Mark) {
 
 // Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
 func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
+
+// Work returns the work of the latest command, about in nanoseconds.
+func (d *Draft) Work() int { return d.work }
 
 // Err returns the first error of the store. The draft is then useless.
 func (d *Draft) Err() error { return d.tx.err }

@@ -16,6 +16,9 @@ const (
 	maxReplies = 8 << 20
 	// maxReply bounds the reply of one command. It has to fit into a log entry.
 	maxReply = 48 << 20
+	// A batch ends with the command that takes its work past maxWork, about in nanoseconds. Otherwise a pipeline of slow scripts would
+	// get no reply before its timeout.
+	maxWork = 256 << 20
 )
 
 // evaluation evaluates the commands of a batch in passes.
@@ -44,6 +47,7 @@ type item struct {
 	reply  []byte // nil if the command is not executed
 	last   bool   // the later commands of its request are not executed
 	parts  []*part
+	work   int
 }
 
 // wantDeclared asks for the keys that the commands name.
@@ -78,7 +82,7 @@ func (e *evaluation) pass() {
 	e.undo(e.confirmed)
 	e.data.dropWants()
 	e.incomplete, e.needsAll = len(e.items), false
-	size := 0
+	size, work := 0, 0
 	for i := range e.items {
 		it := &e.items[i]
 		if i >= e.confirmed {
@@ -90,6 +94,10 @@ func (e *evaluation) pass() {
 		size += len(it.reply)
 		if i >= e.confirmed && (e.needsAll || size > len(it.reply) && (size > maxReplies || e.draft.Bytes() > statemachine.MaxDraftBytes)) {
 			e.undo(i)
+			break
+		}
+		work += it.work
+		if i >= e.confirmed && work > maxWork {
 			break
 		}
 	}
@@ -113,7 +121,7 @@ func (e *evaluation) cut(n int) {
 // evaluate evaluates an item. It returns false if the command has ended early, after a guess.
 func (e *evaluation) evaluate(i int) (complete bool) {
 	it, u := &e.items[i], &e.data.command
-	it.reply, it.last, it.parts = nil, true, nil
+	it.reply, it.last, it.parts, it.work = nil, true, nil, 0
 	if i > 0 && e.items[i-1].request == it.request && e.items[i-1].last {
 		return true
 	}
@@ -130,6 +138,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 	}
 	*u = usage{item: i}
 	reply, complete := e.draft.Evaluate(it.command, at)
+	it.work = e.draft.Work()
 	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
 	switch {
 	case u.refused || u.needsAll && !e.data.all:
