@@ -56,6 +56,9 @@ func (p *space) due(data, tables int64, quiet bool) bool {
 	return quiet || p.waited >= patience
 }
 
+// roomToCompact reports whether a disk has room for the output of one slice. A compaction that fills the disk would end the node.
+func roomToCompact(data int64, free uint64) bool { return free >= uint64(min(data, 2*sliceBytes)) }
+
 // Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. data is about the size of
 // the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the tables, unless ctx ends. Only one
 // goroutine at a time may call it.
@@ -70,7 +73,8 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
-	if p.due(data, s.tableBytes(), quiet) {
+	free, _, unknown := s.DiskSpace()
+	if p.due(data, s.tableBytes(), quiet) && (unknown != nil || roomToCompact(data, free)) {
 		err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
 		p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
 		if err != nil {
