@@ -173,8 +173,8 @@ story: packages ## BullMQ, Celery and Sidekiq work while one node grows to five 
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run JobQueuesWhileTheClusterGrows ./e2e
 
 .PHONY: watched
-watched: ## Prometheus scrapes a real cluster, and raises the alerts for killed nodes
-	@tools/debian-packages.sh prometheus=prometheus
+watched: ## a real cluster in the console (chromium) and in Prometheus (screenshots: ARGS='-pictures /tmp')
+	@tools/debian-packages.sh prometheus=prometheus chromium=chromium
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./watched $(ARGS)
 
 .PHONY: misses
@@ -197,7 +197,7 @@ job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of
 	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e
 
 .PHONY: lint
-lint: ## gofumpt, go vet, staticcheck
+lint: ## gofumpt, go vet, staticcheck; eslint and tsc for the console
 	@tools/lint.sh
 
 .PHONY: fmt

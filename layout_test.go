@@ -135,6 +135,7 @@ var layout = map[string]struct {
 	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format input ledger operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
+	"internal/front/web":       {shell, "admin console resp server slot"},
 	"internal/front/secure":    {shell, "socket"},
 	"internal/front/authority": {shell, "admin registry"},
 
@@ -143,7 +144,7 @@ var layout = map[string]struct {
 		shell,
 		`acl admin audit authority command config console core failover format ident jointoken kv ledger membership
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot
-		statemachine store topology wire`,
+		statemachine store topology web wire`,
 	},
 
 	"internal/sim/serial": {pure, "resp"},

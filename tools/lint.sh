@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# gofumpt, go vet and staticcheck over every module of the repository. Fails with what they say.
+# gofumpt, go vet and staticcheck over every module of the repository, and the checks of the console's pages. Fails with what they say.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -18,4 +18,6 @@ for module in . lab test tools; do
   echo "lint: go vet and staticcheck in $module"
   (cd "$module" && go vet -tags soak ./... && "$bin/staticcheck" -tags soak ./...)
 done
+echo "lint: eslint and tsc in the console"
+tools/web/lint.sh
 echo "lint: clean"

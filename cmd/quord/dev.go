@@ -329,7 +329,8 @@ func (a *app) howToConnect(nodes []devNode, keep bool, dir string) error {
 		"  redis-cli -p %[5]s sentinel get-master-addr-by-name mymaster\n"+
 		"  quord ring --addr %[3]s\n"+
 		"  quord lookup greeting --trace --addr %[3]s\n\n"+
-		"The data %[4]s. Ctrl-C stops the ring.\n", port, last, nodes[0].Addr, fate, sentinel)
+		"The console is at http://%[6]s/\n"+
+		"The data %[4]s. Ctrl-C stops the ring.\n", port, last, nodes[0].Addr, fate, sentinel, nodes[0].HTTPAddr)
 	return err
 }
 

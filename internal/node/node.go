@@ -167,7 +167,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		return err
 	}
 	if l.http != nil {
-		n.console = console.Open(l.http, n.consoleConfig())
+		n.openConsole(l)
 	}
 	n.spawn(n.watchDisk)
 	n.spawn(n.watchDiskSpace)
@@ -478,7 +478,10 @@ func (n *Node) stop() error {
 		n.sentinel.stop()
 		if n.console != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			n.failed = errors.Join(n.failed, n.console.Close(ctx))
+			// Browsers open connections in advance, and these stay silent until the deadline.
+			if err := n.console.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
+				n.failed = errors.Join(n.failed, err)
+			}
 			cancel()
 		}
 		n.cancel()

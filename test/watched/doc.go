@@ -1,3 +1,3 @@
-// Package watched tests what operators see of a real cluster: the alerts in Prometheus. Its tests have the build tag soak,
-// and `make watched` runs them.
+// Package watched tests what operators see of a real cluster: the console in chromium, and the alerts in Prometheus. Its tests
+// have the build tag soak, and `make watched` runs them.
 package watched

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/workload"
 )
 
 func TestMain(m *testing.M) {
+	workload.Quiet()
 	code := m.Run()
 	if err := cluster.Cleanup(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -27,7 +29,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newCluster starts a cluster that ends with the test, and returns a context that bounds the test.
+// newCluster starts a cluster in three zones that ends with the test, and returns a context that bounds the test.
 func newCluster(t *testing.T, cfg cluster.Config) (context.Context, *cluster.Cluster) {
 	t.Helper()
 	_, err := cluster.Binary()
@@ -35,8 +37,11 @@ func newCluster(t *testing.T, cfg cluster.Config) (context.Context, *cluster.Clu
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	cfg.Logf = t.Logf
-	c, err := cluster.Start(ctx, cfg)
+	c, err := cluster.New(cfg)
 	must(t, err)
+	for i, n := range c.Nodes {
+		n.Env = append(n.Env, "QUORD_ZONE="+[]string{"east", "north", "west"}[i%3])
+	}
 	t.Cleanup(func() {
 		if c.Stop(); t.Failed() {
 			t.Logf("directories and logs are kept in %s", c.Dir)
@@ -44,6 +49,7 @@ func newCluster(t *testing.T, cfg cluster.Config) (context.Context, *cluster.Clu
 		}
 		must(t, c.Remove())
 	})
+	must(t, c.StartAll(ctx))
 	return ctx, c
 }
 

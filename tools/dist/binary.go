@@ -89,6 +89,30 @@ func collectLicences(b binary) ([]byte, error) {
 		if len(all) == before {
 			return nil, fmt.Errorf("the module %s has no file with a licence", fields[1])
 		}
+		if fields[0] == "false" {
+			if all, err = appendScriptLicences(all, fields[2]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// appendScriptLicences appends the licences of the libraries in the console's pages.
+func appendScriptLicences(all []byte, root string) ([]byte, error) {
+	dir := filepath.Join(root, "internal/front/web/pages/lib")
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if library, is := strings.CutSuffix(e.Name(), ".LICENSE"); is {
+			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
+			if err != nil {
+				return nil, err
+			}
+			all = fmt.Appendf(all, "==== %s: LICENSE\n\n%s\n", library, text)
+		}
 	}
 	return all, nil
 }

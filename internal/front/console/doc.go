@@ -1,7 +1,7 @@
 // Package console serves the HTTP endpoints of a node: /metrics for Prometheus, /healthz (the process is alive),
 // /readyz (this node has its replicas and can serve requests; the state of other nodes does not matter),
 // /servingz (it also reaches the data now, so a load balancer may send it clients), and
-// /expendable (the cluster tolerates the loss of this node).
+// /expendable (the cluster tolerates the loss of this node). Package web adds the pages for browsers.
 //
 // It owns the paths, the HTTP server with its limits, and the format of metrics. The metrics themselves belong to the
 // components, which keep them in plain structs. The node passes one Source per component, which reads that struct at
@@ -9,7 +9,7 @@
 // with another prefix is omitted and logged; all others are served. The metrics of the Go runtime and the process are
 // go_* and process_*, and also quord_go_* and quord_process_*.
 //
-// All endpoints are read-only: only GET and HEAD are allowed. The probes have no password, because orchestrators have
+// These endpoints are read-only: only GET and HEAD are allowed. The probes have no password, because orchestrators have
 // none; /metrics may have one. The port serves HTTP and HTTPS. An empty --http-addr disables the server.
 //
 // Limits: maxConnections connections, a few concurrent scrapes, small headers, and a deadline for each phase of a

@@ -39,12 +39,21 @@ type Config struct {
 	Gate *secure.Gate
 	// Login reports whether a user may read /metrics. If it is nil, that page is open to all.
 	Login func(ctx context.Context, user, password string, from net.Addr) bool
+	// Pages serves /, /pages/ and /console/. If it is nil, / lists the other paths.
+	Pages Pages
 	// Sources emit the metrics.
 	Sources []Source
 	// Build is the version of the running program.
 	Build Build
 	// Log receives errors; if it is nil, they are discarded.
 	Log *slog.Logger
+}
+
+// Pages is the part of the console for browsers.
+type Pages interface {
+	http.Handler
+	// Close ends the responses that have no end of their own.
+	Close()
 }
 
 // Handler returns the handler for all paths of the console.
@@ -90,6 +99,12 @@ func Handler(cfg Config) http.Handler {
 		}
 		answer(w, http.StatusOK, "expendable: every tablet keeps a majority of up-to-date replicas without this node")
 	})
+	if cfg.Pages != nil {
+		for _, pattern := range []string{"/{$}", "/pages/", "/console/"} {
+			mux.Handle(pattern, cfg.Pages)
+		}
+		return mux
+	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, "a Quord node: /metrics /healthz /readyz /servingz /expendable")
 	})
@@ -136,6 +151,9 @@ func Open(l net.Listener, cfg Config) *Server {
 			ConnContext:       withConn,
 			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug), // errors caused by clients
 		},
+	}
+	if cfg.Pages != nil {
+		s.http.RegisterOnShutdown(cfg.Pages.Close)
 	}
 	go func() {
 		defer close(s.done)

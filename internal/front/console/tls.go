@@ -70,21 +70,35 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c.(*limitConn).Conn)
 }
 
+// Client describes the connection of a request.
+type Client struct {
+	Addr      net.Addr
+	Encrypted bool
+	// NeedsTLS is set if --require-tls refuses passwords and data on this connection.
+	NeedsTLS bool
+}
+
+// ClientOf returns the client of a request. It is zero if the server has no Config.Gate.
+func ClientOf(r *http.Request) Client {
+	c, ok := r.Context().Value(connKey{}).(*gateConn)
+	if !ok {
+		return Client{}
+	}
+	return Client{Addr: c.RemoteAddr(), Encrypted: c.encrypted, NeedsTLS: !c.encrypted && c.gate.Refuses(c.RemoteAddr())}
+}
+
 // withLogin lets a request pass only if Config.Login accepts the user and the password of its basic authentication.
 func withLogin(cfg Config, next http.Handler) http.Handler {
 	if cfg.Login == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var from net.Addr
-		if c, ok := r.Context().Value(connKey{}).(*gateConn); ok {
-			from = c.RemoteAddr()
-			if !c.encrypted && c.gate.Refuses(from) {
-				answer(w, http.StatusForbidden, "this node requires TLS for passwords (--require-tls): use https at the same port")
-				return
-			}
+		client := ClientOf(r)
+		if client.NeedsTLS {
+			answer(w, http.StatusForbidden, "this node requires TLS for passwords (--require-tls): use https at the same port")
+			return
 		}
-		if user, password, ok := r.BasicAuth(); !ok || !cfg.Login(r.Context(), user, password, from) {
+		if user, password, ok := r.BasicAuth(); !ok || !cfg.Login(r.Context(), user, password, client.Addr) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="Quord"`)
 			answer(w, http.StatusUnauthorized, "this page needs the name and the password of a user who may run INFO (--metrics-auth)")
 			return

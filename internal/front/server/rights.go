@@ -29,6 +29,10 @@ func (r *rights) begin(c *session) (authenticated bool) {
 		from, isTCP := c.conn.RemoteAddr().(*net.TCPAddr)
 		r.c, r.rescued = c, c.srv.cfg.Rescue && isTCP && from.IP.IsLoopback()
 	}
+	if console, ok := c.conn.(*visitorConn); ok {
+		r.account.Store(console.visitor.account)
+		return true
+	}
 	if r.rescued {
 		r.account.Store(users.Rescuer())
 		return true

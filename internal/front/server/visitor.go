@@ -1,0 +1,95 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"github.com/quorddb/quord/internal/front/audit"
+	"github.com/quorddb/quord/internal/front/users"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// Visitor is a user of the console. Any goroutine may use it.
+type Visitor struct {
+	// HasPassword is true if the visitor had to know a password.
+	HasPassword bool
+
+	srv     *Server
+	account *users.Account
+	version *users.Version // at the login
+	client  net.Addr
+}
+
+// Visit returns the default user, or nil if clients have to log in.
+func (s *Server) Visit(client net.Addr) *Visitor {
+	account := s.users.Find(acl.Default)
+	version := account.Now()
+	if !s.users.Open() {
+		return nil
+	}
+	return &Visitor{srv: s, account: account, version: version, client: client}
+}
+
+// VisitAs returns the user with a name and a password, or nil. Wrong passwords count like those of AUTH.
+func (s *Server) VisitAs(ctx context.Context, user, password string, client net.Addr) *Visitor {
+	account := s.loginOverHTTP(ctx, "/console", user, password, client)
+	if account == nil {
+		return nil
+	}
+	if s.cfg.Audit != nil {
+		s.cfg.Audit.Note(audit.Event{Kind: audit.Login, User: account.Name, Address: addrOf(client), Command: "/console", Outcome: "OK"})
+	}
+	version := account.Now()
+	anyPassword := version.NoPassword && (account.Name != acl.Default || s.users.NoPassword())
+	return &Visitor{HasPassword: !anyPassword, srv: s, account: account, version: version, client: client}
+}
+
+// Name returns the name of the user.
+func (v *Visitor) Name() string { return v.account.Name }
+
+// Outdated reports whether the user was changed or deleted after the login.
+func (v *Visitor) Outdated() bool { return v.version.Deleted || v.account.Now() != v.version }
+
+// Check returns the error NOPERM if the user may not execute a command of the table. It records no refusal.
+func (v *Visitor) Check(words ...string) error {
+	if refusal := v.refusal(words...); refusal.Reason != acl.Allowed {
+		return errors.New(refusal.Reply("NOPERM ", v.Name()))
+	}
+	return nil
+}
+
+// MayRead reports whether the user may read a key or ask for its type.
+func (v *Visitor) MayRead(key []byte) bool {
+	return v.refusal("GET", string(key)).Reason == acl.Allowed || v.refusal("TYPE", string(key)).Reason == acl.Allowed
+}
+
+func (v *Visitor) refusal(words ...string) command.Refusal {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	return command.Resolve(args).CheckRights(&v.account.Now().Rights, args)
+}
+
+// Connect returns a connection within the process on which the user is logged in. The caller must close it.
+func (v *Visitor) Connect() net.Conn {
+	near, far := net.Pipe()
+	go v.srv.admit(&visitorConn{far, v}, plainAddress) // a refusal waits for its reader
+	return near
+}
+
+// visitorConn is the server's end of a Visitor's connection.
+type visitorConn struct {
+	net.Conn
+	visitor *Visitor
+}
+
+// RemoteAddr returns the address of the browser. It is no *net.TCPAddr, so neither --require-tls nor --rescue applies to it.
+func (c *visitorConn) RemoteAddr() net.Addr { return browserAddr(addrOf(c.visitor.client)) }
+
+type browserAddr string
+
+func (browserAddr) Network() string  { return "console" }
+func (a browserAddr) String() string { return string(a) }

@@ -1,0 +1,64 @@
+package web
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/front/server"
+)
+
+const (
+	maxLogins     = 1024
+	loginLifetime = 12 * time.Hour
+)
+
+// logins holds the logins of this node. A login ends after loginLifetime, with any change of its user, or when
+// maxLogins newer ones exist.
+type logins struct {
+	mu  sync.Mutex
+	all []login // guarded by mu: the oldest first
+}
+
+type login struct {
+	// digest is the hash of the token, so the time of a comparison tells nothing about it.
+	digest  [sha256.Size]byte
+	visitor *server.Visitor
+	began   time.Time
+}
+
+func withToken(token string) func(login) bool {
+	digest := sha256.Sum256([]byte(token))
+	return func(l login) bool { return l.digest == digest }
+}
+
+// add returns the token of a new login.
+func (l *logins) add(v *server.Visitor) (token string) {
+	token = rand.Text()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.all = keepLast(append(l.all, login{sha256.Sum256([]byte(token)), v, time.Now()}), maxLogins)
+	return token
+}
+
+// find returns the visitor of a login that has not ended, or nil.
+func (l *logins) find(token string) *server.Visitor {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.all, withToken(token))
+	if i < 0 || time.Since(l.all[i].began) > loginLifetime || l.all[i].visitor.Outdated() {
+		return nil
+	}
+	return l.all[i].visitor
+}
+
+func (l *logins) remove(token string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.all = slices.DeleteFunc(l.all, withToken(token))
+}
+
+// keepLast returns the last n elements of a list.
+func keepLast[T any](list []T, n int) []T { return list[max(len(list)-n, 0):] }

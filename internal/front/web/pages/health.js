@@ -1,0 +1,51 @@
+// Says whether the cluster is healthy, what it is working on, and what to do.
+
+import { html, note, sentence } from "./dom.js";
+import { bytes, count, duration, plural } from "./format.js";
+import { isGone, members } from "./nodes.js";
+import { state } from "./stream.js";
+
+/** @type {(done: number, total: number, text: string) => HTMLElement} */
+const progress = (done, total, text) => html("p", {}, html("label", {}, text, html("progress", { value: done, max: Math.max(total, 1) })));
+
+/** Returns what to do about each node that does not answer. */
+function advice() {
+  const all = members();
+  const { replicas = 0, replace_after_ms: wait = 0 } = state.members ?? {};
+  const hasSpare = all.filter((m) => !isGone(m)).length >= replicas;
+  return all.filter(isGone).slice(0, 5).map((m) => {
+    const left = m.since_ms + wait - state.beat;
+    let otherwise = "";
+    if (!hasSpare) otherwise = ", or add a node: too few are left for all replicas";
+    else if (m.state === "down" && left > 0) otherwise = `, or other nodes get its replicas in ${duration(Math.ceil(left / 1000) * 1000)}`;
+    return note(...sentence(`start node ${m.id} at ${m.addr} again${otherwise}. If it is gone for good, run \`quord remove ${m.id}\``));
+  });
+}
+
+/** @param {Health} health */
+function work({ status, repair }) {
+  const sending = status.workers?.find((w) => w.bytes_per_s > 0);
+  const splits = state.tablets.flatMap((t) => (t.split ? [progress(t.split.done, t.split.total, `Splitting tablet ${t.slots[0]}: ${t.split.step}`)] : []));
+  return [
+    repair && (repair.done > 0 || status.tablets.moving > 0) && progress(repair.done, repair.total,
+      `Copying replicas: ${count(repair.done)} of ${plural(repair.total, "tablet")} done` +
+      (repair.left_s ? `, about ${duration(repair.left_s * 1000)} left` : "") + (sending ? ` (${bytes(sending.bytes_per_s)}/s at this node)` : "")),
+    ...splits.slice(0, 3),
+  ];
+}
+
+/** @returns {Child[]} */
+export function describeHealth() {
+  if (!state.health) return [note(state.refused.health ?? "Asking the node…")];
+  const { status } = state.health;
+  const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
+  const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
+  const remarks = [...status.why, ...(status.warnings ?? []), ...waiting, status.upgrade.next_step].filter(Boolean);
+  return [
+    html("h1", { class: tone }, html("span", { class: "dot" }), title),
+    status.healthy && note("Every tablet has a leader and all its replicas."),
+    remarks.length > 0 && html("ul", {}, ...remarks.map((text) => html("li", {}, ...sentence(text)))),
+    ...advice(),
+    ...work(state.health),
+  ];
+}

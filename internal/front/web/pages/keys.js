@@ -1,0 +1,62 @@
+// Lists the keys with a prefix, page by page.
+
+import { get, latestOnly } from "./api.js";
+import { byId, fieldsOf, fill, html, note, onChoice, onSubmit, problem, table } from "./dom.js";
+import { bytes, duration, plural } from "./format.js";
+import { badge, tabletOf } from "./nodes.js";
+import { keyButton, showValue } from "./value.js";
+
+const begin = latestOnly();
+let search = fieldsOf("search");
+/** The cursors of the pages up to the present one. */
+let cursors = ["0"];
+/** @type {KeyPage | undefined} */
+let page;
+
+/** @param {number | null} ms */
+const expiry = (ms) => (ms === null ? "–" : ms < 0 ? html("span", { class: "quiet" }, "never") : `in ${duration(ms)}`);
+
+export function drawKeys() {
+  if (!page) return;
+  fill(byId("keys"), page.keys.length === 0 ? note(cursors.length > 1 ? "There are no further keys." : "There is no such key that you may read.") :
+    table(["Key", "Type", "#Size", "#Expires", "Replicas, leader first"], page.keys.map((key) => [
+      keyButton(key), key.type || "–", key.bytes === null ? "–" : bytes(key.bytes), expiry(key.ttl_ms),
+      html("span", { class: "badges" }, ...(tabletOf(key.slot)?.replicas ?? []).map(badge))])));
+}
+
+/** Loads the page of the last cursor. It goes on until the scan has found a key, or has ended. */
+export async function loadKeys() {
+  const isLatest = begin();
+  page = undefined;
+  fill(byId("page"), "Searching…");
+  try {
+    /** @type {KeyPage} */
+    let found = { keys: [], cursor: cursors[cursors.length - 1] };
+    do found = await get("keys", { ...search, cursor: found.cursor });
+    while (found.keys.length === 0 && found.cursor !== "0" && isLatest());
+    if (!isLatest()) return;
+    page = found;
+    drawKeys();
+    byId("keys").scrollTop = 0;
+  } catch (error) {
+    if (!isLatest()) return;
+    fill(byId("keys"), problem(error));
+  }
+  fill(byId("page"), page && `Page ${cursors.length}: ${plural(page.keys.length, "key")}`);
+  byId("previous").toggleAttribute("disabled", cursors.length === 1);
+  byId("next").toggleAttribute("disabled", !page || page.cursor === "0");
+}
+
+/** @param {string[]} wanted the cursors up to the page to show */
+function turnTo(wanted) {
+  cursors = wanted;
+  loadKeys();
+}
+
+onSubmit("search", (fields) => {
+  search = fields;
+  turnTo(["0"]);
+});
+byId("next").addEventListener("click", () => page && turnTo([...cursors, page.cursor]));
+byId("previous").addEventListener("click", () => cursors.length > 1 && turnTo(cursors.slice(0, -1)));
+onChoice(byId("keys"), (id) => showValue(page?.keys.find((key) => key.id === id), search.db));

@@ -1,0 +1,57 @@
+// Finds the largest keys with a prefix. It reads the size of each one, so it runs only on request.
+
+import { get, latestOnly } from "./api.js";
+import { byId, code, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
+import { bytes, plural } from "./format.js";
+import { state } from "./stream.js";
+import { keyButton, showValue } from "./value.js";
+
+const shown = 10;
+const begin = latestOnly();
+let running = false;
+let db = "0";
+/** @type {Key[]} */
+let largest = [];
+
+/** Names the largest collection, which the nodes know without a search. */
+export function drawLargest() {
+  const c = state.health?.status.largest_collection;
+  fill(byId("largest"), ...(c ? [`The largest collection is the ${c.type} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
+    ["A measurement reads the size of every key with the prefix."]));
+}
+
+/** @param {boolean} now */
+function setRunning(now) {
+  running = now;
+  fill(byId("measure"), running ? "Stop" : "Measure the keys");
+}
+
+async function measure() {
+  const isLatest = begin();
+  setRunning(!running);
+  if (!running) return;
+  const search = fieldsOf("search");
+  let cursor = "0", measured = 0;
+  db = search.db;
+  largest = [];
+  try {
+    do {
+      /** @type {KeyPage} */
+      const page = await get("keys", { ...search, cursor, wide: "" });
+      if (!isLatest()) return;
+      const sized = page.keys.filter((key) => key.bytes !== null);
+      cursor = page.cursor;
+      measured += sized.length;
+      largest = [...largest, ...sized].sort((a, b) => Number(b.bytes) - Number(a.bytes)).slice(0, shown);
+      fill(byId("large"), table(["Key", "Type", "#Size"], largest.map((key) => [keyButton(key), key.type, bytes(Number(key.bytes))])));
+      fill(byId("measured"), `${plural(measured, "key")} ${cursor === "0" ? "in all" : "so far"}`);
+    } while (cursor !== "0");
+  } catch (error) {
+    if (!isLatest()) return;
+    fill(byId("large"), problem(error));
+  }
+  setRunning(false);
+}
+
+byId("measure").addEventListener("click", measure);
+onChoice(byId("large"), (id) => showValue(largest.find((key) => key.id === id), db));

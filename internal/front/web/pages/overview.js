@@ -1,0 +1,46 @@
+// The view Overview.
+
+import { drawCharts } from "./charts.js";
+import { byId, fill, html, note, table } from "./dom.js";
+import { bytes, clock, count, duration, plural, rounded } from "./format.js";
+import { describeHealth } from "./health.js";
+import { badge, consoleLink, isGone, members, short, stateOf } from "./nodes.js";
+import { state } from "./stream.js";
+
+/** @type {(name: string, value: string, remark: Child) => HTMLElement} */
+const figure = (name, value, remark) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, value), html("dd", {}, remark));
+
+/** @param {Status} status */
+function figures({ nodes, tablets, backups: { latest, failed }, upgrade }) {
+  /** @param {"reads" | "writes"} kind */
+  const rate = (kind) => rounded(state.tablets.reduce((sum, t) => sum + t[kind], 0));
+  const versions = new Set(upgrade.nodes?.map((n) => n.version).filter(Boolean));
+  const zones = new Set(members().map((m) => m.zone));
+  return [
+    figure("Nodes up", `${nodes.up} of ${nodes.up + nodes.suspect + nodes.down}`, zones.size > 1 && `in ${zones.size} zones`),
+    figure("Tablets", count(tablets.total), state.members && `${plural(state.members.replicas, "replica")} each`),
+    figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data`),
+    state.tablets.length > 0 && figure("Reads / writes", `${rate("reads")} / ${rate("writes")}`, "a second, on all nodes"),
+    figure("Version", versions.size === 1 ? [...versions][0] : `${versions.size} versions`, `format ${upgrade.format}`),
+    figure("Latest backup", latest ? `${duration(Math.max(state.beat - latest.time_ms, 1000))} ago` : "None",
+      failed ? html("span", { class: "bad" }, "the latest attempt has failed") : latest ? `${plural(latest.keys, "key")}, ${bytes(latest.bytes)}` : "see quord backup"),
+  ];
+}
+
+function nodeTable() {
+  const versions = new Map(state.health?.status.upgrade.nodes?.map((n) => [short(n.id), n.version]));
+  return table(["Node", "State", "Address", "Zone", "Version", "Console"], members().map((m) =>
+    [badge(m.id), stateOf(m), m.addr, m.zone || "–", versions.get(m.id) || "–", m.id === state.self ? "this page" : m.http_addr && !isGone(m) && consoleLink(m)]));
+}
+
+/** @type {View} */
+export const overview = {
+  draw() {
+    fill(byId("health"), ...describeHealth());
+    fill(byId("figures"), ...(state.health ? figures(state.health.status) : []));
+    fill(byId("versions"), state.refused.members ? note(state.refused.members) : nodeTable());
+    fill(byId("events"), ...(state.health?.events ?? []).toReversed().map((e) =>
+      html("li", {}, html("time", {}, clock(e.time_ms)), html("span", { class: `dot ${e.tone || "quiet"}` }), html("span", {}, e.text))));
+    drawCharts();
+  },
+};

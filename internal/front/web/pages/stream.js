@@ -1,0 +1,40 @@
+// Keeps the state up to date by the node's server-sent events.
+
+const hourOfSamples = 720;
+/** A node that sends nothing for this many milliseconds hangs. */
+const maxSilence = 12e3;
+
+/** @type {State} */
+export const state = { self: "", beat: Date.now(), samples: [], positions: {}, routes: [], tablets: [], refused: {} };
+
+/**
+ * Opens the stream, and returns the function that closes it. The stream also closes itself before it calls ended.
+ * @param {() => void} changed
+ * @param {() => void} ended
+ */
+export function listen(changed, ended) {
+  const source = new EventSource("console/stream");
+  /** @type {Sample[]} */
+  let samples = [];
+  let silence = setTimeout(end, maxSilence);
+  function close() {
+    source.close();
+    clearTimeout(silence);
+  }
+  function end() {
+    close();
+    ended();
+  }
+  source.addEventListener("error", end);
+  for (const name of ["beat", "samples", "health", "members", "positions", "routes", "tablets", "refused"]) {
+    source.addEventListener(name, (event) => {
+      clearTimeout(silence);
+      silence = setTimeout(end, maxSilence);
+      let value = JSON.parse(event.data);
+      if (name === "samples") value = samples = samples.concat(value).slice(-hourOfSamples);
+      Object.assign(state, { [name]: value });
+      changed();
+    });
+  }
+  return close;
+}

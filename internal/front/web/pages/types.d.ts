@@ -1,0 +1,48 @@
+// The JSON of the routes, as far as the pages use it. Package web and package admin define it.
+
+interface Identity { node: string; user: string; logged_in: boolean }
+interface Sample { time_s: number; ops: number; errors: number; ms: number[] | null }
+interface Member { id: string; addr: string; http_addr: string; zone: string; state: string; since_ms: number }
+interface Members { cluster: string; replicas: number; replace_after_ms: number; nodes: Member[] }
+interface Token { at: number; node: string }
+interface Route { at: number; successors: Token[]; fingers: Token[] }
+interface Tablet {
+  slots: [number, number]; keys: number; bytes: number; reads: number; writes: number; leader: string; replicas: string[];
+  split?: { step: string; done: number; total: number };
+}
+interface Backup { name: string; time_ms: number; keys: number; bytes: number }
+interface Status {
+  healthy: boolean; why: string[]; warnings?: string[];
+  nodes: { up: number; suspect: number; down: number };
+  tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
+  workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
+  upgrade: { format: number; next_step: string; nodes: { id: string; version: string }[] | null };
+  backups: { latest: Backup | null; failed: Backup | null };
+  largest_collection: { key: string; database: number; type: string; elements: number; bytes: number } | null;
+}
+interface Health {
+  status: Status;
+  events: { time_ms: number; tone: string; text: string }[];
+  repair: { done: number; total: number; left_s: number } | null;
+}
+interface Lookup {
+  key: string; slot: number; tablet: number; slots: [number, number]; mode: string;
+  leader: { id: string } | null; replicas: { id: string }[]; path: { id: string; addr: string; rtt_us: number }[];
+}
+interface Key { name: string; id: string | null; type: string; bytes: number | null; ttl_ms: number | null; slot: number }
+interface KeyPage { keys: Key[]; cursor: string }
+interface Value { type: string; length: number; columns: string[]; rows: string[][] }
+interface Keyspace { prefix: string; db: number; promise: string }
+interface SlowCommand { time_s: number; took_us: number; command: string; client: string }
+
+/** The latest event of each kind, and the id of the node that sends them. */
+interface State {
+  self: string; beat: number; samples: Sample[]; health?: Health; members?: Members; positions: Record<string, number[]>;
+  routes: Route[]; tablets: Tablet[]; refused: Record<string, string>;
+}
+/** A view draws the state after each change. It calls open when the visitor enters it. */
+interface View { draw(): void; open?(): void }
+type Child = Node | string | false | null | undefined;
+
+// The scripts in lib define d3 and uPlot. The types of uPlot declare its name themselves.
+declare const d3: typeof import("d3-shape");

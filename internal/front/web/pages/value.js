@@ -1,0 +1,38 @@
+// Shows the value of the key that the visitor has chosen.
+
+import { get, latestOnly } from "./api.js";
+import { byId, code, fill, html, note, problem, table } from "./dom.js";
+import { plural } from "./format.js";
+
+const begin = latestOnly();
+
+/**
+ * Returns a key's name, as a button if its value can be shown.
+ * @param {Key} key
+ */
+export const keyButton = (key) => (key.id === null ? code(key.name) : html("button", { class: "link", "data-id": key.id }, code(key.name || '""')));
+
+/**
+ * @param {Key | undefined} key
+ * @param {string} db
+ */
+export async function showValue(key, db) {
+  if (typeof key?.id !== "string") return;
+  const isLatest = begin();
+  /** @type {Child[]} */
+  let content;
+  try {
+    /** @type {Value} */
+    const { type, length, columns, rows } = await get("value", { id: key.id, db });
+    const isString = type === "string";
+    content = [
+      note(`${type}, ${plural(length, isString ? "byte" : "element")}`, !isString && rows.length < length && `, of which ${rows.length} are shown`),
+      html("div", { class: "scroll", tabindex: 0 }, table(columns, rows.map((row) => row.map(code)))),
+    ];
+  } catch (error) {
+    content = [problem(error)];
+  }
+  if (!isLatest()) return;
+  fill(byId("value"), code(key.name), ...content);
+  byId("value").scrollIntoView({ block: "nearest" });
+}

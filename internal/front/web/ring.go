@@ -1,0 +1,93 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/admin"
+)
+
+// Members lists the nodes of the cluster.
+type Members struct {
+	Cluster  string `json:"cluster"`
+	Replicas int    `json:"replicas"`
+	// ReplaceAfterMillis is the time after which the replicas of a node that is down are copied to others.
+	ReplaceAfterMillis int64    `json:"replace_after_ms"`
+	Nodes              []Member `json:"nodes"`
+}
+
+// Member describes a node. The console names all nodes by their short ids.
+type Member struct {
+	ID       string `json:"id"`
+	Addr     string `json:"addr"`
+	HTTPAddr string `json:"http_addr"`
+	Zone     string `json:"zone"`
+	State    string `json:"state"` // as in admin.Node
+	// SinceMillis is the time of the latest change of its state in the registry, since 1970.
+	SinceMillis int64 `json:"since_ms"`
+}
+
+// Position is a place on the ring: the first 32 bits of an identifier.
+type Position uint32
+
+// Token is a position of a node.
+type Token struct {
+	At   Position `json:"at"`
+	Node string   `json:"node"`
+}
+
+// Route is what a token of this node knows of the ring.
+type Route struct {
+	At         Position `json:"at"`
+	Successors []Token  `json:"successors"`
+	Fingers    []Token  `json:"fingers"` // the farthest one first
+}
+
+// tablet is a short form of admin.Tablet, because there may be thousands.
+type tablet struct {
+	Slots  [2]int `json:"slots"`
+	Keys   int64  `json:"keys"`
+	Bytes  int64  `json:"bytes"`
+	Reads  int64  `json:"reads"`
+	Writes int64  `json:"writes"`
+	// Leader is empty if there is none. Replicas begins with it.
+	Leader   string               `json:"leader"`
+	Replicas []string             `json:"replicas"`
+	Split    *admin.SplitProgress `json:"split,omitempty"`
+}
+
+// shortID returns the part of a node's id that ident.NodeID.Short shows.
+func shortID(id string) string { return id[:min(len(id), 8)] }
+
+// inRingOrder returns the short forms of tablets, ordered by their slots.
+func inRingOrder(list []admin.Tablet) []tablet {
+	out := make([]tablet, len(list))
+	for i, t := range list {
+		out[i] = tablet{t.Slots, t.Keys, t.Bytes, t.ReadsPerSec, t.WritesPerSec, shortID(t.Leader), []string{}, t.Split}
+		for _, id := range t.Replicas {
+			at := len(out[i].Replicas)
+			if id == t.Leader {
+				at = 0
+			}
+			out[i].Replicas = slices.Insert(out[i].Replicas, at, shortID(id))
+		}
+	}
+	slices.SortFunc(out, func(a, b tablet) int { return cmp.Compare(a.Slots[0], b.Slots[0]) })
+	return out
+}
+
+// lookup answers like QUORD.LOOKUP.
+func (c *Console) lookup(q *query) (any, error) {
+	key, mode := q.Get("key"), cmp.Or(q.Get("mode"), "iterative")
+	if mode != "iterative" && mode != "recursive" {
+		return nil, &failure{http.StatusBadRequest, fmt.Sprintf("mode is %q, and must be iterative or recursive", mode)}
+	}
+	if err := q.visitor.Check("QUORD.LOOKUP", key); err != nil {
+		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
+	}
+	found, err := c.cfg.Node.Lookup(q.ctx, q.database, []byte(key), mode)
+	found.Key = display(key, maxText)
+	return found, err
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"os"
+	"slices"
+
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/ring"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/web"
+	"github.com/quorddb/quord/internal/node/config"
+)
+
+// openConsole serves the pages, the probes and the metrics.
+func (n *Node) openConsole(l listeners) {
+	hostName, _ := os.Hostname() // "" is left out
+	pages := web.New(web.Config{
+		Node: consoleNode{&backend{n}}, NodeID: n.self.Short(), Server: n.server.Load, Hosts: n.cfg.CertificateNames(hostName, l.bound()),
+		OnlyLoopback: config.IsLoopback(n.cfg.Addr),
+	})
+	cfg := n.consoleConfig()
+	cfg.Pages = pages
+	n.console = console.Open(l.http, cfg)
+	n.spawn(func() { pages.Record(n.ctx) })
+}
+
+// consoleNode implements web.Node. The console asks only once the node is a member, so the registry exists.
+type consoleNode struct{ *backend }
+
+// Members implements web.Node.
+func (n consoleNode) Members(ctx context.Context) (web.Members, error) {
+	return ask(ctx, n.node.worker, func(c *core.Core, done func(web.Members, error)) {
+		reg := c.Membership().Registry()
+		out := web.Members{Cluster: reg.Cluster().String(), Replicas: reg.Settings().Replicas, ReplaceAfterMillis: reg.Settings().ReplaceAfter.Milliseconds()}
+		for _, m := range reg.Members() {
+			state := m.State.String()
+			if (m.State == registry.Up || m.State == registry.Joining) && !c.Membership().Live(m.ID) {
+				state = "suspect"
+			}
+			out.Nodes = append(out.Nodes, web.Member{
+				ID: m.ID.Short(), Addr: m.Addresses.RESP, HTTPAddr: m.Addresses.HTTP, Zone: m.Zone, State: state, SinceMillis: m.Since,
+			})
+		}
+		done(out, nil)
+	})
+}
+
+// Positions implements web.Node. It computes the tokens outside the worker.
+func (n consoleNode) Positions(ctx context.Context) (map[string][]web.Position, error) {
+	members, err := ask(ctx, n.node.worker, func(c *core.Core, done func([]registry.Member, error)) {
+		done(c.Membership().Registry().Members(), nil)
+	})
+	positions := map[string][]web.Position{}
+	for _, m := range members {
+		id := m.ID.Short()
+		for _, t := range m.RingTokens() {
+			positions[id] = append(positions[id], position(t.ID))
+		}
+	}
+	return positions, err
+}
+
+// Routes implements web.Node.
+func (n consoleNode) Routes(ctx context.Context) ([]web.Route, error) {
+	return ask(ctx, n.node.worker, func(c *core.Core, done func([]web.Route, error)) {
+		state, _ := c.Membership().RingState() // empty until the node has tokens
+		routes := []web.Route{}
+		for _, t := range state.Tokens {
+			routes = append(routes, web.Route{At: position(t.ID), Successors: knownTokens(t.Successors), Fingers: knownTokens(t.Fingers)})
+		}
+		done(routes, nil)
+	})
+}
+
+func position(id ring.ID) web.Position { return web.Position(binary.BigEndian.Uint32(id[:])) }
+
+// knownTokens returns a list without its unknown and repeated tokens.
+func knownTokens(tokens []ring.Token) []web.Token {
+	out := []web.Token{}
+	for _, t := range tokens {
+		if !t.IsZero() {
+			out = append(out, web.Token{At: position(t.ID), Node: t.Node.Short()})
+		}
+	}
+	return slices.Compact(out)
+}

@@ -1,0 +1,224 @@
+package node
+
+import (
+	"bufio"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// visitor uses the routes of the console like a browser.
+type visitor struct {
+	t      *testing.T
+	addr   string
+	host   string // the name in the address bar, if that is not addr
+	header http.Header
+}
+
+// startConsole starts a node with a console.
+func startConsole(t *testing.T, flags ...string) (*machine, *visitor) {
+	t.Helper()
+	m, addr := newMachine(t), freeAddr(t)
+	m.start(append(flags, "--init", "--http-addr", addr)...)
+	m.healthy(1)
+	return m, &visitor{t: t, addr: addr, header: http.Header{}}
+}
+
+func (v *visitor) send(method, path, form string) *http.Response {
+	v.t.Helper()
+	req, err := http.NewRequestWithContext(v.t.Context(), method, "http://"+v.addr+path, strings.NewReader(form))
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	req.Host, req.Header, req.Close = v.host, v.header.Clone(), true
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	res, err := (&http.Client{Timeout: eventTimeout}).Do(req)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	v.t.Cleanup(func() { res.Body.Close() })
+	return res
+}
+
+// get returns a page, which must have a status code and some texts.
+func (v *visitor) get(path string, code int, texts ...string) string {
+	v.t.Helper()
+	res := v.send("GET", path, "")
+	if res.StatusCode != code {
+		v.t.Fatalf("%s has the status %d, want %d", path, res.StatusCode, code)
+	}
+	body, err := io.ReadAll(res.Body)
+	for _, text := range texts {
+		if err != nil || !strings.Contains(string(body), text) {
+			v.t.Errorf("%s lacks %s: %s %v", path, text, body, err)
+		}
+	}
+	return string(body)
+}
+
+func (v *visitor) login(user, password string, code int) {
+	v.t.Helper()
+	res := v.send("POST", "/console/login", url.Values{"user": {user}, "password": {password}}.Encode())
+	if res.StatusCode != code {
+		v.t.Fatalf("the login of %s has the status %d, want %d", user, res.StatusCode, code)
+	}
+	for _, c := range res.Cookies() {
+		if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode {
+			v.t.Errorf("other pages can use the cookie %s", c)
+		}
+		v.header.Set("Cookie", c.Name+"="+c.Value)
+	}
+}
+
+// firstBeat opens a stream, and returns its first event of each kind.
+func (v *visitor) firstBeat() (events map[string]string, rest io.Reader) {
+	v.t.Helper()
+	stream := bufio.NewReader(v.send("GET", "/console/stream", "").Body)
+	events = map[string]string{}
+	for name := ""; events["refused"] == ""; {
+		line, err := stream.ReadString('\n')
+		if err != nil {
+			v.t.Fatalf("the stream ends after %v: %v", events, err)
+		}
+		switch field, text, _ := strings.Cut(strings.TrimSpace(line), ": "); field {
+		case "event":
+			name = text
+		case "data":
+			events[name] = text
+		}
+	}
+	return events, stream
+}
+
+func valuePath(key string) string {
+	return "/console/value?id=" + base64.RawURLEncoding.EncodeToString([]byte(key))
+}
+
+var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces"}
+
+func TestConsoleShowsData(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t)
+	v.get("/", 200, "<title>Quord</title>")
+	if policy := v.send("GET", "/pages/main.js", "").Header.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'; script-src 'self';") {
+		t.Errorf("the policy is %q", policy)
+	}
+	c := m.client()
+	c.must("+OK", "SET", "a*\xff\n", "line\x00", "EX", "1000000")
+	c.must(":1", "HSET", "ah", "f", "v")
+	c.must(":2", "RPUSH", "l", "x", "y")
+	c.must(":1", "SADD", "s", "m")
+	c.must(":1", "ZADD", "z", "1.5", "m")
+	c.must("1-1", "XADD", "x", "1-1", "f", "v")
+	for key, rows := range map[string]string{
+		"a*\xff\n": `[["line\\x00"]]`, "ah": `[["f","v"]]`, "l": `[["x"],["y"]]`, "s": `[["m"]]`, "z": `[["m","1.5"]]`, "x": `[["1-1","f: v\n"]]`,
+	} {
+		v.get(valuePath(key), 200, `"rows":`+rows)
+	}
+	if page := v.get("/console/keys?prefix=a*", 200, `"name":"a*\\xff\\n"`, `"type":"string"`); strings.Contains(page, `"ah"`) {
+		t.Errorf("a prefix is taken as a pattern: %s", page)
+	}
+	v.get("/console/keys?db=1", 200, `"keys":[]`)
+	v.get("/console/lookup?key=foo&mode=recursive", 200, `"slot":12182`, `"mode":"recursive"`)
+	v.get("/console/slowlog", 200, "[")
+	v.get("/console/keyspaces", 200, "[]")
+	v.get(valuePath("none"), 404, "does not exist")
+	for _, path := range []string{"keys?db=x", "keys?db=200", "keys?cursor=x", "keys?prefix=%", "value?id=*", "lookup?mode=x"} {
+		v.get("/console/"+path, 400, `"error"`)
+	}
+
+	for i := range 300 {
+		c.must("+OK", "SET", fmt.Sprint("p:", i), "v")
+	}
+	seen, pages := map[string]bool{}, 0
+	for cursor := ""; cursor != "0"; pages++ {
+		var page struct {
+			Keys   []struct{ Name, Type string }
+			Cursor string
+		}
+		if err := json.Unmarshal([]byte(v.get("/console/keys?prefix=p:&cursor="+cursor, 200)), &page); err != nil {
+			t.Fatal(err)
+		}
+		for _, k := range page.Keys {
+			seen[k.Name+" "+k.Type] = true
+		}
+		cursor = page.Cursor
+	}
+	if len(seen) != 300 || !seen["p:299 string"] || pages < 2 {
+		t.Errorf("%d pages have %d of 300 keys", pages, len(seen))
+	}
+
+	events, rest := v.firstBeat()
+	for name, want := range map[string]string{"members": m.addr, "positions": m.node.self.Short(), "routes": `"fingers"`, "tablets": `"slots":[0,`, "refused": "{}"} {
+		if !strings.Contains(events[name], want) {
+			t.Errorf("the event %s lacks %s: %s", name, want, events[name])
+		}
+	}
+	m.stop()
+	_, _ = io.Copy(io.Discard, rest) // an open page must not keep the node from stopping
+}
+
+func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t, "--password", "secret")
+	c := m.client()
+	c.must("+OK", "AUTH", "secret")
+	c.must("+OK", "MSET", "app:1", "mine", "k", "theirs")
+	c.must("+OK", "ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read")
+	refusedAll := func() {
+		t.Helper()
+		for _, path := range dataRoutes {
+			v.get(path, 401)
+		}
+	}
+	refusedAll()
+	v.login("default", "wrong", 401)
+	v.host = "proxy.example" // with a password, any name will do
+	v.login("app", "pw", 200)
+	if page := v.get("/console/keys", 200, "app:1"); strings.Contains(page, `"k"`) {
+		t.Errorf("the list has a key of others: %s", page)
+	}
+	v.get(valuePath("app:1"), 200, "mine")
+	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces"} {
+		v.get(path, 403, "NOPERM")
+	}
+	events, rest := v.firstBeat()
+	if events["health"]+events["members"]+events["tablets"] != "" || !strings.Contains(events["refused"], "quord.status") {
+		t.Errorf("a user who only reads keys gets %v", events)
+	}
+	c.must("+OK", "ACL", "SETUSER", "app", "resetpass", ">new")
+	if _, err := io.Copy(io.Discard, rest); err != nil {
+		t.Errorf("the stream outlives the password: %v", err)
+	}
+	refusedAll()
+
+	v.login("default", "secret", 200)
+	v.get(valuePath("k"), 200, "theirs")
+	v.send("POST", "/console/logout", "")
+	refusedAll()
+}
+
+func TestConsoleWithoutPasswordRefusesForeignPages(t *testing.T) {
+	t.Parallel()
+	_, v := startConsole(t, "--tls-name", "db.example")
+	for _, v.host = range []string{"localhost:1", "DB.example.", "[::1]:7379", "127.0.0.1"} {
+		v.get("/console/keys", 200)
+	}
+	for _, v.host = range []string{"other.example", "localhost.other.example:7379", "127.0.0.1.other.example"} {
+		for _, path := range append(dataRoutes, "/console/session") {
+			v.get(path, 403, "--tls-name")
+		}
+		v.login("default", "any password", 403)
+		v.get("/healthz", 200)
+	}
+	v.host = ""
+	for _, v.header = range []http.Header{{"Sec-Fetch-Site": {"same-site"}}, {"Origin": {"http://other.example"}}} {
+		v.get("/console/keys", 403, "own pages")
+		v.login("default", "", 403)
+	}
+}
