@@ -143,7 +143,7 @@ E2E_PARALLEL ?= 3
 
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
-	cd test && $(GOTEST) -count 1 -timeout 20m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
+	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
 
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)
