@@ -143,7 +143,14 @@ func (n *Node) Kill() error {
 }
 
 // Pause suspends the process with SIGSTOP, like a long pause of a virtual machine.
-func (n *Node) Pause() error { return n.signal(syscall.SIGSTOP) }
+func (n *Node) Pause() error {
+	pid := n.PID()
+	if err := n.signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	awaitStopped(pid)
+	return nil
+}
 
 // Resume continues a paused process with SIGCONT.
 func (n *Node) Resume() error { return n.signal(syscall.SIGCONT) }
