@@ -24,9 +24,9 @@ var groups = []group{
 	{"replicas", "performance.md", replicaSystems, writeReplicas},
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
-	{"tls", "security.md", tlsSystems, writeTLS},
+	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
-	{"users", "security.md", userSystems, writeUsers},
+	{"users", "security.md", userSystems, asUser.write},
 	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writePeers},
 }
 
