@@ -151,17 +151,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
 		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0}
-		splits := 0
-		c.before = func(q *request.Request) *request.Failure {
-			if _, upper := c.slots.Range(q.Tablet).Halves(); splits < 3 && !upper.Empty() && r.IntN(6) == 0 {
-				c.slots = c.slots.Split(q.Tablet)
-				splits++
-			}
-			if r.IntN(20) == 0 {
-				clear(c.scripts)
-			}
-			return nil
-		}
+		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
 			lines := make([]string, 1+r.IntN(30))
@@ -196,7 +186,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 					}
 				}
 			}
-			splits = 0
+			*splits = 0
 			if got, wanted := c.run(lines...), whole.run(lines...); !slices.Equal(got, wanted) {
 				t.Fatalf("seed %d: %q\nanswer %q\nwant   %q\nsent %q", seed, lines, got, wanted, c.sent)
 			}

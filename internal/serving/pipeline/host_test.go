@@ -39,6 +39,22 @@ type cluster struct {
 	after func(cmd request.Command)
 }
 
+// splitAndLoseScripts does both at random before requests. It splits no tablet while the returned count of splits is three.
+func (c *cluster) splitAndLoseScripts(r *rand.Rand) (splits *int) {
+	splits = new(int)
+	c.before = func(q *request.Request) *request.Failure {
+		if _, upper := c.slots.Range(q.Tablet).Halves(); *splits < 3 && !upper.Empty() && r.IntN(6) == 0 {
+			c.slots = c.slots.Split(q.Tablet)
+			*splits++
+		}
+		if r.IntN(20) == 0 {
+			clear(c.scripts)
+		}
+		return nil
+	}
+	return splits
+}
+
 func newCluster(tablets int) *cluster {
 	c := &cluster{slots: slot.Uniform(tablets), view: memview.View{Time: 1}, scripts: map[uint32]map[script.Digest][]byte{}}
 	c.plan = New(c)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 )
 
@@ -83,17 +82,7 @@ func TestSplitsChangeNoReply(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
 		c.chance = r
-		splits := 0
-		c.before = func(q *request.Request) *request.Failure {
-			if _, upper := c.slots.Range(q.Tablet).Halves(); splits < 3 && !upper.Empty() && r.IntN(6) == 0 {
-				c.slots = c.slots.Split(q.Tablet)
-				splits++
-			}
-			if r.IntN(20) == 0 {
-				clear(c.scripts)
-			}
-			return nil
-		}
+		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
 			lines := make([]string, 1+r.IntN(30))
@@ -104,7 +93,7 @@ func TestSplitsChangeNoReply(t *testing.T) {
 					"EVAL " + incrKey + " 1 " + key(), "EVAL_RO " + getKey + " 1 " + key(), "EVAL " + incrLast + " 0 x " + key(),
 				}[r.IntN(8)]
 			}
-			splits = 0
+			*splits = 0
 			if got, wanted := c.run(lines...), whole.run(lines...); !slices.Equal(got, wanted) {
 				t.Fatalf("seed %d: %q\nanswer %q\nwant   %q\nsent %q", seed, lines, got, wanted, c.sent)
 			}
