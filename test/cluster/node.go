@@ -148,8 +148,7 @@ func (n *Node) Pause() error {
 	if err := n.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	awaitStopped(pid)
-	return nil
+	return awaitStopped(pid)
 }
 
 // Resume continues a paused process with SIGCONT.
