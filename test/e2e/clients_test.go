@@ -118,9 +118,7 @@ func testPipe(t *testing.T, c *cluster.Cluster) {
 func testRedisBenchmark(t *testing.T, c *cluster.Cluster) {
 	ctx := within(t, 3*time.Minute, "redis-benchmark")
 	out := tool(ctx, t, c.Nodes[0], nil, "redis-benchmark", "-q", "-n", "5000", "-c", "50", "-P", "16", "-r", "1000",
-		"-t", "ping_inline,ping_mbulk,set,get,incr")
-	// All these commands pass through the coordinator, so fewer are under way.
-	out += tool(ctx, t, c.Nodes[0], nil, "redis-benchmark", "-q", "-n", "1000", "-c", "50", "-P", "2", "-r", "1000", "-t", "mset")
+		"-t", "ping_inline,ping_mbulk,set,get,incr,mset")
 	if strings.Contains(strings.ToLower(out), "error") {
 		t.Errorf("redis-benchmark complains:\n%s", out)
 	}
