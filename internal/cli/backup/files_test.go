@@ -230,6 +230,25 @@ func TestPruneDeletesOnlyItsOwn(t *testing.T) {
 	}
 }
 
+func TestOpenWarnsOfSeveralClusters(t *testing.T) {
+	dir := bucket.Dir(t.TempDir())
+	var earlier *Backup
+	for second, cluster := range []string{ownCluster, ownCluster, "fedcba9876543210"} {
+		b := newBackup(dir, second, cluster)
+		must(t, writeFiles(b, nil, listPart("k", 0, true, "v")))
+		var log strings.Builder
+		opened, err := Open(t.Context(), dir, nil, &log)
+		must(t, err)
+		if opened.Name != b.Name {
+			t.Errorf("opened %s, want %s", opened.Name, b.Name)
+		}
+		if cluster == ownCluster && log.Len() > 0 || cluster != ownCluster && !strings.Contains(log.String(), earlier.Path()) {
+			t.Errorf("with %d backups, the log is %q", second+1, log.String())
+		}
+		earlier = b
+	}
+}
+
 func FuzzDecodeManifest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, backup []byte) {
 		m, err := decodeManifest(fmt.Appendf(nil, `{"sha256":%q,"backup":%s}`, checksum(backup), backup))

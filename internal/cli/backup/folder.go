@@ -39,7 +39,7 @@ func (b *Backup) Path() string { return b.bucket.Path(b.folder) }
 func (b *Backup) Locked() bool { return b.Encrypted && len(b.keys) == 0 }
 
 // Open returns the backup that is the top of a bucket, or else the latest complete one in it. It tells log about later ones that are
-// incomplete. keys may be empty.
+// incomplete, and about those of another cluster. keys may be empty.
 func Open(ctx context.Context, from bucket.Bucket, keys Identities, log io.Writer) (*Backup, error) {
 	names, err := from.List(ctx, "")
 	if err != nil {
@@ -48,6 +48,10 @@ func Open(ctx context.Context, from bucket.Bucket, keys Identities, log io.Write
 	folders := backupsAmong(names)
 	if slices.ContainsFunc(names, chunkName.MatchString) {
 		folders = []string{""}
+	}
+	if i := slices.IndexFunc(folders, func(name string) bool { return clusterOf(name) != clusterOf(folders[0]) }); i > 0 {
+		fmt.Fprintf(log, "quord: %s has backups of several clusters, and the latest of all is used; name a folder to use another, such as %s\n",
+			from.Path(""), from.Path(folders[i]))
 	}
 	for i, folder := range folders {
 		m, err := readManifest(ctx, from, folder)
@@ -65,6 +69,12 @@ func Open(ctx context.Context, from bucket.Bucket, keys Identities, log io.Write
 		}
 	}
 	return nil, fmt.Errorf("%s has no backup: want the place that `quord backup` was given, or one backup in it", from.Path(""))
+}
+
+// clusterOf returns the part of a backup's name that stands for its cluster.
+func clusterOf(name string) string {
+	_, cluster, _ := strings.Cut(name, "-")
+	return cluster
 }
 
 // backupsAmong returns the names of backups, the latest first.
@@ -95,7 +105,7 @@ func (b *Backup) Prune(ctx context.Context, keep int, log io.Writer) (deleted in
 	}
 	kept := 1
 	for _, name := range backupsAmong(names) {
-		if name >= b.Name || !strings.HasSuffix(name, b.Name[strings.IndexByte(b.Name, '-'):]) {
+		if name >= b.Name || clusterOf(name) != clusterOf(b.Name) {
 			continue
 		}
 		m, err := readManifest(ctx, b.bucket, name)
