@@ -254,7 +254,7 @@ func portsFree(nodes []devNode) error {
 func orFreePort(addr string) string {
 	for _, a := range []string{addr, "127.0.0.1:0"} {
 		if l, err := net.Listen("tcp", a); err == nil {
-			_ = l.Close()
+			_ = l.Close() // if the port stays in use, the node reports it
 			return l.Addr().String()
 		}
 	}

@@ -170,6 +170,7 @@ func (c *client) ping(args []string) {
 func (c *client) hello(args []string) {
 	protocol, name := c.protocol, c.name
 	if len(args) > 0 {
+		// Text that is no number gives 0.
 		if protocol, _ = resp.ParseInt(args[0]); protocol != 2 && protocol != 3 {
 			c.fail("NOPROTO unsupported protocol version")
 			return

@@ -169,7 +169,7 @@ func runID(id ident.NodeID) string {
 	return s + strings.Repeat("0", 40-len(s))
 }
 
-// split splits an address that a node has advertised.
+// split splits an address that a node has advertised. Both results are empty if the address is malformed.
 func split(addr string) (host, port string) {
 	host, port, _ = net.SplitHostPort(addr)
 	return host, port

@@ -86,7 +86,7 @@ func (t *trail) flushedByScript(words [][]byte) {
 		return
 	}
 	o := *t.origin()
-	o.database, _ = command.ParseDatabase(words[1])
+	o.database, _ = command.ParseDatabase(words[1]) // the node has written this number itself
 	args := slices.Concat(words[:1], words[2:])
 	e := t.administration(&o, command.Resolve(args), args)
 	e.Outcome = "OK"

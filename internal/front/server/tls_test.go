@@ -39,7 +39,7 @@ func (l farListener) Accept() (net.Conn, error) {
 
 func (farConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1234} }
 
-// newTLSServer returns a server whose certificate was issued at a moment, and whose clients are far away.
+// newTLSServer returns a server with a certificate from the time issued. Its clients do not appear to come from loopback.
 func newTLSServer(t *testing.T, cfg Config, gate secure.Config, issued time.Time) *tlsServer {
 	t.Helper()
 	ca, err := authority.New("test", issued)

@@ -1,4 +1,4 @@
-// Package socket does what net.Conn cannot: it counts unread input, notices a closed connection without a read,
+// Package socket adds operations to a net.Conn: it counts unread input, notices a closed connection without a read,
 // writes without waiting for the receiver, and keeps system calls that cannot block away from Go's scheduler.
 //
 // All of this only saves time or memory. On systems other than Linux, and for a connection without a file descriptor,

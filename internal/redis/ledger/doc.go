@@ -1,4 +1,4 @@
-// Package ledger contains ledgers: keys whose versions are signed by their writers, and whose history nobody can change unnoticed.
+// Package ledger contains ledgers: keys that keep all their versions. The writer signs each version, and receipts reveal a changed history.
 //
 // A ledger is a Merkle tree as in Certificate Transparency (RFC 6962). Each Leaf is a version of a key, or allows or revokes a writer. So the
 // replicas need nothing but the ledger to check a write. A writer signs the ledger's id, the key, the hash of the value, and the hash of the

@@ -51,7 +51,7 @@ type Signature struct {
 	Signature []byte `json:"signature"`
 }
 
-// SignedRoot returns what a replica signs.
+// SignedRoot returns the bytes that a replica signs for a ledger's root.
 func SignedRoot(id slot.LedgerID, size int64, root Hash) []byte {
 	return slices.Concat([]byte("quord ledger root\x00"), id[:], appendNumber(nil, size), root[:])
 }
@@ -91,7 +91,7 @@ func ParseReceipt(b []byte) (*Receipt, error) {
 	return r, nil
 }
 
-// Proven is what a receipt proves.
+// Proven is the leaf of a verified receipt, with its signers.
 type Proven struct {
 	*Leaf
 	// Signers are the trusted nodes that have signed.

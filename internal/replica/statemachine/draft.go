@@ -67,7 +67,7 @@ type DraftConfig struct {
 }
 
 const (
-	// MaxDraftBytes bounds what one command of a Draft reads, and what it changes. Each element counts changeOverhead more.
+	// MaxDraftBytes bounds both the bytes read and the bytes changed by one command of a Draft. Each element counts changeOverhead more.
 	MaxDraftBytes = 64 << 20
 	// draftVersion is the version of the keys that the batch has changed. No WATCH has seen it.
 	draftVersion = math.MaxUint64 - 1
