@@ -67,7 +67,7 @@ run: build ## starts a ring of three on loopback (more: make run ARGS='--nodes 5
 	@exec bin/quord dev $(ARGS)
 
 .PHONY: test
-test: packages stages ## the checks that every change must pass, with fixed seeds; at most 15 minutes
+test: packages stages ## the checks that every change must pass, with fixed seeds; about 20 minutes
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
