@@ -38,6 +38,12 @@ func someMessages() []Message {
 		&NodeStatus{Wall: 1_700_000_000_000, Revision: 1, Leads: 3, Holds: 4, UnderReplicated: 5, Moving: 6, Keys: 700, ClockSteady: 90, TimeOffset: -70_000, TabletsOff: 3, ClockSynced: true, Closing: true, DiskFull: true, LeadsSystem: true, Corrupt: 8, Disputed: 9, Oversized: 2, Disconnected: []ident.NodeID{{1}, {2}}, SlowScript: "f", ScriptMicros: 900, Tablets: []byte("t"), Kept: KeptSlot{7, 8, 900}, Lanes: 8, Idle: 350, Collection: Collection{"k", 1, 2, 300, 4000}},
 		&RepairRequest{Tablet: 1023, Index: 1 << 40},
 		&Survey{Ticket: 300},
+		&Response{ID: 298, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Time: 1_700_000_000_000},
+		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}},
+		&HintCopy{Ticket: 1 << 40, Hints: []byte("hints")},
+		&HintAck{Ticket: 1 << 40, Stored: true},
+		&PreviewRequest{Ticket: 300, Slot: 16383, Commands: []byte("c")},
+		&PreviewReply{Ticket: 300, Reply: []byte("r")},
 		&Busy{Milliseconds: 1750},
 		&Report{Ticket: 300, Revision: 12, Tablets: []byte("tablets")},
 		Bootstrap{&bootstrap.State{

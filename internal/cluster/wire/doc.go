@@ -16,7 +16,7 @@
 //	Response            id, status (1 byte), leader (16 bytes, zero: unknown), epoch, then by status: Done: index of
 //	                    the last applied entry, replies (package tablet); Moved: the slot after the last one of the tablet; otherwise a text.
 //	                    Since format 2, bit 7 of the status Done means that the numbers of keys that a read has found and
-//	                    missed precede the index
+//	                    missed precede the index; bit 6 in addition, that the tablet's time precedes these
 //	Ring                a ring message (package ring)
 //	NodeStatus          sent to all other nodes once a second: wall clock in milliseconds (8 bytes, big endian), revision
 //	                    of the registry, numbers of tablets led, held, under-replicated, moving and pending, keys, keys
@@ -32,7 +32,11 @@
 //	                    length, the format of the cluster, the number of tablets it leads that have this format,
 //	                    its Transactions (the fields in their order; a list begins with its length),
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
-//	                    the epoch of its master, PlainClients, PlainSeen
+//	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies
+//	HintCopy            ticket, then hints (package hints)
+//	HintAck             ticket, 1 byte (1: stored)
+//	PreviewRequest      ticket, slot, then commands
+//	PreviewReply        ticket, then the reply; empty for a refusal
 //	RootRequest         ticket, number of leaves, the bytes to sign, then a key of the ledger
 //	RootSignature       ticket, public key of the node, then its signature; both are empty for a refusal
 //	RegistryRequest     empty

@@ -45,6 +45,10 @@ const (
 	KindBackupNotice
 	KindRootRequest
 	KindRootSignature
+	KindHintCopy
+	KindHintAck
+	KindPreviewRequest
+	KindPreviewReply
 )
 
 // Message is a message from one node to another.
@@ -101,6 +105,8 @@ type Response struct {
 	Layout  *slot.Layout
 	// Lookups are those of a read with request.Done. They must be zero before format 2.
 	Lookups Lookups
+	// Time is the time of a tablet with keyspaces that are always writable, with request.Done; otherwise 0.
+	Time int64
 }
 
 // Lookups counts keys that reads have looked up, and that existed or did not.
@@ -109,8 +115,11 @@ type Lookups struct{ Found, Missed uint64 }
 // Add adds other lookups.
 func (l *Lookups) Add(other Lookups) { l.Found, l.Missed = l.Found+other.Found, l.Missed+other.Missed }
 
-// doneWithLookups is the status of a Response with request.Done and Lookups.
-const doneWithLookups = 0x80 | request.Done
+// The statuses of a Response with request.Done and Lookups, and with a Time in addition.
+const (
+	doneWithLookups = 0x80 | request.Done
+	doneWithTime    = 0x40 | doneWithLookups
+)
 
 // Ring carries a message of the ring.
 type Ring struct{ Message *ring.Message }
@@ -177,6 +186,7 @@ type NodeStatus struct {
 	// PlainClients counts the node's clients on other machines without TLS. PlainSeen is 1 more than the seconds since it last had
 	// one, or 0 if it had none.
 	PlainClients, PlainSeen uint64
+	Hints                   Hints
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -332,11 +342,17 @@ func (m *Response) append(b []byte) []byte {
 	if status == request.Done && m.Lookups != (Lookups{}) {
 		status = doneWithLookups
 	}
+	if m.Outcome == request.Done && m.Time != 0 {
+		status = doneWithTime
+	}
 	b = binary.AppendUvarint(b, m.ID)
 	b = append(b, byte(status))
 	b = append(b, m.Leader[:]...)
 	b = binary.AppendUvarint(b, m.Epoch)
 	switch status {
+	case doneWithTime:
+		b = binary.AppendUvarint(b, uint64(m.Time))
+		fallthrough
 	case doneWithLookups:
 		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Lookups.Found), m.Lookups.Missed)
 		fallthrough
@@ -379,7 +395,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(b, []byte(m.Version))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 	b = m.Failover.append(m.Transactions.append(b))
-	return binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)
+	return m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen))
 }
 
 func (RegistryRequest) append(b []byte) []byte { return b }
@@ -497,6 +513,9 @@ func decode(kind Kind, body []byte) (any, error) {
 	case KindResponse:
 		p := &Response{ID: r.Uvarint(), Outcome: request.Outcome(r.Byte()), Leader: decodeNode(&r), Epoch: r.Uvarint()}
 		switch p.Outcome {
+		case doneWithTime:
+			p.Time = int64(r.Uvarint())
+			fallthrough
 		case doneWithLookups:
 			p.Outcome, p.Lookups = request.Done, Lookups{Found: r.Uvarint(), Missed: r.Uvarint()}
 			fallthrough
@@ -522,6 +541,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &RootRequest{Ticket: r.Uvarint(), Size: r.Uvarint(), Signed: r.Blob(), Key: r.Rest()}
 	case KindRootSignature:
 		m = &RootSignature{Ticket: r.Uvarint(), Key: r.Blob(), Signature: r.Rest()}
+	case KindHintCopy, KindHintAck, KindPreviewRequest, KindPreviewReply:
+		m = decodeHintMessage(kind, &r)
 	case KindBackupRead, KindBackupPage, KindBackupNotice:
 		m = decodeBackup(kind, &r)
 	case KindRing:
@@ -563,6 +584,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			p.Transactions = decodeTransactions(&r)
 			p.Failover = decodeFailover(&r)
 			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
+			p.Hints = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}
 		}
 		m = p
 	case KindRegistryRequest:

@@ -100,3 +100,6 @@ func NoRoom(o Outcome) *Failure {
 	}
 	return &Failure{o, "command not allowed when used memory > 'maxmemory'."}
 }
+
+// NoLeader is the failure of a request that has given up (Request.GiveUp). No attempt to write was executed, and none is under way.
+var NoLeader = &Failure{NotLeader, "the tablet has no leader; nothing was applied"}

@@ -58,7 +58,9 @@ type Request struct {
 	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to
 	// tablet 0 with AnyLayout. Its commands may read or write any keys, and it never ends with Moved.
 	Coordinated bool
-	Commands    []Command
+	// GiveUp, if not 0, ends the request with NoLeader after this time without a leader, unless it is a write that may have been executed.
+	GiveUp   time.Duration
+	Commands []Command
 	// Named asks the node to set Origin, which identifies this write in messages about changed keys (pubsub.ChangedKeys).
 	Named  bool
 	Origin uint64
@@ -75,6 +77,8 @@ type Request struct {
 	ByQuorum bool
 	// Used lists the tablets whose keys a Coordinated request has read or written.
 	Used []uint32
+	// Hint is not 0 if the writes have become hints. It is the position of the last one among the hints of this node.
+	Hint uint64
 	// Failure is the reason why there are no replies, or nil.
 	Failure *Failure
 }

@@ -59,6 +59,7 @@ type pendingRequest struct {
 	// What earlier attempts have shown.
 	maybeExecuted bool            // one of them may have been executed
 	refusal       request.Outcome // of the last attempt that was refused
+	giveUpAt      time.Duration   // see leaderless.go; 0 while there may be a leader
 	refuser       ident.NodeID    // the node that has just refused, so another one is asked next
 	named         int             // how many times in a row a leader that a refusal named was asked at once
 	rotation      int             // how many nodes were chosen without a known leader
@@ -114,6 +115,7 @@ func (r *Router) try(q *pendingRequest) {
 	}
 	to := r.chooseNode(q, &replica)
 	if to.IsZero() {
+		q.noLeader()
 		r.retryLater(q)
 		return
 	}
@@ -209,6 +211,9 @@ func (r *Router) finishReplies(q *pendingRequest, m *wire.Response) {
 		return
 	}
 	r.lookups.Add(m.Lookups)
+	if m.Time > 0 {
+		q.route.time, q.route.timeAt = m.Time, r.now
+	}
 	switch {
 	case q.askedReplicas, q.patience > 0, statemachine.IsStep(q.req.Commands): // perhaps not from a leader with a majority
 		r.tablets.Seen(q.route.tablet, m.Applied)

@@ -20,6 +20,10 @@ type route struct {
 	lookingUp     bool          // the ring has been asked for the replicas
 	askAt         time.Duration // when the replicas may be asked for the leader again
 
+	// The tablet's time in the latest response that had one, and when it came.
+	time   int64
+	timeAt time.Duration
+
 	// This node's replica.
 	ownLeader       ident.NodeID  // the leader that it knew at the last call of Observe
 	leaderChangedAt time.Duration // when it last learned of a new one; requests that began to wait before are tried again

@@ -118,7 +118,7 @@ func (r *Router) Add(t uint32) { r.routes[t] = &route{tablet: t} }
 // because the tablet remembers the results of writes from before the split. Probably the nodes are the same.
 func (r *Router) Split(from, t uint32) {
 	old := r.routes[from]
-	r.routes[t] = &route{tablet: t, leader: old.leader, replicas: old.replicas, sequence: writeSequence{next: old.sequence.next}}
+	r.routes[t] = &route{tablet: t, leader: old.leader, replicas: old.replicas, time: old.time, timeAt: old.timeAt, sequence: writeSequence{next: old.sequence.next}}
 }
 
 // At sets the time of the events that follow.
@@ -176,7 +176,7 @@ func (r *Router) Tick() {
 		r.expire(t)
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			if q := w.request; q.state == remote && q.attempt == w.attempt {
-				q.maybeExecuted = true
+				q.maybeExecuted, q.giveUpAt = true, 0
 				q.route.drop(q.asked)
 				r.retryLater(q)
 			}
@@ -205,6 +205,8 @@ func (r *Router) endWaits() {
 	for _, q := range all {
 		switch {
 		case q.state == ended:
+		case q.givesUp():
+			r.finish(q, nil, request.NoLeader)
 		case q.until > r.now && q.route.leaderChangedAt <= q.since:
 			r.waiting = append(r.waiting, q)
 		default:
