@@ -79,6 +79,7 @@ var layout = map[string]struct {
 	"internal/redis/command/memview": {pure, "collection command format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
+	"internal/redis/hint":            {pure, "codec command ident record request resp slot"},
 	"internal/redis/request":         {pure, "command"},
 
 	"internal/cluster/jointoken":  {pure, "ident"},

@@ -62,6 +62,8 @@ type Layout struct {
 	// Ledgers need format 2. Adding joins them after the change that is under way; until then its keys are not served.
 	Ledgers []Ledger `json:"ledgers,omitempty"`
 	Adding  *Ledger  `json:"adding,omitempty"`
+	// Writable are the always-writable keyspaces, in the order of Kept. They need format 2.
+	Writable []Writable `json:"writable,omitempty"`
 }
 
 // Number returns the version, and 0 for nil.
@@ -167,8 +169,9 @@ func DecodeKept(r *codec.Reader) []Keyspace {
 	return kept
 }
 
-// Append appends the encoded layout: the version, then bits (1: during a change, 2: with ledgers, 4: the last one is being added),
-// both as uvarint, then the keyspaces (AppendKept), during a change the next ones, then the ledgers. Nothing follows version 0, which is that of nil.
+// Append appends the encoded layout: the version, then bits (1: during a change, 2: with ledgers, 4: the last one is being added,
+// 8: with always-writable keyspaces), both as uvarint, then the keyspaces (AppendKept), during a change the next ones, then the ledgers,
+// then the always-writable keyspaces. Nothing follows version 0, which is that of nil.
 func (l *Layout) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, l.Number())
 	if l.Number() == 0 {
@@ -187,6 +190,10 @@ func (l *Layout) Append(dst []byte) []byte {
 		dst[bits] |= bitLedgers
 		dst = appendLedgers(dst, ledgers)
 	}
+	if len(l.Writable) > 0 {
+		dst[bits] |= bitWritable
+		dst = appendWritable(dst, l.Writable)
+	}
 	return dst
 }
 
@@ -204,7 +211,10 @@ func DecodeLayout(r *codec.Reader) *Layout {
 	if bits&bitLedgers != 0 {
 		l.decodeLedgers(r, bits&bitAdding != 0)
 	}
-	if bits >= 2*bitAdding || bits&(bitLedgers|bitAdding) == bitAdding {
+	if bits&bitWritable != 0 {
+		l.decodeWritable(r)
+	}
+	if bits >= 2*bitWritable || bits&(bitLedgers|bitAdding) == bitAdding {
 		r.Fail()
 	}
 	return l

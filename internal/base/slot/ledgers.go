@@ -93,6 +93,7 @@ const (
 	bitChanging = 1 << iota
 	bitLedgers
 	bitAdding
+	bitWritable
 )
 
 // appendLedgers appends their number (uvarint), then for each its id (16 bytes) and its prefix (length as uvarint, bytes).

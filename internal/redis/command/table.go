@@ -40,6 +40,7 @@ var table = []group{
 	{name: "module", specs: userCommands},
 	{name: "internal", specs: internalCommands},
 	{name: "internal", specs: stepCommands},
+	{name: "internal", specs: hintCommands},
 	{name: "internal", specs: internalLedgerCommands},
 	{name: "internal", specs: internalBackupCommands},
 	{name: "internal", specs: restrictedScripts(scriptingCommands)},

@@ -124,7 +124,7 @@ type Growth uint8
 const (
 	// NoGrowth: it does not.
 	NoGrowth Growth = iota
-	// ScriptGrowth: it executes a script that may; see View.Full.
+	// ScriptGrowth: it executes a script or hints that may; see View.Full.
 	ScriptGrowth
 	// DataGrowth: it may.
 	DataGrowth
@@ -142,7 +142,7 @@ func (s *Spec) Growth(args [][]byte) (g Growth) {
 				g = max(g, inner.Growth(c.Args))
 			}
 		}
-	case s.IsScript() && s.IsWrite():
+	case s.IsScript() && s.IsWrite(), s.Name == mergeName:
 		return ScriptGrowth
 	}
 	return g

@@ -69,7 +69,7 @@ type View interface {
 	Random() uint64
 	// MaxValue returns the maximum length of a value in bytes.
 	MaxValue() int
-	// Full reports whether there is no room for more data. Only scripts ask: the leader refuses other commands that need some.
+	// Full reports whether there is no room for more data. Only scripts and merges ask: the leader refuses other commands that need some.
 	Full() bool
 	// Spend adds n to the work that has been done through this View and returns the sum. It bounds commands that execute
 	// others. The unit is about a nanosecond. Access to a record counts by itself, with RecordWork and the record's bytes; a

@@ -1,0 +1,36 @@
+package command
+
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// hintCommands carry the messages about the hints of always-writable keyspaces, which package hint describes.
+var hintCommands = []Spec{
+	aboutHints(mergeName, Write, "Merges hints of one stream, and returns its mark."),
+	aboutHints("_preview", ReadOnly, "Returns the reply that a command would have after some hints."),
+	aboutHints("_rejected", ReadOnly, "Returns the next hints that the tablet has rejected."),
+	aboutHints("_droprejected", Write, "Removes the hints that the tablet has rejected, up to one of them."),
+}
+
+const mergeName = "_merge"
+
+func aboutHints(name string, flags Flags, summary string) Spec {
+	return Spec{
+		Name: name, Summary: summary, Since: "0.1.0", Complexity: "O(N) where N is the number of hints.", Format: format.Two,
+		Arity: 2, Flags: flags | Internal, Scope: SeveralRecords, Eval: evalAboutHints,
+	}
+}
+
+// HintKeeper is the View of a tablet, which evaluates the messages about hints itself.
+type HintKeeper interface {
+	// AboutHints appends the reply to one of them.
+	AboutHints(args [][]byte, out []byte) []byte
+}
+
+func evalAboutHints(v View, args [][]byte, out []byte) []byte {
+	if k, ok := v.(HintKeeper); ok {
+		return k.AboutHints(args, out)
+	}
+	return resp.AppendError(out, "ERR only a tablet takes a message about hints")
+}

@@ -1,0 +1,28 @@
+// Package hint defines the writes that a node takes without a leader, for keys of an always-writable keyspace, and the rules by which a
+// tablet merges them later. The idea is Dynamo's hinted handoff.
+//
+//   - A Hint is one such write. KindOf tells which commands can be hints.
+//   - A Stream names a sequence of hints that one node, their origin, has taken and numbered.
+//   - A Merge is the write that brings hints of a stream into a tablet. The tablet keeps a mark for each stream: the highest number
+//     that it has merged. It skips hints up to the mark, so any holder of the stream may send a Merge, any number of times.
+//   - A Preview is the read that shows the origin's waiting hints on top of a replica's data.
+//   - Stamps are the times of the latest writes to a key or a field. Kind.Yields compares them with the time of a hint.
+//
+// Merge and Preview travel as requests with one internal command. Package statemachine evaluates them.
+//
+// # Formats
+//
+// Numbers are uvarint unless a size is given. A blob is a length and as many bytes.
+//
+//	stream   origin (16 bytes)  boot (8)  serial (8)
+//	hint     number  age in milliseconds plus 1, or 0 if it is unknown  NotBefore  Estimate  command
+//	command  database (1 byte)  number of arguments  each argument (blob)
+//	run      stream  number of hints  the hints
+//
+//	_merge, its argument     first slot  end of the slots  run
+//	_merge, its reply        array of integers: mark, tablet time, Stop
+//	_preview, its argument   number of runs  the runs  RESP3 (1 byte)  command
+//	_preview, its reply      array: an array with the mark of each run's stream, and the reply to the command
+//
+// The package is pure.
+package hint

@@ -1,0 +1,107 @@
+package hint
+
+import (
+	"bytes"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// Kind is a class of commands with the same rule for merging.
+type Kind uint8
+
+// The kinds. Only None cannot be a hint.
+const (
+	None Kind = iota
+	// Set stores a string.
+	Set
+	// Delete deletes a key.
+	Delete
+	// Increment adds an integer to a string.
+	Increment
+	// Expire sets the TTL of a key.
+	Expire
+	// IncrementField adds an integer to a field of a hash.
+	IncrementField
+	// SetFields stores pairs of fields and values.
+	SetFields
+	// EditMembers adds members to a set, or removes members or fields.
+	EditMembers
+)
+
+// form is the Kind of a command, if it has at most some arguments; 0 means any number. Further arguments are conditions, other keys,
+// or a number of replicas.
+type form struct {
+	kind    Kind
+	maxArgs int
+}
+
+var forms = map[string]form{
+	"set": {Set, 0}, "setex": {Set, 0}, "psetex": {Set, 0}, "quord.put": {Set, 3},
+	"del": {Delete, 2}, "unlink": {Delete, 2}, "quord.del": {Delete, 2},
+	"incr": {Increment, 0}, "decr": {Increment, 0}, "incrby": {Increment, 0}, "decrby": {Increment, 0},
+	"expire": {Expire, 3}, "pexpire": {Expire, 3}, "expireat": {Expire, 3}, "pexpireat": {Expire, 3},
+	"hincrby": {IncrementField, 0}, "hset": {SetFields, 0}, "hmset": {SetFields, 0},
+	"hdel": {EditMembers, 0}, "sadd": {EditMembers, 0}, "srem": {EditMembers, 0},
+}
+
+// KindOf returns the kind of a command, or None if it cannot be a hint. The key of a hint is its first argument after the name. The
+// values of the arguments may still be invalid.
+func KindOf(c *request.Command) Kind {
+	if c.Spec == nil || c.Spec.Where != command.Tablet || c.Spec.First != 1 || !c.Spec.CheckArity(len(c.Args)) {
+		return None
+	}
+	f := forms[c.Spec.Name]
+	switch {
+	case f.maxArgs > 0 && len(c.Args) > f.maxArgs,
+		f.kind == SetFields && len(c.Args)%2 != 0,
+		c.Spec.Name == "set" && !isLifetime(c.Args[3:]):
+		return None
+	}
+	return f.kind
+}
+
+// isLifetime reports whether the options of a SET concern only its TTL.
+func isLifetime(options [][]byte) bool {
+	is := func(word string) bool { return bytes.EqualFold(options[0], []byte(word)) }
+	switch len(options) {
+	case 0:
+		return true
+	case 1:
+		return is("keepttl")
+	case 2:
+		return is("ex") || is("px") || is("exat") || is("pxat")
+	}
+	return false
+}
+
+// FieldStep returns the distance between the fields or members among the arguments, which begin after the key. It is 0 for a kind that
+// concerns the whole key.
+func (k Kind) FieldStep() int {
+	switch k {
+	case IncrementField, SetFields:
+		return 2
+	case EditMembers:
+		return 1
+	}
+	return 0
+}
+
+// Yields returns the stamps that each supersede a hint of this kind if they are later than it. Those of a field decide only about this
+// field. A flush or an exchange of the database counts as record.KeyReplaced.
+func (k Kind) Yields() (ofKey, ofField []record.Stamp) {
+	r := &rules[k]
+	return r.ofKey, r.ofField
+}
+
+// rules lets the increments and the added members of all sides survive, and of two values the later one.
+var rules = [...]struct{ ofKey, ofField []record.Stamp }{
+	Set:            {ofKey: []record.Stamp{record.KeyReplaced, record.KeyEdited}},
+	Delete:         {ofKey: []record.Stamp{record.KeyReplaced, record.KeyEdited}},
+	Increment:      {ofKey: []record.Stamp{record.KeyReplaced}},
+	Expire:         {ofKey: []record.Stamp{record.KeyReplaced, record.TTLSet}},
+	IncrementField: {ofKey: []record.Stamp{record.KeyReplaced}, ofField: []record.Stamp{record.FieldReplaced}},
+	SetFields:      {ofKey: []record.Stamp{record.KeyReplaced}, ofField: []record.Stamp{record.FieldReplaced, record.FieldEdited}},
+	EditMembers:    {ofKey: []record.Stamp{record.KeyReplaced}, ofField: []record.Stamp{record.FieldReplaced, record.FieldEdited}},
+}
