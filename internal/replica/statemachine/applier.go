@@ -92,6 +92,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		if err := checkEntry(s.Format(), e); err != nil {
 			return Result{}, err
 		}
+		a.recall(e.ID)
 		if s.Format() >= format.Two && IsStep(e.Commands) {
 			r, err = a.step(e, logTime)
 			break
@@ -119,6 +120,9 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 	case MoveElements, Split: // see Applier.Split for the rest
 		a.moveElements()
 	case Dismissal, CrossSlot, Cut:
+	}
+	if s.Format() >= format.Two {
+		a.park()
 	}
 	s.Databases, s.Sizes, s.upper, s.Removed, s.Collections = m.Databases, m.Sizes, m.upper, m.Removed, m.Collections
 	s.Swaps = m.Swaps
@@ -160,7 +164,12 @@ func (a *Applier) write(e *Entry) (r Result, err error) {
 
 // keepResult stores the result of an admitted write. dropped lists large results that are no longer needed.
 func (a *Applier) keepResult(id RequestID, encoded []byte) (dropped []RequestID) {
-	apart, dropped := a.state.dedup.store(id, encoded)
+	var apart bool
+	if a.state.Format() == format.One {
+		apart, dropped = a.state.dedup.store(id, encoded)
+	} else {
+		apart, dropped = a.state.dedup.add(id, encoded)
+	}
 	if apart {
 		k := resultKey(a.tablet, id)
 		a.tx.Set(k, kv.Seal(k, encoded))
@@ -209,7 +218,11 @@ func (a *Applier) Restore(s *State) { a.state, a.machine = s, s.MachineFor(a.mac
 
 // FindCorruption returns the damage that a write would run into, or nil.
 func (a *Applier) FindCorruption(e *Entry) error {
-	if a.state.dedup.hasOwnKey(e.ID) {
+	results, err := a.storedSession(e.ID.Node)
+	if errors.Is(err, kv.ErrCorrupt) {
+		return err
+	}
+	if err == nil && results.hasOwnKey(e.ID) {
 		k := resultKey(a.tablet, e.ID)
 		b, err := a.tx.store.Get(k)
 		if err == nil {

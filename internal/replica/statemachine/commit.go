@@ -99,6 +99,7 @@ func (a *Applier) commit(d *Data, message []byte) (uint64, error) {
 		return 0, nil // a later leader may have answered that the batch is aborted
 	}
 	for i := range c.Results {
+		a.recall(c.Results[i].ID)
 		if a.state.dedup.knows(c.Results[i].ID) {
 			return 0, nil
 		}

@@ -17,7 +17,7 @@ const (
 	// maxSessionResults is the number of results kept per session. A node has at most as many writes to one tablet in
 	// progress.
 	maxSessionResults = 1024
-	// maxSessions is the number of sessions kept. Beyond it, the session with the oldest last write is dropped.
+	// maxSessions is the number of sessions kept in format 1. Beyond it, the session with the oldest last write is dropped.
 	maxSessions = 256
 	// largeResult is the size in bytes above which a result has its own key in the store. Smaller ones are in the
 	// head, which is rewritten in every turn.
@@ -31,6 +31,7 @@ const (
 type dedupTable struct {
 	sessions []session // ordered by node
 	inline   int       // total size of the results in the head
+	parked   uint64    // number of further sessions in the store (parked.go); 0 in format 1
 }
 
 // session holds the results of one node's recent writes, like a client session in Ongaro's dissertation (6.3).
@@ -132,7 +133,7 @@ func (w *dedupTable) knows(o RequestID) bool {
 
 // clone returns a copy that shares only the replies, which are never modified.
 func (w *dedupTable) clone() dedupTable {
-	c := dedupTable{sessions: slices.Clone(w.sessions), inline: w.inline}
+	c := dedupTable{sessions: slices.Clone(w.sessions), inline: w.inline, parked: w.parked}
 	for i := range c.sessions {
 		c.sessions[i].results = slices.Clone(c.sessions[i].results)
 	}
@@ -163,9 +164,9 @@ func (w *dedupTable) dropBelow(o *session, low uint64) (large []RequestID) {
 	return large
 }
 
-// store stores the result of an admitted write, and drops results beyond the limits. If apart is true, the caller
+// add stores the result of an admitted write, and drops results beyond the limit of its session. If apart is true, the caller
 // must store the result under its own key.
-func (w *dedupTable) store(o RequestID, replies []byte) (apart bool, dropped []RequestID) {
+func (w *dedupTable) add(o RequestID, replies []byte) (apart bool, dropped []RequestID) {
 	i, found := slices.BinarySearchFunc(w.sessions, o.Node, func(a session, n ident.NodeID) int { return a.node.Compare(n) })
 	if !found {
 		return false, nil
@@ -182,23 +183,18 @@ func (w *dedupTable) store(o RequestID, replies []byte) (apart bool, dropped []R
 		at.low = lowest.number + 1
 		dropped = w.dropBelow(at, at.low)
 	}
-	if len(w.sessions) > maxSessions {
-		dropped = append(dropped, w.dropOldest()...)
-	}
 	return apart, dropped
 }
 
-// dropOldest drops the session with the oldest last write.
-func (w *dedupTable) dropOldest() []RequestID {
+// oldest returns the index of the session with the oldest last write.
+func (w *dedupTable) oldest() int {
 	oldest := 0
 	for i := range w.sessions {
 		if w.sessions[i].used < w.sessions[oldest].used {
 			oldest = i
 		}
 	}
-	dropped := w.dropBelow(&w.sessions[oldest], math.MaxUint64)
-	w.sessions = slices.Delete(w.sessions, oldest, oldest+1)
-	return dropped
+	return oldest
 }
 
 // append appends the encoded table: number of sessions, then for each node (16 bytes), boot, low, used, number of

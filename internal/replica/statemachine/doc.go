@@ -31,6 +31,7 @@
 // Keys in the store, integers in big endian (package record describes the keys of the data):
 //
 //	'w' tablet (4) node (16) boot (8) number (8)    a result too large for the head: replies (AppendReplies), sealed
+//	'w' tablet (4) node (16)                        a parked session: a deduplication table with only this one, sealed
 //
 // Format of a log entry (numbers are uvarint unless a size is given):
 //

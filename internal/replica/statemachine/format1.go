@@ -2,6 +2,8 @@ package statemachine
 
 import (
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 )
@@ -23,6 +25,18 @@ func checkEntry(f format.Number, e *Entry) error {
 		return nil
 	}
 	return CheckKnown(e.Commands)
+}
+
+// store is like add, but then drops the session with the oldest last write if there are more than maxSessions. A retry of its
+// node may be applied twice. Later formats park the session (parked.go).
+func (w *dedupTable) store(o RequestID, replies []byte) (apart bool, dropped []RequestID) {
+	apart, dropped = w.add(o, replies)
+	if len(w.sessions) > maxSessions {
+		i := w.oldest()
+		dropped = append(dropped, w.dropBelow(&w.sessions[i], math.MaxUint64)...)
+		w.sessions = slices.Delete(w.sessions, i, i+1)
+	}
+	return apart, dropped
 }
 
 // recordsSwaps reports whether SWAPDB changes the versions of the keys in its databases. In format 1 they keep those of their

@@ -32,7 +32,10 @@ func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State,
 		return &next, nil, nil
 	}
 	next.batch = batchState{finished: s.batch.finished} // the changes of a prepared batch stay with the first slot
-	var copies []kv.Op
+	copies, err := s.dedup.copyParked(store.Scan, store.Get, from, to)
+	if err != nil && !errors.Is(err, kv.ErrNotFound) && !errors.Is(err, kv.ErrCorrupt) {
+		return nil, nil, fmt.Errorf("tablet %d: copy the results of writes: %w", to, err)
+	}
 	for id := range s.dedup.largeResults() {
 		key, k := resultKey(from, id), resultKey(to, id)
 		sealed, err := store.Get(key)

@@ -53,9 +53,6 @@ func (s *State) Excludes(commands []request.Command) bool {
 	return false
 }
 
-// Knows reports whether a write with this id would not be executed, because it was before or is too old.
-func (s *State) Knows(id RequestID) bool { return s.dedup.knows(id) }
-
 // excludesStored is like Excludes for a stored key.
 func (s *State) excludesStored(key []byte) bool {
 	return !s.slots.Empty() && !s.slots.Contains(record.SlotOf(key))
@@ -176,6 +173,7 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	if !a.copyResults(uint32(o.Upper)) {
 		return nil, tooManyResults
 	}
+	a.splitParked(uint32(o.Upper))
 	a.copyLibraries(lower.First, upper.First)
 	next := *s
 	next.dedup, next.Sizes, next.slots, next.upper = s.dedup.clone(), sizes, upper, upperCount{}

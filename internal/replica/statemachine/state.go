@@ -89,8 +89,8 @@ func (s *State) Layout() *slot.Layout { return s.layout }
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps and the batchState.
-// Numbers are uvarint.
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps, the batchState
+// and the number of parked sessions. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
@@ -99,7 +99,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
 		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
-		dst = s.batch.append(dst)
+		dst = binary.AppendUvarint(s.batch.append(dst), s.dedup.parked)
 	}
 	return dst
 }
@@ -119,7 +119,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 			r.Fail()
 		}
 		s.Swaps = decodeSwaps(r)
-		s.batch = decodeBatchState(r)
+		s.batch, s.dedup.parked = decodeBatchState(r), r.Uvarint()
 	}
 	if max(first, end, middle) > slot.Count || cleared >= 1<<record.Databases {
 		r.Fail()
@@ -146,4 +146,5 @@ func (s *State) Footprint(report func(name string, size, limit int)) {
 	report("bytes of results in the head", inline, maxInline)
 	report("results of one origin", results, maxSessionResults)
 	report("origins with results", len(s.dedup.sessions), maxSessions)
+	report("origins with results in the store", int(s.dedup.parked), 2*keptSessions)
 }

@@ -59,7 +59,7 @@ func (g *Group) Slots() slot.Range {
 
 // Knows reports whether a write was applied before, or is too old for the tablet to tell. It must then be proposed again to
 // get its outcome, even if the tablet was split since.
-func (g *Group) Knows(id statemachine.RequestID) bool { return g.head.state.Knows(id) }
+func (g *Group) Knows(id statemachine.RequestID) bool { return g.applier.Knows(id) }
 
 // Splitting reports whether the log has a Split that is not applied.
 func (g *Group) Splitting() bool { return g.log.split > g.head.applied.Index }
