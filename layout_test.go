@@ -112,6 +112,7 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
+	"internal/serving/hot":          {pure, "admin collection command format record request resp slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
@@ -133,7 +134,7 @@ var layout = map[string]struct {
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format input ledger operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format hot input ledger operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
@@ -143,7 +144,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority command config console core failover format ident jointoken kv ledger membership
+		`acl admin audit authority command config console core failover format hot ident jointoken kv ledger membership
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot
 		statemachine store topology web wire`,
 	},
@@ -151,7 +152,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin command core eventlog ident kv membership pipeline placement pubsub record recovery registry request
+		`admin command core eventlog format hot ident kv membership pipeline placement pubsub record recovery registry request
 		resp ring script serial slot statemachine store/memstore tablet`,
 	},
 

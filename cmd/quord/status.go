@@ -18,8 +18,8 @@ func (a *app) status() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Whether the cluster is healthy, and why not",
-		Long: "Show whether the cluster is healthy, the reasons if it is not, the largest and busiest tablets, and background work, as\n" +
-			"seen by the node at --addr.\n" +
+		Long: "Show whether the cluster is healthy, the reasons if it is not, the largest and busiest tablets, hot keys, and background\n" +
+			"work, as seen by the node at --addr.\n" +
 			"The exit code is 0 even if the cluster is not healthy; scripts can read `healthy` from --json. `--wait healthy`\n" +
 			"returns when the cluster is healthy, or with exit code 1 after --timeout, and prints the reason for waiting.",
 		Args: args(cobra.NoArgs),
@@ -53,7 +53,7 @@ func (a *app) status() *cobra.Command {
 		}
 		if t.asJSON {
 			s.Why, s.Workers, s.LargestTablets = notNull(s.Why), notNull(s.Workers), notNull(s.LargestTablets)
-			s.Upgrade.Nodes = notNull(s.Upgrade.Nodes)
+			s.Upgrade.Nodes, s.HotKeys = notNull(s.Upgrade.Nodes), notNull(s.HotKeys)
 			s.Transactions.BusiestPrefixes = notNull(s.Transactions.BusiestPrefixes)
 			return printJSON(a.out, s)
 		}
@@ -92,6 +92,7 @@ func (a *app) printStatus(s admin.Status) error {
 		}
 		fmt.Fprintln(a.out)
 	}
+	printHotKeys(a.out, s.HotKeys)
 	if l := s.LargestSlot; l != nil {
 		fmt.Fprintf(a.out, "together %s in slot %d of tablet %d, %s, %s\n", keyspaceNames(l.Keyspaces), l.Slot, l.Tablet, plural(l.Keys, "key"), bytesText(l.Bytes))
 	}

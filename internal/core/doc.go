@@ -66,5 +66,5 @@
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends
 // exactly once. Every queue and map has a bound, which is stated where entries are added.
 //
-// Concurrency: One goroutine uses a Core. Only TryRead, Slots, Policies and Replicas may be called from any goroutine.
+// Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies and Replicas may be called from any goroutine.
 package core

@@ -20,7 +20,9 @@ type Metrics struct {
 	// DataBytes is the size of all data of the cluster. Evicted counts the keys that this node has evicted from its tablets.
 	DataBytes, Evicted uint64
 	// Found and Missed count the keys that the reads of this node's clients have looked up, and that existed or did not.
-	Found, Missed         uint64
+	Found, Missed uint64
+	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
+	KeysRead              uint64
 	Pending, PendingLimit int
 	Sending, SendingLimit int
 	// HeldWrites is the number of writes that wait for more replicas than a majority. ShortWrites counts the writes that too few replicas had in time.
@@ -67,6 +69,7 @@ func (c *Core) Metrics() Metrics {
 		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
+	f.KeysRead = f.Found + f.Missed
 	f.Coordinator, f.OldestLock = c.txn.coordinator.Stats(), c.txn.participant.OldestLock()
 	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers
 	f.Found, f.Missed = f.Found+elsewhere.Found-forOthers.Found, f.Missed+elsewhere.Missed-forOthers.Missed

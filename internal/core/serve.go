@@ -30,6 +30,9 @@ func (c *Core) Submit(reqs []*request.Request) {
 // it did. mono must be a time after the request arrived, on the clock of Now.
 func (c *Core) TryRead(mono time.Duration, r *request.Request) bool { return c.local.TryRead(mono, r) }
 
+// HasReplica reports whether this node has a replica of a tablet that it can read.
+func (c *Core) HasReplica(t uint32) bool { return c.local.HasReplica(t) }
+
 func (c *Core) submit(r *request.Request) {
 	switch {
 	case c.fatal != nil:

@@ -45,6 +45,9 @@ func (b *backend) TryRead(at time.Duration, r *request.Request) bool {
 	return b.node.worker.core.TryRead(at, r)
 }
 
+// HasReplica implements server.Backend.
+func (b *backend) HasReplica(t uint32) bool { return b.node.worker.core.HasReplica(t) }
+
 // OutOfMemory implements server.Backend.
 func (b *backend) OutOfMemory() bool { return b.node.outOfMemory.Load() }
 

@@ -33,6 +33,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Gauge("quord_writes_waiting_for_replicas_limit", "Limit of quord_writes_waiting_for_replicas.", float64(f.HeldWritesLimit))
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
 	transactionMetrics(e, &f)
+	keysRead(e, "replica", f.KeysRead)
 	e.Gauge("quord_snapshots_sending", "Snapshots that this node is sending.", float64(f.Sending))
 	e.Gauge("quord_snapshots_sending_limit", "Limit of quord_snapshots_sending.", float64(f.SendingLimit))
 	e.Gauge("quord_snapshots_receiving", "Snapshots that this node is receiving.", float64(f.Receiving))
@@ -151,8 +152,9 @@ func (n *Node) serverMetrics(e console.Emitter) {
 	e.Counter("quord_commands_total", "Commands of clients.", float64(m.Commands))
 	e.Counter("quord_commands_oversize_total", "Commands refused because an argument was too long.", float64(m.Oversize))
 	e.Counter("quord_commands_split_total", "Commands that were split over several tablets.", float64(m.SplitUps))
+	hotMetrics(e, &m.Hot)
 	for _, r := range m.Reads {
-		e.Counter("quord_reads_total", "Reads by the level of the client's choice, and by who has answered: this node's replica, the leader, or a quorum of replicas.",
+		e.Counter("quord_reads_total", "Reads by the level of the client's choice, and by who has answered: this node's replica, the leader, a quorum of replicas, or a copy of a hot value.",
 			float64(r.Count), "level", r.Level, "by", r.By)
 	}
 	for _, c := range m.ByCommand {

@@ -345,7 +345,7 @@ func (n *Node) serve(l listeners) error {
 	}
 	s, err := server.New(server.Config{
 		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
-		Audit: n.audit, AuditWrites: n.cfg.AuditWrites,
+		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, MaxCopies: int64(n.cfg.Memory) / 32,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})

@@ -24,7 +24,7 @@
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
-//   - wanted_copies: writes that clients want on all replicas
+//   - wanted_copies: writes that clients want on all replicas; popular: reads of hot keys, which copies answer
 //   - messages, audience: the publishing between nodes; clients that subscribe and publish, and check what they receive
 //   - plan and faults: which faults happen when, and their effects; membership: changes of members; zones:
 //     faults of whole zones; differ: a replica that evaluates a command differently

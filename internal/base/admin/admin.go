@@ -121,6 +121,8 @@ type Status struct {
 	LargestSlot *KeptSlot `json:"largest_slot"`
 	Upgrade     Upgrade   `json:"upgrade"`
 	Backups     Backups   `json:"backups"`
+	// HotKeys holds the first few hot keys of all nodes that the user may read, the busiest one first.
+	HotKeys []HotKey `json:"hot_keys"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 }

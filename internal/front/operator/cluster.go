@@ -55,8 +55,15 @@ func (c call) quordRing(args [][]byte, out []byte) []byte {
 	})
 }
 
-func (c call) quordStatus(_ [][]byte, out []byte) []byte {
-	return withAdminTimeout(c, out, c.cfg.Node.Status)
+// Status executes QUORD.STATUS. complete changes the parts that depend on the clients and their rights.
+func (o *Operator) Status(ctx context.Context, out []byte, complete func(*admin.Status)) []byte {
+	return withAdminTimeout(call{Operator: o, ctx: ctx}, out, func(ctx context.Context) (admin.Status, error) {
+		s, err := o.cfg.Node.Status(ctx)
+		if err == nil {
+			complete(&s)
+		}
+		return s, err
+	})
 }
 
 func (c call) quordRemove(args [][]byte, out []byte) []byte {

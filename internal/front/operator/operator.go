@@ -49,7 +49,6 @@ type call struct {
 var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 	"quord.lookup":   call.quordLookup,
 	"quord.ring":     call.quordRing,
-	"quord.status":   call.quordStatus,
 	"quord.leave":    call.quordLeave,
 	"quord.remove":   call.quordRemove,
 	"quord.replace":  call.quordReplace,

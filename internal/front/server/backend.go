@@ -41,6 +41,8 @@ type Backend interface {
 	TryRead(at time.Duration, r *request.Request) bool
 	// Slots returns the current tablets of the cluster and their slots. It only loads a pointer.
 	Slots() *slot.Map
+	// HasReplica reports whether this node has a replica of a tablet that it can read. It takes no lock.
+	HasReplica(tablet uint32) bool
 	// OutOfMemory reports whether the data exceeds maxmemory, and no keys are evicted. It only loads a flag.
 	OutOfMemory() bool
 	// Format returns the format of the cluster. It only loads a number.

@@ -48,6 +48,7 @@ type fakeNode struct {
 	configure  func(map[string]string)
 	users      fakeUsers
 	tokens     []admin.JoinToken
+	status     admin.Status
 	settings   []operator.Settings // arguments of ChangeSettings
 	// remote selects the tablets whose reads TryRead refuses.
 	remote func(tablet uint32) bool
@@ -100,6 +101,8 @@ func (n *fakeNode) Policies() policy.Policies {
 	defer n.mu.Unlock()
 	return n.policies
 }
+
+func (n *fakeNode) HasReplica(t uint32) bool { return n.remote == nil || !n.remote(t) }
 
 func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
 
@@ -456,7 +459,9 @@ func (n *fakeNode) Status(ctx context.Context) (admin.Status, error) {
 		<-ctx.Done()
 		return admin.Status{}, fmt.Errorf("ask for the status: %w", ctx.Err())
 	}
-	return admin.Status{Healthy: true}, nil
+	s := n.status
+	s.Healthy = true
+	return s, nil
 }
 
 func (n *fakeNode) Leave(ctx context.Context, progress func(done, total int64)) error {

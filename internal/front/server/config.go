@@ -49,6 +49,8 @@ type Config struct {
 	// MaxCached bounds the memory for the keys that clients with CLIENT TRACKING have read, in bytes; default 256 MiB. A key takes
 	// 128 bytes, the length of its name, and four to eight bytes for each reader. Beyond the bound, clients are told to forget keys.
 	MaxCached int64
+	// MaxCopies bounds the memory for copies of hot values, in bytes; default 64 MiB.
+	MaxCopies int64
 	// CommandTimeout is the maximum pause within a command; default 30 s.
 	CommandTimeout time.Duration
 	// WriteTimeout is the maximum time in which a client receives nothing of its replies. 0 means no limit, as in
@@ -80,7 +82,8 @@ func (c Config) Validate() error {
 	for name, n := range map[string]int64{
 		"MaxClients": int64(c.MaxClients), "MaxValue": int64(c.MaxValue), "MaxKey": int64(c.MaxKey),
 		"MaxBatch": int64(c.MaxBatch), "MaxBatchBytes": int64(c.MaxBatchBytes), "MaxOutput": int64(c.MaxOutput),
-		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached, "CommandTimeout": int64(c.CommandTimeout),
+		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached,
+		"MaxCopies": c.MaxCopies, "CommandTimeout": int64(c.CommandTimeout),
 		"WriteTimeout": int64(c.WriteTimeout), "PartingTimeout": int64(c.CloseTimeout), "AuthTimeout": int64(c.AuthTimeout),
 		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout),
 	} {
@@ -123,6 +126,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.MaxSubscribed == 0 {
 		c.MaxSubscribed = 256 << 20
+	}
+	if c.MaxCopies == 0 {
+		c.MaxCopies = 64 << 20
 	}
 	if c.MaxCached == 0 {
 		c.MaxCached = 256 << 20

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/serving/hot"
 )
 
 // counters count events since the start of the server or the last CONFIG RESETSTAT.
@@ -123,6 +124,7 @@ type Metrics struct {
 	Batches, Commands uint64
 	SplitUps          uint64
 
+	Hot       hot.Metrics
 	Reads     []ReadMetrics     // only sources with at least one read
 	ByCommand []CommandMetrics  // commands that were called at least once, ordered by name
 	Errors    map[string]uint64 // error replies by error code
@@ -152,6 +154,7 @@ func (s *Server) Metrics() Metrics {
 		AuthFailed: c.authFailed.Load(), Oversize: c.oversize.Load(),
 		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(), Batches: c.batches.Load(), Commands: c.commands.Load(),
 		SplitUps: c.splits.Load(),
+		Hot:      s.hot.Metrics(),
 		Reads:    c.reads.load(),
 		Errors:   s.errors.load(),
 	}
@@ -170,9 +173,16 @@ func (m *Metrics) add(e *entry) {
 	}
 }
 
+// nodeTotals returns the metrics of the node, with the keys that were read in copies.
+func (s *Server) nodeTotals() NodeMetrics {
+	f, copies := s.backend.Metrics(), s.hot.Metrics()
+	f.KeysFound, f.KeysMissed = f.KeysFound+copies.Found, f.KeysMissed+copies.Missed
+	return f
+}
+
 // nodeStats returns the metrics of the node, with its counters since the last CONFIG RESETSTAT.
 func (s *Server) nodeStats() NodeMetrics {
-	at, f := s.atReset.Load(), s.backend.Metrics()
+	at, f := s.atReset.Load(), s.nodeTotals()
 	if at != nil {
 		f.KeysFound, f.KeysMissed = f.KeysFound-min(at.KeysFound, f.KeysFound), f.KeysMissed-min(at.KeysMissed, f.KeysMissed)
 		f.ExpiredKeys, f.EvictedKeys = f.ExpiredKeys-at.ExpiredKeys, f.EvictedKeys-at.EvictedKeys
@@ -182,7 +192,7 @@ func (s *Server) nodeStats() NodeMetrics {
 
 // resetStats implements CONFIG RESETSTAT.
 func (s *Server) resetStats() {
-	node := s.backend.Metrics()
+	node := s.nodeTotals()
 	s.atReset.Store(&node)
 	c := &s.counted
 	for _, n := range []*atomic.Uint64{

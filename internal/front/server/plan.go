@@ -29,6 +29,9 @@ func (c *session) plan(b *batch, cmd resp.Command) {
 	if k.rejected && c.transaction.open {
 		c.refuseTransaction()
 	}
+	if c.sampler.Picks() && !k.rejected {
+		c.srv.hot.Count(uint8(c.database.Load()), k.entry.spec, cmd.Args)
+	}
 	if !k.rejected && !k.queued && k.queue == nil && c.srv.monitors.any.Load() {
 		c.show(k.entry.spec, cmd.Args)
 	}
@@ -180,6 +183,9 @@ func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Com
 	if problem := c.trail.announceCall(k); problem != "" {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, problem)
+		return
+	}
+	if o.Level.Kind == request.Stale && b.readCopy(&to, o.Level.Age) {
 		return
 	}
 	added := c.rights.restrict(&to)

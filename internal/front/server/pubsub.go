@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/hot"
 )
 
 // PUBSUB speaks of the subscriptions on all nodes. The session sends the command to the other nodes and combines their
@@ -30,8 +31,8 @@ func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
 	return replies, ""
 }
 
-// Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone. It
-// may take as long as AdminTimeout.
+// Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone, or
+// its hot keys. It may take as long as AdminTimeout.
 func (s *Server) Answer(question []byte) []byte {
 	v, _, err := resp.Parse(question)
 	if err != nil || len(v.Elems) < 2 {
@@ -49,6 +50,8 @@ func (s *Server) Answer(question []byte) []byte {
 		return s.ownClients(pubsub.Channel, args)
 	case "shardnumsub":
 		return s.ownClients(pubsub.Shard, args)
+	case hotKeysQuestion:
+		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
 	}
 	return resp.AppendError(nil, fmt.Sprintf("ERR internal error: a node asked for '%.32s'", v.Elems[1].Text))
 }

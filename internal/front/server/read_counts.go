@@ -13,9 +13,10 @@ const (
 	byReplica answerer = iota // this node's replica, without a question to others
 	byLeader
 	byQuorum
+	byCopy // this node's copy of a hot value
 )
 
-var answererNames = [...]string{byReplica: "replica", byLeader: "leader", byQuorum: "quorum"}
+var answererNames = [...]string{byReplica: "replica", byLeader: "leader", byQuorum: "quorum", byCopy: "copy"}
 
 // levels are the kinds of levels.
 var levels = [...]request.Kind{request.Leader, request.Quorum, request.Session, request.Stale}
@@ -27,8 +28,8 @@ type readCounts [len(levels)][len(answererNames)]atomic.Uint64
 type ReadMetrics struct {
 	// Level is the kind of the level: "leader", "quorum", "session" or "stale".
 	Level string
-	// By is "replica" if this node's replica has answered, as the leader or not, "leader" if the leader was asked, and "quorum" if
-	// several replicas were.
+	// By is "replica" if this node's replica has answered, as the leader or not, "leader" if the leader was asked, "quorum" if
+	// several replicas were, and "copy" if the copy of a hot value has answered.
 	By    string
 	Count uint64
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/serving/hot"
 )
 
 // Server serves clients on any number of listeners.
@@ -52,6 +53,8 @@ type Server struct {
 	keys          keyCountCache
 	topologyCache topologyCache
 	readers       readers
+	hot           *hot.Keys
+	othersHotKeys othersHotKeys
 	loginThrottle auth.Throttle
 	monitors      monitors
 	purges        purges
@@ -91,6 +94,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
 	}
 	s.couriers.passed.L = &s.couriers.mu
+	s.hot = hot.New(hot.Config{MaxBytes: cfg.MaxCopies, MaxValue: cfg.MaxValue}, backend)
 	s.runID = newRunID()
 	s.Configure(nil)
 	var err error

@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/hot"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -65,6 +66,7 @@ type session struct {
 	servedAtOnce bool // the last command that may wait for data has found some at once
 
 	pipeline      pipeline.Connection
+	sampler       hot.Sampler
 	direct        socket.Writer
 	subscriptions subscriptions
 	transaction   transaction
@@ -108,6 +110,7 @@ func newSession(s *Server, conn net.Conn, id int64) *session {
 		expect: s.leastReply(), disconnected: make(chan struct{}), from: auth.PrefixOf(conn.RemoteAddr()),
 	}
 	c.authenticated, c.trail = c.rights.begin(c), newTrail(c)
+	c.sampler = hot.NewSampler(id)
 	c.resp.Store(2)
 	c.queued.Store(-1)
 	c.active.Store(c.since.UnixNano())

@@ -71,8 +71,8 @@ var handlers = map[string]handler{
 	"cluster|myshardid": clusterOnly((*topology.Topology).AppendShardID),
 	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
-	"quord.session": (*session).quordSession,
-	"asking":        clusterOnly(acceptMode),
+	"quord.session": (*session).quordSession, "quord.status": quordStatus,
+	"asking": clusterOnly(acceptMode),
 
 	"role": role, "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
 	"bgsave": (*session).bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),

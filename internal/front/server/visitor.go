@@ -61,8 +61,14 @@ func (v *Visitor) Check(words ...string) error {
 }
 
 // MayRead reports whether the user may read a key or ask for its type.
-func (v *Visitor) MayRead(key []byte) bool {
-	return v.refusal("GET", string(key)).Reason == acl.Allowed || v.refusal("TYPE", string(key)).Reason == acl.Allowed
+func (v *Visitor) MayRead(key []byte) bool { return mayRead(&v.account.Now().Rights, key) }
+
+func mayRead(r *acl.Rights, key []byte) bool {
+	allows := func(name string) bool {
+		args := [][]byte{[]byte(name), key}
+		return command.Resolve(args).CheckRights(r, args).Reason == acl.Allowed
+	}
+	return allows("GET") || allows("TYPE")
 }
 
 func (v *Visitor) refusal(words ...string) command.Refusal {

@@ -43,6 +43,7 @@ var table = []group{
 	{name: "internal", specs: hintCommands},
 	{name: "internal", specs: internalLedgerCommands},
 	{name: "internal", specs: internalBackupCommands},
+	{name: "internal", specs: valueCommands},
 	{name: "internal", specs: restrictedScripts(scriptingCommands)},
 }
 

@@ -5,7 +5,7 @@
 //
 // This is the path of most GETs, so it uses concrete types and allocates nothing.
 //
-// Concurrency: Any goroutine may call Reader.TryRead and Tablet.Permits. Only the worker calls the other methods.
+// Concurrency: Any goroutine may call Reader.TryRead, Reader.HasReplica and Tablet.Permits. Only the worker calls the other methods.
 package localread
 
 import (
@@ -50,6 +50,12 @@ func (rd *Reader) SetTablets(slots *slot.Map, tablets []*Tablet) {
 func (rd *Reader) Stop() {
 	rd.stopped = true
 	rd.tablets.Store(nil)
+}
+
+// HasReplica reports whether this node has a replica of a tablet that may be read.
+func (rd *Reader) HasReplica(t uint32) bool {
+	g := rd.tablets.Load().find(t)
+	return g != nil && g.applied.Load() > 0
 }
 
 // leaseReads holds the published leases of all tablets.

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/hot"
+)
+
+const (
+	// shownHotKeys is the number of hot keys in the status.
+	shownHotKeys = 10
+	// hotKeysWait is how long the status waits for the hot keys of other nodes.
+	hotKeysWait = 500 * time.Millisecond
+	// hotKeysQuestion asks a node for its hot keys; see Server.Answer.
+	hotKeysQuestion = "hotkeys"
+)
+
+// readCopy appends the reply to a read at the level stale to b.inline, if the copy of a hot value can give it. The command then takes
+// no part in the plan, so the other commands on its tablet do not take it along to the leader.
+func (b *batch) readCopy(cmd *request.Command, age time.Duration) bool {
+	out, ok := b.srv.hot.Read(b.inline, cmd, age)
+	if !ok {
+		return false
+	}
+	if n := len(out) - len(b.inline); n > freeReplies {
+		if !b.replies.Take(b.claim, int64(n)) { // a read in the plan can wait for memory
+			return false
+		}
+		b.reserved += n
+	}
+	b.inline = out
+	b.reads.add(&b.srv.counted.reads[request.Stale][byCopy], 1)
+	return true
+}
+
+// quordStatus implements QUORD.STATUS. It adds the hot keys of all nodes, and names only keys that the user may read.
+func quordStatus(c *session, _ [][]byte, out []byte) []byte {
+	s := c.srv
+	hides := func(key string) bool { return !mayRead(&c.rights.now().Rights, []byte(key)) }
+	return s.operator.Status(s.ctx, out, func(status *admin.Status) {
+		keys := hot.Sum(append(s.hot.Metrics().Hottest, s.othersHotKeys.ask(s.backend)...))
+		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Key) })
+		status.HotKeys = keys[:min(len(keys), shownHotKeys)]
+		if largest := status.LargestCollection; largest != nil && hides(largest.Key) {
+			status.LargestCollection = nil
+		}
+		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), func(p admin.Prefix) bool {
+			return !strings.HasSuffix(p.Prefix, ":") && hides(p.Prefix) // it is a whole key
+		})
+	})
+}
+
+// othersHotKeys asks the other nodes for their hot keys. Callers share the question that is under way.
+type othersHotKeys struct {
+	mu       sync.Mutex
+	question *hotKeysAnswers // guarded by mu; nil if none is under way
+}
+
+// hotKeysAnswers are the answers to one question.
+type hotKeysAnswers struct {
+	until time.Time // callers wait no longer
+	done  chan struct{}
+	keys  []admin.HotKey // valid after done
+}
+
+// ask returns the hot keys of the other nodes, or none if a node has not answered within hotKeysWait: an operator needs the status most
+// when a node hangs. The caller must not modify them.
+func (o *othersHotKeys) ask(backend Backend) []admin.HotKey {
+	o.mu.Lock()
+	q := o.question
+	if q == nil {
+		q = &hotKeysAnswers{until: time.Now().Add(hotKeysWait), done: make(chan struct{})}
+		o.question = q
+		go func() {
+			for _, report := range backend.AskAll(resp.AppendCommand(nil, "quord.status", hotKeysQuestion)) {
+				q.keys = append(q.keys, hot.DecodeReport(report)...)
+			}
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.question = nil
+			close(q.done)
+		}()
+	}
+	o.mu.Unlock()
+	select {
+	case <-q.done:
+		return q.keys
+	case <-time.After(time.Until(q.until)):
+		return nil
+	}
+}

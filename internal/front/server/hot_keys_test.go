@@ -1,0 +1,98 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/serving/hot"
+)
+
+// heat sends a command so often that its key is hot.
+func (c *client) heat(line string) {
+	for range 20 {
+		c.pipeline(strings.Split(strings.Repeat("|"+line, 100), "|")[1:]...)
+	}
+}
+
+// A copy answers only at the level stale, only for users who may read the key, and not for clients with a cache or with watched keys.
+// The fake node's clock hardly moves, so the copy keeps the old value.
+func TestWhoReadsACopy(t *testing.T) {
+	t.Parallel()
+	node := newFakeNode(t, 4)
+	node.remote = func(uint32) bool { return true }
+	s := newTestServer(t, Config{}, node)
+	c := s.dial()
+	long := strings.Repeat("v", 200_000)
+	c.want(`"OK"`, "MSET", "{k}", "old", "{k}long", long, "{k}cold", "cold")
+	c.heat("GET {k}")
+	if m := s.Metrics().Hot; m.Hot != 1 || m.Fetches != 0 {
+		t.Fatalf("at the default level: %+v", m)
+	}
+	c.want(`"OK"`, "QUORD.LEVEL", "stale=1m")
+	c.heat("GET {k}")
+	c.heat("STRLEN {k}long")
+	c.want(`"OK"`, "MSET", "{k}", "new", "{k}long", "short")
+	c.raw("GET {k}cold\r\nGET {k}\r\nMGET {k} {k}cold\r\nGET {k}long\r\nGET {k}\r\n",
+		"$4\r\ncold\r\n$3\r\nold\r\n*2\r\n$3\r\nnew\r\n$4\r\ncold\r\n$200000\r\n"+long+"\r\n$3\r\nold\r\n")
+
+	for _, first := range []string{"QUORD.LEVEL default", "READONLY", "WATCH other", "CLIENT TRACKING ON", "MULTI"} {
+		other := s.dial()
+		other.do("HELLO", "3")
+		replies := other.pipeline("QUORD.LEVEL stale=1m", "GET {k}", first, "GET {k}", "EXEC")
+		if after := strings.Join(replies[3:], " "); replies[1] != `"old"` || !strings.Contains(after, "new") {
+			t.Errorf("before and after %s: %q", first, replies)
+		}
+	}
+	c.set("guest", "on nopass ~public:* +@all")
+	guest := s.as("guest")
+	guest.want(`"OK"`, "QUORD.LEVEL", "stale=1m")
+	guest.wantPrefix("(error) NOPERM", "GET", "{k}")
+	if m := s.Metrics(); m.Hot.Copies != 2 || m.Hot.Found < 3000 || m.ReplyBytes != 0 {
+		t.Errorf("%+v, and %d bytes of replies", m.Hot, m.ReplyBytes)
+	}
+}
+
+// others is a node in a cluster whose other nodes report hot keys, after they have waited for a signal.
+type others struct {
+	*fakeNode
+	signal  chan struct{}
+	reports [][]byte
+}
+
+func (o others) AskAll([]byte) [][]byte {
+	<-o.signal
+	return o.reports
+}
+
+func TestTheStatusDoesNotWaitForASilentNode(t *testing.T) {
+	t.Parallel()
+	key := admin.HotKey{Key: "k", ReadsPerSecond: 100}
+	backend := others{signal: make(chan struct{}), reports: [][]byte{hot.AppendReport(nil, []admin.HotKey{key})}}
+	var o othersHotKeys
+	if got := o.ask(backend); got != nil {
+		t.Errorf("without an answer: %+v", got)
+	}
+	close(backend.signal)
+	awaitThat(t, "the keys of the other node", func() bool { got := o.ask(backend); return len(got) == 1 && got[0] == key })
+}
+
+func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {
+	t.Parallel()
+	node := newFakeNode(t, 4)
+	node.status = admin.Status{
+		LargestCollection: &admin.Collection{Key: "secret-list"},
+		Transactions:      admin.Transactions{BusiestPrefixes: []admin.Prefix{{Prefix: "secret-key"}, {Prefix: "jobs:"}}},
+	}
+	s := newTestServer(t, Config{}, node)
+	c := s.dial()
+	c.heat("INCR secret-counter")
+	c.heat("GET public:news")
+	c.set("guest", "on nopass ~public:* +@all")
+	if got := s.as("guest").do("QUORD.STATUS"); strings.Contains(got, "secret") || !strings.Contains(got, "public:news") || !strings.Contains(got, "jobs:") {
+		t.Errorf("a user with the right to public:* sees %s", got)
+	}
+	if got := c.do("QUORD.STATUS"); strings.Count(got, "secret") != 3 || !strings.Contains(got, "public:news") {
+		t.Errorf("a user with all rights sees %s", got)
+	}
+}
