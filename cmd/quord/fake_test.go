@@ -306,6 +306,7 @@ func (n *fakeNode) status() admin.Status {
 	s := admin.Status{Healthy: n.cfg.Zone != "sick", Nodes: admin.NodeCounts{Up: len(up)}, Tablets: admin.TabletCounts{Total: 16, Keys: 5000, Bytes: 3 << 20}}
 	s.LargestTablets = []admin.Tablet{{Slots: [2]int{0, 1023}, Leader: fakeID}}
 	s.LargestCollection = &admin.Collection{Key: "jobs", Database: 3, Type: "list", Elements: 2000, Bytes: 1536}
+	s.HotKeys = []admin.HotKey{{Key: "news\x1b[2J", ReadsPerSecond: 900, WritesPerSecond: 1, Copies: 6}, {Key: strings.Repeat("k", 200), Database: 2, WritesPerSecond: 50}}
 	s.LargestSlot = &admin.KeptSlot{Slot: 7629, Keyspaces: []admin.KeyspaceName{{Prefix: "bull:", DB: -1}, {DB: 3}}, Keys: 700, Bytes: 1 << 20}
 	s.Upgrade = admin.Upgrade{Format: 1, NewestFormat: 1, NextStep: "restart the others", Nodes: []admin.NodeVersion{
 		{Addr: "a:1", Version: "v2", Format: 2}, {Addr: "b:1", Version: "5870921", Format: 1}, {Addr: "c:1", Version: "5870921", Format: 1},

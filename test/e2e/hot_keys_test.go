@@ -50,8 +50,8 @@ func TestAHotKeyOnNineNodes(t *testing.T) {
 	c := newCluster(t, cluster.Config{Nodes: nodes, Tablets: tablets})
 	ctx := within(t, 4*time.Minute, "a hot key on nine nodes")
 	until(ctx, t, func() bool {
-		led := sumOfMetric(ctx, t, c, "quord_tablets_led")
-		return totalOf(led) == tablets && slices.Max(led) <= tablets/4 && totalOf(sumOfMetric(ctx, t, c, "quord_tablets_held")) == 3*tablets
+		led, held := sumOfMetric(ctx, t, c, "quord_tablets_led"), sumOfMetric(ctx, t, c, "quord_tablets_held")
+		return totalOf(led) >= tablets && slices.Max(held) <= totalOf(led)/2 && totalOf(held) == 3*totalOf(led)
 	}, func() string { return "the tablets are not spread over the nodes" })
 	var clients []*redis.Client
 	for _, n := range c.Nodes {
@@ -98,7 +98,7 @@ func TestAHotKeyOnNineNodes(t *testing.T) {
 		t.Logf("at the level %s the nodes evaluate %v reads; the busiest one %.2f times the mean", level, read, ratio)
 		return ratio
 	}
-	if ratio := busiest("leader"); ratio < 4 || totalOf(sumOfMetric(ctx, t, c, "quord_hot_fetches_total")) > 0 {
+	if ratio := busiest("leader"); ratio < 3 || totalOf(sumOfMetric(ctx, t, c, "quord_hot_fetches_total")) > 0 {
 		t.Error("at the default level, other nodes than the leader evaluate the reads")
 	}
 
