@@ -97,7 +97,7 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eviction format ident kv ledger longstring pages parts record request resp script slot txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -105,7 +105,7 @@ var layout = map[string]struct {
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command request resp script slot"},
 	"internal/serving/router":       {pure, "ident request slot statemachine tablet txn wire"},
-	"internal/serving/participant":  {pure, "format kv request statemachine tablet txn"},
+	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
@@ -119,7 +119,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eventlog eviction failover format heavy ident kv localread
+		`admin collection command coordinator copies cut eventlog eviction failover format heavy hint ident kv localread
 		longread membership participant pipeline placement policy pubsub quorum record recovery registry
 		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
 		wire witness`,

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -34,9 +35,10 @@ import (
 
 // layoutChanges is this node's part in changes of the layout.
 type layoutChanges struct {
-	counts  []*keyCount
-	settles bool          // this node counts the keys for the change that is under way, or ends it
-	again   time.Duration // when it tries again after it could not
+	counts   []*keyCount
+	writable writableKeyspaces
+	settles  bool          // this node counts the keys for the change that is under way, or ends it
+	again    time.Duration // when it tries again after it could not
 }
 
 // learnLayout adopts a layout if it is newer than that which this node knows.
@@ -87,7 +89,7 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 	switch newest := c.Slots().Layout(); {
 	case known < l.Number():
 		return request.Moved
-	case known > l.Number() && string(commands[0].Args[0]) == misplacedCommand:
+	case known > l.Number() && (string(commands[0].Args[0]) == misplacedCommand || hint.IsMerge(commands)):
 		return request.Busy
 	case l != nil && l.Changing && p.group.Moves(commands):
 		return request.Busy
@@ -149,10 +151,11 @@ type countPart struct {
 // CountMisplaced counts the keys whose slot would be wrong if the given keyspaces were kept together, and those with the prefix of a
 // new ledger, which may be nil. It calls done once.
 func (c *Core) CountMisplaced(next []slot.Keyspace, ledger *slot.Ledger, done func(live, expired int64, err error)) {
-	c.countMisplaced(0, next, ledger, done)
+	c.countMisplaced(0, next, ledger, nil, done)
 }
 
-func (c *Core) countMisplaced(version uint64, next []slot.Keyspace, ledger *slot.Ledger, done func(live, expired int64, err error)) {
+// countMisplaced is like CountMisplaced for tablets that have a version of the layout. It begins at a cursor of _misplaced.
+func (c *Core) countMisplaced(version uint64, next []slot.Keyspace, ledger *slot.Ledger, cursor []byte, done func(live, expired int64, err error)) {
 	n := &keyCount{core: c, version: version, next: next, ledger: ledger, done: done}
 	slots := c.Slots()
 	switch {
@@ -164,7 +167,7 @@ func (c *Core) countMisplaced(version uint64, next []slot.Keyspace, ledger *slot
 		return
 	}
 	for i := range slots.Len() {
-		n.parts = append(n.parts, &countPart{count: n, slots: slots.At(i)})
+		n.parts = append(n.parts, &countPart{count: n, slots: slots.At(i), cursor: cursor})
 	}
 	c.layouts.counts = append(c.layouts.counts, n)
 }
@@ -174,6 +177,7 @@ const settleLayoutAgain = time.Second / 2
 
 // tickLayout takes the next step of each count, and begins to end a change of the layout if this node leads the system group.
 func (c *Core) tickLayout() {
+	c.layouts.writable.tick(c)
 	budget := int64(maxCountedHere)
 	for _, n := range slices.Clone(c.layouts.counts) {
 		budget -= n.ask(budget)
@@ -185,7 +189,7 @@ func (c *Core) tickLayout() {
 	}
 	c.layouts.settles = true
 	end := func(error) { c.layouts.settles, c.layouts.again = false, c.now.Mono+settleLayoutAgain }
-	c.countMisplaced(l.Version, l.Next, l.Adding, func(live, expired int64, err error) {
+	c.countMisplaced(l.Version, l.Next, l.Adding, nil, func(live, expired int64, err error) {
 		if err != nil || live == 0 && expired > 0 {
 			end(err) // the expired keys will have gone soon
 			return

@@ -70,6 +70,7 @@ func (c *Core) statusOf(id ident.NodeID) wire.NodeStatus {
 
 // broadcastStatus sends this node's status to all connected members.
 func (c *Core) broadcastStatus() {
+	c.learnLayout(c.members.Registry().Layout()) // the revision in the status promises that, see holdNoHints
 	p := c.ownStatus()
 	if p.TimeOffset < -reportedTimeOffset {
 		c.checkClocksSoon()

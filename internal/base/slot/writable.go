@@ -124,6 +124,20 @@ func (l *Layout) CheckWritable() error {
 	return CheckKept(keyspaces)
 }
 
+// CheckTogether returns an error if keeping these keyspaces together, instead of the present ones, could give a key of an always-writable
+// keyspace another slot. A hint for it would come to a tablet that lacks the marks of its stream.
+func (l *Layout) CheckTogether(next []Keyspace) error {
+	if l == nil {
+		return nil
+	}
+	for _, k := range slices.Concat(l.Kept, next) {
+		if w := l.WritableWithin(k); w != nil && slices.Contains(l.Kept, k) != slices.Contains(next, k) {
+			return fmt.Errorf("the slots of %s cannot change while %s is always writable, or its hints are waiting: first use `quord keyspace set --writable leader`", k, w.Keyspace)
+		}
+	}
+	return nil
+}
+
 // appendWritable appends their number (uvarint), then for each its phase and its database (1 byte each), and its prefix (length as
 // uvarint, bytes).
 func appendWritable(dst []byte, all []Writable) []byte {

@@ -69,6 +69,10 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.beginLayout(c.BeginLayout)
 	case c.EndLayout != nil:
 		return r.endLayout(c.EndLayout)
+	case c.Writable != nil:
+		return r.setWritable(c.Writable)
+	case c.SettleWritable != nil:
+		return r.settleWritable(c.SettleWritable)
 	case c.ChangePolicy != nil:
 		return r.changePolicy(c.ChangePolicy)
 	case c.ChangeUsers != nil:

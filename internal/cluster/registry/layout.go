@@ -57,8 +57,8 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 	case slices.Equal(l.Kept, c.Kept) && c.Ledger == nil:
 		return nil
 	}
-	next := &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true, Ledgers: l.Ledgers, Adding: c.Ledger}
-	if err := next.CheckLedgers(); err != nil {
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true, Ledgers: l.Ledgers, Adding: c.Ledger, Writable: l.Writable}
+	if err := errors.Join(next.CheckLedgers(), next.CheckWritable(), l.CheckTogether(c.Kept)); err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}
 	r.revision++
@@ -72,7 +72,7 @@ func (r *Registry) endLayout(c *EndLayout) *Error {
 		return refuse(ErrStale, "the change of the keyspaces with version %d has ended already", c.Version)
 	}
 	r.revision++
-	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next, Ledgers: l.NextLedgers()}
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next, Ledgers: l.NextLedgers(), Writable: l.Writable}
 	if c.Misplaced > 0 {
 		next.Kept, next.Ledgers, r.withdrawn = l.Kept, l.Ledgers, Withdrawn{next.Version, c.Misplaced}
 	}
@@ -91,5 +91,5 @@ func checkLayout(l *slot.Layout) error {
 	if err := slot.CheckKept(l.Kept); err != nil {
 		return err
 	}
-	return errors.Join(slot.CheckKept(l.Next), l.CheckLedgers())
+	return errors.Join(slot.CheckKept(l.Next), l.CheckLedgers(), l.CheckWritable())
 }

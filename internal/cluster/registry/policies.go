@@ -7,6 +7,9 @@ func (r *Registry) Policies() policy.Policies { return r.policies }
 
 func (r *Registry) changePolicy(c *policy.Change) *Error {
 	next, err := r.policies.Changed(*c, r.settings.Replicas)
+	if err == nil {
+		err = next.CheckWritable(r.layout)
+	}
 	if err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}

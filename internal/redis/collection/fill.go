@@ -46,7 +46,7 @@ func byElement(n int, key func(i int) []byte) []ranked {
 func (m *Map) Fill(n int, key, value func(i int) []byte) {
 	if n <= maxEntries {
 		for i := range n {
-			m.Put(key(i), value(i))
+			m.set(key(i), value(i))
 		}
 		return
 	}
@@ -77,7 +77,7 @@ type Field struct {
 func (h *Hash) Fill(fields []Field) {
 	if len(fields) <= maxEntries {
 		for _, f := range fields {
-			h.Set(f.Name, f.Value, f.ExpireAt)
+			h.set(f.Name, f.Value, f.ExpireAt)
 		}
 		return
 	}

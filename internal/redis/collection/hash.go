@@ -85,6 +85,18 @@ func (h *Hash) Get(field []byte) (value []byte, expiry int64, ok bool) {
 // Set stores the value of a field with an expiry; 0 means none. It reports whether the field is new. field and value must
 // not alias a result of the hash.
 func (h *Hash) Set(field, value []byte, expiry int64) (added bool) {
+	h.entries.Stamp(field)
+	return h.set(field, value, expiry)
+}
+
+// Edit is like Set for a value that follows from the old one, or stays.
+func (h *Hash) Edit(field, value []byte, expiry int64) {
+	h.store.Stamp(record.FieldEdited, h.key, field)
+	h.set(field, value, expiry)
+}
+
+// set is like Set, without a stamp.
+func (h *Hash) set(field, value []byte, expiry int64) (added bool) {
 	var space [9]byte
 	head := appendFieldHead(space[:0], expiry)
 	r := &h.entries.record
@@ -96,7 +108,7 @@ func (h *Hash) Set(field, value []byte, expiry int64) (added bool) {
 		h.dropExpiry(field, at)
 	}
 	small := h.entries.large == nil
-	added = h.entries.Put(field, append(head, value...)) || expired
+	added = h.entries.set(field, append(head, value...)) || expired
 	if expiry != 0 && (r.PartsExpireAt == 0 || expiry < r.PartsExpireAt) {
 		r.PartsExpireAt = expiry
 	}

@@ -78,6 +78,15 @@ func (m *Map) find(key []byte) (start, value, end int) {
 
 // Put stores a value, and reports whether the key is new. key and value must not alias a result of the map.
 func (m *Map) Put(key, value []byte) (added bool) {
+	m.Stamp(key)
+	return m.set(key, value)
+}
+
+// Stamp reports that a command has stored or removed an entry. Put, Add and Delete call it, but Fill and Clear do not.
+func (m *Map) Stamp(key []byte) { m.store.Stamp(record.FieldReplaced, m.key, key) }
+
+// set is like Put, without a stamp.
+func (m *Map) set(key, value []byte) (added bool) {
 	m.changed = true
 	if m.large == nil {
 		start, at, end := m.find(key)
@@ -126,8 +135,14 @@ func (m *Map) remove(k []byte) (old int, found bool) {
 
 // Add stores an entry whose key is new. It is faster than Put.
 func (m *Map) Add(key, value []byte) {
+	m.Stamp(key)
+	m.add(key, value)
+}
+
+// add is like Add, without a stamp.
+func (m *Map) add(key, value []byte) {
 	if m.large == nil {
-		m.Put(key, value)
+		m.set(key, value)
 		return
 	}
 	k := m.element(key)
@@ -146,12 +161,13 @@ func (m *Map) grow() {
 		var key, value []byte
 		key, i = small.at(i)
 		value, i = small.at(i)
-		m.Add(key, value)
+		m.add(key, value)
 	}
 }
 
 // Delete deletes an entry, and reports whether there was one.
 func (m *Map) Delete(key []byte) bool {
+	m.Stamp(key)
 	if m.large == nil {
 		start, _, end := m.find(key)
 		if start == end {

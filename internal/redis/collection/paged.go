@@ -114,6 +114,7 @@ func (h *head) savePaged(length int) {
 	var room [maxRoots + 2*binary.MaxVarintLen64]byte
 	b := binary.AppendUvarint(h.paged.save(room[:0]), uint64(max(h.bytes, 0)))
 	h.record.Value, h.changed = bytes.Clone(binary.AppendUvarint(b, uint64(length))), false
+	h.store.Stamp(record.KeyEdited, h.key, nil)
 	h.store.Put(h.key, h.record)
 }
 

@@ -30,6 +30,10 @@ type Store interface {
 	// CountRead counts an entry of a small collection like an element that is read, so that the limits of a command apply to commands
 	// that read many small collections. bytes is the size of its value.
 	CountRead(bytes int)
+	// Stamp describes a write, for the keys of an always-writable keyspace. A Put or a Delete counts as record.KeyReplaced, unless it
+	// directly follows a call with record.KeyEdited or record.TTLSet. The other stamps need no Put: a write that finds its effect already
+	// there still supersedes earlier hints. field is nil unless s.OfField. key stays unchanged until the command ends.
+	Stamp(s record.Stamp, key, field []byte)
 }
 
 // Elements are the elements of one large collection, in the order of their keys.
@@ -108,6 +112,9 @@ func (h *head) forget() {
 
 // save stores the record with a new value, or deletes the key of an empty collection.
 func (h *head) save(length int, value []byte) {
+	if h.changed {
+		h.store.Stamp(record.KeyEdited, h.key, nil)
+	}
 	switch {
 	case !h.changed:
 	case length == 0:

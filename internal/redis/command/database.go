@@ -72,6 +72,8 @@ func evalClearAll(v View, _ [][]byte, out []byte) []byte {
 	eachDatabase(v, func() {
 		if v.Len() > 0 {
 			v.Clear()
+		} else {
+			v.Stamp(record.DatabaseReplaced, nil, nil)
 		}
 	})
 	return resp.AppendOK(out)

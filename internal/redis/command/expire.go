@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/redis/longstring"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -47,6 +48,7 @@ func expire(v View, name string, args [][]byte, unit, base int64, out []byte) []
 		return resp.AppendInt(out, 1)
 	}
 	r.ExpireAt = at
+	v.Stamp(record.TTLSet, args[1], nil)
 	longstring.Put(v, args[1], r)
 	v.Notify(GenericEvent, "expire", args[1])
 	return resp.AppendInt(out, 1)
@@ -97,6 +99,7 @@ func evalPersist(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendInt(out, 0)
 	}
 	r.ExpireAt = 0
+	v.Stamp(record.TTLSet, args[1], nil)
 	longstring.Put(v, args[1], r)
 	v.Notify(GenericEvent, "persist", args[1])
 	return resp.AppendInt(out, 1)

@@ -178,7 +178,7 @@ func evalHIncrBy(v View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, errOverflow)
 	}
-	h.Set(args[2], strconv.AppendInt(nil, sum, 10), expiry)
+	h.Edit(args[2], strconv.AppendInt(nil, sum, 10), expiry)
 	h.Save()
 	v.Notify(HashEvent, "hincrby", args[1])
 	return resp.AppendInt(out, sum)
@@ -208,7 +208,7 @@ func evalHIncrByFloat(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errNaN)
 	}
 	text := appendLongDouble(nil, sum)
-	h.Set(args[2], text, expiry)
+	h.Edit(args[2], text, expiry)
 	h.Save()
 	v.Notify(HashEvent, "hincrbyfloat", args[1])
 	return resp.AppendBulk(out, text)

@@ -132,7 +132,7 @@ func expireFields(v View, name string, args [][]byte, unit, base int64, out []by
 			h.Delete(field)
 			reply, deleted = fieldDeleted, true
 		default:
-			h.Set(field, value, at)
+			h.Edit(field, value, at)
 			set = true
 		}
 		out = resp.AppendInt(out, reply)
@@ -150,7 +150,7 @@ func expireFields(v View, name string, args [][]byte, unit, base int64, out []by
 func evalHPersist(v View, args [][]byte, out []byte) []byte {
 	persisted := false
 	out = eachField(v, args, out, func(h *collection.Hash, field, value []byte, _ int64) int64 {
-		h.Set(field, value, 0)
+		h.Edit(field, value, 0)
 		persisted = true
 		return fieldPersists
 	})
@@ -240,7 +240,7 @@ func evalHGetEX(v View, args [][]byte, out []byte) []byte {
 		case at != 0 && at <= v.Now():
 			h.Delete(field)
 		default:
-			h.Set(field, value, at)
+			h.Edit(field, value, at)
 		}
 		return true
 	})

@@ -12,6 +12,8 @@ func evalDel(v View, args [][]byte, out []byte) []byte {
 			v.Delete(key)
 			v.Notify(GenericEvent, "del", key)
 			n++
+		} else {
+			v.Stamp(record.KeyReplaced, key, nil)
 		}
 	}
 	return resp.AppendInt(out, n)

@@ -13,6 +13,9 @@ import (
 // misplacedWork bounds the work of one evaluation of _misplaced, with the last key.
 const misplacedWork = 8 << 20
 
+// PastAllKeys returns a cursor of _misplaced behind the last database. The reply then only shows that the tablet has answered.
+func PastAllKeys() []byte { return binary.BigEndian.AppendUint64([]byte{record.Databases}, 0) }
+
 // evalMisplaced counts the tablet's keys whose slot would be wrong if the given keyspaces were kept together (slot.AppendKept). If the
 // prefix of a new ledger follows them, all its keys count. It begins at a cursor, which is empty or has the number of a database (1 byte) and a cursor of SCAN (8 bytes). It returns the number
 // of live keys, that of expired ones, the number of all keys that it has examined, and the next cursor, which is empty at the end.

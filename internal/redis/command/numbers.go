@@ -45,6 +45,7 @@ func increment(v View, key []byte, by int64, out []byte) []byte {
 	if n, ok = addInt(n, by); !ok {
 		return resp.AppendError(out, errOverflow)
 	}
+	v.Stamp(record.KeyEdited, key, nil)
 	v.Put(key, record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: strconv.AppendInt(nil, n, 10)})
 	v.Notify(StringEvent, "incrby", key)
 	return resp.AppendInt(out, n)
@@ -78,6 +79,7 @@ func evalIncrByFloat(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errNaN)
 	}
 	text := appendLongDouble(nil, sum)
+	v.Stamp(record.KeyEdited, args[1], nil)
 	v.Put(args[1], record.Record{Kind: record.String, ExpireAt: r.ExpireAt, Value: text})
 	v.Notify(StringEvent, "incrbyfloat", args[1])
 	return resp.AppendBulk(out, text)

@@ -201,6 +201,9 @@ func evalGetEX(v View, args [][]byte, out []byte) []byte {
 	out = appendString(v, args[1], &r, out)
 	if o.unit != none || (o.persist && r.ExpireAt != 0) {
 		r.ExpireAt = at
+		if !r.Expired(v.Now()) {
+			v.Stamp(record.TTLSet, args[1], nil)
+		}
 		put(v, args[1], r)
 		switch {
 		case at == 0:

@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -34,7 +35,11 @@ func evalSPop(v View, args [][]byte, out []byte) []byte {
 	}
 	switch {
 	case count >= int64(s.Len()):
-		s.Each(func(member, _ []byte) bool { return c.bulk(member) })
+		s.Each(func(member, _ []byte) bool {
+			s.Stamp(member)
+			return c.bulk(member)
+		})
+		v.Stamp(record.KeyEdited, args[1], nil)
 		v.Delete(args[1])
 	case count <= fewPopped || popsOneByOne(v):
 		popEach(v, &s, count, &c)
@@ -90,6 +95,9 @@ func popMany(v View, s *collection.Map, count int64, c *collector) {
 	case c.full:
 		return
 	case rebuilds:
+		for _, member := range popped {
+			s.Stamp(member)
+		}
 		s.Clear()
 		s.Fill(len(kept), func(i int) []byte { return kept[i] }, func(int) []byte { return nil })
 	default:

@@ -25,6 +25,8 @@ func evalSAdd(v View, args [][]byte, out []byte) []byte {
 		if _, has := s.Get(member); !has { // SADD of a present member changes nothing, also for WATCH
 			s.Add(member, nil)
 			added++
+		} else {
+			s.Stamp(member)
 		}
 	}
 	s.Save()

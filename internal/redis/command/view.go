@@ -40,11 +40,12 @@ type View interface {
 	// Take removes the record of key but not its elements, and returns it if it was live. The caller gives the elements to
 	// another key of the same database: Put stores the record there.
 	Take(key []byte) (record.Record, bool)
-	// NewElements, Elements, NoteExpired and CountRead are for collections, see collection.Store.
+	// NewElements, Elements, NoteExpired, CountRead and Stamp are for collections, see collection.Store.
 	NewElements(key []byte) record.Elements
 	Elements(e record.Elements) collection.Elements
 	NoteExpired(key []byte, at int64)
 	CountRead(bytes int)
+	Stamp(s record.Stamp, key, field []byte)
 	// Scan calls fn for the records at or after the given slot and hash, ascending by slot, hash and key, until fn
 	// returns false. It includes expired records, so that the caller can bound its work; fn checks Record.Expired. key
 	// and r are valid only during the call, and fn must not change the View.

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -19,9 +18,9 @@ func sampleRun() hint.Run {
 	other := parse("sadd cart:2 a b")
 	other.Database = 15
 	return hint.Run{Stream: hint.Stream{Origin: ident.NodeID{1, 2}, Boot: 3, Serial: 4}, Hints: []hint.Hint{
-		{Number: 1, Command: parse("set cart:1 v"), NotBefore: 5, Estimate: 6},
-		{Number: 7, Command: other, Age: hint.UnknownAge},
-		{Number: 8, Command: parse("incr cart:3"), Age: 1500 * time.Millisecond},
+		{Number: 1, Command: parse("set cart:1 v"), Time: 5},
+		{Number: 7, Command: other},
+		{Number: 8, Command: parse("incr cart:3"), Time: 1500},
 	}}
 }
 
@@ -52,18 +51,13 @@ func TestOnlyUnconditionalWritesToOneKeyCanBeHints(t *testing.T) {
 
 func TestTheTimeOfAHint(t *testing.T) {
 	const now = 10_000
-	for name, c := range map[string]struct {
-		hint           hint.Hint
-		previous, want int64
-	}{
-		"its age counts":              {hint.Hint{Age: 3 * time.Second, Estimate: 1}, 0, 7000},
-		"after the last response":     {hint.Hint{Age: 3 * time.Second, NotBefore: 8000}, 0, 8000},
-		"after the previous hint":     {hint.Hint{Age: 3 * time.Second}, 9000, 9000},
-		"the estimate without an age": {hint.Hint{Age: hint.UnknownAge, Estimate: 4000}, 0, 4000},
-		"never in the future":         {hint.Hint{Age: hint.UnknownAge, Estimate: 2 * now}, 0, now},
-		"nothing is known":            {hint.Hint{Age: hint.UnknownAge}, 0, now},
+	for name, c := range map[string]struct{ time, previous, want int64 }{
+		"its own time":            {7000, 0, 7000},
+		"after the previous hint": {7000, 9000, 9000},
+		"never in the future":     {2 * now, 0, now},
+		"unknown":                 {0, 0, now},
 	} {
-		if got := c.hint.Time(now, c.previous); got != c.want {
+		if got := (&hint.Hint{Time: c.time}).TimeIn(c.previous, now); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
@@ -123,7 +117,7 @@ func FuzzDecodeMerge(f *testing.F) {
 			t.Fatalf("%+v became %+v: %v", m, again, err)
 		}
 		for i := range m.Hints {
-			if h := &m.Hints[i]; len(h.Append(nil)) > h.Size() || h.Time(1000, 0) > 1000 || hint.KindOf(&h.Command) > hint.EditMembers {
+			if h := &m.Hints[i]; len(h.Append(nil)) > h.Size() || h.TimeIn(0, 1000) > 1000 || hint.KindOf(&h.Command) > hint.EditMembers {
 				t.Fatalf("%+v has a wrong size, time or kind", h)
 			}
 		}
@@ -154,6 +148,24 @@ func FuzzParseReplies(f *testing.F) {
 			if again, err := hint.ParsePreviewed(p.Append(nil)); err != nil || !reflect.DeepEqual(again, p) {
 				t.Fatalf("%+v became %+v: %v", p, again, err)
 			}
+		}
+	})
+}
+
+func FuzzDecodeRejections(f *testing.F) {
+	run := sampleRun()
+	f.Add((&hint.Rejection{Serial: 1, Time: 2, Reason: "ERR no", Stream: run.Stream, Hint: run.Hints[1]}).Append(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		list, err := hint.DecodeRejections(b)
+		if err != nil {
+			return
+		}
+		var encoded []byte
+		for i := range list {
+			encoded = list[i].Append(encoded)
+		}
+		if again, err := hint.DecodeRejections(encoded); err != nil || !reflect.DeepEqual(again, list) {
+			t.Fatalf("%+v became %+v: %v", list, again, err)
 		}
 	})
 }

@@ -105,3 +105,15 @@ var rules = [...]struct{ ofKey, ofField []record.Stamp }{
 	SetFields:      {ofKey: []record.Stamp{record.KeyReplaced}, ofField: []record.Stamp{record.FieldReplaced, record.FieldEdited}},
 	EditMembers:    {ofKey: []record.Stamp{record.KeyReplaced}, ofField: []record.Stamp{record.FieldReplaced, record.FieldEdited}},
 }
+
+// KeepingTTL returns a command that stores the value of a hint of the kind Set, and leaves the TTL as it is. It stands in for a hint whose
+// key got a TTL at a later time.
+func KeepingTTL(set request.Command) request.Command {
+	value := set.Args[2]
+	if set.Spec.Name == "setex" || set.Spec.Name == "psetex" {
+		value = set.Args[3]
+	}
+	c := request.NewCommand([]byte("set"), set.Args[1], value, []byte("keepttl"))
+	c.Database = set.Database
+	return c
+}

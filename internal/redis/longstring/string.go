@@ -173,5 +173,6 @@ func (s *String) Save() {
 		s.record.Value = s.head.encode()
 	}
 	s.record.Version = 0
+	s.store.Stamp(record.KeyEdited, s.key, nil)
 	s.store.Put(s.key, s.record)
 }

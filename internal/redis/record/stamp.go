@@ -16,7 +16,9 @@ const (
 	FieldReplaced
 	// FieldEdited: a field was changed in place, as by HINCRBY.
 	FieldEdited
+	// DatabaseReplaced: the database was flushed, or exchanged with another one. It counts as KeyReplaced for each key.
+	DatabaseReplaced
 )
 
 // OfField reports whether the stamp belongs to a field or a member.
-func (s Stamp) OfField() bool { return s >= FieldReplaced }
+func (s Stamp) OfField() bool { return s == FieldReplaced || s == FieldEdited }

@@ -83,7 +83,7 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		Tx: &a.tx, Index: index, Time: s.Time, Seed: e.Seed, MaxValue: int(e.MaxValue), Full: e.Full, Databases: s.Databases, Sizes: s.Sizes, upper: s.upper,
 		ScriptLimit: int(e.ScriptLimit), Locks: s.Locks(), Format: s.Format(), kept: s.kept, keptChanges: m.keptChanges[:0],
 		Removed: s.Removed, Swaps: s.Swaps, Collections: s.Collections, Expiries: &a.expiries, Long: a.long, Changed: a.changed, ID: &e.ID, Notify: a.Notify,
-		Lookups: a.Lookups, Accesses: a.Accesses,
+		Lookups: a.Lookups, Accesses: a.Accesses, hints: &s.hints,
 		// After damage in an earlier entry, this entry must have no effect either.
 		OnlyReplica: onlyReplica && a.tx.err == nil,
 	}
@@ -119,6 +119,8 @@ func (a *Applier) Apply(index uint64, e *Entry, onlyReplica bool) (r Result, err
 		err = a.setFormat(e)
 	case MoveElements, Split: // see Applier.Split for the rest
 		a.moveElements()
+	case RemoveStamps:
+		a.removeStamps()
 	case Dismissal, CrossSlot, Cut:
 	}
 	if s.Format() >= format.Two {

@@ -70,7 +70,7 @@ func someState() *State {
 }
 
 func diffStates(a, b *State) string {
-	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, dedupTable{}, session{}, result{}, upperCount{}, batchState{}, txn.Locks{}))
+	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, hintState{}, dedupTable{}, session{}, result{}, upperCount{}, batchState{}, txn.Locks{}))
 }
 
 func decodeState(b []byte) (*State, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -29,6 +30,10 @@ func NewData(slots slot.Range) *Data { return &Data{first: slots.First, last: sl
 func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 	v := d.newWriteView(m)
 	defer v.release()
+	if hint.IsMerge(commands) {
+		return [][]byte{v.merge(commands[0].Args[1])}
+	}
+	v.stampAt(m.Time)
 	replies := make([][]byte, len(commands))
 	size := 0
 	for i, c := range commands {
@@ -68,6 +73,7 @@ func (d *Data) Apply(m *ApplyContext, commands []request.Command) [][]byte {
 func (v *writeView) evaluate(c *request.Command) (reply []byte) {
 	v.m.Tx.beginCommand()
 	v.touches.last = 0
+	v.stamps.forget()
 	v.read, v.maxRead = 0, v.m.Tx.maxCommand
 	defer func() {
 		v.m.Tx.endCommand()
@@ -286,7 +292,7 @@ func (d *Data) Ranges() [][2][]byte {
 	scripts, end := scriptRange(d.first, d.last)
 	libraries, libraryEnd := kv.PrefixRange(libraryPrefix(d.first))
 	batches, batchEnd := kv.PrefixRange(batchPrefix(d.first))
-	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd}, [2][]byte{batches, batchEnd}, d.ledgerRange())
+	return append(ranges, [2][]byte{scripts, end}, [2][]byte{libraries, libraryEnd}, [2][]byte{batches, batchEnd}, d.ledgerRange(), d.stampRange(), d.hintRange())
 }
 
 // Slots implements SlotMachine.

@@ -104,6 +104,7 @@ func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, co
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
 	v.start, v.maxRead = m.savepoint(), MaxDraftBytes
+	v.stampAt(m.Time)
 	begin(v, c)
 	m.Tx.beginCommand()
 	intact := m.Tx.err == nil

@@ -27,6 +27,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 	for _, f := range d.tx.pages.all {
 		d.tx.settlePages([]byte(f.prefix))
 	}
+	c.Stamps, c.Stamped = d.stamps()
 	heads, edits := d.lastChanges()
 	for _, op := range heads {
 		change := txn.Change{Key: keyOf(op.Key)}

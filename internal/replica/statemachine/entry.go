@@ -46,6 +46,8 @@ const (
 	SetFormat
 	// Cut marks the state for a backup, and changes nothing. See cut.go.
 	Cut
+	// RemoveStamps removes old stamps and marks, see stamp_removal.go. It has no commands.
+	RemoveStamps
 )
 
 // ErrEntry is wrapped by errors about log entries that cannot be decoded.
@@ -142,7 +144,7 @@ func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 			r.Fail()
 		}
 	}
-	if e.Kind > Cut {
+	if e.Kind > RemoveStamps {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}
 	if r.Failed() || e.Kind < Write {

@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -24,9 +25,13 @@ func (a *Applier) setLayout(e *Entry) error {
 	if !r.Done() {
 		return ErrEntry
 	}
+	if len(l.AllWritable()) > 0 && a.state.Format() < format.Two {
+		return nil // the leader proposes it again, after the format
+	}
 	if l.Number() > a.state.layout.Number() && a.state.Locks() == nil {
 		a.state.layout = l
 		a.state.keepSlots()
+		a.state.planRemoval()
 		a.machine = a.state.MachineFor(a.machine)
 	}
 	return nil

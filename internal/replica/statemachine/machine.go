@@ -59,6 +59,7 @@ type ApplyContext struct {
 	upper       upperCount
 	kept        []KeptSlot   // that of State, changed in place
 	keptChanges []keptChange // of this entry
+	hints       *hintState   // that of State, changed in place; nil outside the log
 	// Removed, Swaps and Collections are those of State.
 	Removed     uint64
 	Swaps       *Swaps

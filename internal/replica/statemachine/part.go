@@ -10,7 +10,7 @@ import (
 )
 
 // Part returns the state of tablet to, which takes over some slots from the stored replica of tablet from with the state
-// s. It also returns copies of the results that tablet to needs. It is for recovery, where replicas of different tablets
+// s. It also returns copies of the results and marks that tablet to needs. It is for recovery, where replicas of different tablets
 // may have the same slots. All keys are counted, which takes time.
 func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State, []kv.Op, error) {
 	if from == to && slots == s.slots {
@@ -36,6 +36,12 @@ func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State,
 	if err != nil && !errors.Is(err, kv.ErrNotFound) && !errors.Is(err, kv.ErrCorrupt) {
 		return nil, nil, fmt.Errorf("tablet %d: copy the results of writes: %w", to, err)
 	}
+	next.hints = s.hints.upperHalf()
+	marks, _, err := copiesOfMarks(store, uint16(from), uint16(to))
+	if err != nil && !errors.Is(err, kv.ErrCorrupt) {
+		return nil, nil, fmt.Errorf("tablet %d: copy the marks of hints: %w", to, err)
+	}
+	copies = append(copies, marks...)
 	for id := range s.dedup.largeResults() {
 		key, k := resultKey(from, id), resultKey(to, id)
 		sealed, err := store.Get(key)

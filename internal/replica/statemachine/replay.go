@@ -34,6 +34,7 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 			m.CorruptCount++
 		}
 	}
+	v.replayStamps(c)
 	for _, s := range c.Swaps {
 		v.Swap(s[0], s[1])
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -39,6 +40,9 @@ func (s *State) MachineFor(m Machine) Machine {
 
 // Excludes reports whether a command has a key that is not in the tablet, because it was split.
 func (s *State) Excludes(commands []request.Command) bool {
+	if hint.IsMerge(commands) { // its marks would be right for other slots only
+		return hint.MergeSlots(commands[0].Args[1]) != s.slots
+	}
 	if s.slots.Empty() || s.slots == slot.All {
 		return false
 	}
@@ -175,7 +179,9 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	}
 	a.splitParked(uint32(o.Upper))
 	a.copyLibraries(lower.First, upper.First)
+	a.copyMarks(lower.First, upper.First)
 	next := *s
+	next.hints = s.hints.upperHalf()
 	next.dedup, next.Sizes, next.slots, next.upper = s.dedup.clone(), sizes, upper, upperCount{}
 	s.Sizes, s.slots, s.upper = left, lower, upperCount{}
 	next.kept, s.kept = keptWithin(s.kept, upper), keptWithin(s.kept, lower)

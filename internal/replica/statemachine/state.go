@@ -43,6 +43,8 @@ type State struct {
 	raised format.Number `split:"copy"`
 	// batch has no locks when the tablet is split.
 	batch batchState `split:"copy"`
+	// hints is zero unless the tablet has had an always-writable keyspace. See hintState.upperHalf for splits.
+	hints hintState `split:"own"`
 	// slots are the slots of the tablet. They are empty for the system group.
 	slots slot.Range `split:"own"`
 	upper upperCount `split:"own"`
@@ -89,8 +91,8 @@ func (s *State) Layout() *slot.Layout { return s.layout }
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps, the batchState
-// and the number of parked sessions. Numbers are uvarint.
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps, the batchState,
+// the number of parked sessions and the hintState. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
@@ -99,7 +101,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
 		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
-		dst = binary.AppendUvarint(s.batch.append(dst), s.dedup.parked)
+		dst = s.hints.append(binary.AppendUvarint(s.batch.append(dst), s.dedup.parked))
 	}
 	return dst
 }
@@ -120,6 +122,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 		}
 		s.Swaps = decodeSwaps(r)
 		s.batch, s.dedup.parked = decodeBatchState(r), r.Uvarint()
+		s.hints = decodeHintState(r)
 	}
 	if max(first, end, middle) > slot.Count || cleared >= 1<<record.Databases {
 		r.Fail()

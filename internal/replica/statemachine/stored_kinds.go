@@ -19,6 +19,8 @@ var storedKinds = map[byte]storedKind{
 	prefixLibrary:         {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixBatch:           {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixLedger:          {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
+	prefixStamp:           {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
+	prefixHints:           {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixResult:          {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 }
 

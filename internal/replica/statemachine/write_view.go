@@ -19,6 +19,7 @@ type writeView struct {
 	m       *ApplyContext
 	written int // bytes of records written
 	latest  lookup
+	stamps  stamper
 	// The beginning of the current command.
 	start         savepoint
 	writtenBefore int
@@ -103,6 +104,7 @@ func (v *writeView) storedKey(key []byte) []byte {
 // Put implements command.View.
 func (v *writeView) Put(key []byte, r record.Record) {
 	v.mustNotBeLedger(key)
+	v.stampWrite(key)
 	mark := v.m.Tx.err
 	old, had := v.stored(key)
 	if mark == nil && v.m.OnlyReplica && errors.Is(v.m.Tx.err, kv.ErrCorrupt) {
@@ -162,6 +164,7 @@ func one(b bool) int64 {
 // Delete implements command.View.
 func (v *writeView) Delete(key []byte) {
 	v.mustNotBeLedger(key)
+	v.stampWrite(key)
 	old, had := v.stored(key)
 	if had {
 		v.dropElements(&old)
@@ -172,6 +175,7 @@ func (v *writeView) Delete(key []byte) {
 // Take implements command.View.
 func (v *writeView) Take(key []byte) (record.Record, bool) {
 	v.mustNotBeLedger(key)
+	v.stampWrite(key)
 	r, found := v.stored(key)
 	if !found {
 		return record.Record{}, false
@@ -210,6 +214,7 @@ func (v *writeView) NoteExpired([]byte, int64) {}
 // Clear implements command.View.
 func (v *writeView) Clear() {
 	v.useAll()
+	v.stampDatabase(v.selected)
 	v.latest.valid = false
 	v.work += len(record.Areas) * changeWork
 	for _, a := range record.Areas {
@@ -233,6 +238,10 @@ func (v *writeView) Swap(a, b uint8) {
 	if a != b && recordsSwaps(v.Format()) {
 		v.m.Swaps = v.m.Swaps.with(a, b, v.m.Index)
 	}
+	if a != b {
+		v.stampDatabase(a)
+		v.stampDatabase(b)
+	}
 	v.m.noteChange(Change{Database: a, Grown: true})
 	v.m.noteChange(Change{Database: b, Grown: true})
 	v.Select(v.selected)
@@ -254,6 +263,7 @@ func (v *writeView) undoCommand() { v.undo(v.start, v.writtenBefore, 0) }
 func (v *writeView) undo(p savepoint, written, emitted int) {
 	err := v.m.Tx.err
 	v.m.rollback(p)
+	v.stamps.forget()
 	v.m.Tx.err, v.written, v.emitted, v.latest.valid = err, written, v.emitted[:emitted], false
 }
 

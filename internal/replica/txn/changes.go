@@ -2,6 +2,7 @@ package txn
 
 import (
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -17,6 +18,15 @@ type Changes struct {
 	// NewLibraries is set if Libraries replace the tablet's libraries of functions.
 	NewLibraries bool
 	Libraries    []Element
+	// Stamps are those that the batch sets for keys of always-writable keyspaces. Stamped has bit i set if it sets that of database i.
+	Stamps  []Stamp
+	Stamped uint16
+}
+
+// Stamp names a stamp of a key in a slot, or of one of its fields. Package statemachine defines the name.
+type Stamp struct {
+	Slot uint16
+	Name []byte
 }
 
 // Change is the new state of a key.
@@ -60,7 +70,7 @@ const (
 
 // Empty reports whether there are no changes.
 func (c *Changes) Empty() bool {
-	return c.Cleared == 0 && len(c.Keys)+len(c.Swaps) == 0 && !c.NewLibraries
+	return c.Cleared|c.Stamped == 0 && len(c.Keys)+len(c.Swaps)+len(c.Stamps) == 0 && !c.NewLibraries
 }
 
 // Append appends the encoded changes.
@@ -77,7 +87,12 @@ func (c *Changes) Append(dst []byte) []byte {
 	for _, s := range c.Swaps {
 		dst = appendNumbers(dst, uint64(s[0]), uint64(s[1]))
 	}
-	return appendElements(appendNumbers(dst, bit(c.NewLibraries)), c.Libraries)
+	dst = appendElements(appendNumbers(dst, bit(c.NewLibraries)), c.Libraries)
+	dst = appendNumbers(dst, uint64(c.Stamped), uint64(len(c.Stamps)))
+	for _, s := range c.Stamps {
+		dst = codec.AppendBlob(appendNumbers(dst, uint64(s.Slot)), s.Name)
+	}
+	return dst
 }
 
 // DecodeChanges decodes the output of Changes.Append, which it aliases.
@@ -93,5 +108,7 @@ func DecodeChanges(b []byte) (Changes, error) {
 		return [2]uint8{uint8(below(&r, record.Databases)), uint8(below(&r, record.Databases))}
 	})
 	c.NewLibraries, c.Libraries = decodeBool(&r), decodeElements(&r)
+	c.Stamped = uint16(below(&r, 1<<record.Databases))
+	c.Stamps = decodeList(&r, func() Stamp { return Stamp{uint16(below(&r, slot.Count)), r.Blob()} })
 	return c, end(&r)
 }

@@ -60,14 +60,18 @@ func (b *batch) sortRequests() {
 
 // divide gives each tablet its changes.
 func (b *batch) divide(all txn.Changes) {
-	keys := all.Keys
-	all.Keys = nil
+	keys, stamps := all.Keys, all.Stamps
+	all.Keys, all.Stamps = nil, nil
 	for _, p := range b.asked {
 		p.changes = all
 	}
 	for _, change := range keys {
 		p := b.data.keys[change.Key].part
 		p.changes.Keys = append(p.changes.Keys, change)
+	}
+	for _, s := range stamps {
+		p := b.data.part(b.data.slots.Tablet(s.Slot))
+		p.changes.Stamps = append(p.changes.Stamps, s)
 	}
 }
 

@@ -3,6 +3,7 @@ package participant
 import (
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -59,7 +60,7 @@ func (p *Participant) Admit(g *tablet.Group, write Write, w tablet.Waiter) (tabl
 // blocks reports whether commands have to wait. uncertain is set if they may meet a lock only when they are applied.
 func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain bool) {
 	r, locks := &t.reservation, t.group.Locks()
-	if r.kind == txn.Whole || locks != nil && (locks.Whole || statemachine.ConcernsAllSlots(commands)) {
+	if r.kind == txn.Whole || locks != nil && (locks.Whole || statemachine.ConcernsAllSlots(commands) && !hint.IsMerge(commands)) {
 		return true, false
 	}
 	for i := range commands {

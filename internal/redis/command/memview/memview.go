@@ -229,6 +229,9 @@ func (v *View) Clear() {
 // NoteExpired implements command.View.
 func (v *View) NoteExpired([]byte, int64) {}
 
+// Stamp implements command.View.
+func (v *View) Stamp(record.Stamp, []byte, []byte) {}
+
 // ScriptLimits implements command.View. The limit is low, so that tests reach it soon.
 func (v *View) ScriptLimits() command.ScriptLimits { return command.ScriptLimits{Milliseconds: 100} }
 
