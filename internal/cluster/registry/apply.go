@@ -134,8 +134,8 @@ func (r *Registry) admit(c *Admit, at int64) *Error {
 	if refusal := checkJoiner(j, r.settings); refusal != nil {
 		return refusal
 	}
-	if len(r.members) == MaxMembers {
-		return refuse(ErrTooMany, "node %s: the cluster has %d members already, the most there can be", j.ID, MaxMembers)
+	if len(r.members) == r.settings.maxMembers() {
+		return refuse(ErrTooMany, "node %s: the cluster has %d members already, the most there can be", j.ID, len(r.members))
 	}
 	tokens := len(j.Tokens)
 	for i := range r.members {

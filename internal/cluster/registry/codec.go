@@ -16,7 +16,7 @@ import (
 
 // The largest encodings, in bytes.
 const (
-	MaxEncoded = 8 << 20
+	MaxEncoded = 32 << 20
 	MaxCommand = 64 << 10
 )
 
@@ -94,6 +94,11 @@ func Decode(b []byte) (*Registry, error) {
 	if err := unmarshal(b, &e); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
+	return e.registry()
+}
+
+// registry returns the registry, or an error if it breaks an invariant.
+func (e *encoded) registry() (*Registry, error) {
 	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies, e.Users, e.Authorities}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
@@ -173,8 +178,8 @@ func (r *Registry) validate() error {
 	if err := r.settings.Validate(); err != nil {
 		return err
 	}
-	if len(r.members) < 1 || len(r.members) > MaxMembers || len(r.removed) > MaxRemoved {
-		return fmt.Errorf("%d members and %d removed: want 1 to %d, at most %d", len(r.members), len(r.removed), MaxMembers, MaxRemoved)
+	if len(r.members) < 1 || len(r.members) > r.settings.maxMembers() || len(r.removed) > MaxRemoved {
+		return fmt.Errorf("%d members and %d removed: want 1 to %d, at most %d", len(r.members), len(r.removed), r.settings.maxMembers(), MaxRemoved)
 	}
 	if len(r.former) > maxFormer {
 		return fmt.Errorf("recovered from %d clusters: want at most %d", len(r.former), maxFormer)

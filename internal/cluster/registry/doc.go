@@ -33,7 +33,7 @@
 // hexadecimal, keys base64, durations nanoseconds, times milliseconds of the system tablet's time. Unknown fields,
 // encodings longer than MaxEncoded (commands: MaxCommand, except for users), and registries with a newer Settings.Format are refused. The
 // encoding is canonical: members ascend by identifier, removed ones by the time of their removal, and equal registries
-// have equal bytes.
+// have equal bytes. The changes between two registries are a JSON object, too (changes.go).
 //
 // The package is pure. A Registry belongs to one goroutine; Clone makes a copy for another one.
 package registry

@@ -17,7 +17,7 @@ import (
 
 // Bounds of a registry. The encoding of a registry at all these bounds is shorter than MaxEncoded.
 const (
-	MaxMembers = 1024
+	MaxMembers = 4096    // format 1 has fewer
 	MaxRemoved = 4096    // removed members that are remembered; the oldest is forgotten first, see doc.go
 	MaxTokens  = 1 << 18 // of all members
 	MaxAddress = 255     // bytes

@@ -294,7 +294,7 @@ func TestBounds(t *testing.T) {
 		j := joiner(n, 1)
 		host := strings.Repeat(`"`, MaxAddress-6) + ":65535"
 		j.Addresses = Addresses{host, host, host, host}
-		j.Zone = strings.Repeat(`\`, MaxZone)
+		j.Zone, j.Format = strings.Repeat(`\`, MaxZone), 2
 		j.Tokens = make([]uint32, MaxTokens/MaxMembers)
 		for k := range j.Tokens {
 			j.Tokens[k] = uint32(k*placement.Candidates + 15)
@@ -302,13 +302,17 @@ func TestBounds(t *testing.T) {
 		return j
 	}
 	for i := 2; i <= MaxMembers; i++ {
+		if len(r.members) == 1024 {
+			refused(t, r, admit(MaxMembers+1), ErrTooMany, "1024 members")
+			r.settings.Format, r.members[slices.IndexFunc(r.members, func(m Member) bool { return m.State == Up })].Format = 2, 2
+		}
 		j := long(i)
 		if refusal := checkJoiner(&j, r.settings); refusal != nil {
 			t.Fatal(refusal)
 		}
 		r.insert(Member{Joiner: j, State: Joining, ReplacedKey: j.Key})
 	}
-	refused(t, r, admit(MaxMembers+1), ErrTooMany, "1024 members")
+	refused(t, r, Command{Admit: &Admit{Joiner: long(MaxMembers + 1)}}, ErrTooMany, "4096 members")
 	for i := range MaxRemoved {
 		r.removed = append(r.removed, RemovedMember{ID: ident.NodeID{0: 0xff, 14: byte(i >> 8), 15: byte(i)}, Since: 1 << 50})
 	}
