@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
 // Config configures a Transport.
@@ -27,6 +29,10 @@ type Config struct {
 	Check func(Peer) error
 	// Handler receives events and frames. Required.
 	Handler Handler
+	// Late is told of a pinged connection that has been silent for half of Silence, if there are distant nodes. WatchAll reports
+	// whether these need pings nevertheless. Neither may block, and both may be nil.
+	Late     func(ident.NodeID)
+	WatchAll func() bool
 	// Logger receives messages about connections and refusals; nil disables them.
 	Logger *slog.Logger
 

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	readBuffer = 64 << 10
+	// readBuffer is the largest record of TLS. A read returns no more.
+	readBuffer = 16 << 10
 	// flushPiece is the approximate number of bytes that are written before waiting keepalive frames.
 	flushPiece = 256 << 10
 	// writePiece is the number of bytes that the other side must accept within WriteTimeout.
@@ -41,7 +42,7 @@ type conn struct {
 	wrote   atomic.Int64 // time of the last outgoing data
 	rtt     atomic.Int64 // smoothed round-trip time; 0 means unknown
 
-	asked int64 // time of the last ping; used only by sendKeepalives
+	watch watch
 
 	once   sync.Once
 	cause  error         // set before closed is closed
@@ -102,6 +103,13 @@ func (c *conn) serve() {
 func (c *conn) read() error {
 	r := bufio.NewReaderSize((*meter)(c), readBuffer)
 	for {
+		if r.Buffered() == 0 {
+			c.watch.receiving.Store(false)
+			if _, err := r.Peek(1); err != nil {
+				return lost("read", err)
+			}
+			c.watch.receiving.Store(true)
+		}
 		k, payload, err := readFrame(r, c.t.cfg.MaxFrame)
 		if err != nil {
 			return lost("read", err)

@@ -5,7 +5,8 @@
 // the members of the cluster: Config.Check accepts or refuses a node.
 //
 // Guarantees: the frames of one connection arrive complete, unaltered and in order. Queued data stays within
-// Settings.MaxQueue. A node that died or fell silent is reported. When a connection is made, both nodes have proved
+// Settings.MaxQueue. A node that died or fell silent is reported; a distant one later (SetDistant).
+// When a connection is made, both nodes have proved
 // their identity, and its data is encrypted.
 //
 // Not guaranteed: frames may be lost, and the sender may not notice.

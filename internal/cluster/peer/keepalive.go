@@ -2,17 +2,75 @@ package peer
 
 import (
 	"encoding/binary"
+	"sync/atomic"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
-// measureEvery is the interval, in multiples of PingEvery, at which busy connections are also pinged to measure the
-// round-trip time.
-const measureEvery = 10
+const (
+	// measureEvery is the interval, in multiples of PingEvery, at which busy connections are also pinged to measure the
+	// round-trip time.
+	measureEvery = 10
+	// The connection to a distant node is watched for watchFor after a Send, and probed after quietFor without incoming data.
+	// Both are multiples of Silence.
+	watchFor, quietFor = 2, 12
+)
 
-// sendKeepalives sends a ping on each connection without outgoing data for PingEvery, and from time to time on busy
-// ones to measure the round-trip time. It closes connections without incoming data for Silence. This detects nodes that
-// have disappeared without closing their connections. A pong also counts as data, so on an idle connection only one
-// side needs to send pings.
+// watch is the state by which a connection is pinged and found silent. Times are nanoseconds since the Transport was opened.
+type watch struct {
+	used      atomic.Bool // Send was called since the last tick
+	receiving atomic.Bool // a frame is being read or handled
+	probe     atomic.Pointer[probe]
+
+	// Only sendKeepalives uses these.
+	asked  int64 // time of the last ping
+	until  int64 // end of the watch of a distant node
+	since  int64 // the last tick at which the connection was not watched
+	lateAt int64 // the beginning of the last silence that Config.Late was told of
+}
+
+// probe is a single ping on a connection that is not watched. Any incoming data answers it.
+type probe struct{ sent, deadline int64 }
+
+// SetDistant sets the nodes whose connections get no pings, except for some time after a Send. Only a probe or a long quiet
+// reveals the silence of such a connection.
+func (t *Transport) SetDistant(nodes []ident.NodeID) {
+	distant := make(map[ident.NodeID]bool, len(nodes))
+	for _, id := range nodes {
+		distant[id] = true
+	}
+	t.distant.Store(&distant)
+}
+
+// Suspect pings a distant node, and ends its connection if no data arrives within half of Silence.
+func (t *Transport) Suspect(id ident.NodeID) {
+	if c := (*t.live.Load())[id]; c != nil && (*t.distant.Load())[id] {
+		c.startProbe(t.nanos(), t.cfg.Silence/2)
+	}
+}
+
+// ProbeAll pings all distant nodes, and ends the connections on which no data arrives within Silence.
+func (t *Transport) ProbeAll() {
+	live, now := *t.live.Load(), t.nanos()
+	for id := range *t.distant.Load() {
+		if c := live[id]; c != nil {
+			c.startProbe(now, t.cfg.Silence)
+		}
+	}
+}
+
+// startProbe sends a ping, unless an unanswered one has an earlier deadline.
+func (c *conn) startProbe(now int64, limit time.Duration) {
+	next := &probe{now, now + int64(limit)}
+	if p := c.watch.probe.Load(); p == nil || c.waiting.Load() >= p.sent || p.deadline > next.deadline {
+		c.watch.probe.Store(next)
+		c.out.queueKeepalive(kindPing, now)
+	}
+}
+
+// sendKeepalives pings the connections and closes the silent ones. This detects nodes that have disappeared without closing
+// their connections.
 func (t *Transport) sendKeepalives() {
 	ticker := time.NewTicker(t.cfg.PingEvery)
 	defer ticker.Stop()
@@ -28,16 +86,70 @@ func (t *Transport) sendKeepalives() {
 		// read. So do not close any connection before the next tick.
 		late := now-last > 2*int64(t.cfg.PingEvery)
 		last = now
-		for _, c := range *t.live.Load() {
-			if since := c.waiting.Load(); since != 0 && !late && now-since > int64(t.cfg.Silence) {
-				c.close(ErrSilent)
-				continue
+		distant := *t.distant.Load()
+		watchAll := len(distant) == 0 || t.cfg.WatchAll != nil && t.cfg.WatchAll()
+		for id, c := range *t.live.Load() {
+			if c.watch.used.Swap(false) {
+				c.watch.until = now + watchFor*int64(t.cfg.Silence)
 			}
-			if now-c.wrote.Load() > int64(t.cfg.PingEvery)*3/4 || now-c.asked > measureEvery*int64(t.cfg.PingEvery) {
-				c.asked = now
-				c.out.queueKeepalive(kindPing, now)
+			switch {
+			case c.probeFailed(now) && !late:
+				c.close(ErrSilent)
+			case watchAll || !distant[id] || now < c.watch.until:
+				c.tickWatched(now, late, len(distant) > 0)
+			default:
+				c.tickDistant(now)
 			}
 		}
+	}
+}
+
+// probeFailed reports whether a probe has had no answer until its deadline.
+func (c *conn) probeFailed(now int64) bool {
+	p := c.watch.probe.Load()
+	if p == nil {
+		return false
+	}
+	if waiting := c.waiting.Load(); waiting == 0 || waiting >= p.sent {
+		c.watch.probe.CompareAndSwap(p, nil)
+		return false
+	}
+	return now > p.deadline
+}
+
+// tickWatched closes the connection if no data has arrived for Silence. It sends a ping if either direction had no data since
+// about the last tick, and from time to time to measure the round-trip time. A pong also counts as data, so on an idle
+// connection only one side needs to send pings.
+func (c *conn) tickWatched(now int64, late, tell bool) {
+	cfg, w := &c.t.cfg, &c.watch
+	silent, waiting := int64(0), c.waiting.Load()
+	if waiting != 0 {
+		silent = now - max(waiting, w.since)
+	}
+	switch {
+	case late:
+	case silent > int64(cfg.Silence):
+		c.close(ErrSilent)
+		return
+	case silent > int64(cfg.Silence)/2 && tell && cfg.Late != nil && w.lateAt != waiting:
+		w.lateAt = waiting
+		cfg.Late(c.peer.ID)
+	}
+	if max(now-c.wrote.Load(), silent) > int64(cfg.PingEvery)*3/4 || now-w.asked > measureEvery*int64(cfg.PingEvery) {
+		w.asked = now
+		c.out.queueKeepalive(kindPing, now)
+	}
+}
+
+// tickDistant probes the connection if it has been quiet for long. It also sends a ping while a frame takes long to arrive or to be
+// handled: the other node may watch the connection, and its pings wait behind that frame.
+func (c *conn) tickDistant(now int64) {
+	cfg := &c.t.cfg
+	c.watch.since = now
+	if waiting := c.waiting.Load(); waiting != 0 && now-waiting > quietFor*int64(cfg.Silence) {
+		c.startProbe(now, cfg.Silence)
+	} else if c.watch.receiving.Load() && now-c.wrote.Load() > int64(cfg.PingEvery)*3/4 {
+		c.out.queueKeepalive(kindPing, now)
 	}
 }
 

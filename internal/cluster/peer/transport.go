@@ -42,6 +42,8 @@ type Transport struct {
 
 	// live holds the connections for Send. The map is immutable, so that Send needs no lock. It is replaced under mu.
 	live atomic.Pointer[map[ident.NodeID]*conn]
+	// distant holds the nodes of SetDistant. The map is immutable.
+	distant atomic.Pointer[map[ident.NodeID]bool]
 
 	mu sync.Mutex
 	// All below is guarded by mu.
@@ -70,6 +72,7 @@ func Open(cfg Config) (*Transport, error) {
 	rand.Read(b[:]) // never returns an error
 	t.instance = binary.BigEndian.Uint64(b[:])
 	t.live.Store(&map[ident.NodeID]*conn{})
+	t.SetDistant(nil)
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	t.wg.Go(t.accept)
 	t.wg.Go(t.sendKeepalives)
@@ -84,13 +87,23 @@ func (t *Transport) Addr() net.Addr { return t.cfg.Listener.Addr() }
 
 // Send queues a copy of payload for a node and never blocks. It returns ErrNoConnection, ErrQueueFull, ErrTooLarge or
 // ErrSelf. Nil does not mean that the payload will arrive.
-func (t *Transport) Send(to ident.NodeID, payload []byte) error {
+func (t *Transport) Send(to ident.NodeID, payload []byte) error { return t.send(to, payload, true) }
+
+// SendBackground is like Send, but causes no pings on the connection to a distant node; see SetDistant.
+func (t *Transport) SendBackground(to ident.NodeID, payload []byte) error {
+	return t.send(to, payload, false)
+}
+
+func (t *Transport) send(to ident.NodeID, payload []byte, watch bool) error {
 	if len(payload) > t.cfg.MaxFrame {
 		return ErrTooLarge
 	}
 	c := (*t.live.Load())[to]
 	switch {
 	case c != nil:
+		if watch {
+			c.watch.used.Store(true)
+		}
 		err := c.out.add(payload, t.cfg.MaxQueue)
 		if err == ErrQueueFull {
 			c.stats.queueFull.Add(1)
