@@ -91,7 +91,7 @@ func (a *app) root() *cobra.Command {
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(
 		a.paths(), a.load(), a.failures(), a.churn(), a.stretch(), a.balance(), a.join(),
-		a.invariants(), a.sessions(),
+		a.invariants(), a.sessions(), a.scale(),
 	)
 	return root
 }

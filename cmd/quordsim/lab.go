@@ -12,7 +12,7 @@ import (
 )
 
 // experiments are the verbs that the program lab executes.
-var experiments = []string{"balance", "churn", "failures", "invariants", "join", "load", "paths", "sessions", "stretch"}
+var experiments = []string{"balance", "churn", "failures", "invariants", "join", "load", "paths", "scale", "sessions", "stretch"}
 
 // handOver runs lab with the same arguments, and ends with its exit code. It looks for lab beside this program, and not
 // in the PATH, where the name may belong to anything.

@@ -84,6 +84,9 @@ func (c *Core) measure(p *tabletState) {
 		return
 	}
 	if !p.led || p.group == nil {
+		if d.counted {
+			c.members.StatusToAllSoon() // the new leader reports the same data
+		}
 		l.own = l.own.Plus(d.size, -1)
 		*d = tabletData{}
 		return
@@ -102,7 +105,7 @@ func (c *Core) measure(p *tabletState) {
 	d.size, d.seen, d.freed, l.freed = size, p.group.Freed(), d.freed+freed, l.freed+freed
 	crossed := l.noteFull(c.stored(), c.cfg.OutOfMemory)
 	if change := l.own.Bytes - l.reported; crossed || max(change, -change) > l.step {
-		c.members.StatusSoon()
+		c.members.StatusToAllSoon()
 	}
 }
 

@@ -32,7 +32,7 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			}
 		case *wire.Response:
 			c.router.HandleResponse(from, m)
-		case *wire.Registry:
+		case *wire.Registry, *wire.RegistryChanges:
 			if g := c.system.group; g != nil {
 				if leader, led := g.Leader(); led && leader != from {
 					return nil // a replica of the system group that has a leader believes only that, as its log does
@@ -40,7 +40,7 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			}
 			c.members.Receive(from, m)
 			c.handleMembership()
-		case wire.Ring, wire.RegistryRequest, wire.Bootstrap, *wire.NodeStatus, *wire.ProcessReport:
+		case wire.Ring, wire.RegistryRequest, wire.Bootstrap, *wire.NodeStatus, *wire.ProcessReport, *wire.Suspicion:
 			c.members.Receive(from, m)
 			c.handleMembership()
 		default:

@@ -120,7 +120,7 @@ func (m *masterChoice) tick(c *Core) {
 	status, state := m.tracker.Status(), m.tracker.State()
 	m.tracker.Update(now, members, reachesData(c) == nil, c.closing)
 	if m.tracker.Status() != status || !m.tracker.Settled() { // the others also wait for the results of elections
-		c.members.StatusSoon()
+		c.members.StatusToAllSoon()
 	}
 	if m.tracker.State() != state {
 		cfg.Changed(m.tracker.State())

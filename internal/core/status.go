@@ -75,6 +75,7 @@ func (c *Core) broadcastStatus() {
 	if p.TimeOffset < -reportedTimeOffset {
 		c.checkClocksSoon()
 	}
+	c.members.SetPartners(partners(c))
 	c.members.SendStatus(&p)
 	c.reportData()
 }

@@ -300,7 +300,7 @@ func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boo
 		Identity: key, Listener: l, Logger: n.log,
 		Hello:   func(to peer.Peer) peer.Hello { <-gate; return lk.hello(&to, n.addrs.Peer, boot) },
 		Check:   func(p peer.Peer) error { <-gate; return lk.check(&p) },
-		Handler: lk,
+		Handler: lk, Late: lk.late, WatchAll: lk.watchAll,
 	})
 	if err != nil {
 		close(gate)

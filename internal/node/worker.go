@@ -164,7 +164,7 @@ func newWorker(c *core.Core, s kv.Store, limit int, log *slog.Logger) *worker {
 	}
 	w.inbox.init(limit)
 	w.frames = func(to ident.NodeID, frame []byte) {
-		if err := w.net.Send(to, frame); err != nil && !errors.Is(err, peer.ErrNoConnection) {
+		if err := w.send(to, frame); err != nil && !errors.Is(err, peer.ErrNoConnection) {
 			w.unsent++ // Raft and the routers retry
 			if w.unsent&(w.unsent-1) == 0 {
 				w.log.Warn("a frame was not sent", "to", to, "bytes", len(frame), "error", err, "so_far", w.unsent)
@@ -373,6 +373,7 @@ func (w *worker) turns() error {
 	at := monotonic()
 	w.connectMembers(at)
 	w.closeRemoved(at)
+	w.adoptWatch()
 	if err := w.core.Err(); err != nil {
 		return err
 	}

@@ -291,12 +291,16 @@ func (m *Machine) Join(seeds ...*Machine) {
 
 // Start starts a process on the machine.
 func (m *Machine) Start() {
+	m.startAs((m.dir.starts+1)<<membership.BootBits | m.chance.starts.Uint64N(1<<membership.BootBits))
+}
+
+// startAs starts a process with the given boot.
+func (m *Machine) startAs(boot uint64) {
 	w := m.w
 	if m.proc != nil {
 		panic("sim: a process runs already on " + m.Name())
 	}
 	m.dir.starts++
-	boot := m.dir.starts<<membership.BootBits | m.chance.starts.Uint64N(1<<membership.BootBits)
 	m.ended = nil
 	w.note('S', m.index, int(boot), nil)
 	c, err := core.New(m.config(boot), m.now())

@@ -24,7 +24,9 @@ type network struct {
 
 	chances map[direction]*linkChance
 
-	frames, bytes uint64
+	traffic Traffic
+	// complete is set while no connection can be missing, which saves the search for one.
+	complete bool
 }
 
 // direction is one direction between two machines.
@@ -81,6 +83,9 @@ func (l *link) side(p *Process) int {
 // dial opens the connections that a process needs: to the members in its registry, at the addresses there, and to its
 // seeds while it is not a member. It closes connections to removed members.
 func (n *network) dial(p *Process) {
+	if n.complete {
+		return
+	}
 	reg := p.core.Membership().Registry()
 	for _, o := range n.w.machines {
 		if o == p.m || o.dir.id == p.m.dir.id {
@@ -173,14 +178,19 @@ func (n *network) closeLink(l *link, after0, after1 time.Duration) {
 	for i, after := range [2]time.Duration{after0, after1} {
 		me, other := l.ends[i], l.ends[1-i]
 		id := other.m.dir.id
-		n.w.after(after, func() {
+		tell := func() {
 			me.publishing(func(h *pubsub.Hub) { h.Disconnected(id) })
 			me.post(func() { me.core.Membership().PeerDown(id) })
 			l.told[i] = true
 			if l.told[1-i] && n.links[pair(a.m, b.m)] == l {
 				delete(n.links, pair(a.m, b.m))
 			}
-		})
+		}
+		if after == bySilence {
+			me.onSilence(other.m, func() bool { return true }, tell)
+		} else {
+			n.w.after(after, tell)
+		}
 	}
 }
 
@@ -194,7 +204,7 @@ func (n *network) gone(m *Machine, heard bool) {
 		}
 		after := between(n.chance(m, o).closes, minLatency, 2*time.Millisecond)
 		if !heard || n.cuts[direction{m.index, o.index}] > 0 {
-			after = n.silenceDelay(m, o)
+			after = bySilence
 		}
 		if l.ends[0].m == m {
 			n.closeLink(l, 0, after)
@@ -223,7 +233,7 @@ func (n *network) remembers(m *Machine) bool {
 func (n *network) silent(p *Process) {
 	for _, o := range n.w.machines {
 		if l := n.link(p.m, o); l != nil {
-			n.w.after(n.silenceDelay(p.m, o), func() {
+			l.ends[1-l.side(p)].onSilence(p.m, func() bool { return l.open && p.paused }, func() {
 				if l.open && p.paused {
 					n.closeLink(l, 0, 0)
 				}
@@ -244,8 +254,9 @@ func (n *network) cut(from, to *Machine) {
 	if l == nil {
 		return
 	}
-	n.w.after(n.silenceDelay(from, to), func() {
-		if !l.open || n.cuts[d] == 0 {
+	lasts := func() bool { return l.open && n.cuts[d] > 0 }
+	end := func() {
+		if !lasts() {
 			return
 		}
 		// The receiver closes the connection, and tells the sender if it can.
@@ -258,7 +269,15 @@ func (n *network) cut(from, to *Machine) {
 		} else {
 			n.closeLink(l, sender, 0)
 		}
-	})
+	}
+	listener, speaker := l.ends[0], l.ends[1]
+	if speaker.m == to {
+		listener, speaker = speaker, listener
+	}
+	listener.onSilence(from, lasts, end)
+	if !listener.watches(from.dir.id) {
+		speaker.onSilence(to, lasts, end) // the listener sends no pings, and gets none to answer
+	}
 }
 
 // uncut ends one cut of a direction.
@@ -372,8 +391,7 @@ func (n *network) send(p *Process, to ident.NodeID, frame []byte) {
 	if l == nil || l.ends[l.side(p)] != p || l.ends[1-l.side(p)].m.dir.id != to {
 		return
 	}
-	n.frames++
-	n.bytes += uint64(len(frame))
+	n.traffic.add(frame)
 	side := l.side(p)
 	if n.loss > 0 && l.chance[side].faults.Float64() < n.loss {
 		return
@@ -419,6 +437,7 @@ func (n *network) deliver(l *link, side int, frame []byte) {
 			to.receiveMessage(from.m.dir.id, frame)
 			return
 		}
+		to.busy = true
 		to.post(func() {
 			if err := to.core.Receive(from.m.dir.id, frame); err != nil {
 				n.w.violate("%s cannot read a frame of %s: %v", to.m.Name(), from.m.Name(), err)

@@ -23,6 +23,9 @@ type Process struct {
 	messages *messaging
 	scripts  pipeline.Uses
 
+	keepalives keepalives
+	busy       bool // has had an event since its last tick
+
 	waiting bool // waits for the disk
 	paused  bool // stopped by a signal, without noticing
 	woke    time.Duration
@@ -40,7 +43,7 @@ const (
 
 // begin starts the process's periodic tasks.
 func (p *Process) begin() {
-	p.every(tickEvery, func() { p.core.Tick() })
+	p.every(tickEvery, p.tick)
 	p.beginMessaging()
 	var dial func()
 	dial = func() {
@@ -52,6 +55,15 @@ func (p *Process) begin() {
 		}
 	}
 	dial()
+}
+
+// tick ticks the core. In an unchecked world it does so only when the worker of package node would.
+func (p *Process) tick() {
+	if !p.w.cfg.Unchecked || p.busy || p.core.Next() <= p.m.now().Mono {
+		p.w.ticks++
+		p.core.Tick()
+	}
+	p.busy = false
 }
 
 // every runs fn periodically. A paused process runs it once when it resumes.
@@ -125,6 +137,7 @@ func (p *Process) turns() {
 		p.turn()
 	}
 	if p.m.proc == p {
+		p.adoptWatch()
 		p.logEvents()
 	}
 }
@@ -163,7 +176,9 @@ func (p *Process) turn() {
 		}
 	}
 	c.BeforeSync(p.send)
-	p.w.watch.look(p)
+	if !p.w.cfg.Unchecked {
+		p.w.watch.look(p)
+	}
 	if pending == nil || !t.Sync {
 		p.persisted(pending)
 		return
@@ -247,4 +262,7 @@ func (p *Process) end() {
 }
 
 // send passes a frame to the network.
-func (p *Process) send(to ident.NodeID, frame []byte) { p.w.network.send(p, to, frame) }
+func (p *Process) send(to ident.NodeID, frame []byte) {
+	p.noteSent(to, frame)
+	p.w.network.send(p, to, frame)
+}

@@ -31,7 +31,9 @@ func (j *ringWatch) init(w *World) {
 		j.look()
 		w.after(ringEvery, again)
 	}
-	w.after(ringEvery, again)
+	if !w.cfg.Unchecked {
+		w.after(ringEvery, again)
+	}
 }
 
 // disturbed records that a live node may be taken for dead.
@@ -40,6 +42,9 @@ func (j *ringWatch) disturbed() { j.assumed, j.trouble = false, j.w.now }
 // died checks the ring after the end of a process. If the remaining ring violates the assumption, several failures have
 // coincided, and the checks pause. A single failure must never break the ring.
 func (j *ringWatch) died() {
+	if j.w.cfg.Unchecked {
+		return
+	}
 	j.moved()
 	alone := j.w.now >= j.death+repairTime
 	j.death = j.w.now

@@ -162,7 +162,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	w, l := r.w, r.load
 	res := &Result{
 		Seed: w.cfg.Seed, Trace: w.Trace(), Faults: r.faults, Violations: w.violations, Plan: plan, Began: r.began,
-		Virtual: w.now, Settled: settled, Frames: w.network.frames, Bytes: w.network.bytes, Steps: w.steps, RingChecks: w.ring.checks,
+		Virtual: w.now, Settled: settled, Frames: w.network.traffic.Frames, Bytes: w.network.traffic.Bytes, Steps: w.steps, RingChecks: w.ring.checks,
 	}
 	if l != nil {
 		res.Ops, res.OK, res.Uncertain, res.Refused, res.Direct = l.ops, l.OK, l.Uncertain, l.Refused, l.direct

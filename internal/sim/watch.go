@@ -73,7 +73,9 @@ func (j *watch) init(w *World) {
 		j.bounds()
 		w.after(watchEvery, again)
 	}
-	w.after(watchEvery, again)
+	if !w.cfg.Unchecked {
+		w.after(watchEvery, again)
+	}
 }
 
 // Forget makes the checkers forget the committed state of all groups, before a new cluster is made of disks that lack

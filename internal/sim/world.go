@@ -41,6 +41,8 @@ type Config struct {
 	NewDisk func() Disk
 	// Quiet disables the event log, for long runs that are repeated on failure.
 	Quiet bool
+	// Unchecked disables the checkers, whose work grows with the world, for measurements.
+	Unchecked bool
 }
 
 func (c Config) withDefaults() Config {
@@ -71,6 +73,7 @@ type World struct {
 	now      time.Duration
 	queue    eventQueue
 	steps    uint64
+	ticks    uint64 // of all cores
 	machines []*Machine
 	byID     map[ident.NodeID]*Machine // the machine with a node's directory
 	copies   []*Machine                // machines with a copy of another machine's directory

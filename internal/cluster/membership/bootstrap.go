@@ -112,7 +112,7 @@ func (m *Membership) Created() {
 		m.fail(fmt.Errorf("open the new cluster: %w", err))
 		return
 	}
-	m.View = m.with(reg)
+	m.setRegistry(reg)
 	m.enter(false)
 	s := reg.Settings()
 	m.log.Info("created a new cluster, with the votes of a majority of --join", "cluster", reg.Cluster(),

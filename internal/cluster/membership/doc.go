@@ -14,6 +14,7 @@
 //	membership        the type and its periodic work
 //	event, view       what the rest of the node gets
 //	peers             connections and status messages (heartbeats)
+//	distant           which members of a large cluster get few of them, and no pings
 //	failure_detector  which members are up, from the view of several members
 //	gossip            the registry's copies
 //	bootstrap         creating a cluster

@@ -9,6 +9,7 @@ import (
 
 // A member counts as silent only if no connected member sees it. So one broken link makes no member silent, not even a
 // link to the leader of the system group. Every status message lists the members to which its sender has no connection.
+// In a large cluster only the close members are witnesses, because the status of the others is too old.
 
 const (
 	// maxStatusAge is the age up to which a status message counts as evidence.
@@ -55,7 +56,7 @@ func (m *Membership) mark(member *registry.Member, state registry.State) {
 
 // disconnected returns the members to which this node has no connection.
 func (m *Membership) disconnected() (ids []ident.NodeID) {
-	for _, id := range m.Members() {
+	for _, id := range m.members {
 		if !m.Live(id) {
 			ids = append(ids, id)
 		}
@@ -70,18 +71,20 @@ func (m *Membership) hasFreshStatus(n *Node) bool {
 
 // updateSeen updates when each member was last seen, by this node or by another one.
 func (m *Membership) updateSeen() {
-	missing := m.disconnected()
-	for _, id := range m.Members() {
+	var missing []ident.NodeID
+	for _, id := range m.members {
 		if m.Live(id) {
 			m.peer(id).seen = m.now
+		} else {
+			missing = append(missing, id)
 		}
 	}
 	if len(missing) == 0 {
 		return
 	}
 	witnesses, missed := 0, map[ident.NodeID]int{}
-	for id, n := range m.nodes {
-		if id != m.self && m.IsMember(id) && m.hasFreshStatus(&n) {
+	for _, id := range m.closeOthers() {
+		if n := m.nodes.find(id); m.hasFreshStatus(n) {
 			witnesses++
 			for _, other := range n.Status.Disconnected {
 				missed[other]++

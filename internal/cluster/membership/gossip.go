@@ -13,7 +13,8 @@ import (
 
 // The registry spreads by gossip: each status message contains the sender's revision, and a node with an older one asks
 // for the registry. Many nodes announce a new revision at almost the same time, and the registry grows with the
-// cluster. So a node asks only one of them at a time, and encodes and decodes each revision only once.
+// cluster. So a node asks only one of them at a time, and encodes and decodes each revision only once. The answer holds
+// only the changes, unless either node is of format 1 or lacks the older revision.
 
 // askAgain is how long a node waits for an answer before it asks another node.
 const askAgain = 100 * time.Millisecond
@@ -27,10 +28,17 @@ type gossip struct {
 	// encoded caches the encoded form of the registry encodedOf.
 	encoded   []byte
 	encodedOf *registry.Registry
+	history   registry.History
 }
 
 // ask asks a node for its registry.
-func (m *Membership) ask(id ident.NodeID) { m.out.Add(id, false, wire.RegistryRequest{}) }
+func (m *Membership) ask(id ident.NodeID) {
+	var q wire.RegistryRequest
+	if m.Registry() != nil {
+		q.Have = m.Registry().Revision()
+	}
+	m.out.Add(id, false, q)
+}
 
 // FetchNewer asks a node for its newer registry, unless another node was asked a moment ago.
 func (m *Membership) FetchNewer(from ident.NodeID) {
@@ -60,6 +68,41 @@ func (m *Membership) FetchChanged(leader ident.NodeID) {
 		for _, id := range m.Others() {
 			m.ask(id)
 		}
+	}
+}
+
+// answerRequest sends a node the changes since the revision that it has, or else the whole registry.
+func (m *Membership) answerRequest(to ident.NodeID, have uint64) {
+	if b, ok := m.gossip.history.Changes(have, m.encodedRegistry()); ok {
+		m.out.Add(to, false, &wire.RegistryChanges{Encoded: b})
+		return
+	}
+	m.sendRegistry(to)
+}
+
+// handleChanges handles changes of the registry that another node sent. If they do not fit, it asks for the whole.
+func (m *Membership) handleChanges(from ident.NodeID, b []byte) {
+	reg, encoded, err := m.Registry().With(b)
+	switch {
+	case err != nil || reg.Cluster() != m.Cluster():
+		m.log.Debug("asking for the whole registry", "node", from, "error", err)
+		m.out.Add(from, false, wire.RegistryRequest{})
+	case encoded != nil:
+		m.gossip.encoded, m.gossip.encodedOf = encoded, reg
+		m.Adopt(reg)
+	}
+}
+
+// setRegistry replaces the registry. In a large cluster, close members hear of it soon, and pass it on. All members hear of new
+// settings, because operators wait for their confirmations.
+func (m *Membership) setRegistry(reg *registry.Registry) {
+	m.View = m.with(reg)
+	m.updateDistant()
+	switch settings := m.gossip.history.Add(reg); {
+	case m.Large() && settings:
+		m.StatusToAllSoon()
+	case m.Large():
+		m.StatusSoon()
 	}
 }
 
@@ -136,9 +179,10 @@ func (m *Membership) Adopt(reg *registry.Registry) {
 	if reg.Cluster().IsZero() || old != nil && reg.Revision() <= old.Revision() {
 		return
 	}
-	m.View = m.with(reg)
+	distant := m.distance.distant
+	m.setRegistry(reg)
 	if old != nil {
-		m.notifyRemovedNodes(old)
+		m.notifyRemovedNodes(old, distant)
 	}
 	m.save(registry.Stored(registry.CopyKey, m.encodedRegistry()))
 	m.startGracePeriods()
@@ -156,13 +200,13 @@ func (m *Membership) Adopt(reg *registry.Registry) {
 }
 
 // notifyRemovedNodes sends the registry to removed nodes that are still connected, so that they learn of their removal.
-// Afterwards no member connects to them.
-func (m *Membership) notifyRemovedNodes(old *registry.Registry) {
+// Afterwards no member connects to them. Those that were distant hear it from other members.
+func (m *Membership) notifyRemovedNodes(old *registry.Registry, distant []ident.NodeID) {
 	for _, member := range old.Members() {
 		if m.IsMember(member.ID) {
 			continue
 		}
-		if member.ID != m.self && m.Live(member.ID) {
+		if member.ID != m.self && m.Live(member.ID) && !contains(distant, member.ID) {
 			m.sendRegistry(member.ID)
 		}
 		m.forgetAccount(member.ID)

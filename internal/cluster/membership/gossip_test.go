@@ -55,3 +55,37 @@ func TestOneIsAskedForANewRegistry(t *testing.T) {
 		t.Errorf("without a newer registry: asked %v", got)
 	}
 }
+
+// sent returns the messages for a node, and drops all others.
+func (n *node) sent(to *node) (messages []any) {
+	n.out.BeforeSync(func(id ident.NodeID, frame []byte) {
+		if err := wire.Each(slices.Clone(frame), func(m any) error {
+			if id == to.id {
+				messages = append(messages, m)
+			}
+			return nil
+		}); err != nil {
+			n.w.t.Fatal(err)
+		}
+	})
+	return messages
+}
+
+// A node of format 1 names no revision, and neither does one that could not use the changes. Both get the whole registry.
+func TestTheWholeRegistryIsTheFallback(t *testing.T) {
+	w := newWorld(t, 2)
+	a, b := w.nodes[0], w.nodes[1]
+	w.run(time.Second)
+	a.sent(b)
+	b.sent(a)
+	b.Receive(a.id, &wire.RegistryChanges{Encoded: []byte(`{"revision":99}`)})
+	if got := b.sent(a); len(got) != 1 || got[0] != (wire.RegistryRequest{}) {
+		t.Fatalf("after changes that do not fit, the node sends %v", got)
+	}
+	for have, whole := range map[uint64]bool{0: true, a.Registry().Revision() - 1: false} {
+		a.Receive(b.id, wire.RegistryRequest{Have: have})
+		if _, got := a.sent(b)[0].(*wire.Registry); got != whole {
+			t.Errorf("a node with revision %d gets the whole registry: %v", have, got)
+		}
+	}
+}

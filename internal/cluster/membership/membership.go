@@ -70,6 +70,7 @@ type Membership struct {
 	changes      changes       // of the registry, on behalf of this node
 	leave        leave
 	gossip       gossip
+	distance     distance
 	bootstrap    bootstrapState
 	wrongCluster wrongCluster
 	guard        rollbackGuard
@@ -89,6 +90,7 @@ func New(cfg Config, store kv.Reader, out *wire.Outbox, log *eventlog.Log, now t
 		View: newView(ident.NodeOf(cfg.Key), cfg.Boot), cfg: cfg, store: store, out: out, log: log, now: now,
 		peers: map[ident.NodeID]*peer{},
 	}
+	m.distance.lastTurn = m.self // so that the nodes do not all send to the same ones
 	m.changes.marking, m.guard.versions = map[ident.NodeID]bool{}, map[ident.NodeID]uint64{}
 	m.wrongCluster.seeds = map[string]seed{}
 	var err error
@@ -120,7 +122,7 @@ func New(cfg Config, store kv.Reader, out *wire.Outbox, log *eventlog.Log, now t
 		m.startVoting()
 		return m, nil
 	}
-	m.View = m.with(reg)
+	m.setRegistry(reg)
 	m.startGracePeriods()
 	m.enter(false)
 	return m, nil
@@ -206,7 +208,15 @@ func (m *Membership) Receive(from ident.NodeID, message any) {
 	switch message := message.(type) {
 	case wire.RegistryRequest:
 		if m.Registry() != nil {
-			m.sendRegistry(from)
+			m.answerRequest(from, message.Have)
+		}
+	case *wire.RegistryChanges:
+		if m.Registry() != nil && m.believes(from) {
+			m.handleChanges(from, message.Encoded)
+		}
+	case *wire.Suspicion:
+		if member {
+			m.handleSuspicion(message.Node)
 		}
 	case *wire.Registry:
 		if m.believes(from) {

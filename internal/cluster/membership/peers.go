@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -17,9 +16,13 @@ type peer struct {
 	downSince  time.Duration
 	stalled    bool // by its last status, the disk of the node hangs
 	knowsToken bool // the node has proved that it knows this node's join token; unset for members
+	greeted    bool // the node has got a status as a distant member, on this connection
+	// suspectAt is the earliest time at which a suspicion of the node is news.
+	suspectAt time.Duration
 
 	process      Process // the connected process, or the last one; Synced as in its latest frame
 	accountsSent uint64  // the value of rollbackGuard.version up to which accounts were sent to the node
+	unmerged     bool    // the node is in rollbackGuard.unmerged
 }
 
 // peer returns the state of a node, and creates it if there is none.
@@ -43,7 +46,8 @@ func (m *Membership) PeerUp(id ident.NodeID, process Process, wall int64, inClus
 		}
 	}
 	p := m.peer(id)
-	p.since, p.process, p.accountsSent, p.stalled = m.now, process, 0, false
+	p.since, p.process, p.accountsSent, p.stalled, p.greeted = m.now, process, 0, false, false
+	m.guard.noteReport(id, p)
 	n := Node{Boot: process.Boot, Status: &wire.NodeStatus{Wall: wall}}
 	if wall != 0 {
 		n.StatusAt = m.now
@@ -83,33 +87,40 @@ func (m *Membership) PeerDown(id ident.NodeID) {
 }
 
 // connected returns the identifiers of all connected nodes in order, members or not.
-func (m *Membership) connected() []ident.NodeID {
-	ids := slices.SortedFunc(maps.Keys(m.nodes), ident.NodeID.Compare)
-	return slices.DeleteFunc(ids, func(id ident.NodeID) bool { return id == m.self })
+func (m *Membership) connected() (ids []ident.NodeID) {
+	for id := range m.nodes.all() {
+		if id != m.self {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, ident.NodeID.Compare)
+	return ids
 }
 
-// StatusSoon brings the next status message forward, because there is news for the other members.
+// StatusSoon brings the next status message forward, because there is news for the close members.
 func (m *Membership) StatusSoon() { m.statusAt = min(m.statusAt, m.now+statusDelay) }
 
 // StatusDue reports whether it is time for SendStatus.
 func (m *Membership) StatusDue() bool { return m.now >= m.statusAt }
 
-// SendStatus sends this node's status to all connected members. SendStatus itself adds the parts that concern the
-// membership.
+// SendStatus sends this node's status to the close members, and to some distant ones. SendStatus itself adds the parts
+// that concern the membership.
 func (m *Membership) SendStatus(s *wire.NodeStatus) {
 	m.statusAt = m.NextPeriod(statusEvery)
 	s.Revision, s.Disconnected = m.Registry().Revision(), m.disconnected()
+	old, near := m.nodes.find(m.self).Status, m.closeOthers()
 	m.View = m.withNode(m.self, &Node{Boot: m.cfg.Boot, Status: s})
-	for _, id := range m.Others() {
+	for _, id := range near {
 		m.out.Add(id, false, s)
 	}
 	m.mergeReports()
-	m.gossipAccounts(m.Members())
+	m.gossipAccounts(m.members, near)
+	m.sendToDistant(old, *s)
 }
 
 // AnnounceStall sends this node's last status again, with the news that its disk hangs. wall is the wall clock in milliseconds.
 func (m *Membership) AnnounceStall(wall int64) {
-	s := *m.nodes[m.self].Status
+	s := *m.nodes.find(m.self).Status
 	s.Wall, s.DiskStalled = wall, true
 	for _, id := range m.Others() {
 		m.out.Add(id, false, &s)

@@ -30,6 +30,15 @@ func (m *Membership) RingState() (s ring.Snapshot, ok bool) {
 	return m.ring.State(), true
 }
 
+// RestoreRing gives this node's tokens a state, so that the simulator can begin with a large ring.
+func (m *Membership) RestoreRing(s ring.Snapshot) (err error) {
+	self, _ := m.Registry().Member(m.self)
+	if m.ring, err = ring.New(m.cfg.Ring, m.self, positions(&self), m.cfg.Seed); err != nil {
+		return err
+	}
+	return m.ring.Restore(m.now, s)
+}
+
 // drainRing carries out the effects of the ring.
 func (m *Membership) drainRing() {
 	for {

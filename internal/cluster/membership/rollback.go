@@ -27,6 +27,7 @@ import (
 type rollbackGuard struct {
 	accounts map[ident.NodeID]account // accounts of the members
 	mergedAt time.Duration            // when the counts in frames were last merged into accounts
+	unmerged []ident.NodeID           // the nodes that may have reported more since
 	// version counts the changes in accounts, other than mere increases of a count. versions holds, for each node, the
 	// version of its last such change.
 	version    uint64
@@ -67,9 +68,18 @@ func (m *Membership) Hear(from ident.NodeID, synced uint64) bool {
 	if !m.Live(from) {
 		return false
 	}
-	p := &m.peers[from].process
-	p.Synced = max(p.Synced, synced)
+	if p := m.peers[from]; synced > p.process.Synced {
+		p.process.Synced = synced
+		m.guard.noteReport(from, p)
+	}
 	return true
+}
+
+// noteReport records that the process of a node has to be merged into its account.
+func (g *rollbackGuard) noteReport(id ident.NodeID, p *peer) {
+	if !p.unmerged {
+		p.unmerged, g.unmerged = true, append(g.unmerged, id)
+	}
 }
 
 // mergeReportsEvery is how often the counts reported by other nodes are persisted, with this node's synced Writes.
@@ -81,9 +91,19 @@ const mergeReportsEvery = 10 * time.Millisecond
 // younger than mergeReportsEvery.
 func (m *Membership) mergeReports() {
 	m.guard.mergedAt = m.now
-	for _, id := range m.Others() {
-		m.mergeAccount(id, accountOf(m.peers[id].process))
-	}
+	m.guard.unmerged = slices.DeleteFunc(m.guard.unmerged, func(id ident.NodeID) bool {
+		p, live := m.peers[id], m.Live(id)
+		if live && !m.IsMember(id) {
+			return false // until its admission
+		}
+		if live {
+			m.mergeAccount(id, accountOf(p.process))
+		}
+		if p != nil {
+			p.unmerged = false
+		}
+		return true
+	})
 }
 
 // mergeAccount merges an account into the known one of a member.
@@ -150,6 +170,7 @@ func (m *Membership) CheckPeer(id ident.NodeID, cluster ident.ClusterID, p Proce
 		// connection soon. If the process is alive, it learns of the new one, and either exits or proves that it has
 		// written more.
 		m.sendAccount(id, id, a.merge(accountOf(p)))
+		m.handleSuspicion(id)
 		return &Refusal{text: fmt.Sprintf("another process of node %s is connected; this one is admitted when that has ended", id)}
 	}
 	return nil
@@ -193,7 +214,7 @@ func (m *Membership) checkSelf(from ident.NodeID, a account) {
 		m.fail(fmt.Errorf("%w: another process of the same node runs with a copy of this data directory, and goes on in place of this one. "+
 			"Run one process for each node; to have another node, start this one with an empty directory", ErrOutdated))
 	case a.latest.Boot > me.Boot:
-		m.StatusSoon() // the other process lacks writes of this one, and the members have to learn that
+		m.StatusToAllSoon() // the other process lacks writes of this one, and the members have to learn that
 	}
 }
 
@@ -246,16 +267,16 @@ func (m *Membership) sendAccount(to, of ident.NodeID, a account) {
 // accountsPerStatus is how many unchanged accounts go out with each status message, in case a frame was lost.
 const accountsPerStatus = 8
 
-// gossipAccounts sends accounts to the connected members: those that changed since the last call, and a few others in
-// rotation.
-func (m *Membership) gossipAccounts(members []ident.NodeID) {
+// gossipAccounts sends accounts to the close members: those that changed since the last call, and a few others in
+// rotation. These pass them on.
+func (m *Membership) gossipAccounts(members, near []ident.NodeID) {
 	g := &m.guard
 	byTurns := make([]ident.NodeID, min(accountsPerStatus, len(members)))
 	for i := range byTurns {
 		byTurns[i] = members[(g.nextGossip+i)%len(members)]
 	}
 	g.nextGossip = (g.nextGossip + len(byTurns)) % len(members)
-	for _, to := range m.Others() {
+	for _, to := range near {
 		p, tell := m.peers[to], byTurns
 		if p.accountsSent < g.version {
 			tell = members

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -14,8 +13,9 @@ import (
 type View struct {
 	self     ident.NodeID
 	registry *registry.Registry
-	nodes    map[ident.NodeID]Node // this node and the connected ones
-	diskFull bool
+	members  []ident.NodeID // of the registry, ascending
+	nodes    nodeSet        // this node and the connected ones
+	diskFull int            // number of these whose disk is full
 	stored   DataSize
 }
 
@@ -38,7 +38,7 @@ type Node struct {
 }
 
 func newView(self ident.NodeID, boot uint64) *View {
-	return &View{self: self, nodes: map[ident.NodeID]Node{self: {Boot: boot, Status: &wire.NodeStatus{}}}}
+	return (&View{self: self}).withNode(self, &Node{Boot: boot, Status: &wire.NodeStatus{}})
 }
 
 // Self returns this node's identifier.
@@ -56,26 +56,16 @@ func (v *View) Cluster() ident.ClusterID {
 }
 
 // IsMember reports whether the registry lists a node.
-func (v *View) IsMember(id ident.NodeID) bool {
-	if v.registry == nil {
-		return false
-	}
-	_, ok := v.registry.Member(id)
-	return ok
+func (v *View) IsMember(id ident.NodeID) bool { return contains(v.members, id) }
+
+// markedDown reports whether the registry marks a member down.
+func (v *View) markedDown(id ident.NodeID) bool {
+	member, _ := v.registry.Member(id)
+	return member.State == registry.Down
 }
 
 // Members returns the identifiers of all members, including this node.
-func (v *View) Members() []ident.NodeID {
-	if v.registry == nil {
-		return nil
-	}
-	members := v.registry.Members()
-	ids := make([]ident.NodeID, len(members))
-	for i := range members {
-		ids[i] = members[i].ID
-	}
-	return ids
-}
+func (v *View) Members() []ident.NodeID { return slices.Clone(v.members) }
 
 // Others returns the other members that are connected.
 func (v *View) Others() []ident.NodeID {
@@ -83,31 +73,30 @@ func (v *View) Others() []ident.NodeID {
 }
 
 // Live reports whether a node is connected. It is always true for this node.
-func (v *View) Live(id ident.NodeID) bool {
-	if id == v.self {
-		return true
-	}
-	_, ok := v.nodes[id]
-	return ok
-}
+func (v *View) Live(id ident.NodeID) bool { return v.nodes.find(id) != nil }
 
 // Node returns the state of a connected node, or of this one.
 func (v *View) Node(id ident.NodeID) (Node, bool) {
-	n, ok := v.nodes[id]
-	return n, ok
+	if n := v.nodes.find(id); n != nil {
+		return *n, true
+	}
+	return Node{}, false
 }
 
 // Boot returns the boot of the connected process of a node, or 0.
-func (v *View) Boot(id ident.NodeID) uint64 { return v.nodes[id].Boot }
+func (v *View) Boot(id ident.NodeID) uint64 {
+	n, _ := v.Node(id)
+	return n.Boot
+}
 
 // CanLead reports whether a node may be asked to lead: it is connected, not shutting down, and has free disk space.
 func (v *View) CanLead(id ident.NodeID) bool {
-	n, ok := v.nodes[id]
+	n, ok := v.Node(id)
 	return ok && !n.Status.Closing && !n.Status.DiskLow
 }
 
 // DiskFull reports whether the disk of any node is full.
-func (v *View) DiskFull() bool { return v.diskFull }
+func (v *View) DiskFull() bool { return v.diskFull > 0 }
 
 // Stored returns how much data the other nodes have.
 func (v *View) Stored() DataSize { return v.stored }
@@ -115,24 +104,28 @@ func (v *View) Stored() DataSize { return v.stored }
 // with returns the view with another registry.
 func (v *View) with(reg *registry.Registry) *View {
 	next := *v
-	next.registry = reg
+	next.registry, next.members = reg, nil
+	for _, member := range reg.Members() {
+		next.members = append(next.members, member.ID)
+	}
 	return &next
 }
 
 // withNode returns the view with another state of a node, or without the node if n is nil.
 func (v *View) withNode(id ident.NodeID, n *Node) *View {
 	next := *v
-	next.nodes = maps.Clone(v.nodes)
-	delete(next.nodes, id)
-	if n != nil {
-		next.nodes[id] = *n
-	}
-	next.diskFull, next.stored = false, DataSize{}
-	for id, n := range next.nodes {
-		next.diskFull = next.diskFull || n.Status.DiskFull
-		if id != v.self {
-			next.stored = next.stored.Plus(DataSize{int64(n.Status.Bytes), int64(n.Status.Expiring)}, 1)
-		}
-	}
+	next.nodes.set(id, n)
+	next.count(id, v.nodes.find(id), -1)
+	next.count(id, n, 1)
 	return &next
+}
+
+// count adds the status of a node to the sums, times factor. n may be nil.
+func (v *View) count(id ident.NodeID, n *Node, factor int) {
+	if n != nil && n.Status.DiskFull {
+		v.diskFull += factor
+	}
+	if n != nil && id != v.self {
+		v.stored = v.stored.Plus(DataSize{int64(n.Status.Bytes), int64(n.Status.Expiring)}, int64(factor))
+	}
 }

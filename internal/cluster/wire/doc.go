@@ -18,7 +18,7 @@
 //	                    Since format 2, bit 7 of the status Done means that the numbers of keys that a read has found and
 //	                    missed precede the index; bit 6 in addition, that the tablet's time precedes these
 //	Ring                a ring message (package ring)
-//	NodeStatus          sent to all other nodes once a second: wall clock in milliseconds (8 bytes, big endian), revision
+//	NodeStatus          sent to other nodes about once a second: wall clock in milliseconds (8 bytes, big endian), revision
 //	                    of the registry, numbers of tablets led, held, under-replicated, moving and pending, keys, keys
 //	                    with an expiry, their size in bytes, seconds for which the wall clock has been steady, number of
 //	                    tablets whose time is off, the largest such offset in milliseconds (signed varint), flags (1 byte;
@@ -39,7 +39,9 @@
 //	PreviewReply        ticket, then the reply; empty for a refusal
 //	RootRequest         ticket, number of leaves, the bytes to sign, then a key of the ledger
 //	RootSignature       ticket, public key of the node, then its signature; both are empty for a refusal
-//	RegistryRequest     empty
+//	RegistryRequest     empty, or the revision that the sender has (8 bytes, big endian), which format 1 ignores
+//	RegistryChanges     the changes of the registry since that revision (package registry)
+//	Suspicion           a node (16 bytes) that does not answer the sender's pings
 //	Registry            a registry (package registry)
 //	DescriptorRequest   tablet
 //	DescriptorResponse  tablet, leader (16 bytes), log index of the descriptor, then the descriptor (package tablet),

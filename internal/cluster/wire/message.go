@@ -49,6 +49,8 @@ const (
 	KindHintAck
 	KindPreviewRequest
 	KindPreviewReply
+	KindRegistryChanges
+	KindSuspicion
 )
 
 // Message is a message from one node to another.
@@ -124,7 +126,7 @@ const (
 // Ring carries a message of the ring.
 type Ring struct{ Message *ring.Message }
 
-// NodeStatus is a node's status, sent to all other nodes once a second.
+// NodeStatus is a node's status, sent to the close members once a second, and to the others in turn.
 type NodeStatus struct {
 	Wall int64
 	// ClockSynced: the wall clock is synchronised. ClockSteady is the number of seconds since it last jumped.
@@ -204,8 +206,8 @@ type KeptSlot struct{ Slot, Keys, Bytes uint64 }
 // MaxCollectionKey bounds the length of a key in a Collection.
 const MaxCollectionKey = 128
 
-// RegistryRequest requests the registry.
-type RegistryRequest struct{}
+// RegistryRequest requests the registry. If Have is not 0, the changes since that revision are enough.
+type RegistryRequest struct{ Have uint64 }
 
 // Registry carries the registry.
 type Registry struct{ Encoded []byte }
@@ -398,8 +400,6 @@ func (m *NodeStatus) append(b []byte) []byte {
 	return m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen))
 }
 
-func (RegistryRequest) append(b []byte) []byte { return b }
-
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
 
 func (m *DescriptorRequest) append(b []byte) []byte { return binary.AppendUvarint(b, uint64(m.Tablet)) }
@@ -588,7 +588,11 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		m = p
 	case KindRegistryRequest:
-		m = RegistryRequest{}
+		m = decodeRegistryRequest(&r)
+	case KindRegistryChanges:
+		m = &RegistryChanges{Encoded: body}
+	case KindSuspicion:
+		m = &Suspicion{Node: decodeNode(&r)}
 	case KindRegistry:
 		m = &Registry{Encoded: body}
 	case KindDescriptorRequest:
