@@ -263,6 +263,14 @@ bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes benc
 idle: ## what a ring of three costs that nobody uses, with 1, 1024 and 16384 tablets; takes minutes
 	go -C test run ./idle $(ARGS)
 
+.PHONY: scale
+scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc/scale.md; takes about ten minutes
+	bin/lab scale --format 2,1 --figures doc/figures $(ARGS)
+
+.PHONY: many
+many: ## what 30 real processes cost: idle, at a join and at a death; takes about two minutes
+	go -C test run ./many $(ARGS)
+
 .PHONY: growth
 growth: ## what clients notice when tablets are split and when a node joins 1 GiB of data; takes minutes
 	go -C test run ./growth $(ARGS)

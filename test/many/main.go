@@ -1,0 +1,236 @@
+// Command many runs a cluster of many real processes on loopback, for a comparison with `lab scale`. It measures the mean idle
+// node, a join, and the silent death of a node.
+//
+// It owns the processes that it starts and their directories, and prints a table in Markdown. It needs Linux.
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/bits"
+	"net"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/workload"
+)
+
+// settle is the pause before the idle nodes are measured: the ring still improves its fingers when the cluster is healthy.
+const settle = 10 * time.Second
+
+func main() {
+	nodes := flag.Int("nodes", 30, "number of processes, 4 to 100")
+	duration := flag.Duration("duration", 20*time.Second, "length of the idle measurement")
+	flag.Parse()
+	if *nodes < 4 || *nodes > 100 || *duration <= 0 || flag.NArg() > 0 {
+		flag.Usage()
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := context.WithTimeout(ctx, *duration+8*time.Minute)
+	err := errors.Join(measure(ctx, *nodes, *duration), cluster.Cleanup())
+	cancel()
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "many:", err)
+		os.Exit(1)
+	}
+}
+
+func measure(ctx context.Context, nodes int, duration time.Duration) (err error) {
+	c, err := cluster.New(cluster.Config{Nodes: nodes, Tablets: 1 << bits.Len(uint(2*nodes-1))})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Remove()) }()
+	if err := c.StartAll(ctx); err != nil {
+		return err
+	}
+	if err := awaitAll(ctx, c); err != nil {
+		return err
+	}
+	fmt.Printf("| %d processes | measured |\n|---|--:|\n", nodes)
+	idleRate, err := idle(ctx, c, duration)
+	if err != nil {
+		return err
+	}
+	if err := join(ctx, c, idleRate); err != nil {
+		return err
+	}
+	return death(ctx, c)
+}
+
+// awaitAll waits until the cluster is healthy with all its nodes.
+func awaitAll(ctx context.Context, c *cluster.Cluster) error {
+	_, err := c.WaitHealthy(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Nodes.Up == len(c.Nodes) })
+	return err
+}
+
+// idle measures the mean idle node, and returns the bytes that all nodes send in a second.
+func idle(ctx context.Context, c *cluster.Cluster, duration time.Duration) (rate float64, err error) {
+	// These pauses are part of the measurement. They do not wait for an event.
+	if err := workload.Sleep(ctx, settle); err != nil {
+		return 0, err
+	}
+	sentBefore, err := metric(ctx, c, sentBytes)
+	before, err2 := usageOf(c)
+	if err := errors.Join(err, err2, workload.Sleep(ctx, duration)); err != nil {
+		return 0, err
+	}
+	after, err := usageOf(c)
+	sent, err2 := metric(ctx, c, sentBytes)
+	connections, err3 := metric(ctx, c, "quord_peers_connected")
+	if err := errors.Join(err, err2, err3); err != nil {
+		return 0, err
+	}
+	nodes, seconds := float64(len(c.Nodes)), after.at.Sub(before.at).Seconds()
+	rate = (sent.sum - sentBefore.sum) / sent.at.Sub(sentBefore.at).Seconds()
+	writes, cpu := float64(after.writes-before.writes), after.cpu-before.cpu
+	fmt.Printf("| connections of a node | %.1f |\n| its write calls a second | %.0f |\n| its kB sent a second | %.1f |\n",
+		connections.sum/nodes, writes/nodes/seconds, rate/nodes/1e3)
+	fmt.Printf("| its share of a core | %.2f %% |\n| µs of CPU for each write call | %.0f |\n| its resident memory | %.0f MB |\n",
+		100*cpu.Seconds()/nodes/seconds, float64(cpu.Microseconds())/writes, float64(after.memory)/nodes/1e6)
+	return rate, nil
+}
+
+func join(ctx context.Context, c *cluster.Cluster, idleRate float64) error {
+	before, err := metric(ctx, c, sentBytes)
+	if err != nil {
+		return err
+	}
+	n, err := c.Add()
+	if err != nil {
+		return err
+	}
+	begun := time.Now()
+	if err := n.Start(); err != nil {
+		return err
+	}
+	if err := n.WaitReady(ctx); err != nil {
+		return err
+	}
+	took := time.Since(begun)
+	if err := awaitAll(ctx, c); err != nil {
+		return err
+	}
+	after, err := metric(ctx, c, sentBytes)
+	if err != nil {
+		return err
+	}
+	extra := after.sum - before.sum - idleRate*after.at.Sub(before.at).Seconds()
+	fmt.Printf("| a join, until ready | %.1f s |\n| its bytes beyond those of idle nodes | %.1f MB |\n", took.Seconds(), extra/1e6)
+	return nil
+}
+
+// death stops the leader of a key by a signal, so that the others notice only its silence.
+func death(ctx context.Context, c *cluster.Cluster) error {
+	const key = "many"
+	found, err := c.Lookup(ctx, c.Nodes[0], key)
+	if err != nil {
+		return err
+	}
+	var leader, via *cluster.Node
+	for _, n := range c.Nodes {
+		if found.Leader != nil && n.Addr == found.Leader.Addr {
+			leader = n
+		} else {
+			via = n
+		}
+	}
+	if leader == nil {
+		return fmt.Errorf("the key %q has no leader", key)
+	}
+	if err := leader.Pause(); err != nil {
+		return err
+	}
+	begun := time.Now()
+	if err := set(ctx, via, key); err != nil {
+		return err
+	}
+	fmt.Printf("| a silent leader, until a write succeeds | %.1f s |\n", time.Since(begun).Seconds())
+	if _, err := c.WaitStatus(ctx, via, func(s admin.Status) bool { return s.Nodes.Down == 1 }); err != nil {
+		return err
+	}
+	fmt.Printf("| until it is marked down | %.1f s |\n", time.Since(begun).Seconds())
+	return leader.Kill()
+}
+
+// set writes a key once. The node holds the request until the tablet has a leader.
+func set(ctx context.Context, via *cluster.Node, key string) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", via.Addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends the read below
+	if _, err := fmt.Fprintf(conn, "SET %s 1\r\n", key); err != nil {
+		return err
+	}
+	reply, err := bufio.NewReader(conn).ReadString('\n')
+	if err == nil && reply != "+OK\r\n" {
+		err = fmt.Errorf("SET at %s: %q", via.Name, reply)
+	}
+	return err
+}
+
+// usage is the sum of the resources that the processes have used.
+type usage struct {
+	at     time.Time
+	cpu    time.Duration
+	writes int64 // system calls; an idle node makes one for each frame
+	memory int64 // resident, in bytes
+}
+
+func usageOf(c *cluster.Cluster) (usage, error) {
+	u := usage{at: time.Now()}
+	for _, n := range c.Nodes {
+		cpu, err := n.CPU()
+		memory, err2 := n.Memory()
+		writes, err3 := cluster.ProcessField(fmt.Sprintf("/proc/%d/io", n.PID()), "syscw:")
+		if err := errors.Join(err, err2, err3); err != nil {
+			return u, err
+		}
+		u.cpu, u.memory, u.writes = u.cpu+cpu, u.memory+memory, u.writes+writes
+	}
+	return u, nil
+}
+
+const sentBytes = "quord_peer_sent_bytes_total"
+
+// sample is the sum of a metric over all nodes and labels.
+type sample struct {
+	sum float64
+	at  time.Time // the middle of the requests
+}
+
+func metric(ctx context.Context, c *cluster.Cluster, name string) (s sample, err error) {
+	begun := time.Now()
+	for _, n := range c.Nodes {
+		body, _, err := n.HTTP(ctx, "/metrics")
+		if err != nil {
+			return s, err
+		}
+		for line := range strings.Lines(string(body)) {
+			if !strings.HasPrefix(line, name+" ") && !strings.HasPrefix(line, name+"{") {
+				continue
+			}
+			words := strings.Fields(line)
+			value, err := strconv.ParseFloat(words[len(words)-1], 64)
+			if err != nil {
+				return s, fmt.Errorf("the metrics of %s: %w", n.Name, err)
+			}
+			s.sum += value
+		}
+	}
+	s.at = begun.Add(time.Since(begun) / 2)
+	return s, nil
+}
