@@ -91,7 +91,7 @@ var layout = map[string]struct {
 	"internal/cluster/pubsub":     {pure, "codec ident"},
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
 	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
-	"internal/cluster/membership": {pure, "bootstrap eventlog ident jointoken kv registry ring wire"},
+	"internal/cluster/membership": {pure, "bootstrap eventlog format ident jointoken kv registry ring wire"},
 	"internal/cluster/failover":   {pure, "ident wire"},
 	"internal/cluster/peer":       {shell, "codec ident"},
 
@@ -153,7 +153,7 @@ var layout = map[string]struct {
 	"internal/sim": {
 		pure,
 		`admin command core eventlog format hot ident kv membership pipeline placement pubsub record recovery registry request
-		resp ring script serial slot statemachine store/memstore tablet`,
+		resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
 	"internal/cli/keycopy":    {pure, "rdb"},
