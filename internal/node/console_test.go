@@ -99,7 +99,7 @@ func valuePath(key string) string {
 	return "/console/value?id=" + base64.RawURLEncoding.EncodeToString([]byte(key))
 }
 
-var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces"}
+var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces", "/console/notable"}
 
 func TestConsoleShowsData(t *testing.T) {
 	t.Parallel()
@@ -184,7 +184,7 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 		t.Errorf("the list has a key of others: %s", page)
 	}
 	v.get(valuePath("app:1"), 200, "mine")
-	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces"} {
+	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable"} {
 		v.get(path, 403, "NOPERM")
 	}
 	events, rest := v.firstBeat()
@@ -201,6 +201,34 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 	v.get(valuePath("k"), 200, "theirs")
 	v.send("POST", "/console/logout", "")
 	refusedAll()
+}
+
+// The hot keys and the largest collection have names, which are secret to users without the right to these keys.
+func TestConsoleNamesOnlyReadableKeys(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t, "--password", "secret")
+	c := m.client()
+	c.must("+OK", "AUTH", "secret")
+	c.must("+OK", "ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read", "+quord.status")
+	c.must(":200", append([]string{"RPUSH", "theirs-list"}, strings.Fields(strings.Repeat("element ", 200))...)...)
+	v.login("default", "secret", 200)
+	eventually(t, "the hot keys and the largest collection", func() error {
+		for range 200 {
+			c.must(":0", "EXISTS", "theirs-hot", "app:\n")
+		}
+		page := v.get("/console/notable", 200)
+		for _, want := range []string{`"name":"theirs-hot"`, `"name":"app:\\n"`, `"key":"theirs-list"`} {
+			if !strings.Contains(page, want) {
+				return fmt.Errorf("%s lacks %s", page, want)
+			}
+		}
+		return nil
+	})
+	v.login("app", "pw", 200)
+	events, _ := v.firstBeat()
+	if pages := v.get("/console/notable", 200, `"largest":null`) + events["health"]; strings.Contains(pages, "theirs") || events["health"] == "" {
+		t.Errorf("a user with the right to app:* sees %s", pages)
+	}
 }
 
 func TestConsoleWithoutPasswordRefusesForeignPages(t *testing.T) {

@@ -31,6 +31,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	m.healthy(1)
 	c := m.client()
 	c.must("+OK", "SET", "k", "v")
+	c.must("v", "GET", "k")
 	c.must("-ERR value is not an integer or out of range", "INCR", "k")
 	backup := map[string]string{admin.LatestBackupParameter: `{"name":"b","time_ms":1500}`}
 	if err := (&backend{m.node}).SetParameters(t.Context(), backup); err != nil {

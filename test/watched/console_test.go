@@ -36,6 +36,7 @@ func fill(ctx context.Context, t *testing.T, n *cluster.Node) *redis.Client {
 	})
 	must(t, err)
 	must(t, client.Do(ctx, "QUORD.KEYSPACE", "SET", "PREFIX", "session:", "READ", "session").Err())
+	must(t, client.Do(ctx, "QUORD.KEYSPACE", "SET", "PREFIX", "scores", "READ", "stale=5s").Err())
 	must(t, client.ConfigSet(ctx, "slowlog-log-slower-than", "0").Err())
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -45,6 +46,14 @@ func fill(ctx context.Context, t *testing.T, n *cluster.Node) *redis.Client {
 		for i := 0; ctx.Err() == nil; i++ {
 			client.HIncrBy(ctx, fmt.Sprint("user:", i%1000), "visits", 1)
 			client.Get(ctx, fmt.Sprint("session:", i%1000))
+			_, _ = client.Pipelined(ctx, func(p redis.Pipeliner) error {
+				for range 10 {
+					p.Get(ctx, markup)
+					p.ZRevRange(ctx, "scores", 0, 2)
+					p.ZScore(ctx, "scores", "user:1")
+				}
+				return nil
+			})
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
@@ -102,7 +111,10 @@ func TestConsole(t *testing.T) {
 func browseData(b *browser) {
 	b.open("data")
 	b.sees("#keyspaces", "session:")
-	b.sees("#slowlog", `(?i)hincrby user:|get session:`)
+	b.sees("#slowlog", `(?i)hincrby user:|get session:|zscore scores`)
+	b.sees("#hot tbody", `^\s*scores\s+[1-9](?s).*`+regexp.QuoteMeta(markup))
+	b.press("#hot button", "\r")
+	b.sees("#value", `^scores\s+zset`)
 	b.press("#search [name=prefix]", "<img\r")
 	b.sees("#page", "^Page 1: 1 key$")
 	b.sees("#keys", regexp.QuoteMeta(markup)+`\s+string\s+\d+ B\s+never\s+([0-9a-f]{8}\s*){3}`)
@@ -157,6 +169,9 @@ const largeCluster = `Promise.all([import("/pages/stream.js"), import("/pages/ri
 	const start = performance.now();
 	ring.draw();
 	const took = performance.now() - start;
+	state.beat += 10e3;
+	state.tablets[5].split.done = 2;
+	ring.draw();
 	Object.assign(state, before);
 	return took;
 })`
@@ -167,7 +182,7 @@ func drawLargeCluster(b *browser) {
 	took, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64](largeCluster, chromedp.EvalAwaitPromise))
 	must(b.t, err)
 	b.t.Logf("100 nodes and 16,384 tablets are drawn in %.0f ms", took)
-	b.sees("#work", `(?s)10 of 40 tablets done, about 5 min left.*Splitting tablet 5`)
+	b.sees("#work", `(?s)10 of 40 tablets done, about 5 min left.*Splitting tablet 5: counting, about 20 s left`)
 	b.await(`(n => n > 100 && n < 1000)(document.querySelectorAll("#circle *").length)`, "true")
 	b.picture("large")
 }

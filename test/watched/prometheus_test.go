@@ -92,6 +92,7 @@ func TestPrometheusRaisesAlerts(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: c.Nodes[0].Addr})
 	defer client.Close()
 	must(t, client.Set(ctx, "k", "text", 0).Err())
+	must(t, client.Get(ctx, "k").Err())
 	if client.Incr(ctx, "k").Err() == nil {
 		t.Fatal("INCR of a text has not failed")
 	}

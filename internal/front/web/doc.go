@@ -8,6 +8,7 @@
 //	lookup     the way of a key through the ring
 //	keys       a page of the keys with a prefix
 //	value      the beginning of a value
+//	notable    the hot keys, and the largest collection
 //	keyspaces  the keyspaces and their promises
 //	slowlog    the slow log of this node
 //

@@ -71,10 +71,7 @@ func (c *Console) newFeeds() []*feed {
 			if err != nil {
 				return nil, 0, err
 			}
-			if large := status.LargestCollection; large != nil {
-				large.Key = display(large.Key, maxText)
-			}
-			return c.journal.observe(time.Now(), status, members), keepFor(len(members.Nodes), 100), nil
+			return c.journal.observe(time.Now(), withoutKeys(status), members), keepFor(len(members.Nodes), 100), nil
 		}},
 		{name: "members", right: "QUORD.RING", read: func(ctx context.Context) (any, time.Duration, error) {
 			members, err := node.Members(ctx)

@@ -30,6 +30,14 @@ type key struct {
 	Slot      uint16 `json:"slot"`
 }
 
+// idOf returns the ID of a key.
+func idOf(name string) *string {
+	if len(name) > maxOpenedKey {
+		return nil
+	}
+	return new(base64.RawURLEncoding.EncodeToString([]byte(name)))
+}
+
 // keyPage is a part of a scan. Cursor is "0" after the last one.
 type keyPage struct {
 	Keys   []key  `json:"keys"`
@@ -72,10 +80,7 @@ func (c *Console) keys(q *query) (any, error) {
 func (c *Console) describeKeys(q *query, names []string) ([]key, error) {
 	keys := make([]key, len(names))
 	for i, name := range names {
-		keys[i] = key{Name: display(name, maxText), Slot: c.cfg.Node.Slots().Layout().Slot(q.database, []byte(name))}
-		if len(name) <= maxOpenedKey {
-			keys[i].ID = new(base64.RawURLEncoding.EncodeToString([]byte(name)))
-		}
+		keys[i] = key{Name: display(name, maxText), ID: idOf(name), Slot: c.cfg.Node.Slots().Layout().Slot(q.database, []byte(name))}
 	}
 	for _, figure := range [][]string{{"TYPE"}, {"PTTL"}, {"MEMORY", "USAGE"}} {
 		var commands [][]string

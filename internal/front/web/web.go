@@ -83,6 +83,7 @@ func New(cfg Config) *Console {
 	mux.Handle("GET /console/lookup", c.query(c.lookup))
 	mux.Handle("GET /console/keys", c.query(c.keys))
 	mux.Handle("GET /console/value", c.query(readValue))
+	mux.Handle("GET /console/notable", c.query(readNotableKeys))
 	mux.Handle("GET /console/keyspaces", c.query(readKeyspaces))
 	mux.Handle("GET /console/slowlog", c.query(readSlowlog))
 	c.handler = mux

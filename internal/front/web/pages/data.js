@@ -3,8 +3,9 @@
 import { get } from "./api.js";
 import { byId, code, fill, html, note, problem, table } from "./dom.js";
 import { clock, duration } from "./format.js";
+import { drawNotableKeys } from "./hot.js";
 import { drawKeys, loadKeys } from "./keys.js";
-import { drawLargest } from "./large.js";
+import "./large.js";
 
 /**
  * Fills the element that has the name of a route with the route's list.
@@ -34,6 +35,6 @@ export const data = {
   },
   draw() {
     drawKeys();
-    drawLargest();
+    drawNotableKeys();
   },
 };

@@ -22,15 +22,35 @@ function advice() {
   });
 }
 
+/**
+ * The step of each split under way, with its progress when the page first saw it.
+ * @type {Map<number, {step: string, done: number, at: number}>}
+ */
+const begun = new Map();
+
+/**
+ * Returns the progress of the splits. The time left of a step follows from its rate so far.
+ * @returns {HTMLElement[]}
+ */
+function splitting() {
+  const shown = state.tablets.flatMap(({ slots: [tablet], split }) => (split ? [{ tablet, ...split }] : [])).slice(0, 3);
+  for (const [tablet, { step }] of begun) if (!shown.some((s) => s.tablet === tablet && s.step === step)) begun.delete(tablet);
+  return shown.map(({ tablet, step, done, total }) => {
+    const first = begun.get(tablet) ?? { step, done, at: state.beat };
+    begun.set(tablet, first);
+    const left = done > first.done && total > done ? Math.ceil((state.beat - first.at) * (total - done) / (done - first.done) / 1000) : 0;
+    return progress(done, total, `Splitting tablet ${tablet}: ${step}` + (left > 0 ? `, about ${duration(left * 1000)} left` : ""));
+  });
+}
+
 /** @param {Health} health */
 function work({ status, repair }) {
   const sending = status.workers?.find((w) => w.bytes_per_s > 0);
-  const splits = state.tablets.flatMap((t) => (t.split ? [progress(t.split.done, t.split.total, `Splitting tablet ${t.slots[0]}: ${t.split.step}`)] : []));
   return [
     repair && (repair.done > 0 || status.tablets.moving > 0) && progress(repair.done, repair.total,
       `Copying replicas: ${count(repair.done)} of ${plural(repair.total, "tablet")} done` +
       (repair.left_s ? `, about ${duration(repair.left_s * 1000)} left` : "") + (sending ? ` (${bytes(sending.bytes_per_s)}/s at this node)` : "")),
-    ...splits.slice(0, 3),
+    ...splitting(),
   ];
 }
 

@@ -1,9 +1,8 @@
 // Finds the largest keys with a prefix. It reads the size of each one, so it runs only on request.
 
 import { get, latestOnly } from "./api.js";
-import { byId, code, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
+import { byId, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
 import { bytes, plural } from "./format.js";
-import { state } from "./stream.js";
 import { keyButton, showValue } from "./value.js";
 
 const shown = 10;
@@ -12,13 +11,6 @@ let running = false;
 let db = "0";
 /** @type {Key[]} */
 let largest = [];
-
-/** Names the largest collection, which the nodes know without a search. */
-export function drawLargest() {
-  const c = state.health?.status.largest_collection;
-  fill(byId("largest"), ...(c ? [`The largest collection is the ${c.type} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
-    ["A measurement reads the size of every key with the prefix."]));
-}
 
 /** @param {boolean} now */
 function setRunning(now) {

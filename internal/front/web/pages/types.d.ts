@@ -18,7 +18,6 @@ interface Status {
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
   upgrade: { format: number; next_step: string; nodes: { id: string; version: string }[] | null };
   backups: { latest: Backup | null; failed: Backup | null };
-  largest_collection: { key: string; database: number; type: string; elements: number; bytes: number } | null;
 }
 interface Health {
   status: Status;
@@ -29,7 +28,10 @@ interface Lookup {
   key: string; slot: number; tablet: number; slots: [number, number]; mode: string;
   leader: { id: string } | null; replicas: { id: string }[]; path: { id: string; addr: string; rtt_us: number }[];
 }
-interface Key { name: string; id: string | null; type: string; bytes: number | null; ttl_ms: number | null; slot: number }
+interface Named { name: string; id: string | null }
+interface HotKey extends Named { db: number; reads: number; writes: number; copies: number }
+interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null }
+interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
 interface Value { type: string; length: number; columns: string[]; rows: string[][] }
 interface Keyspace { prefix: string; db: number; promise: string }

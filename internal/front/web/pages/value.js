@@ -8,12 +8,12 @@ const begin = latestOnly();
 
 /**
  * Returns a key's name, as a button if its value can be shown.
- * @param {Key} key
+ * @param {Named} key
  */
 export const keyButton = (key) => (key.id === null ? code(key.name) : html("button", { class: "link", "data-id": key.id }, code(key.name || '""')));
 
 /**
- * @param {Key | undefined} key
+ * @param {Named | undefined} key
  * @param {string} db
  */
 export async function showValue(key, db) {

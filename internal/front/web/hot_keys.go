@@ -1,0 +1,56 @@
+package web
+
+import (
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// hotKey is admin.HotKey for a page.
+type hotKey struct {
+	Name   string  `json:"name"`
+	ID     *string `json:"id"`
+	DB     int64   `json:"db"`
+	Reads  int64   `json:"reads"`
+	Writes int64   `json:"writes"`
+	Copies int64   `json:"copies"`
+}
+
+// notableKeys are the keys that the status names.
+type notableKeys struct {
+	Hot     []hotKey          `json:"hot"`
+	Largest *admin.Collection `json:"largest"`
+}
+
+// readNotableKeys asks for the status as the visitor, so that it has only keys that the visitor may read.
+func readNotableKeys(q *query) (any, error) {
+	status, err := q.do("QUORD.STATUS")
+	if err != nil {
+		return nil, err
+	}
+	keys := notableKeys{Hot: []hotKey{}}
+	for _, k := range field(status, "hot_keys").Elems {
+		name := string(field(k, "key").Text)
+		keys.Hot = append(keys.Hot, hotKey{
+			Name: display(name, maxText), ID: idOf(name), DB: number(k, "database"),
+			Reads: number(k, "reads_per_second"), Writes: number(k, "writes_per_second"), Copies: number(k, "copies"),
+		})
+	}
+	if c := field(status, "largest_collection"); len(c.Elems) > 0 {
+		keys.Largest = &admin.Collection{
+			Key: display(string(field(c, "key").Text), maxText), Database: int(number(c, "database")), Type: string(field(c, "type").Text),
+			Elements: number(c, "elements"), Bytes: number(c, "bytes"),
+		}
+	}
+	return keys, nil
+}
+
+func number(object resp.Value, name string) int64 {
+	n, _ := field(object, name).Int()
+	return n
+}
+
+// withoutKeys returns a status that names no key, for all visitors.
+func withoutKeys(s admin.Status) admin.Status {
+	s.LargestCollection, s.HotKeys, s.Transactions.BusiestPrefixes = nil, nil, nil
+	return s
+}

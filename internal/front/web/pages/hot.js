@@ -1,0 +1,44 @@
+// Shows the keys that the status names: the hot ones, and the largest collection.
+
+import { get } from "./api.js";
+import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
+import { bytes, rounded } from "./format.js";
+import { state } from "./stream.js";
+import { keyButton, showValue } from "./value.js";
+
+/** Each request asks all nodes, so there is one in this many milliseconds. */
+const askEvery = 3000;
+let nextAt = 0;
+/** @type {HotKey[]} */
+let shown = [];
+
+/**
+ * Returns a key with an id that differs from that of the same name in another database.
+ * @param {HotKey} key
+ */
+const withDatabase = (key) => ({ ...key, id: key.id === null ? null : `${key.db}:${key.id}` });
+
+/** @param {NotableKeys} keys */
+function show({ hot, largest: c }) {
+  shown = hot;
+  fill(byId("hot"), hot.length === 0 ? note("No key that you may read is used often.") :
+    table(["Key", "#Reads", "#Writes", "#Copies"], hot.map((key) => [
+      html("span", {}, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
+      rounded(key.reads), rounded(key.writes), key.copies > 0 ? String(key.copies) : "–"])));
+  fill(byId("largest"), ...(c ? [`The largest collection is the ${c.type} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
+    ["A measurement reads the size of every key with the prefix."]));
+}
+
+/** Asks the node again if that is due. The page's stream calls it every second. */
+export async function drawNotableKeys() {
+  if (state.refused.health) return fill(byId("hot"), note(state.refused.health));
+  if (!state.health || performance.now() < nextAt) return;
+  nextAt = Infinity;
+  await get("notable").then(show, (error) => fill(byId("hot"), problem(error)));
+  nextAt = performance.now() + askEvery;
+}
+
+onChoice(byId("hot"), (id) => {
+  const key = shown.find((k) => withDatabase(k).id === id);
+  showValue(key, String(key?.db));
+});
