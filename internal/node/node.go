@@ -412,6 +412,9 @@ func (n *Node) joined() error {
 	return err
 }
 
+// Addresses returns the addresses that the node advertises.
+func (n *Node) Addresses() registry.Addresses { return n.addrs }
+
 // Banner returns one line that describes the node.
 func (n *Node) Banner() string {
 	var cluster ident.ClusterID

@@ -11,6 +11,7 @@
 //	member NodeCounts up                 from the source: the same with their types, which are not renamed
 //	command config|get                   from a running node
 //	parameter maxmemory                  from a running node (CONFIG GET)
+//	go Config.Dir string                 from the source: the API of the root package, with its types
 //	route GET /readyz                    from the source
 //	metric quord_keys                    from the source
 //	exposed quord_keys                   from /metrics of a running node

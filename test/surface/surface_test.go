@@ -63,6 +63,7 @@ func TestSurfaceOnlyGrows(t *testing.T) {
 	}
 	offered := surface{}
 	omissible := offered.addSource(t, *tree)
+	offered.addGoAPI(t, *tree)
 	offered.addQuordVerbs(t)
 	offered.addSimulator(t)
 	offered.addNode(t, listed, omissible)

@@ -3,7 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/knadh/koanf/providers/confmap"
@@ -120,7 +122,33 @@ func load(fs *pflag.FlagSet, environ []string, read func(string) ([]byte, error)
 		return f.Name, f.Value.String()
 	}))
 
-	s := Serve{Config: file}
+	if from["token-file"] == "flag" {
+		token = ""
+	}
+	s, err := resolve(k, from, token, errs, read)
+	if err == nil {
+		s.Config = file
+	}
+	return s, err
+}
+
+// FromValues is like Load for the settings in values, by the names of their flags. Errors name source as their origin.
+func FromValues(values map[string]string, source string) (Serve, error) {
+	var errs []error
+	k, from := koanf.New("\x00"), map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if find(key) == nil {
+			errs = append(errs, unknown(key, source, names(func(key string) string { return key })))
+			continue
+		}
+		errs, from[key] = append(errs, k.Set(key, values[key])), source
+	}
+	return resolve(k, from, "", errs, readFile)
+}
+
+// resolve parses and checks the settings in k, whose sources are in from. errs are the errors that reading them has caused.
+func resolve(k *koanf.Koanf, from map[string]string, token string, errs []error, read func(string) ([]byte, error)) (Serve, error) {
+	var s Serve
 	for _, one := range settings {
 		value := one.def
 		switch given := k.Exists(one.key); {
@@ -135,9 +163,6 @@ func load(fs *pflag.FlagSet, environ []string, read func(string) ([]byte, error)
 			}
 			errs = append(errs, &Error{Key: one.key, Value: value, Source: from[one.key], Want: err.Error()})
 		}
-	}
-	if from["token-file"] == "flag" {
-		token = ""
 	}
 	if err := errors.Join(append(errs, s.loadToken(token, read))...); err != nil {
 		return Serve{}, err
