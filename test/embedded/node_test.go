@@ -2,7 +2,6 @@ package embedded
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -17,6 +16,7 @@ import (
 	"github.com/quorddb/quord"
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // patience bounds every wait.
@@ -59,12 +59,12 @@ func eventually(t *testing.T, try func() error) {
 
 func awaitHealthy(t *testing.T, n *quord.Node, nodes int) {
 	t.Helper()
-	c := connect(t, n)
+	c := client.New(client.Login{Addr: n.Addr(), Protocol: 3}, patience)
+	defer c.Close()
 	eventually(t, func() error {
 		var s admin.Status
-		text, err := c.Do(t.Context(), "QUORD.STATUS").Text()
-		if err := errors.Join(err, json.Unmarshal([]byte(text), &s)); err != nil || !s.Healthy || s.Nodes.Up != nodes {
-			return fmt.Errorf("want %d healthy nodes, got %s (%v)", nodes, text, err)
+		if err := c.Ask(t.Context(), &s, "QUORD.STATUS"); err != nil || !s.Healthy || s.Nodes.Up != nodes {
+			return fmt.Errorf("want %d healthy nodes, got %+v (%v)", nodes, s, err)
 		}
 		return nil
 	})
