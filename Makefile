@@ -15,7 +15,7 @@ ARGS ?=
 
 # The stages of `make test` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
-TEST_STAGES := race-live differential e2e
+TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 failover watched story chaos upgrade aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
@@ -82,10 +82,11 @@ stages:
 	@mkdir -p bin/tools && go -C tools build -o ../bin/tools/ ./stages
 
 # The race detector needs a C compiler; the tests of the protocol compare with a real redis-server and use its tools, and the
-# end-to-end tests run programs in Python, JavaScript and Ruby.
+# end-to-end tests run programs in Python, JavaScript and Ruby. The example of a tracker needs BitTorrent clients.
 .PHONY: packages
 packages:
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools gcc=gcc gcc=libc6-dev \
+		aria2c=aria2 mktorrent=mktorrent \
 		/usr/sbin/haproxy=haproxy node=nodejs npm=npm sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 
@@ -144,6 +145,11 @@ E2E_PARALLEL ?= 3
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
 	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
+
+.PHONY: examples
+examples: packages ## the applications in examples/, each with a node that is killed
+	go build -o bin/examples/ ./cmd/quord
+	cd examples && QUORD_BINARY='$(CURDIR)/bin/examples/quord' $(GOTEST) -count 1 -timeout 15m -p 2 ./...
 
 .PHONY: chaos
 chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --seed 7'; --list shows the kinds)

@@ -137,6 +137,10 @@ func TestEveryPageIsListed(t *testing.T) {
 		switch {
 		case isADR && !strings.Contains(pages["doc/adr/README.md"], "(0"+adr+")"):
 			t.Errorf("doc/adr/README.md does not list %s", page)
+		case strings.Count(page, "/") == 2 && strings.HasPrefix(page, "examples/"):
+			if !strings.Contains(pages["examples/README.md"], "("+strings.TrimPrefix(page, "examples/")+")") {
+				t.Errorf("examples/README.md does not list %s", page)
+			}
 		case !isADR && page != "README.md" && !strings.Contains(table, "("+page+")"):
 			t.Errorf("the table under Pages in README.md does not list %s", page)
 		}
@@ -169,7 +173,7 @@ func TestNamedADRsExist(t *testing.T) {
 func documents(t *testing.T) map[string]string {
 	t.Helper()
 	pages := map[string]string{}
-	for _, pattern := range []string{"*.md", "doc/*.md", "doc/adr/*.md"} {
+	for _, pattern := range []string{"*.md", "doc/*.md", "doc/adr/*.md", "examples/*.md", "examples/*/*.md"} {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("no documents match %s: %v", pattern, err)

@@ -14,7 +14,7 @@ if [ -n "$unformatted" ]; then
   echo "$unformatted" >&2
   exit 1
 fi
-for module in . lab test tools; do
+for module in . examples lab test tools; do
   echo "lint: go vet and staticcheck in $module"
   (cd "$module" && go vet -tags soak ./... && "$bin/staticcheck" -tags soak ./...)
 done
