@@ -1,5 +1,5 @@
-// Command filestore publishes directories in the manner of CFS (Dabek et al., SOSP 2001). Files are cut into blocks,
-// whose keys are their hashes. The publisher signs the hash of the topmost block into a ledger. So a reader who knows the
+// Command filestore publishes directories in the manner of CFS (Dabek et al., SOSP 2001). Files are cut into blocks.
+// A block's key is its hash. The publisher signs the hash of the topmost block into a ledger. So a reader who knows the
 // publisher's public key can check every byte, and need not trust the cluster.
 package main
 

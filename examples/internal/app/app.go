@@ -1,4 +1,4 @@
-// Package app holds what all examples share: the connection to Quord, an HTTP server, and the end by Ctrl-C.
+// Package app holds the common parts of the examples: the connection to Quord, an HTTP server, and the end by Ctrl-C.
 package app
 
 import (

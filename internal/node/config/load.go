@@ -146,7 +146,7 @@ func FromValues(values map[string]string, source string) (Serve, error) {
 	return resolve(k, from, "", errs, readFile)
 }
 
-// resolve parses and checks the settings in k, whose sources are in from. errs are the errors that reading them has caused.
+// resolve parses and checks the settings in k. from has their sources, and errs the errors of reading them.
 func resolve(k *koanf.Koanf, from map[string]string, token string, errs []error, read func(string) ([]byte, error)) (Serve, error) {
 	var s Serve
 	for _, one := range settings {
