@@ -98,7 +98,7 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command record request resp slot"},
 	"internal/replica/statemachine": {pure, "codec collection command eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec eviction format ident kv request slot statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -130,7 +130,7 @@ var layout = map[string]struct {
 	"internal/front/socket":    {shell, ""},
 	"internal/front/input":     {shell, "budget socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
-	"internal/front/operator":  {shell, "admin command cut duration fanout format jointoken ledger policy request resp slot upgrade wire"},
+	"internal/front/operator":  {shell, "admin command cut duration fanout format hint jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},

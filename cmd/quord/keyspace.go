@@ -48,7 +48,7 @@ func (a *app) keyspaceList() *cobra.Command {
 		if t.asJSON {
 			return printJSON(a.out, all)
 		}
-		rows := [][]string{{"KEYSPACE", "STATE", "READ", "W", "SLOT", "TABLET", "PROMISE"}}
+		rows := [][]string{{"KEYSPACE", "STATE", "READ", "W", "WRITABLE", "SLOT", "TABLET", "PROMISE"}}
 		for _, k := range all.Keyspaces {
 			name := printable(k.Prefix) + "*"
 			if k.DB >= 0 {
@@ -61,7 +61,7 @@ func (a *app) keyspaceList() *cobra.Command {
 			if k.Together {
 				place, tablet = strconv.Itoa(k.Slot), strconv.Itoa(k.Tablet)
 			}
-			rows = append(rows, []string{name, k.State, orDash(k.Read), orDash(w), orDash(place), orDash(tablet), k.Promise})
+			rows = append(rows, []string{name, k.State, orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
 		}
 		return table(a.out, rows)
 	}
@@ -82,15 +82,20 @@ func (a *app) keyspaceSet() *cobra.Command {
 			"  default   ends this policy\n\n" +
 			"--w is the number of replicas that have a write on disk before it is acknowledged; 0 ends this policy. `quord set replicas`\n" +
 			"sets how many replicas there are.\n\n" +
+			"With --writable always, both sides of a partition take simple writes, and merge them afterwards: for carts, counters and\n" +
+			"presence, never for locks or queues. Reads are not linearizable, replies to such writes are provisional, and an unmerged\n" +
+			"write is on one or two disks. It excludes --w and ledgers, and changes of --together. --writable leader ends it.\n\n" +
 			"With --together, all keys lie in one slot. So transactions, scripts and commands can use any of them together, however\n" +
 			"many tablets the cluster has. All of them are on the replicas of one tablet, too. Keys that exist already are in the way:\n" +
 			"save them with `quord export`, delete them, set the keyspace, and load them with `quord import`.",
-		Example: "  quord keyspace set sess: --read session --w 3\n  quord keyspace set bull: --together\n  quord keyspace set --db 3 --read stale=5s",
+		Example: "  quord keyspace set sess: --read session --w 3\n  quord keyspace set bull: --together\n  quord keyspace set --db 3 --read stale=5s\n" +
+			"  quord keyspace set cart: --writable always",
 	}
 	f := cmd.Flags()
 	together := f.Bool("together", false, "keep all keys in one slot; --together=false ends that")
 	read := f.String("read", "", "`level` of reads: leader, quorum, quorum=N, session, stale=DURATION, or default")
 	w := f.Int("w", 0, "`number` of replicas that have a write on disk before it is acknowledged")
+	writable := f.String("writable", "", "`when` simple writes are taken: always, or leader (only through the leader)")
 	a.changeKeyspace(cmd, "SET", func() (policies []any, err error) {
 		if f.Changed("together") {
 			policies = append(policies, map[bool]string{true: "TOGETHER", false: "APART"}[*together])
@@ -107,8 +112,14 @@ func (a *app) keyspaceSet() *cobra.Command {
 			}
 			policies = append(policies, "W", *w)
 		}
+		if f.Changed("writable") {
+			if *writable != "always" && *writable != "leader" {
+				return nil, usagef("--writable %q: want always, or leader, which ends the policy", *writable)
+			}
+			policies = append(policies, "WRITABLE", *writable)
+		}
 		if len(policies) == 0 {
-			return nil, usagef("a policy is missing: want --read, --w or --together")
+			return nil, usagef("a policy is missing: want --read, --w, --writable or --together")
 		}
 		return policies, nil
 	})

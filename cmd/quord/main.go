@@ -135,7 +135,7 @@ func (a *app) root() *cobra.Command {
 		a.backup(), a.restore(), a.verifyBackup(),
 		a.ledger(), a.sign(), a.history(), a.receipt(), a.verify(),
 		a.lookup(), a.ring(), a.status(),
-		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.token(), a.users(), a.ca(), a.verifyAudit(), a.set(), a.recover(),
+		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.hints(), a.token(), a.users(), a.ca(), a.verifyAudit(), a.set(), a.recover(),
 		a.bench(), a.probe(), a.completion(), a.version(),
 	)
 	return root

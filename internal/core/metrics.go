@@ -41,6 +41,8 @@ type Metrics struct {
 	Corrupt                          int
 	CorruptFound, Diverged, Repaired uint64
 	Disputed                         int
+	// RejectedHints and LostHints are like those of admin.Status, for the tablets led here.
+	RejectedHints, LostHints uint64
 	// Coordinator describes the transactions over several tablets that this node has coordinated. OldestLock is the age of the oldest locks
 	// in the tablets led here.
 	Coordinator coordinator.Stats
@@ -80,7 +82,7 @@ func (c *Core) Metrics() Metrics {
 	f.TimeOffset, f.TabletsOff, f.Synced = time.Duration(p.TimeOffset)*time.Millisecond, int(p.TabletsOff), p.ClockSynced
 	f.Leads, f.Holds, f.UnderReplicated, f.Moving, f.Keys = int(p.Leads), int(p.Holds), int(p.UnderReplicated), int(p.Moving), p.Keys
 	f.DataBytes, f.Evicted = p.Bytes+uint64(c.members.Stored().Bytes), c.limit.evicted
-	f.Disputed = int(p.Disputed)
+	f.Disputed, f.RejectedHints, f.LostHints = int(p.Disputed), p.Rejected.Kept, p.Rejected.Lost
 	f.Members = len(c.members.Others()) + 1
 	for _, pl := range c.tablets {
 		if pl.led && pl.group != nil {

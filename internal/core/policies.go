@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -37,6 +38,9 @@ func (c *Core) Keyspaces() admin.Keyspaces {
 	if l := r.Layout(); l != nil {
 		all = append(slices.Clone(l.Kept), l.Next...)
 	}
+	for _, w := range r.Layout().AllWritable() {
+		all = append(all, w.Keyspace)
+	}
 	for _, p := range r.Policies() {
 		all = append(all, p.Keyspace)
 	}
@@ -48,9 +52,13 @@ func (c *Core) Keyspaces() admin.Keyspaces {
 	return out
 }
 
-// Promise describes the effect of policies on the keys of a keyspace, in the present cluster.
-func Promise(r *registry.Registry, p policy.Policies, k slot.Keyspace) string {
-	return p.Promise(k, min(r.Settings().Replicas, len(r.Members())))
+// Promise describes the effect of policies on the keys of a keyspace, in the present cluster with a layout.
+func Promise(r *registry.Registry, l *slot.Layout, p policy.Policies, k slot.Keyspace) string {
+	promise := p.Promise(k, min(r.Settings().Replicas, len(r.Members())))
+	if w := l.WritableWithin(k); w != nil {
+		promise += fmt.Sprintf(" For keys of the always-writable %s, this holds only while their leader answers and no hints wait.", w.Keyspace)
+	}
+	return promise
 }
 
 func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Keyspace {
@@ -69,12 +77,16 @@ func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Key
 		}
 		promises = append(promises, "All keys are in one slot, so transactions, scripts and commands can use any of them together.")
 	}
+	if phase := r.Layout().PhaseOf(k); phase != 0 {
+		shown.Writable = phase.String()
+		promises = append(promises, policy.WritablePromise(phase))
+	}
 	if own := r.Policies().Of(k); own.Sets() {
 		shown.W = own.Copies
 		if own.Read != nil {
 			shown.Read = own.Read.String()
 		}
-		promises = append(promises, Promise(r, r.Policies(), k))
+		promises = append(promises, Promise(r, r.Layout(), r.Policies(), k))
 	}
 	shown.Promise = strings.Join(promises, " ")
 	return shown

@@ -170,3 +170,19 @@ func TestLeadersRemoveOldStamps(t *testing.T) {
 		t.Errorf("a hint of eight days ago is not rejected: %+v", got)
 	}
 }
+
+// The first merge leaves a key that has expired by now. The next one extends its TTL in time.
+func TestNoSweepComesBetweenTwoMerges(t *testing.T) {
+	w := newStamping(t)
+	key := w.stampedKey(0, "k")
+	at := w.moment()
+	w.run(time.Minute)
+	w.mergeByHand(key, 1, at, "SADD KEY a", "EXPIRE KEY 30")
+	w.run(700 * time.Millisecond)
+	w.mergeByHand(key, 2, at+20_000, "SADD KEY b", "EXPIRE KEY 60")
+	w.want("the members", w.plain(w.nodes[0], "SCARD", key), ":2\r\n")
+	w.run(time.Minute)
+	if n := w.Leader(0).Core().Replica(0).Sizes().Keys.Total(); n != 0 {
+		t.Errorf("%d keys are left after their TTL", n)
+	}
+}

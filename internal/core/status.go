@@ -123,6 +123,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 			p.Oversized++
 		}
 		p.Leads++
+		p.Rejected.Add(wire.Rejected(g.Rejected()))
 		if g.Format() >= c.Format() {
 			p.Raised++
 		}
@@ -226,6 +227,7 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Tablets.Moving += int(p.Moving)
 		out.Tablets.Splitting += int(p.Splitting)
 		oversized += int(p.Oversized)
+		out.RejectedHints, out.LostHints = out.RejectedHints+int64(p.Rejected.Kept), out.LostHints+int64(p.Rejected.Lost)
 		pending += int(p.Pending)
 		out.Tablets.Keys += int64(p.Keys)
 		out.Tablets.Bytes += int64(p.Bytes)
@@ -283,6 +285,7 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Warnings = append(out.Warnings, absent)
 	}
 	c.explainTime(&out)
+	explainWritable(&out, c.members.Registry().Layout())
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)
 	out.Workers = c.workers()

@@ -1,9 +1,11 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -24,6 +26,8 @@ type writableKeyspaces struct {
 	opening, closing bool
 	settleAt         time.Duration
 	removeAt         time.Duration
+	// revision is the first one of the registry in which this node has seen the layout with this version.
+	version, revision uint64
 }
 
 const (
@@ -38,6 +42,9 @@ func (w *writableKeyspaces) tick(c *Core) {
 	l := c.members.Registry().Layout()
 	if l == nil {
 		return
+	}
+	if w.version != l.Version {
+		w.version, w.revision = l.Version, c.members.Registry().Revision()
 	}
 	if c.now.Mono >= w.removeAt {
 		w.removeStamps(c)
@@ -61,17 +68,16 @@ func (w *writableKeyspaces) tick(c *Core) {
 			}
 		})
 	}
-	if !w.closing && has(slot.Draining) && holdNoHints(c) {
+	if !w.closing && has(slot.Draining) && holdNoHints(c, w.revision) {
 		w.closing = true
 		settle(slot.Draining, &w.closing)
 	}
 }
 
-// holdNoHints reports whether each member has said that it holds no hints, while it knew this node's registry.
-func holdNoHints(c *Core) bool {
-	r := c.members.Registry()
-	for _, m := range r.Members() {
-		if s := c.statusOf(m.ID); s.Revision < r.Revision() || s.Hints.Own+s.Hints.Copies > 0 {
+// holdNoHints reports whether each member has said that it holds no hints, while it knew a revision of the registry.
+func holdNoHints(c *Core, revision uint64) bool {
+	for _, m := range c.members.Registry().Members() {
+		if s := c.statusOf(m.ID); s.Revision < revision || s.Hints.Own+s.Hints.Copies > 0 {
 			return false
 		}
 	}
@@ -85,6 +91,27 @@ func (w *writableKeyspaces) removeStamps(c *Core) {
 		if p.group != nil && p.group.RemoveStamps(c.now.Mono) {
 			w.removeAt = c.now.Mono + removeStampsAgain
 			c.touch(p)
+		}
+	}
+}
+
+// explainWritable adds warnings about rejected hints, and about keyspaces that have not reached the end of a change.
+func explainWritable(out *admin.Status, l *slot.Layout) {
+	if out.RejectedHints > 0 {
+		out.Warnings = append(out.Warnings, plural(int(out.RejectedHints), "hint was", "hints were")+
+			" acknowledged, and could not be merged: see `quord hints list`, then `export` or `drop` them")
+	}
+	if out.LostHints > 0 {
+		out.Warnings = append(out.Warnings, plural(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
+			" lost, because a tablet had no room for more")
+	}
+	for _, w := range l.AllWritable() {
+		switch w.Phase {
+		case slot.Starting:
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s is not always writable yet: some tablets have not confirmed the setting", w.Keyspace))
+		case slot.Draining:
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s takes no new hints, and waits until every member has reported that it holds none", w.Keyspace))
+		case slot.Open:
 		}
 	}
 }

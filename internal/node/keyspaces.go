@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,29 +49,30 @@ func (b *backend) awaitLayout(ctx context.Context, version uint64) (l *slot.Layo
 	}
 }
 
-// ChangeKeyspace implements server.Backend. The layout is changed first, because keys may be in the way; then nothing has changed.
+// ChangeKeyspace implements server.Backend. An always-writable keyspace ends first and begins last, because it excludes other changes.
+// The layout comes before the policies, because keys may be in the way.
 func (b *backend) ChangeKeyspace(ctx context.Context, change operator.KeyspaceChange) (string, error) {
-	promise, err := b.checkPolicy(ctx, change.Change)
+	promise, err := b.checkPolicy(ctx, change)
 	if err != nil {
 		return "", err
 	}
-	var answers []string
-	if change.Together || change.Apart {
-		answer, err := b.changeTogether(ctx, change)
-		if err != nil {
-			return "", err
+	setPolicy := func(ctx context.Context, change operator.KeyspaceChange) (string, error) {
+		if promise == "" || change.DryRun {
+			return promise, nil
 		}
-		if answer != "" {
+		return promise, b.changePolicy(ctx, change.Change)
+	}
+	var answers []string
+	for _, step := range []func(context.Context, operator.KeyspaceChange) (string, error){b.endWritable, b.changeTogether, setPolicy, b.beginWritable} {
+		answer, err := step(ctx, change)
+		switch {
+		case err != nil && len(answers) > 0 && !change.DryRun:
+			return "", fmt.Errorf("%w; before that: %s", err, strings.Join(answers, "; "))
+		case err != nil:
+			return "", err
+		case answer != "":
 			answers = append(answers, answer)
 		}
-	}
-	if promise != "" {
-		if !change.DryRun {
-			if err := b.changePolicy(ctx, change.Change); err != nil {
-				return "", fmt.Errorf("%w; %s", err, cmp.Or(strings.Join(answers, ""), "nothing has changed"))
-			}
-		}
-		answers = append(answers, promise)
 	}
 	switch {
 	case len(answers) > 0:
@@ -85,6 +85,9 @@ func (b *backend) ChangeKeyspace(ctx context.Context, change operator.KeyspaceCh
 
 // changeTogether keeps the keys of a keyspace together, or ends that. It returns a sentence about the effect, or "" if there is none.
 func (b *backend) changeTogether(ctx context.Context, change operator.KeyspaceChange) (string, error) {
+	if !change.Together && !change.Apart {
+		return "", nil
+	}
 	l, _, err := b.awaitLayout(ctx, 0)
 	if err != nil {
 		return "", err

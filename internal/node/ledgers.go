@@ -38,6 +38,9 @@ func (b *backend) AddLedger(ctx context.Context, l slot.Ledger) (slot.Ledger, er
 	if err := slot.CheckLedgers(append(slices.Clone(layout.AllLedgers()), l), kept); err != nil {
 		return l, err
 	}
+	if w := layout.WritableWithin(l.Keyspace()); w != nil {
+		return l, slot.LedgerConflict(w.Keyspace, l.Prefix)
+	}
 	change := operator.KeyspaceChange{Together: true, Ledger: &l}
 	change.Keyspace = l.Keyspace()
 	_, err = b.changeLayout(ctx, change, layout.Number(), kept)

@@ -43,6 +43,8 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Counter("quord_damage_found_total", "Checksum errors in stored data.", float64(f.CorruptFound))
 	e.Counter("quord_replicas_diverged_total", "Replicas on this node that had other data than a majority.", float64(f.Diverged))
 	e.Gauge("quord_tablets_disputed", "Tablets led by this node whose replicas differ, without a majority that tells which one is right.", float64(f.Disputed))
+	e.Gauge("quord_hints_rejected", "Hints that tablets led by this node could not apply, and keep until `quord hints export` or `drop`.", float64(f.RejectedHints))
+	e.Gauge("quord_hints_lost", "Rejected hints for which tablets led by this node had no room.", float64(f.LostHints))
 	e.Counter("quord_scrubs_total", "Completed scrubs, which verify the checksums of all data on this node.", float64(f.Scrubs))
 	e.Gauge("quord_disk_floor_bytes", "Disk space that should stay free; compare quord_store_disk_free_bytes.", float64(f.MinFree))
 	e.Gauge("quord_disk_low", "1 while less than quord_disk_floor_bytes is free: the node transfers leadership to other nodes.", gauge(f.DiskLow))

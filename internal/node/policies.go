@@ -5,9 +5,11 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -24,17 +26,21 @@ func (b *backend) Rules() pipeline.Rules { return b.node.worker.core.Rules() }
 func (b *backend) Replicas() int { return b.node.worker.core.Replicas() }
 
 // checkPolicy returns the promise of a change of the policies, or "" if it changes nothing.
-func (b *backend) checkPolicy(ctx context.Context, change policy.Change) (string, error) {
+func (b *backend) checkPolicy(ctx context.Context, change operator.KeyspaceChange) (string, error) {
 	return ask(ctx, b.node.worker, func(c *core.Core, done func(string, error)) {
 		r := c.Membership().Registry()
-		next, err := r.Policies().Changed(change, r.Settings().Replicas)
+		next, err := r.Policies().Changed(change.Change, r.Settings().Replicas)
+		var layout *slot.Layout
+		if err == nil {
+			layout, err = plannedLayout(r, next, change)
+		}
 		switch {
 		case err != nil || next.Equal(r.Policies()):
 			done("", err)
 		case !next.Of(change.Keyspace).Sets():
 			done(fmt.Sprintf("%s: no policies for reads and writes", change.Keyspace), nil)
 		default:
-			done(fmt.Sprintf("%s: %s", change.Keyspace, core.Promise(r, next, change.Keyspace)), nil)
+			done(fmt.Sprintf("%s: %s", change.Keyspace, core.Promise(r, layout, next, change.Keyspace)), nil)
 		}
 	})
 }

@@ -123,6 +123,9 @@ type Status struct {
 	Backups     Backups   `json:"backups"`
 	// HotKeys holds the first few hot keys of all nodes that the user may read, the busiest one first.
 	HotKeys []HotKey `json:"hot_keys"`
+	// RejectedHints counts the hints that tablets could not apply, and keep for the operator. LostHints counts those beyond their bound.
+	RejectedHints int64 `json:"rejected_hints"`
+	LostHints     int64 `json:"lost_hints"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 }
@@ -258,6 +261,9 @@ type Keyspace struct {
 	W int `json:"w"`
 	// Replicas is the number of replicas of each tablet (N).
 	Replicas int `json:"replicas"`
+	// Writable is "always" for an always-writable keyspace. Before that it is "starting", and afterwards "draining" while nodes may hold
+	// hints. It is empty if writes need the leader.
+	Writable string `json:"writable"`
 }
 
 // JoinTokens answers QUORD.TOKEN LIST, the oldest token first.

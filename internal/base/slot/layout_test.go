@@ -56,6 +56,7 @@ func FuzzLayout(f *testing.F) {
 	for _, l := range []*Layout{nil, {Version: 7}, {Version: 8, Kept: kept}, {Version: 9, Kept: kept, Next: kept[:1], Changing: true}} {
 		f.Add(l.Append(nil))
 	}
+	f.Add((*Layout)(nil).WithPhase(kept[0], Open).WithPhase(kept[2], Draining).Append(nil))
 	f.Add([]byte("\x01\x02\x00"))
 	f.Add([]byte("\x01\x00\x02\x00\x01a\x00\x02ab"))
 	f.Fuzz(func(t *testing.T, b []byte) {

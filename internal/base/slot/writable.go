@@ -29,6 +29,9 @@ const (
 	Draining
 )
 
+// On reports whether the keyspace is always writable, or about to be.
+func (p Phase) On() bool { return p == Starting || p == Open }
+
 // String returns the name of the phase for operators.
 func (p Phase) String() string {
 	switch p {
@@ -97,14 +100,24 @@ func (k Keyspace) Overlaps(o Keyspace) bool {
 	return strings.HasPrefix(k.Prefix, o.Prefix) || strings.HasPrefix(o.Prefix, k.Prefix)
 }
 
-// WithPhase returns the keyspaces in their order after one has got a phase. The phase 0 removes it.
-func WithPhase(all []Writable, k Keyspace, p Phase) []Writable {
-	next := slices.DeleteFunc(slices.Clone(all), func(w Writable) bool { return w.Keyspace == k })
-	if p == 0 {
-		return next
+// WithPhase returns the next version of the layout, in which a keyspace has a phase. The phase 0 removes it.
+func (l *Layout) WithPhase(k Keyspace, p Phase) *Layout {
+	all := slices.DeleteFunc(slices.Clone(l.AllWritable()), func(w Writable) bool { return w.Keyspace == k })
+	if p != 0 {
+		at, _ := slices.BinarySearchFunc(all, k, func(w Writable, k Keyspace) int { return w.Compare(k) })
+		all = slices.Insert(all, at, Writable{k, p})
 	}
-	at, _ := slices.BinarySearchFunc(next, k, func(w Writable, k Keyspace) int { return w.Compare(k) })
-	return slices.Insert(next, at, Writable{k, p})
+	return l.WithWritable(all)
+}
+
+// WithWritable returns the next version of the layout, with other always-writable keyspaces.
+func (l *Layout) WithWritable(all []Writable) *Layout {
+	var next Layout
+	if l != nil {
+		next = *l
+	}
+	next.Version, next.Writable = next.Version+1, all
+	return &next
 }
 
 // CheckWritable returns an error if the layout cannot have its always-writable keyspaces. They have the bounds of Kept.
@@ -118,10 +131,15 @@ func (l *Layout) CheckWritable() error {
 	}
 	for _, ledger := range l.NextLedgers() {
 		if w := l.WritableWithin(ledger.Keyspace()); w != nil {
-			return fmt.Errorf("the always-writable %s and the ledger %q would have keys in common, and a ledger takes no write without its leader", w.Keyspace, ledger.Prefix)
+			return LedgerConflict(w.Keyspace, ledger.Prefix)
 		}
 	}
 	return CheckKept(keyspaces)
+}
+
+// LedgerConflict returns the error for an always-writable keyspace that overlaps the prefix of a ledger.
+func LedgerConflict(k Keyspace, ledger string) error {
+	return fmt.Errorf("the always-writable %s and the ledger %q would have keys in common, and a ledger takes no write without its leader", k, ledger)
 }
 
 // CheckTogether returns an error if keeping these keyspaces together, instead of the present ones, could give a key of an always-writable

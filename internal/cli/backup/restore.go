@@ -206,6 +206,9 @@ func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset erro
 		if k.W > 0 {
 			policies = append(policies, "W", k.W)
 		}
+		if k.Always {
+			policies = append(policies, "WRITABLE", "ALWAYS")
+		}
 		if policies == nil {
 			continue
 		}

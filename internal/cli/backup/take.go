@@ -158,7 +158,7 @@ func (t *taking) copySettings(ctx context.Context) error {
 		return err
 	}
 	for _, k := range all.Keyspaces {
-		b, err := json.Marshal(keyspace{k.Prefix, k.DB, k.Together, k.Read, k.W})
+		b, err := json.Marshal(keyspace{k.Prefix, k.DB, k.Together, k.Read, k.W, k.Writable == "always" || k.Writable == "starting"})
 		if err == nil {
 			err = t.files.add(ctx, parts.Item{Kind: parts.KeyspaceItem, Body: b})
 		}
@@ -180,6 +180,7 @@ type keyspace struct {
 	Together bool   `json:"together"`
 	Read     string `json:"read"`
 	W        int    `json:"w"`
+	Always   bool   `json:"always_writable,omitempty"`
 }
 
 // copyTablet copies the snapshot of a tablet, and has it closed.

@@ -20,45 +20,26 @@ type SettleWritable struct {
 	Phase   slot.Phase `json:"phase"`
 }
 
-// LayoutAfter returns the layout after a SetWritable, or the refusal. It returns the present layout if the command changes nothing.
-func (r *Registry) LayoutAfter(c SetWritable) (*slot.Layout, *Error) {
+func (r *Registry) setWritable(c *SetWritable) *Error {
 	l, phase := r.layout, slot.Draining
 	if c.On {
 		phase = slot.Starting
 	}
-	present := l.PhaseOf(c.Keyspace)
 	switch {
-	case c.On == (present == slot.Starting || present == slot.Open):
-		return l, nil
+	case c.On == l.PhaseOf(c.Keyspace).On():
+		return nil
 	case format.Number(r.settings.Format) < format.Two:
-		return nil, refuse(ErrFormat, "an always-writable keyspace needs format %d, and the cluster uses format %d: `quord set format` raises it", format.Two, r.settings.Format)
+		return refuse(ErrFormat, "always-writable keyspaces need format %d, and the cluster uses format %d", format.Two, r.settings.Format)
 	case l != nil && l.Changing:
-		return nil, refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
+		return refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
 	}
-	next := withWritable(l, slot.WithPhase(l.AllWritable(), c.Keyspace, phase))
+	next := l.WithPhase(c.Keyspace, phase)
 	if err := errors.Join(next.CheckWritable(), r.policies.CheckWritable(next)); err != nil {
-		return nil, refuse(ErrInvalid, "%v", err)
+		return refuse(ErrInvalid, "%v", err)
 	}
-	return next, nil
-}
-
-// withWritable returns the next version of a layout, with other always-writable keyspaces.
-func withWritable(l *slot.Layout, all []slot.Writable) *slot.Layout {
-	var next slot.Layout
-	if l != nil {
-		next = *l
-	}
-	next.Version, next.Writable = next.Version+1, all
-	return &next
-}
-
-func (r *Registry) setWritable(c *SetWritable) *Error {
-	next, refusal := r.LayoutAfter(*c)
-	if refusal == nil && next != r.layout {
-		r.layout = next
-		r.revision++
-	}
-	return refusal
+	r.layout = next
+	r.revision++
+	return nil
 }
 
 func (r *Registry) settleWritable(c *SettleWritable) *Error {
@@ -78,7 +59,7 @@ func (r *Registry) settleWritable(c *SettleWritable) *Error {
 			all = append(all, slot.Writable{Keyspace: w.Keyspace, Phase: slot.Open})
 		}
 	}
-	r.layout = withWritable(l, all)
+	r.layout = l.WithWritable(all)
 	r.revision++
 	return nil
 }

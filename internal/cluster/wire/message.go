@@ -189,6 +189,7 @@ type NodeStatus struct {
 	// one, or 0 if it had none.
 	PlainClients, PlainSeen uint64
 	Hints                   Hints
+	Rejected                Rejected
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -397,7 +398,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(b, []byte(m.Version))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 	b = m.Failover.append(m.Transactions.append(b))
-	return m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen))
+	return m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -584,7 +585,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			p.Transactions = decodeTransactions(&r)
 			p.Failover = decodeFailover(&r)
 			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
-			p.Hints = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}
+			p.Hints, p.Rejected = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}, Rejected{Kept: r.Uvarint(), Lost: r.Uvarint()}
 		}
 		m = p
 	case KindRegistryRequest:

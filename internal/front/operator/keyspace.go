@@ -15,7 +15,7 @@ import (
 const DefaultLevel = "default"
 
 const usageKeyspace = errSyntax + ": QUORD.KEYSPACE LIST | SET <PREFIX prefix | DB number> [TOGETHER | APART] [READ <level | DEFAULT>] " +
-	"[W replicas] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
+	"[W replicas] [WRITABLE <ALWAYS | LEADER>] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
 
 // quordKeyspace implements QUORD.KEYSPACE.
 func (c call) quordKeyspace(args [][]byte, out []byte) []byte {
@@ -60,6 +60,8 @@ type KeyspaceChange struct {
 	policy.Change
 	// Together keeps the keys together in one slot, Apart ends that.
 	Together, Apart bool
+	// Writable makes the keyspace always writable, EndWritable ends that.
+	Writable, EndWritable bool
 	// Ledger makes the keyspace a ledger, too. It may be nil.
 	Ledger *slot.Ledger
 	// DryRun only finds out what the change would do, and how many keys are in the way.
@@ -67,7 +69,7 @@ type KeyspaceChange struct {
 }
 
 // Deletes reports whether the change ends all policies.
-func (k *KeyspaceChange) Deletes() bool { return k.Apart && k.EndRead && k.EndCopies }
+func (k *KeyspaceChange) Deletes() bool { return k.Apart && k.EndRead && k.EndCopies && k.EndWritable }
 
 // parseKeyspaceChange parses QUORD.KEYSPACE SET and DELETE. problem is the text of an error, or "".
 func parseKeyspaceChange(args [][]byte) (change KeyspaceChange, problem string) {
@@ -82,7 +84,7 @@ func parseKeyspaceChange(args [][]byte) (change KeyspaceChange, problem string) 
 	if deletes != (len(words) == 0) {
 		return change, usageKeyspace
 	}
-	change.Apart, change.EndRead, change.EndCopies = deletes, deletes, deletes
+	change.Apart, change.EndRead, change.EndCopies, change.EndWritable = deletes, deletes, deletes, deletes
 	change.Keyspace, problem = parseKeyspace(args[2], args[3])
 	for problem == "" && len(words) > 0 {
 		words, problem = change.parse(words)
@@ -128,6 +130,11 @@ func (k *KeyspaceChange) parse(words [][]byte) (rest [][]byte, problem string) {
 			return nil, fmt.Sprintf("ERR w %.40q: want a number of replicas, or 0, which ends the policy", words[1])
 		}
 		k.Copies, k.EndCopies = int(n), n == 0
+	case is(words[0], "writable"):
+		k.Writable, k.EndWritable = is(words[1], "always"), is(words[1], "leader")
+		if !k.Writable && !k.EndWritable {
+			return nil, fmt.Sprintf("ERR writable %.40q: want always, or leader, which ends the policy", words[1])
+		}
 	default:
 		return nil, usageKeyspace
 	}

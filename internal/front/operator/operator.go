@@ -59,6 +59,7 @@ var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 	"quord.token":    call.quordToken,
 	"quord.ca":       call.quordCA,
 	"quord.keyspace": call.quordKeyspace,
+	"quord.hints":    call.quordHints,
 	"quord.ledger":   call.quordLedger,
 	"quord.receipt":  call.quordReceipt,
 }

@@ -37,6 +37,7 @@ var table = []group{
 	{name: "module", specs: ownCommands},
 	{name: "module", specs: backupCommands},
 	{name: "module", specs: ledgerCommands},
+	{name: "module", specs: rejectedCommands},
 	{name: "module", specs: userCommands},
 	{name: "internal", specs: internalCommands},
 	{name: "internal", specs: stepCommands},

@@ -5,6 +5,17 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
+// rejectedCommands are those of `quord hints`.
+var rejectedCommands = []Spec{{
+	Name: "quord.hints", Summary: "Lists or removes the hints of always-writable keyspaces that tablets have rejected.",
+	Since: "0.1.0", Complexity: "O(N) where N is the number of tablets, or the size of a page.", Format: format.Two,
+	Arity: -2, Flags: operator | NoMulti, Where: Cluster,
+	Arguments: []Argument{
+		{Name: "operation", Type: "oneof", Arguments: []Argument{word("LIST"), word("DROP")}},
+		{Name: "position", Type: "block", Optional: true, Arguments: []Argument{{Name: "tablet", Type: "integer"}, {Name: "serial", Type: "integer"}}},
+	},
+}}
+
 // hintCommands carry the messages about the hints of always-writable keyspaces, which package hint describes.
 var hintCommands = []Spec{
 	aboutHints(mergeName, Write, "Merges hints of one stream, and returns its mark."),

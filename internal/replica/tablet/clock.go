@@ -16,7 +16,8 @@ type clock struct {
 	// adrift is set while no majority of wall clocks confirms the tablet time.
 	adrift bool
 
-	sweep sweep
+	sweep  sweep
+	merges merges
 	// moreExpired reports that the latest Expiry entry has left some expired data.
 	moreExpired bool
 }

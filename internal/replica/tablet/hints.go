@@ -18,3 +18,22 @@ func (g *Group) RemoveStamps(now time.Duration) bool {
 	g.touch(now)
 	return g.propose(&statemachine.Entry{Kind: statemachine.RemoveStamps, Time: g.clock.Now(now)}) == request.Accepted
 }
+
+// merges is the latest series of merges that this replica has proposed. A hint may set a TTL that has passed by now, and one in the next
+// merge may extend it in time. So the sweep of expired keys waits for the end of the series, but at most maxMergePause.
+type merges struct{ since, until time.Duration }
+
+const (
+	// mergeGap is the longest time between two merges of a series.
+	mergeGap      = time.Second
+	maxMergePause = 30 * time.Second
+)
+
+func (m *merges) note(now time.Duration) {
+	if now >= m.until {
+		m.since = now
+	}
+	m.until = now + mergeGap
+}
+
+func (m *merges) delaySweep(now time.Duration) bool { return now < min(m.until, m.since+maxMergePause) }

@@ -53,7 +53,7 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 		return false, nil
 	}
 	added := g.applier.Expiries().Added()
-	if now < s.restedAt && added < sweepLimit {
+	if now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) {
 		return true, nil
 	}
 	r := g.readContext(now)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -68,6 +69,9 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	o := g.propose(e)
 	if o != request.Accepted {
 		return o
+	}
+	if hint.IsMerge(e.Commands) {
+		g.clock.merges.note(now)
 	}
 	g.touch(now)
 	g.waiting[key] = w

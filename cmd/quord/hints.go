@@ -1,0 +1,178 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+func (a *app) hints() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "hints",
+		Short: "Writes to always-writable keyspaces that could not be merged",
+		Long: "A node without a leader acknowledges a write to an always-writable keyspace, and stores it as a hint. Its tablet rejects\n" +
+			"the hint if it fails at the merge, for example with WRONGTYPE, or comes more than a week late. The tablet keeps it until\n" +
+			"it is exported or dropped.",
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
+			}
+			return usagef("a verb is missing: allowed are %s", verbs(cmd))
+		},
+	}
+	cmd.AddCommand(a.hintsList(), a.hintsExport(), a.hintsDrop())
+	return cmd
+}
+
+// eachRejected calls fn for each page of rejected hints. None is empty.
+func eachRejected(ctx context.Context, c *client.Client, fn func(page []admin.RejectedHint) error) error {
+	for after := (admin.RejectedHint{}); ; {
+		var page admin.RejectedHints
+		if err := c.Ask(ctx, &page, "QUORD.HINTS", "LIST", after.Tablet, after.Serial); err != nil || len(page.Hints) == 0 {
+			return err
+		}
+		if err := fn(page.Hints); err != nil {
+			return err
+		}
+		after = page.Hints[len(page.Hints)-1]
+	}
+}
+
+func (a *app) hintsList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "The rejected hints", Args: args(cobra.NoArgs)}
+	t := a.targetFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c := t.dial(0) // all tablets are asked
+		defer c.Close()
+		all := admin.RejectedHints{Hints: []admin.RejectedHint{}}
+		err := eachRejected(cmd.Context(), c, func(page []admin.RejectedHint) error {
+			all.Hints = append(all.Hints, page...)
+			return nil
+		})
+		switch {
+		case err != nil:
+			return err
+		case t.asJSON:
+			return printJSON(a.out, all)
+		}
+		rows := [][]string{{"TAKEN", "NODE", "DB", "COMMAND", "REASON"}}
+		for _, h := range all.Hints {
+			rows = append(rows, []string{time.UnixMilli(h.TakenAt).UTC().Format(time.RFC3339), short(h.Origin), fmt.Sprint(h.DB), shortCommand(&h), printable(h.Reason)})
+		}
+		return table(a.out, rows)
+	}
+	return cmd
+}
+
+// shownCommand is the number of characters of a command in the table.
+const shownCommand = 60
+
+func shortCommand(h *admin.RejectedHint) string {
+	text := []rune(strings.Join(h.Command, " "))
+	if h.Base64 {
+		text = append([]rune("base64: "), text...)
+	}
+	if len(text) > shownCommand {
+		text = append(text[:shownCommand-1], '…')
+	}
+	return printable(string(text))
+}
+
+func (a *app) hintsExport() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "export FILE",
+		Short: "Move the rejected hints to a new file",
+		Long:  "Write the rejected hints to a new file, one JSON object in each line. When the file is on disk, the tablets drop them.",
+		Args:  args(cobra.ExactArgs(1)),
+	}
+	t := a.targetFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c := t.dial(0)
+		defer c.Close()
+		n, last, err := writeRejected(cmd.Context(), c, args[0])
+		if err != nil {
+			return fmt.Errorf("%w; no hint was dropped", err)
+		}
+		for _, h := range last {
+			if _, err := c.Do(cmd.Context(), "QUORD.HINTS", "DROP", h.Tablet, h.Serial); err != nil {
+				return fmt.Errorf("%s has all rejected hints, but some tablets still keep theirs: %w", args[0], err)
+			}
+		}
+		if t.asJSON {
+			return printJSON(a.out, map[string]any{"exported": n})
+		}
+		fmt.Fprintf(a.out, "moved %s to %s\n", plural(n, "rejected hint"), args[0])
+		return nil
+	}
+	return cmd
+}
+
+// writeRejected writes the rejected hints to a new file, and syncs it. It returns their number, and the last one of each page. After an
+// error, there is no new file.
+func writeRejected(ctx context.Context, c *client.Client, name string) (n int, last []admin.RejectedHint, _ error) {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return 0, nil, fmt.Errorf("%s exists, and may have the only copy of earlier hints: choose another name", name)
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	w := bufio.NewWriter(f)
+	lines := json.NewEncoder(w)
+	lines.SetEscapeHTML(false)
+	err = eachRejected(ctx, c, func(page []admin.RejectedHint) error {
+		for i := range page {
+			if err := lines.Encode(&page[i]); err != nil {
+				return err
+			}
+		}
+		end := &page[len(page)-1]
+		n, last = n+len(page), append(last, admin.RejectedHint{Tablet: end.Tablet, Serial: end.Serial})
+		return nil
+	})
+	if err = errors.Join(err, w.Flush(), f.Sync(), f.Close(), syncFolder(filepath.Dir(name))); err != nil {
+		return 0, nil, errors.Join(err, os.Remove(name))
+	}
+	return n, last, nil
+}
+
+// syncFolder makes the names in a directory durable.
+func syncFolder(name string) error {
+	dir, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func (a *app) hintsDrop() *cobra.Command {
+	cmd := &cobra.Command{Use: "drop", Short: "Remove all rejected hints for good", Args: args(cobra.NoArgs)}
+	t := a.targetFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c := t.dial(0)
+		defer c.Close()
+		var n int64
+		if err := c.Ask(cmd.Context(), &n, "QUORD.HINTS", "DROP"); err != nil {
+			return err
+		}
+		if t.asJSON {
+			return printJSON(a.out, map[string]any{"dropped": n})
+		}
+		fmt.Fprintf(a.out, "dropped %s\n", plural(n, "rejected hint"))
+		return nil
+	}
+	return cmd
+}
