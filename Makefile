@@ -277,6 +277,10 @@ scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc
 many: ## what 30 real processes cost: idle, at a join and at a death; takes about two minutes
 	go -C test run ./many $(ARGS)
 
+.PHONY: writable
+writable: packages ## what an always-writable keyspace costs, and how fast hints are merged
+	go -C test run ./writable $(ARGS)
+
 .PHONY: growth
 growth: ## what clients notice when tablets are split and when a node joins 1 GiB of data; takes minutes
 	go -C test run ./growth $(ARGS)

@@ -108,6 +108,7 @@ var layout = map[string]struct {
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
+	"internal/serving/hints":        {pure, "codec command eventlog hint ident kv request resp slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command record request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
@@ -119,10 +120,10 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eventlog eviction failover format heavy hint ident kv localread
-		longread membership participant pipeline placement policy pubsub quorum record recovery registry
-		request resp ring router sessiontoken slot statemachine survey tablet tabletime txn upgrade waits
-		wire witness`,
+		`admin collection command coordinator copies cut eventlog eviction failover format heavy hint hints
+		ident kv localread longread membership participant pipeline placement policy pubsub quorum record
+		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
+		txn upgrade waits wire witness`,
 	},
 
 	"internal/front/auth":      {shell, ""},
@@ -144,16 +145,17 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority command config console core failover format hot ident jointoken kv ledger membership
-		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot
-		statemachine store topology web wire`,
+		`acl admin audit authority command config console core failover format hints hot ident jointoken kv
+		ledger membership operator peer pipeline policy pubsub recovery registry request resp ring secure
+		sentinel server slot statemachine store topology web wire`,
 	},
 
+	"internal/sim/carts":  {pure, ""},
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin command core eventlog format hot ident kv membership pipeline placement pubsub record recovery registry request
-		resp ring script serial slot statemachine store/memstore tablet wire`,
+		`admin carts command core eventlog format hot ident kv membership pipeline placement pubsub record
+		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
 	"internal/cli/keycopy":    {pure, "rdb"},

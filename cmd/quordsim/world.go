@@ -65,6 +65,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.BoolVar(&v.opts.Copies, "copies", false, "clients want some writes on all replicas; not with faults that change the replicas or lose disks")
 	f.IntVar(&v.opts.Pipeliners, "pipelines", 1, "clients that send pipelines with scripts, and with commands over several tablets")
 	f.IntVar(&v.opts.Transactors, "transactions", 2, "clients that share keys of several tablets in transactions and scripts")
+	f.IntVar(&v.opts.Shoppers, "carts", 0, "clients of an always-writable keyspace; not with --upgrade")
 	f.BoolVar(&v.opts.Upgrade, "upgrade", false, "the cluster begins in format 1, and an operator raises it among the faults")
 	f.IntVar(&v.opts.Attackers, "attackers", 0, "clients that send the most expensive commands there are")
 	f.IntVar(&v.opts.Subscribers, "subscribers", 0, "clients that subscribe to channels; half as many publish messages")
@@ -102,7 +103,7 @@ fewest faults that still lead to it, and the exit code is 1.
 // given returns the given flags that affect a run, besides the seed.
 func given(flags *pflag.FlagSet) string {
 	var b strings.Builder
-	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth"} {
+	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth"} {
 		if f := flags.Lookup(name); f.Changed && f.Value.Type() == "bool" {
 			fmt.Fprintf(&b, " --%s=%s", name, f.Value)
 		} else if f.Changed {
@@ -151,6 +152,7 @@ func (v *worldVerb) check() (err error) {
 		{"batch", v.opts.Batch < 1 || v.opts.Batch > 1000, "1 to 1000"},
 		{"pipelines", v.opts.Pipeliners < 1 || v.opts.Pipeliners > 100, "1 to 100"},
 		{"transactions", v.opts.Transactors < 0 || v.opts.Transactors > 16, "0 to 16"},
+		{"carts", v.opts.Shoppers < 0 || v.opts.Shoppers > 1000 || v.opts.Shoppers > 0 && v.opts.Upgrade, "0 to 1000, and 0 with --upgrade"},
 		{"attackers", v.opts.Attackers < 0 || v.opts.Attackers > 100, "0 to 100"},
 		{"subscribers", v.opts.Subscribers < 0 || v.opts.Subscribers > 1000, "0 to 1000"},
 		{"value-bytes", v.opts.ValueBytes < 1 || v.opts.ValueBytes > sim.MaxValue, fmt.Sprintf("1 to %d", sim.MaxValue)},

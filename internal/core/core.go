@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/heavy"
+	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
 	"github.com/quorddb/quord/internal/serving/pipeline"
@@ -72,6 +73,8 @@ type Config struct {
 	Behind func() bool
 	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.
 	AccessBytes int
+	// HintBytes is hints.Config.Bytes.
+	HintBytes int
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
 	// knows. It may be nil.
 	OutOfMemory func(bool)
@@ -137,6 +140,7 @@ type Core struct {
 	copies    copies.Writes     // writes that wait for replicas
 	txn       transactions      // over several tablets
 	witness   *witness.Witness  // signatures for receipts
+	hints     *hints.Hints      // writes without a leader
 	caches    caches            // changed keys, for clients with a cache
 	events    events            // keyspace notifications
 	local     localread.Reader  // reads on the goroutines of clients
@@ -193,6 +197,9 @@ func New(cfg Config, now Now) (*Core, error) {
 	if err == nil {
 		c.members, err = membership.New(cfg.Config, cfg.Store, c.out, &c.log, now.Mono)
 	}
+	if err == nil {
+		c.hints, err = newHints(c)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -245,6 +252,7 @@ func (c *Core) At(now Now) {
 	c.waits.At(now.Mono)
 	c.txn.at(now.Mono)
 	c.witness.At(now.Mono)
+	c.hints.At(now.Mono)
 	c.copies.At(now.Mono)
 	c.backups.At(now.Mono)
 	c.heavy.At(now.Mono)

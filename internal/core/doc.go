@@ -31,6 +31,7 @@
 //	router            the connection to package router, which brings all others to their leaders
 //	hosts             the connection to the other packages in serving/
 //	transactions      the connection to the coordinator and the participant of transactions over several tablets
+//	hints             the connection to package hints, which serves always-writable keys without a leader
 //	receipts          signatures of replicas for the root of a ledger
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	events            keyspace notifications; caches does the same for clients with a cache
@@ -66,5 +67,5 @@
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends
 // exactly once. Every queue and map has a bound, which is stated where entries are added.
 //
-// Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies and Replicas may be called from any goroutine.
+// Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies, Replicas and Hints may be called from any goroutine.
 package core

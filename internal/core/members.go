@@ -25,6 +25,7 @@ func (c *Core) handleMembership() {
 			c.nodeLost(e.ID)
 			c.router.NodeDown(e.ID)
 			c.quorums.NodeDown(e.ID)
+			c.hints.NodeDown(e.ID)
 			c.waits.EndWaiters(func(waiter tablet.Waiter) bool {
 				w, remote := waiter.(*remoteWaiter)
 				return remote && w.node == e.ID

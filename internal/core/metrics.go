@@ -120,6 +120,7 @@ func (c *Core) handOverAll() (asked int) {
 func (c *Core) Stop(f *request.Failure) {
 	c.local.Stop()
 	c.router.Stop(f)
+	c.hints.Stop(f)
 	for _, id := range slices.Sorted(maps.Keys(c.transfers.out)) { // in a fixed order, for reproducible simulations
 		c.endTransfer(c.transfers.out[id])
 	}

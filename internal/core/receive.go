@@ -78,6 +78,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		handleBusy(c, from, m)
 	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
 		c.backups.Receive(from, m)
+	case *wire.HintCopy, *wire.HintAck, *wire.PreviewRequest, *wire.PreviewReply:
+		c.hints.Receive(from, m)
 	case *wire.RootRequest:
 		c.witness.HandleRequest(from, m)
 	case *wire.RootSignature:
@@ -157,7 +159,7 @@ func (c *Core) Tick() {
 	c.router.Tick()
 	c.quorums.Tick()
 	if c.members.Leaving() {
-		c.members.TickLeave(c.ReplicaCount() > 0)
+		c.members.TickLeave(c.ReplicaCount() > 0 || c.hints.Held() > 0)
 	}
 	c.members.Tick(c.system.group != nil && c.system.group.Serving())
 	c.handleMembership()
@@ -205,7 +207,7 @@ func (c *Core) Next() time.Duration {
 	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.hints.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	if len(c.transfers.ready) > 0 {
 		next = min(next, c.transfers.resumeAt)
 	}

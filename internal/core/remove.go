@@ -111,6 +111,9 @@ func (r *removal) outcome(m *registry.Member, loss *survey.Loss) string {
 	if why := loss.Why(c.describe); why != "" {
 		text += ", where there is a leader. By force, for " + why + ". With the node gone, " + loss.Cost()
 	}
+	if len(c.members.Registry().Layout().AllWritable()) > 0 {
+		text = strings.TrimSuffix(text, ".") + ". Hints that only its disk holds are lost: writes to always-writable keyspaces that it took without a leader"
+	}
 	if c.members.Registry().Authorities().Current != nil {
 		text = strings.TrimSuffix(text, ".") + ". Its disk holds the key of the cluster's certificate authority: unless it is destroyed, run `quord ca rotate`"
 	}

@@ -28,7 +28,9 @@ func (c *Core) Submit(reqs []*request.Request) {
 
 // TryRead evaluates a read on the calling goroutine if the read lease or the level of the request permits it, and reports whether
 // it did. mono must be a time after the request arrived, on the clock of Now.
-func (c *Core) TryRead(mono time.Duration, r *request.Request) bool { return c.local.TryRead(mono, r) }
+func (c *Core) TryRead(mono time.Duration, r *request.Request) bool {
+	return !c.hints.Hides(r) && c.local.TryRead(mono, r)
+}
 
 // HasReplica reports whether this node has a replica of a tablet that it can read.
 func (c *Core) HasReplica(t uint32) bool { return c.local.HasReplica(t) }
@@ -41,6 +43,8 @@ func (c *Core) submit(r *request.Request) {
 		r.End(nil, &request.Failure{Outcome: request.Busy, Message: "this node is not in a cluster yet"})
 	case c.wrongCluster != nil && r.Tablet != System:
 		r.End(nil, &request.Failure{Outcome: request.NoMajority, Message: c.wrongCluster.Error()})
+	case r.Tablet != System && c.hints.Concerns(r):
+		c.hints.Submit(r)
 	default:
 		c.router.Submit(r)
 	}
@@ -163,6 +167,12 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if g := w.tablet.group; g != nil {
 		m.Epoch, m.Applied = g.Descriptor().Epoch, g.Applied()
 		m.Applied = max(m.Applied, w.applied)
+		if len(g.Layout().AllWritable()) > 0 {
+			m.Time = g.Recorded()
+			if g.Leading() {
+				m.Time = g.Time(w.core.now.Mono)
+			}
+		}
 	}
 	switch {
 	case len(m.Replies) > maxReplies && w.write:

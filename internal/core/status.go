@@ -88,7 +88,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory, Failover: c.master.status(),
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
-	p.Transactions = c.txn.status()
+	p.Transactions, p.Hints = c.txn.status(), c.hints.Stats().Hints
 	if c.cfg.PlainClients != nil {
 		plain := c.cfg.PlainClients()
 		p.PlainClients, p.PlainSeen = uint64(plain.Connections), uint64(plain.LastSeenSeconds+1)
@@ -214,6 +214,7 @@ func (c *Core) StatusInfo() admin.Status {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
+		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; p.Revision < users {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.describe(m.ID), users))
 		}

@@ -186,7 +186,7 @@ func (c *Core) Expendable(done func(error)) {
 			done(errors.New(why))
 			return
 		}
-		done(nil)
+		done(checkHintsMerged(c))
 	})
 	if err != nil {
 		done(err)

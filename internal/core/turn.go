@@ -32,7 +32,7 @@ func (t *Turn) add(w *kv.Write) {
 // HasWork reports whether another turn has anything to do.
 func (c *Core) HasWork() bool {
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 || c.transfers.waiting(c.now.Mono) || c.out.Pending() ||
-		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork()
+		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.hints.HasWork()
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.
@@ -47,6 +47,7 @@ func (c *Core) Turn() *Turn {
 	c.backups.Step()
 	c.stepTransfers()
 	c.runDeferred()
+	c.hints.Step()
 	c.txn.step()
 	t := &c.turn
 	c.groups.Reset(c.now.Mono)
@@ -76,6 +77,7 @@ func (c *Core) Turn() *Turn {
 	t.Write.Log = append(append(t.Write.Log[:0], t.extra.Log...), c.groups.Write.Log...)
 	t.Write.State = append(t.Write.State[:0], t.extra.State...)
 	t.extra, t.size, t.sync = kv.Write{}, 0, false
+	t.Sync = c.hints.Write(&t.Write) || t.Sync
 	t.Sync = c.members.Write(&t.Write, t.Sync)
 	return t
 }
@@ -152,6 +154,7 @@ func (c *Core) Published() []pubsub.Message {
 func (c *Core) Persisted(send func(to ident.NodeID, frame []byte)) {
 	c.members.Persisted()
 	c.groups.Persisted()
+	c.hints.Persisted()
 	for _, g := range c.groups.Groups {
 		if p := c.tablet(g.Tablet()); p.group == g {
 			c.copies.Release(&p.held, g) // this node's own replica has the entries of the turn, too

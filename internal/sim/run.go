@@ -41,6 +41,8 @@ type Options struct {
 	Pipeliners int
 	// Transactors is the number of clients that share keys of several tablets in transactions and scripts. Default 0.
 	Transactors int
+	// Shoppers is the number of clients of an always-writable keyspace. It needs format 2 from the start. Default 0.
+	Shoppers int
 	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
 	Upgrade bool
 	// Attackers is the number of clients that send the most expensive commands. Default 0.
@@ -93,16 +95,18 @@ type Result struct {
 	Pipelines Pipelines
 	// Transactions counts the operations of the Transactors that had a reply.
 	Transactions int
-	Faults       map[string]int
-	Violations   []Violation
-	Plan         []Fault
-	Began        time.Duration // when the faults began; the plan's times count from here
-	Virtual      time.Duration
-	Settled      time.Duration // time from the last fault until the cluster had settled
-	Frames       uint64
-	Bytes        uint64
-	Steps        uint64
-	RingChecks   int // number of successful checks of Zave's invariant
+	// Hints counts the writes of the Shoppers that became hints.
+	Hints      int
+	Faults     map[string]int
+	Violations []Violation
+	Plan       []Fault
+	Began      time.Duration // when the faults began; the plan's times count from here
+	Virtual    time.Duration
+	Settled    time.Duration // time from the last fault until the cluster had settled
+	Frames     uint64
+	Bytes      uint64
+	Steps      uint64
+	RingChecks int // number of successful checks of Zave's invariant
 	// Account lists the events that led to the first violation.
 	Account string
 }
@@ -116,6 +120,7 @@ type run struct {
 	opts         Options
 	load         *Load
 	transactions *Transactions // nil without Transactors
+	carts        *Carts        // nil without Shoppers
 	began        time.Duration // start of the faults
 	faults       map[string]int
 	happened     int
@@ -171,6 +176,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	if r.transactions != nil {
 		res.Transactions = r.transactions.History.Done
 	}
+	if r.carts != nil {
+		res.Hints = r.carts.Hinted
+	}
 	if w.levels != nil {
 		res.Direct += w.levels.Direct
 	}
@@ -188,6 +196,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	w := r.w
 	if err := r.createCluster(ctx); err != nil || r.broken() {
 		return err
+	}
+	if r.opts.Shoppers > 0 {
+		r.carts = w.Carts(r.opts.Shoppers, r.opts.Think)
 	}
 	collections := 0
 	if r.opts.Collections {
@@ -454,6 +465,10 @@ func (r *run) judge(ctx context.Context) error {
 	if r.transactions != nil {
 		r.transactions.Check()
 		l.unjudged += r.transactions.History.Keys()
+	}
+	if r.carts != nil {
+		r.carts.Check()
+		l.unjudged += len(r.carts.History.Audits())
 	}
 	w.disperse()
 	if r.broken() {

@@ -41,6 +41,9 @@ func TestWorlds(t *testing.T) {
 		opts.Nodes = 3 + int(i)%3
 		flags := ""
 		switch i % 5 {
+		case 0:
+			opts.Shoppers = 6
+			flags = " --carts 6"
 		case 1:
 			opts.Nodes, opts.Zones, opts.Collections = 6, 3, true
 			flags = " --zones 3 --collections"

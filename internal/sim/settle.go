@@ -62,6 +62,9 @@ func (w *World) Unsettled() string {
 	if why := w.ringApart(tokens); why != "" {
 		return why
 	}
+	if why := w.waitingHints(); why != "" {
+		return why
+	}
 	if l := members.Layout(); l != nil && l.Changing {
 		return fmt.Sprintf("the keyspaces are being changed to version %d", l.Version)
 	}

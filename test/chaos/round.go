@@ -43,6 +43,7 @@ type round struct {
 	calm    *workload.Nodes // nodes that the probes use: members without a fault
 	batches *workload.Batches
 	across  *workload.Transactions
+	carts   *workload.Carts
 	probes  *workload.Probes
 	report  *report
 	out     io.Writer
@@ -225,6 +226,10 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	r.batches.Pause = batchPause
 	r.across = workload.NewTransactions(r.all, "t")
 	r.across.Pause = acrossPause
+	var err error
+	if r.carts, err = r.newCarts(ctx); err != nil {
+		return err
+	}
 	var keys []string
 	for i := range probeKeys {
 		keys = append(keys, fmt.Sprintf("p:%d", i))
@@ -238,12 +243,13 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	wg.Go(func() { _ = sums.Run(using, sumClients) })        // the errors are checked by Verify
 	wg.Go(func() { _ = r.batches.Run(using, batchReaders) }) // the errors are checked at the end
 	wg.Go(func() { r.across.Run(using, acrossClients) })
+	wg.Go(func() { r.carts.Run(using, cartClients) })
 	wg.Go(func() { r.probes.Run(using) })
 	if r.hostile {
 		wg.Go(func() { workload.RunHostile(using, r.all) })
 	}
 	harming, end := r.watchProcesses(ctx)
-	err := r.injectFaults(harming, rng, kinds, length)
+	err = r.injectFaults(harming, rng, kinds, length)
 	if err == nil {
 		err = r.awaitHealthy(harming)
 	}
@@ -375,7 +381,7 @@ func (r *round) awaitHealthy(ctx context.Context) error {
 func (r *round) judge(ctx context.Context, history *workload.History, ledger *workload.Ledger, sums *workload.Counters) error {
 	within, cancel := context.WithTimeoutCause(ctx, judgeWithin, fmt.Errorf("reading everything back took more than %s", judgeWithin))
 	defer cancel()
-	errs := []error{history.ReadAll(within, historyClients), r.batches.Err(), r.across.Check(within)}
+	errs := []error{history.ReadAll(within, historyClients), r.batches.Err(), r.across.Check(within), r.judgeCarts(within)}
 	r.mu.Lock()
 	members := slices.Clone(r.members)
 	r.mu.Unlock()

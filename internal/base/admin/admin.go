@@ -109,6 +109,8 @@ type Status struct {
 	// Warnings names risks that leave the cluster healthy.
 	Warnings     []string     `json:"warnings,omitempty"`
 	Transactions Transactions `json:"transactions"`
+	// WaitingHints counts the writes that connected nodes have taken without a leader, and not merged yet.
+	WaitingHints int64 `json:"waiting_hints"`
 	// SlowestScript is the slowest script of the last hour. It has no name if all were quick.
 	SlowestScript Script `json:"slowest_script"`
 	// LargestTablets describes the first few tablets in the order of Ring.TabletList.

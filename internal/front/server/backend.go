@@ -51,6 +51,9 @@ type Backend interface {
 	Rules() pipeline.Rules
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
+	// HintWaits reports whether a hint of this node's clients up to a position (request.Request.Hint) is still to be merged. It only
+	// loads a number.
+	HintWaits(position uint64) bool
 	// SessionToken returns a token for the state that this node's clients may have seen. AdoptSession makes the reads of this node at
 	// the level request.Session at least as recent as a token of another node.
 	SessionToken() (string, error)

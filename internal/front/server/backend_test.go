@@ -112,6 +112,8 @@ func (n *fakeNode) Rules() pipeline.Rules { return n.rules }
 
 func (n *fakeNode) Replicas() int { return 3 }
 
+func (n *fakeNode) HintWaits(uint64) bool { return false }
+
 // SessionToken returns the number of submitted requests.
 func (n *fakeNode) SessionToken() (string, error) {
 	n.mu.Lock()

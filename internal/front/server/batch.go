@@ -224,6 +224,9 @@ func (b *batch) takeReplies(r *pipeline.Run, q *request.Request, by answerer) {
 	if !q.Write && q.Failure == nil && !r.Supplies() {
 		b.reads.add(&b.srv.counted.reads[q.Level.Kind][by], len(q.Replies))
 	}
+	if q.Hint != 0 {
+		b.session.hint, q.Hint = max(b.session.hint, q.Hint), 0
+	}
 	b.plan.Ended(r)
 	b.failed = b.failed || q.Failure != nil
 }

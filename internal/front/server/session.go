@@ -65,6 +65,8 @@ type session struct {
 
 	servedAtOnce bool // the last command that may wait for data has found some at once
 
+	hint uint64 // position of the client's latest hint (request.Request.Hint), for WAIT
+
 	pipeline      pipeline.Connection
 	sampler       hot.Sampler
 	direct        socket.Writer

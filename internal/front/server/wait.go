@@ -67,7 +67,9 @@ func (c *session) awaitReplicas(want int64, timeout []byte) (n int64, problem st
 	defer end()
 	positions := map[uint32]int64{}
 	for pause := firstWaitCheck; ; pause = min(2*pause, lastWaitCheck) {
-		n, problem = c.srv.storedBy(positions)
+		if !c.srv.backend.HintWaits(c.hint) { // no replica has a hint
+			n, problem = c.srv.storedBy(positions)
+		}
 		switch {
 		case problem != "":
 			return 0, problem

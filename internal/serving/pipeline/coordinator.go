@@ -97,6 +97,17 @@ func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched
 // onlyAtTablets are the commands that the coordinator cannot execute. They keep their order by waves.
 var onlyAtTablets = specs("_loadscript quord.append quord.history quord.writer quord.leaf quord.store")
 
+// staysAtTablet reports whether a command on one tablet must not join a request to the coordinator.
+func (p *Plan) staysAtTablet(cmd request.Command) bool {
+	return onlyAtTablets[cmd.Spec] || p.alwaysWritable(&cmd)
+}
+
+// alwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.
+func (p *Plan) alwaysWritable(cmd *request.Command) bool {
+	l := p.slots.Layout()
+	return len(l.AllWritable()) > 0 && !cmd.Spec.UsesOtherKeys(cmd.Args) && cmd.Spec.EachKey(cmd.Database, cmd.Args, l.TakesHints)
+}
+
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds
 // the neighbours that would otherwise remain as a wave before or after them.
 func (p *Plan) coordinate(first, last int) (changed bool) {
@@ -110,7 +121,7 @@ func (p *Plan) coordinate(first, last int) (changed bool) {
 		last++
 	}
 	for i := first; i <= last; i++ {
-		if k := &p.calls[i]; !k.coordinated && k.untouched() && !onlyAtTablets[k.whole().Spec] {
+		if k := &p.calls[i]; !k.coordinated && k.untouched() && !p.staysAtTablet(k.whole()) {
 			k.coordinated, changed = true, true
 		}
 	}

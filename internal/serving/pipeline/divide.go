@@ -45,7 +45,7 @@ type part struct {
 func (p *Plan) placeDivided(k *call, cmd *request.Command, o Options) {
 	d := &divided{cmd: *cmd, options: o}
 	k.divided = d
-	if p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader {
+	if p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !p.alwaysWritable(cmd) {
 		d.looks = &looks{}
 	}
 	p.order.next(cmd, p.rules.Ordered)

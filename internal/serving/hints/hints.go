@@ -1,0 +1,216 @@
+package hints
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/eventlog"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/hint"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+const (
+	// Patience is how long a request waits for a leader. It is longer than an election.
+	Patience = 500 * time.Millisecond
+	// MaxBytes bounds the hints on a node, with their overhead in memory.
+	MaxBytes = 256 << 20
+	// MaxRequests bounds the requests that wait for a merge, a replica or a disk.
+	MaxRequests = 1 << 17
+	// avoidFor is how long a node that has not answered is not asked again.
+	avoidFor = 5 * time.Second
+	// bootShift is the number of bits for the tickets of one process.
+	bootShift = 40
+)
+
+// Host is the node that holds the hints.
+type Host interface {
+	// Slots returns the tablets that the node knows, or nil.
+	Slots() *slot.Map
+	// Submit passes a request to the router.
+	Submit(*request.Request)
+	// Merges reports whether another node is connected and has hints of its own clients.
+	Merges(ident.NodeID) bool
+	// Holders returns the connected nodes that can store hints, the best ones first.
+	Holders() []ident.NodeID
+	// Refusal returns why this node can store no hints, or "".
+	Refusal() string
+	// TabletTime returns the latest time of a tablet that this node's clients may have seen, and an estimate of the present one. Each is 0
+	// if it is unknown.
+	TabletTime(t uint32) (seen, estimate int64)
+	// Replicas returns the other connected nodes that probably have a replica of a tablet.
+	Replicas(t uint32) []ident.NodeID
+	// Peek evaluates a read on this node's replica of the tablet with a slot. It returns nil if there is none.
+	Peek(slot uint16, c request.Command) []byte
+	// PreviewEmpty evaluates a preview for a tablet without data, and returns the reply to its command.
+	PreviewEmpty(t uint32, p *hint.Preview) []byte
+}
+
+// Config describes the node.
+type Config struct {
+	Self ident.NodeID
+	Boot uint64
+	// Serial precedes those of this process's streams. It is random, because a directory that was restored from a copy repeats a Boot.
+	Serial uint64
+	// Timeout is how long a request may wait.
+	Timeout time.Duration
+	// Bytes replaces MaxBytes if it is not 0.
+	Bytes int
+	Out   *wire.Outbox
+	Log   *eventlog.Log
+}
+
+// Stats describes the hints on a node.
+type Stats struct {
+	wire.Hints
+	Bytes int
+	// Taken counts the hints of this process's clients, Refused their writes for which there was no room, and Previews their reads without
+	// a leader.
+	Taken, Refused, Previews uint64
+}
+
+// Hints holds a node's hints, and the requests that depend on them.
+type Hints struct {
+	cfg   Config
+	host  Host
+	now   time.Duration
+	stats Stats
+
+	ticket uint64
+	avoid  map[ident.NodeID]time.Duration // nodes that have not answered, and until when they are not asked
+
+	// The hints (held.go).
+	position uint64 // of the latest one
+	keys     map[keyName]*keyHints
+	disk     disk
+	oldest   atomic.Uint64 // position of the oldest hint of this node's clients, or 0
+
+	// The streams (stream.go).
+	stream   stream
+	received map[ident.NodeID]received
+
+	// The queues (merge.go).
+	slots  *slot.Map     // by which the hints are divided
+	queues []*queue      // in the order of slots
+	stepAt time.Duration // when Step has work
+
+	// The requests (request.go).
+	waiting []*job // for a merge
+	asking  []*job // for another node's replica
+	storing []*job // for the disks of both holders
+}
+
+// New loads the hints from a store.
+func New(cfg Config, host Host, store kv.Reader) (*Hints, error) {
+	if cfg.Bytes == 0 {
+		cfg.Bytes = MaxBytes
+	}
+	h := &Hints{
+		cfg: cfg, host: host, ticket: cfg.Boot << bootShift, slots: slot.Uniform(1), stepAt: tablet.Never,
+		avoid: map[ident.NodeID]time.Duration{}, keys: map[keyName]*keyHints{}, received: map[ident.NodeID]received{},
+		stream: stream{name: hint.Stream{Origin: cfg.Self, Boot: cfg.Boot, Serial: cfg.Serial}},
+	}
+	return h, h.load(store)
+}
+
+// At sets the time of the calls that follow.
+func (h *Hints) At(now time.Duration) { h.now = now }
+
+// Stats returns the present numbers.
+func (h *Hints) Stats() Stats { return h.stats }
+
+// Held returns the number of hints on this node.
+func (h *Hints) Held() int { return int(h.stats.Own + h.stats.Copies) }
+
+// Waits reports whether a hint of this node's clients up to a position (request.Request.Hint) is still to be merged.
+func (h *Hints) Waits(position uint64) bool {
+	oldest := h.oldest.Load()
+	return oldest != 0 && oldest <= position
+}
+
+// HasWork reports whether Step or Write has something to do now.
+func (h *Hints) HasWork() bool { return h.stepAt <= h.now || len(h.disk.ops) > 0 }
+
+// Next returns when Step has something to do.
+func (h *Hints) Next() time.Duration { return h.stepAt }
+
+// wake makes Step run at a time, or earlier.
+func (h *Hints) wake(at time.Duration) { h.stepAt = min(h.stepAt, at) }
+
+// Step sends copies and merges, and lets requests go on. The host calls it at the beginning of each turn.
+func (h *Hints) Step() {
+	if h.now < h.stepAt {
+		return
+	}
+	h.stepAt = tablet.Never
+	h.stepPreviews()
+	h.stepQueues()
+	waiting := h.waiting
+	h.waiting = nil
+	for _, j := range waiting {
+		j.advance()
+	}
+	h.stepStream()
+	h.endStored()
+}
+
+// Receive handles a message of a member.
+func (h *Hints) Receive(from ident.NodeID, m any) {
+	switch m := m.(type) {
+	case *wire.HintCopy:
+		h.handleCopy(from, m)
+	case *wire.HintAck:
+		h.handleAck(from, m)
+	case *wire.PreviewRequest:
+		h.handlePreviewRequest(from, m)
+	case *wire.PreviewReply:
+		h.handlePreviewReply(from, m)
+	}
+}
+
+// NodeDown handles the end of the connection to a node.
+func (h *Hints) NodeDown(node ident.NodeID) {
+	delete(h.avoid, node)
+	if node == h.stream.holder {
+		h.closeStream()
+	}
+	for _, j := range h.asking {
+		if j.replicas[0] == node {
+			j.until = h.now
+			h.wake(h.now)
+		}
+	}
+}
+
+// willing returns the nodes that have not been silent recently.
+func (h *Hints) willing(nodes []ident.NodeID) []ident.NodeID {
+	return slices.DeleteFunc(nodes, func(n ident.NodeID) bool { return h.now < h.avoid[n] })
+}
+
+// Stop ends all requests, with the given failure if they have certainly not been executed. The router has ended its own.
+func (h *Hints) Stop(f *request.Failure) {
+	jobs := slices.Concat(h.waiting, h.asking, h.storing)
+	h.waiting, h.asking, h.storing = nil, nil, nil
+	for _, j := range jobs {
+		if j.last == 0 {
+			j.fail(f)
+		} else {
+			j.fail(&request.Failure{Outcome: request.Unknown, Message: "the write may or may not have been applied: the node that took it is stopping"})
+		}
+	}
+}
+
+func (h *Hints) requests() int { return len(h.waiting) + len(h.asking) + len(h.storing) }
+
+// Footprint returns the size and limit of each queue.
+func (h *Hints) Footprint() []tablet.Usage {
+	return []tablet.Usage{
+		{Name: "bytes of hints", Size: h.stats.Bytes, Limit: h.cfg.Bytes},
+		{Name: "requests that wait for hints", Size: len(h.waiting), Limit: MaxRequests},
+	}
+}
