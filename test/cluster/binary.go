@@ -18,38 +18,48 @@ func Binary(tags ...string) (string, error) {
 	if path := os.Getenv("QUORD_BINARY"); path != "" && len(tags) == 0 {
 		return filepath.Abs(path)
 	}
-	built.mu.Lock()
-	defer built.mu.Unlock()
-	name := strings.Join(append([]string{"quord"}, tags...), "-")
-	path := filepath.Join(built.dir, name)
-	if built.names[name] {
-		return path, nil
-	}
-	root, err := Root()
+	build, err := builder(tags)
 	if err != nil {
 		return "", err
 	}
+	return build()
+}
+
+// builder returns the function that builds a binary once. The build holds no lock, because it may take minutes, and the tests that use
+// another binary have deadlines.
+func builder(tags []string) (build func() (string, error), err error) {
+	built.mu.Lock()
+	defer built.mu.Unlock()
 	if built.dir == "" {
-		built.dir, err = os.MkdirTemp("", "quord-binary-")
-		if err != nil {
-			return "", err
+		if built.dir, err = os.MkdirTemp("", "quord-binary-"); err != nil {
+			return nil, err
 		}
-		built.names = map[string]bool{}
-		path = filepath.Join(built.dir, name)
+		built.names = map[string]func() (string, error){}
+	}
+	name := strings.Join(append([]string{"quord"}, tags...), "-")
+	if path := filepath.Join(built.dir, name); built.names[name] == nil {
+		built.names[name] = sync.OnceValues(func() (string, error) { return path, compile(path, tags) })
+	}
+	return built.names[name], nil
+}
+
+func compile(path string, tags []string) error {
+	root, err := Root()
+	if err != nil {
+		return err
 	}
 	// Build in the root's directory, so that the versions come from its go.mod and not from the one of the tests.
 	cmd := exec.Command("go", "build", "-C", root, "-tags", strings.Join(tags, ","), "-o", path, "./cmd/quord")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build quord: %w\n%s", err, out)
+		return fmt.Errorf("build quord: %w\n%s", err, out)
 	}
-	built.names[name] = true
-	return path, nil
+	return nil
 }
 
 var built struct {
 	mu    sync.Mutex
-	dir   string          // guarded by mu; "" until the first build
-	names map[string]bool // guarded by mu; the binaries in dir
+	dir   string                            // guarded by mu; "" until the first build
+	names map[string]func() (string, error) // guarded by mu; the builders of the binaries in dir
 }
 
 // Root returns the root directory of Quord's module.
