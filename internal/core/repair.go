@@ -34,6 +34,8 @@ type repairs struct {
 	active map[uint32]*repair
 	// corruptFound counts detected damage, diverged the replicas that differed from a majority, repaired the repaired ones.
 	corruptFound, diverged, repaired uint64
+	// lostAtStart counts the writes that an only replica could not apply again after a crash (tablet.Replayed).
+	lostAtStart uint64
 }
 
 // repairStepEvery is the interval at which repairs and transfers are checked.

@@ -161,6 +161,25 @@ func TestOnlyCopyIsDamaged(t *testing.T) {
 	}
 }
 
+// After a crash, the only replica applies its log again. An acknowledged write that now meets damage is lost, but not silently.
+func TestAWriteThatIsLostAtTheStartIsReported(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1})
+	n, k := w.nodes[0], key(3*tabletSlots)
+	w.settled(time.Minute)
+	w.must(n, "SET", k, "value")
+	n.Memory().Checkpoint()
+	w.must(n, "APPEND", k, "more")
+	w.must(n, "SET", "later{"+k+"}", "makes the commit index durable")
+	n.Kill()
+	w.flip(n, storedKey(k), 99)
+	n.Start()
+	w.run(time.Second)
+	if warnings := n.Core().StatusInfo().Warnings; !strings.Contains(strings.Join(warnings, "\n"), "has lost 1 write at its start") {
+		t.Errorf("the status has the warnings %q", warnings)
+	}
+	w.must(n, "SET", k, "new")
+}
+
 // A client keeps writing to the damaged record of an only copy while other nodes join. The new nodes may hold an intact
 // record one day, so the entry cannot be refused once it is in the log. It must not be proposed before they can help,
 // or the tablet would be blocked forever.

@@ -207,6 +207,10 @@ func (c *Core) StatusInfo() admin.Status {
 		if p.Corrupt > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has damaged replicas of %s, which are to be mended from others", m.ID.Short(), plural(int(p.Corrupt), "tablet", "tablets")))
 		}
+		if m.ID == c.self && c.repairs.lostAtStart > 0 {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has lost %s at its start, because of damaged records without another replica: see its log",
+				c.describe(m.ID), plural(int(c.repairs.lostAtStart), "write", "writes")))
+		}
 		if p.Disputed > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("the replicas of %s led by node %s differ, and no majority tells which one is right: add a node", plural(int(p.Disputed), "tablet", "tablets"), m.ID.Short()))
 		}

@@ -120,6 +120,8 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 		return err
 	}
 	if replayed.Refused > 0 {
+		c.repairs.corruptFound += replayed.Refused
+		c.repairs.lostAtStart += replayed.Refused
 		c.log.Warn("writes from before the crash are lost: they need damaged records, and the tablet has no other replica", "tablet", p.id, "records", replayed.Refused)
 	}
 	g, err := tablet.Open(cfg, replayed.Log, c.now.Mono)
@@ -160,6 +162,15 @@ func (c *Core) publishSlots(p *tabletState) {
 	slots := p.group.Slots()
 	c.learnTablets(slots.First, slots.End)
 	c.learnLayout(p.group.Layout())
+}
+
+// leader returns the leader as this node's replica knows it, or zero.
+func (p *tabletState) leader() ident.NodeID {
+	if p.group == nil {
+		return ident.NodeID{}
+	}
+	leader, _ := p.group.Leader()
+	return leader
 }
 
 // touch adds a group to the next turn.

@@ -24,7 +24,8 @@ const (
 func minFree(total uint64) uint64 { return min(maxMinFree, total/minFreeShare) }
 
 // watchDiskSpace reports the free disk space to the core and creates the ballast while there is enough space. It also
-// checks that the data directory still exists. If not, the store fails, and the worker stops the node.
+// checks that the data directory still exists. If not, the store fails, and the worker stops the node. Each round lets
+// the store prove its last sync.
 func (n *Node) watchDiskSpace() {
 	failed, kept := false, true
 	timer := time.NewTimer(0)
@@ -39,6 +40,7 @@ func (n *Node) watchDiskSpace() {
 		if n.store.CheckDir() != nil {
 			return
 		}
+		n.store.ProveIfQuiet()
 		free, total, err := n.store.DiskSpace()
 		switch {
 		case err != nil:

@@ -82,7 +82,7 @@ func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.
 	if err := n.open(ctx, l, key, start); err != nil {
 		err = errors.Join(err, n.stop())
 		l.close() // listeners that no component has taken over
-		return nil, err
+		return nil, withRemedy(err, cfg.Dir)
 	}
 	return n, nil
 }
@@ -439,7 +439,7 @@ func (n *Node) Wait() error {
 	if n.worker.cause == nil || errors.Is(n.worker.cause, membership.ErrLeft) {
 		return nil
 	}
-	return n.worker.cause
+	return withRemedy(n.worker.cause, n.cfg.Dir)
 }
 
 // handOverWithin is the maximum time that Close waits for other nodes to take over leadership.

@@ -68,8 +68,12 @@ func (k *checkpointer) close(wedged <-chan struct{}) {
 // Errors make the store fail, so the next caller of the store gets them.
 func (s *Store) runCheckpoints() {
 	defer close(s.checkpointer.done)
+	defer s.prove()
 	defer s.lastCheckpoint()
 	for range s.checkpointer.wake {
+		if s.proof.due.Swap(false) {
+			s.prove()
+		}
 		if s.journal.NeedsFile() && s.Err() == nil {
 			if err := s.journal.Prepare(); err != nil {
 				_ = s.fail("journal", err)

@@ -23,7 +23,7 @@
 //     Reads still work, but may return writes that are lost after a restart, so the node must stop serving. If Pebble
 //     cannot write its manifest, it may end the process soon afterwards; OnFailure has been called by then.
 //   - Damage is reported as an error, with one exception: damage to the records of the very last sync looks like the
-//     torn end of a journal after a crash. The replicas of a group repair this.
+//     torn end of a journal after a crash, unless ProveIfQuiet or Close has followed it (proof.go). Open logs a torn end.
 //   - No reader sees a value older than one that was visible before the read began, whether cached or not. No reader
 //     sees an intermediate value within a Write.
 //   - The memory for changes is bounded: Writes wait for a checkpoint when there are three times as many changes as

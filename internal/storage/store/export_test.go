@@ -48,3 +48,6 @@ func (s *Store) WedgeCheckpoint() (free func() error) {
 		return errors.Join(s.journal.Close(), s.db.Close(), s.timers.Close(), s.dirIdentity.close(), s.lock.Close())
 	}
 }
+
+// Proved reports whether an empty record follows the last sync, and is durable.
+func (s *Store) Proved() bool { return s.journal.Durable() == s.proof.upTo.Load() }

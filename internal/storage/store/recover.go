@@ -32,6 +32,11 @@ func (s *Store) recover() error {
 		return err
 	}
 	s.version.Store(s.journal.Last())
+	s.proof.upTo.Store(s.journal.Last())
+	if s.journal.Torn() {
+		s.cfg.Logger.Warn("the last write before the crash is incomplete, and is dropped. A power failure does this to writes that were not "+
+			"acknowledged. If the disk has damaged it instead, a tablet without other replicas has lost it", "dir", s.cfg.Dir)
+	}
 	if moved == after {
 		return nil
 	}

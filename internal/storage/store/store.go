@@ -39,6 +39,7 @@ type Store struct {
 	longReads chan struct{}
 
 	journal      *journal.Journal
+	proof        proof
 	checkpointer checkpointer
 	// memtables holds the state changes that are not yet in Pebble, newest first. Apply changes the first memtable. The
 	// list is replaced under applyMu.

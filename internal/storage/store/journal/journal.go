@@ -24,7 +24,8 @@ type Config struct {
 
 // Journal is an open journal. Open returns one.
 type Journal struct {
-	cfg Config
+	cfg  Config
+	torn bool
 
 	// durable is the number of the last record that is known to be durable.
 	durable atomic.Uint64
@@ -90,6 +91,12 @@ func (j *Journal) Last() uint64 {
 	defer j.bufMu.Unlock()
 	return j.last
 }
+
+// Durable returns the number of the newest record that is known to be durable.
+func (j *Journal) Durable() uint64 { return j.durable.Load() }
+
+// Torn reports whether Open has dropped the remains of a record at the end. A crash has interrupted its write, or it is damaged.
+func (j *Journal) Torn() bool { return j.torn }
 
 // Sync returns when all records up to number are durable.
 func (j *Journal) Sync(number uint64) error {

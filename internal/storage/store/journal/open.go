@@ -67,7 +67,7 @@ func (j *Journal) open(after uint64, replay func(uint64, []byte) error) error {
 		return fmt.Errorf("%w: it ends at record %d, though all up to %d were, or may have been, durable: restore the directory from where it came, "+
 			"or start with an empty one as a new node", ErrDamaged, r.last, lost)
 	}
-	j.last = r.last
+	j.last, j.torn = r.last, r.torn == r.last+1
 	j.durable.Store(r.last)
 	j.release(after)
 	slices.Sort(j.spares)
@@ -130,6 +130,7 @@ type replayScan struct {
 	replay  func(uint64, []byte) error
 	last    uint64 // number of the last record without a gap before it
 	claimed uint64 // highest number that a record claims to be durable
+	torn    uint64 // number of the latest invalid record at the end of a file
 	limit   uint64 // see begins
 	bytes   int64  // size of the current file up to its last record
 }
@@ -218,6 +219,7 @@ func (r *replayScan) skip(b []byte, at int, seed uint32) (next int, ok bool) {
 func (r *replayScan) checkEnd(b []byte, at int, bad []span) {
 	end := at + recordHead
 	if end <= len(b) && binary.LittleEndian.Uint64(b[at+numberAt:]) == r.last+1 {
+		r.torn = r.last + 1
 		end = min(len(b), end+int(binary.LittleEndian.Uint32(b[at:])))
 	}
 	for _, s := range bad {
