@@ -104,10 +104,20 @@ func (w *world) copyCut(via *sim.Machine, backup uint64, c *admin.Cut) (all map[
 	all = map[string]string{}
 	for _, t := range c.Tablets {
 		var first map[string]string
-		for _, node := range t.Nodes {
+		var problems []string
+		// Followers apply the cut when they learn that it is committed, after the leader's death from the next one. So `quord backup` asks
+		// all replicas up to five times.
+		for i, node := range slices.Repeat(t.Nodes, 5) {
+			if i > 0 && i%len(t.Nodes) == 0 {
+				if first != nil {
+					break
+				}
+				w.run(200 * time.Millisecond)
+			}
 			switch values, problem := w.stringsAt(via, node, backup, t); {
 			case problem != "":
 				lacking++
+				problems = append(problems, node[:8]+": "+problem)
 			case first == nil:
 				first = values
 			case !maps.Equal(first, values):
@@ -115,7 +125,7 @@ func (w *world) copyCut(via *sim.Machine, backup uint64, c *admin.Cut) (all map[
 			}
 		}
 		if first == nil {
-			w.t.Fatalf("no replica has a snapshot of tablet %d", t.Slots[0])
+			w.t.Fatalf("no replica has a snapshot of tablet %d: %q\n%s\n%s", t.Slots[0], problems, w.Recent(20), w.Standing())
 		}
 		maps.Copy(all, first)
 	}

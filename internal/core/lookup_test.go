@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -71,7 +72,7 @@ func TestLookupDuringSplits(t *testing.T) {
 		for end := w.Now() + 3*time.Second; w.Now() < end || !done; { // until the replicas have moved
 			l, s := w.lookup(fmt.Sprintf("key:%d", w.rng.IntN(1000)), observe)
 			if l.Leader == nil {
-				t.Errorf("%+v names no leader", l)
+				t.Errorf("at %v: %+v names no leader", w.Now(), l)
 				continue
 			}
 			last, led := truth[fmt.Sprintf("%s leads slots %d to %d", l.Leader.ID, l.Slots[0], l.Slots[1])]
@@ -84,6 +85,36 @@ func TestLookupDuringSplits(t *testing.T) {
 	load.Check()
 	if got := w.nodes[0].Core().Slots().Len(); got != 1+len(splits) {
 		t.Errorf("%d tablets after %d splits", got, len(splits))
+	}
+}
+
+// After a split, no node waits for a heartbeat: neither a replica that applies it late for its new leader, nor a node without a replica
+// for the new tablet.
+func TestAllNodesLearnOfASplitSoon(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 961, Tablets: 1}, 8)
+	w.Load()
+	for i, tab := range []uint32{0, 8192, 0, 4096, 12288, 0} {
+		w.settled(time.Minute)
+		leader := w.Leader(tab)
+		slow := w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n != leader && n.Core().Replica(tab) != nil })]
+		slow.SlowDisk(time.Duration(10+5*i) * time.Millisecond)
+		_, upper := leader.Core().Replica(tab).Slots().Halves()
+		leader.Do(func(c *core.Core) { c.Split(tab, false, func(admin.Split, error) {}) })
+		w.until(time.Minute, "the split", func() bool { return leader.Core().Slots().Begins(upper.First) })
+		w.eventually(350*time.Millisecond, func() string {
+			for _, n := range w.nodes {
+				if !n.Core().Slots().Begins(upper.First) {
+					return fmt.Sprintf("%s does not know tablet %d", n.Name(), upper.First)
+				}
+				if g := n.Core().Replica(upper.Tablet()); g != nil {
+					if _, known := g.Leader(); !known {
+						return fmt.Sprintf("%s knows no leader of tablet %d", n.Name(), upper.First)
+					}
+				}
+			}
+			return ""
+		})
+		slow.SlowDisk(0)
 	}
 }
 

@@ -33,14 +33,13 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 		case *wire.Response:
 			c.router.HandleResponse(from, m)
 		case *wire.Registry, *wire.RegistryChanges:
-			if g := c.system.group; g != nil {
-				if leader, led := g.Leader(); led && leader != from {
-					return nil // a replica of the system group that has a leader believes only that, as its log does
-				}
+			if leader := c.system.leader(); !leader.IsZero() && leader != from {
+				return nil // a replica of the system group that has a leader believes only that, as its log does
 			}
 			c.members.Receive(from, m)
 			c.handleMembership()
 		case wire.Ring, wire.RegistryRequest, wire.Bootstrap, *wire.NodeStatus, *wire.ProcessReport, *wire.Suspicion:
+			c.members.FollowLeader(c.system.leader())
 			c.members.Receive(from, m)
 			c.handleMembership()
 		default:

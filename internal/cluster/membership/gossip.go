@@ -22,6 +22,8 @@ const askAgain = 100 * time.Millisecond
 // gossip is the state of the registry's gossip.
 type gossip struct {
 	askedAt time.Duration // when another node was last asked for a newer registry; 0 if never
+	leader  ident.NodeID  // see FollowLeader
+	putOff  bool          // FetchNewer has not asked a node with a newer registry
 	decoded []byte        // the encoded registry that was last decoded
 	// distrusted is the last node with a newer registry that this node does not believe. It is logged once.
 	distrusted ident.NodeID
@@ -43,10 +45,36 @@ func (m *Membership) ask(id ident.NodeID) {
 // FetchNewer asks a node for its newer registry, unless another node was asked a moment ago.
 func (m *Membership) FetchNewer(from ident.NodeID) {
 	if m.gossip.askedAt > 0 && m.now < m.gossip.askedAt+askAgain {
+		m.gossip.putOff = true
 		return
+	}
+	if leader := m.gossip.leader; leader != m.self && m.Live(leader) {
+		from = leader
 	}
 	m.gossip.askedAt = m.now
 	m.ask(from)
+}
+
+// FollowLeader makes FetchNewer ask the leader of this node's replica of the system group, because such a replica believes no other
+// node. Zero means that there is no such leader.
+func (m *Membership) FollowLeader(leader ident.NodeID) { m.gossip.leader = leader }
+
+// fetchPutOff asks the member with the newest registry, if FetchNewer has put a node off and the pause is over. Otherwise a change that
+// closely follows another one would wait for the next heartbeat.
+func (m *Membership) fetchPutOff() {
+	if !m.gossip.putOff || m.now < m.gossip.askedAt+askAgain {
+		return
+	}
+	m.gossip.putOff = false
+	from, newest := m.self, m.Registry().Revision()
+	for _, id := range m.Others() {
+		if n, ok := m.Node(id); ok && n.Status.Revision > newest {
+			from, newest = id, n.Status.Revision
+		}
+	}
+	if from != m.self {
+		m.FetchNewer(from)
+	}
 }
 
 // FetchAdmission asks the system group's leader for the registry, because a node that is not listed has sent a request.
@@ -184,6 +212,9 @@ func (m *Membership) Adopt(reg *registry.Registry) {
 	if old != nil {
 		m.notifyRemovedNodes(old, distant)
 	}
+	if old != nil && m.isUrgent(old, reg) {
+		m.StatusSoon()
+	}
 	m.save(registry.Stored(registry.CopyKey, m.encodedRegistry()))
 	m.startGracePeriods()
 	for id := range m.peers {
@@ -197,6 +228,12 @@ func (m *Membership) Adopt(reg *registry.Registry) {
 	} else if m.wasRemoved(reg) {
 		m.stopRemoved(m.state.Leaving)
 	}
+}
+
+// isUrgent reports whether this node tells of a new registry before its next heartbeat. All nodes confirm a change of users, because the
+// operator waits for that. The leader of the system group tells of new tablets, which nodes without their replicas would not know.
+func (m *Membership) isUrgent(old, reg *registry.Registry) bool {
+	return reg.Users().Revision != old.Users().Revision || m.leadsRegistry && reg.Slots().Len() != old.Slots().Len()
 }
 
 // notifyRemovedNodes sends the registry to removed nodes that are still connected, so that they learn of their removal.

@@ -164,6 +164,7 @@ func (m *Membership) Tick(leadsRegistry bool) {
 	if m.Registry() == nil {
 		return
 	}
+	m.fetchPutOff()
 	if m.ring != nil && m.now >= m.ring.Next() {
 		m.ring.Tick(m.now)
 		m.drainRing()
@@ -196,7 +197,7 @@ const Slack = 60 * time.Millisecond
 
 // Next returns when Tick or SendStatus should be called, as far as is known now.
 func (m *Membership) Next() time.Duration {
-	if m.phase != phaseUp {
+	if m.phase != phaseUp || m.gossip.putOff {
 		return m.now
 	}
 	return min(m.ring.Next(), Slack+min(m.statusAt, m.detectAt, m.contactsAt))

@@ -178,8 +178,10 @@ func HasEntries(b []byte) bool {
 	return kind == pb.MsgApp && r.Uvarint() > 0
 }
 
-// isVote reports whether an encoded raft message is a request for a vote.
-func isVote(b []byte) bool { return len(b) > 0 && pb.MessageType(b[0]) == pb.MsgVote }
+// isVoteOrAppend reports whether an encoded raft message is a request for a vote, or appends entries.
+func isVoteOrAppend(b []byte) bool {
+	return len(b) > 0 && (pb.MessageType(b[0]) == pb.MsgVote || pb.MessageType(b[0]) == pb.MsgApp)
+}
 
 // IsPreVote reports whether an encoded raft message is from a replica that has lost the leader, and asks whether it would be elected.
 func IsPreVote(b []byte) bool { return len(b) > 0 && pb.MessageType(b[0]) == pb.MsgPreVote }

@@ -36,7 +36,7 @@ import (
 // split is the part of a Group that concerns splits.
 type split struct {
 	applied int    // number of splits since this replica was opened
-	held    []held // requests for votes in the upper half
+	held    []held // messages for the upper half
 	problem statemachine.SplitProblem
 	moving  kv.Position // approximate position of the last MoveElements that this replica has proposed
 }
@@ -134,11 +134,11 @@ func (g *Group) Split(now time.Duration, c *statemachine.HalfCount) request.Outc
 }
 
 // HoldForSplit keeps a message for the tablet that the upper half of this replica's slots becomes with the next split. The
-// new leader's request for a vote may arrive before this replica has applied the split, and would not be repeated for
-// a while. Other messages are dropped.
+// new leader's request for a vote and its first entry may arrive before this replica has applied the split, and would not be
+// repeated before the next heartbeat. Other messages are dropped.
 func (g *Group) HoldForSplit(tablet uint32, from ident.NodeID, encoded []byte) {
 	_, upper := g.Slots().Halves()
-	if g.Splitting() && tablet == uint32(upper.First) && isVote(encoded) {
+	if g.Initialized() && tablet == uint32(upper.First) && isVoteOrAppend(encoded) {
 		g.split.held = hold(g.split.held, from, encoded)
 	}
 }
