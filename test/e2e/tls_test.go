@@ -118,7 +118,7 @@ func connecting(t *testing.T, config *tls.Config, nodes ...*cluster.Node) (more 
 				Addr: nodes[i%len(nodes)].Addr, Password: applicationPassword, TLSConfig: config,
 				MaxRetries: -1, DialerRetries: 1, DialTimeout: time.Minute, ReadTimeout: time.Minute,
 			})
-			if err := errors.Join(c.Ping(context.Background()).Err(), c.Close()); err != nil {
+			if err := errors.Join(c.Incr(context.Background(), "connections").Err(), c.Close()); err != nil {
 				t.Errorf("a request has failed: %v", err)
 			}
 			done.Add(1)
