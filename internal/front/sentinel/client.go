@@ -29,7 +29,7 @@ type client struct {
 
 	protocol           int64 // 2 or 3
 	name               string
-	racing             bool // the client asks all Sentinels at once, and has not asked this one yet
+	race               race
 	channels, patterns []string
 	reported           *failover.State // the state up to which events were sent; nil if there was no master yet
 	out                []byte
@@ -123,7 +123,7 @@ var commands = map[string]handler{
 	"sentinel|master":                  {1, 1, about(appendMaster)},
 	"sentinel|replicas":                {1, 1, about(appendReplicas)},
 	"sentinel|slaves":                  {1, 1, about(appendReplicas)},
-	"sentinel|sentinels":               {1, 1, about(appendSentinels)},
+	"sentinel|sentinels":               {1, 1, (*client).sentinels},
 	"sentinel|ckquorum":                {1, 1, about(appendQuorum)},
 	"sentinel|myid":                    {0, 0, func(c *client, _ []string) { c.reply(resp.AppendBulk(nil, runID(c.server.cfg.Self))) }},
 }
@@ -196,7 +196,7 @@ func (c *client) hello(args []string) {
 
 func (c *client) setInfo(args []string) {
 	if strings.EqualFold(args[0], "lib-name") {
-		c.racing = strings.HasPrefix(args[1], "go-redis")
+		c.race = race{goRedis: strings.HasPrefix(args[1], "go-redis")}
 	}
 	c.reply(resp.AppendOK(nil))
 }

@@ -10,7 +10,7 @@
 //   - A question waits while a master is being chosen, because redis-py repeats nothing by default.
 //   - A new master is announced by +sdown and +switch-master. go-redis subscribes only to the second, node-redis only to
 //     the first.
-//   - go-redis keeps the Sentinel that answers first, so the Sentinel of the master answers it late.
+//   - go-redis keeps the Sentinel that answers first, so the Sentinel of the master answers it late, or sends it away (race.go).
 //   - ioredis subscribes to nothing, and asks again only when its connection ends. Package server ends it.
 //
 // Limits: Config.MaxClients connections; a new one replaces the one that has been silent for longest. A command has at most

@@ -41,8 +41,12 @@ func about(appendReply func([]byte, view) []byte) func(*client, []string) {
 func (c *client) masterAddr(args []string) {
 	switch {
 	case slices.Contains(c.server.cfg.Names, args[0]):
-		if v, ok := c.view(args[0]); ok {
-			c.loseRace(v)
+		switch v, ok := c.view(args[0]); {
+		case !ok:
+		case c.race.sendsAway(v, time.Now()):
+			c.fail("ERR this Sentinel runs on the new master, and would die with it: ask all Sentinels again")
+		default:
+			time.Sleep(c.race.delay(v))
 			host, port := split(v.Master.Addr)
 			c.reply(appendList(nil, host, port))
 		}
@@ -53,16 +57,9 @@ func (c *client) masterAddr(args []string) {
 	}
 }
 
-// headStart is the time by which the Sentinel of the master lets the other ones answer first.
-const headStart = 100 * time.Millisecond
-
-// loseRace delays the first answer to go-redis, if this node is the master. go-redis keeps the Sentinel that answers first. If that
-// one dies with the master, go-redis dials it for 3 s before it asks another one.
-func (c *client) loseRace(v view) {
-	if c.racing && v.Master.ID == v.self && len(v.Nodes) > 1 {
-		time.Sleep(headStart)
-	}
-	c.racing = false
+func (c *client) sentinels(args []string) {
+	c.race.noteDiscovery()
+	about(appendSentinels)(c, args)
 }
 
 func (c *client) masters([]string) {
