@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -19,7 +20,7 @@ type changes struct {
 func (c *Core) noteChange(t uint32, change statemachine.Change) {
 	p := c.tablet(t)
 	if c.caches.used.Load() && p.led {
-		p.changes.cached.note(pubsub.ChangedKey{Name: bytes.Clone(change.Key), Origin: change.Write.Origin(t)})
+		p.changes.cached.note(pubsub.ChangedKey{Name: bytes.Clone(change.Key), Origin: cmp.Or(change.Writer, change.Write.Origin(t))})
 	}
 	if !c.waits.Idle() {
 		p.changes.waited = c.waits.Note(p.changes.waited, t, change)

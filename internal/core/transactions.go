@@ -115,7 +115,9 @@ func (h transactionHost) Random() uint64 { return h.core.rand.Uint64() }
 
 func (h transactionHost) Draft() statemachine.DraftConfig {
 	c := h.core
-	return statemachine.DraftConfig{Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes()}
+	return statemachine.DraftConfig{
+		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes(), Cached: c.caches.used.Load(),
+	}
 }
 
 func (h transactionHost) Committed(events statemachine.Events, failure error) {

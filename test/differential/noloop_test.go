@@ -36,6 +36,13 @@ func checkNoLoop(t *testing.T, nodes []*Redis) {
 				send(t, own, "RPUSH", mine, "x")
 				send(t, own, "LLEN", mine)
 				send(t, own, "BLPOP", mine, "1")
+				far := fmt.Sprintf("{far%d}mine", round) // mostly in another tablet
+				send(t, own, "MGET", mine, far)
+				send(t, own, "MSET", mine, "1", far, "2")
+				send(t, own, "MGET", mine, far)
+				send(t, own, "RENAME", far, mine)
+				send(t, own, "GET", mine)
+				send(t, own, "EVAL", "return redis.call('DEL', ARGV[1])", "1", far, mine)
 				if round == 1 {
 					for range 100 { // each write is a request of its own
 						send(t, own, "INCR", mine)
@@ -49,7 +56,7 @@ func checkNoLoop(t *testing.T, nodes []*Redis) {
 				if strings.Contains(told, forgetAll) {
 					continue // the node is not going to tell the client of keys that it has forgotten
 				}
-				do(t, other, "SET", both, "2")
+				do(t, other, "MSET", both, "2", fmt.Sprintf("{far%d}unread", round), "2")
 				do(t, other, "SET", theirs, "1")
 				told += invalidated(t, own, func(v resp.Value) bool {
 					return strings.Contains(v.String(), "theirs") || v.String() == forgetAll

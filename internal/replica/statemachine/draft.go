@@ -32,6 +32,8 @@ type Draft struct {
 	// libraries is set once a command has changed the libraries of functions.
 	libraries bool
 	work      int // of the latest command
+	// writers has the txn.Change.Writer of each name of a key. Commands that were undone still count.
+	writers map[string]uint64
 }
 
 // Source is the data of the tablets before a batch. It may guess that data is absent which it has not read yet. The databases are those
@@ -64,6 +66,8 @@ type DraftConfig struct {
 	// MaxValue, ScriptLimit and Notify are those of ApplyContext.
 	MaxValue, ScriptLimit int
 	Notify                command.EventClasses
+	// Cached is set if a client has a cache. The changes then name their writers.
+	Cached bool
 }
 
 const (
@@ -86,7 +90,17 @@ func NewDraft(cfg DraftConfig) *Draft {
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: format.Newest,
 		Notify: cfg.Notify &^ command.ExpiredEvent, // only the tablet of a key knows
 	}
+	if cfg.Cached {
+		d.writers, d.context.Changed = map[string]uint64{}, d.noteWriter
+	}
 	return d
+}
+
+func (d *Draft) noteWriter(c Change) {
+	if earlier, changed := d.writers[string(c.Key)]; changed && earlier != c.Writer {
+		c.Writer = 0
+	}
+	d.writers[string(c.Key)] = c.Writer
 }
 
 // Circumstances are those of one command in a Draft. Time and Full are as in an Entry.
@@ -94,13 +108,15 @@ type Circumstances struct {
 	Time int64
 	Seed uint64
 	Full bool
+	// Writer is the origin of the command's request.
+	Writer uint64
 }
 
 // Evaluate evaluates a command after all earlier ones. The reply counts only if the guesses of the Source were right and complete is set.
 // It may be that of command.AppendMissing.
 func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, complete bool) {
 	m := &d.context
-	m.Time, m.Seed, m.Full = at.Time, at.Seed, at.Full
+	m.Time, m.Seed, m.Full, m.writer = at.Time, at.Seed, at.Full, at.Writer
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
 	v.start, v.maxRead = m.savepoint(), MaxDraftBytes

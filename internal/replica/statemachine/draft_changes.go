@@ -31,6 +31,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 	heads, edits := d.lastChanges()
 	for _, op := range heads {
 		change := txn.Change{Key: keyOf(op.Key)}
+		change.Writer = d.writers[change.Key.Name]
 		if op.Kind == kv.Set {
 			r, err := record.Decode(op.Key, op.Value)
 			if err != nil {

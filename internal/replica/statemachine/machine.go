@@ -86,6 +86,7 @@ type ApplyContext struct {
 	Accesses *eviction.Accesses
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
 	Changed ChangeFunc
+	writer  uint64 // for Change.Writer
 	ID      *RequestID
 	// Notify holds the classes of the events to add to Events. The effect of the entry must not depend on it.
 	Notify command.EventClasses
@@ -101,6 +102,8 @@ type Change struct {
 	Grown bool
 	// Write is the write that has changed the key. It is valid during the call.
 	Write *RequestID
+	// Writer is not 0 if that write is a step of a transaction over several tablets, and one request has changed the key; see txn.Change.
+	Writer uint64
 }
 
 // ChangeFunc is told of changes. It must copy the key if it keeps it.
@@ -108,7 +111,7 @@ type ChangeFunc func(Change)
 
 func (m *ApplyContext) noteChange(c Change) {
 	if m.Changed != nil {
-		c.Write = m.ID
+		c.Write, c.Writer = m.ID, m.writer
 		m.Changed(c)
 	}
 }

@@ -28,7 +28,9 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 			continue // a recovery has given the key to another tablet
 		}
 		before := m.savepoint()
+		m.writer = c.Keys[i].Writer
 		v.replayKey(&c.Keys[i])
+		m.writer = 0
 		if m.OnlyReplica && errors.Is(m.Tx.err, kv.ErrCorrupt) {
 			m.rollback(before) // the key stays damaged
 			m.CorruptCount++

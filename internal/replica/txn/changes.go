@@ -1,6 +1,9 @@
 package txn
 
 import (
+	"encoding/binary"
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -37,6 +40,9 @@ type Change struct {
 	// Elements says to which elements Edits apply.
 	Elements ElementsKind
 	Edits    []Edit
+	// Writer is the origin of the only request that has changed the key, for clients with a cache (pubsub.ChangedKey), or 0. The writers
+	// of all keys end the encoded changes, with 8 bytes each, unless all are 0.
+	Writer uint64
 }
 
 // ElementsKind says which elements a changed record has.
@@ -92,7 +98,16 @@ func (c *Changes) Append(dst []byte) []byte {
 	for _, s := range c.Stamps {
 		dst = codec.AppendBlob(appendNumbers(dst, uint64(s.Slot)), s.Name)
 	}
+	if c.hasWriters() {
+		for i := range c.Keys {
+			dst = binary.BigEndian.AppendUint64(dst, c.Keys[i].Writer)
+		}
+	}
 	return dst
+}
+
+func (c *Changes) hasWriters() bool {
+	return slices.ContainsFunc(c.Keys, func(k Change) bool { return k.Writer != 0 })
 }
 
 // DecodeChanges decodes the output of Changes.Append, which it aliases.
@@ -110,5 +125,13 @@ func DecodeChanges(b []byte) (Changes, error) {
 	c.NewLibraries, c.Libraries = decodeBool(&r), decodeElements(&r)
 	c.Stamped = uint16(below(&r, 1<<record.Databases))
 	c.Stamps = decodeList(&r, func() Stamp { return Stamp{uint16(below(&r, slot.Count)), r.Blob()} })
+	if len(r.Rest()) > 0 {
+		for i := range c.Keys {
+			c.Keys[i].Writer = r.Uint64()
+		}
+		if !c.hasWriters() {
+			r.Fail()
+		}
+	}
 	return c, end(&r)
 }

@@ -171,6 +171,7 @@ func (e *evaluation) circumstances(i int) (at statemachine.Circumstances, room r
 		at.Time, room = e.data.time, e.data.room
 	}
 	at.Seed, at.Full = e.seed+uint64(i), room == request.DiskFull || room == request.OutOfMemory
+	at.Writer = e.items[i].request.id.Origin(0)
 	return at, room
 }
 
