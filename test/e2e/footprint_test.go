@@ -3,12 +3,16 @@
 package e2e
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -129,4 +133,54 @@ func TestFootprintOfExpiredKeys(t *testing.T) {
 		left, err = rdb.DBSize(ctx).Result()
 		return err == nil && left == 0
 	}, func() string { return fmt.Sprint(left, " keys are left") })
+}
+
+// One connection writes keys that expire after half a second, as fast as it can, for 15 s. Expiry keeps up: the node never holds
+// many more keys than it has got in the last seconds. The log has the rates, which depend on the machine.
+func TestFootprintOfFastExpiry(t *testing.T) {
+	const ttl, duration, allowedLag = 500 * time.Millisecond, 15 * time.Second, 2 * time.Second
+	ctx := within(t, 10*time.Minute, "writing keys that expire")
+	n, rdb := loneNode(ctx, t)
+	conn, err := net.Dial("tcp", n.Addr)
+	must(t, err)
+	defer conn.Close()
+	var written atomic.Int64
+	go func() { // it ends with the connection
+		for replies := bufio.NewScanner(conn); replies.Scan() && replies.Text() == "+OK"; {
+			written.Add(1)
+		}
+	}()
+	go func() {
+		w := bufio.NewWriterSize(conn, 64<<10)
+		for i := 0; ; i++ {
+			if _, err := fmt.Fprintf(w, "SET t:%d v PX %d\r\n", i, ttl.Milliseconds()); err != nil {
+				return
+			}
+		}
+	}()
+	type sample struct {
+		at      time.Duration
+		written int64
+	}
+	samples, begun := []sample{{}}, time.Now()
+	var deleted int64
+	for tick := time.Tick(250 * time.Millisecond); time.Since(begun) < duration; <-tick {
+		now := sample{time.Since(begun), written.Load()}
+		stored, err := rdb.DBSize(ctx).Result()
+		must(t, err)
+		samples, deleted = append(samples, now), written.Load()-stored
+		for _, s := range slices.Backward(samples) {
+			if s.at <= now.at-ttl-allowedLag {
+				if deleted < s.written {
+					t.Fatalf("after %v, %d keys are deleted, but %d were written after %v", now.at, deleted, s.written, s.at)
+				}
+				break
+			}
+		}
+	}
+	took := time.Since(begun).Seconds()
+	t.Logf("a second: %.0f keys written, %.0f deleted", float64(written.Load())/took, float64(deleted)/took)
+	if deleted <= 0 {
+		t.Error("no key was written and deleted")
+	}
 }
