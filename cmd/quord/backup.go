@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -102,8 +103,11 @@ func (a *app) backup() *cobra.Command {
 	return cmd
 }
 
+// backupOpener is backup.Open or backup.Choose.
+type backupOpener func(context.Context, bucket.Bucket, backup.Identities, io.Writer) (*backup.Backup, error)
+
 // backupSource adds --identity to a verb, and returns the function that opens the backup at a place.
-func (a *app) backupSource(cmd *cobra.Command) func(place string) (*backup.Backup, error) {
+func (a *app) backupSource(cmd *cobra.Command, open backupOpener) func(place string) (*backup.Backup, error) {
 	identity := cmd.Flags().String("identity", "", "decrypt with the private key in this `file` of age-keygen")
 	return func(place string) (*backup.Backup, error) {
 		from, err := bucket.Open(place, a.variable)
@@ -116,7 +120,7 @@ func (a *app) backupSource(cmd *cobra.Command) func(place string) (*backup.Backu
 				return nil, usagef("--identity: %w", err)
 			}
 		}
-		return backup.Open(cmd.Context(), from, keys, a.err)
+		return open(cmd.Context(), from, keys, a.err)
 	}
 }
 
@@ -130,7 +134,7 @@ func (a *app) verifyBackup() *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 	}
 	jsonFlag(cmd, &asJSON)
-	open := a.backupSource(cmd)
+	open := a.backupSource(cmd, backup.Open)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		b, err := open(args[0])
 		if err != nil {
@@ -164,13 +168,13 @@ func (a *app) restore() *cobra.Command {
 		Use:   "restore SRC",
 		Short: "Store a backup in a running cluster of any size",
 		Long: "Verify a backup, and then store it in an empty cluster of any size. Start your programs afterwards.\n" +
-			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there.\n" +
+			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there with all keys.\n" +
 			"If a restore is interrupted, the same command continues it.\n\n" + aboutS3,
 		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}
 	t := a.targetFlags(cmd)
-	open := a.backupSource(cmd)
+	open := a.backupSource(cmd, backup.Choose)
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "allow a cluster with keys: overwrite those that the backup has")
 	cmd.Flags().BoolVar(&o.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
 	cmd.Flags().BoolVar(&o.Users, "users", false, "store the users of the backup in the place of those with the same names")
@@ -186,6 +190,7 @@ func (a *app) restore() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		fmt.Fprintf(a.err, "quord: the backup is %s: %s\n", b.Path(), backupText(b))
 		status := newProgress(a.err)
 		o.Progress = backup.Progress{Log: status, Show: status.show}
 		r, err := b.Restore(cmd.Context(), t.login(3), o)

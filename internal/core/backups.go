@@ -22,4 +22,5 @@ func (h cutHost) Live(node ident.NodeID) bool      { return h.core.members.Live(
 func (h cutHost) PauseBatches(until time.Duration) { h.core.txn.coordinator.Pause(until) }
 func (h cutHost) BetweenBatches() bool             { return h.core.txn.coordinator.Idle() }
 func (h cutHost) DiskLow() bool                    { return h.core.disk.low }
+func (h cutHost) InUse() bool                      { return h.core.now.Mono < h.core.usedAt+idleAfter }
 func (h cutHost) InBackground(read, done func())   { h.core.inBackground(read, done) }

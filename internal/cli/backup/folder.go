@@ -62,13 +62,18 @@ func Open(ctx context.Context, from bucket.Bucket, keys Identities, log io.Write
 			return nil, fmt.Errorf("%s is an incomplete backup: it has no %s", from.Path(folder), manifestFile)
 		case err != nil:
 			return nil, err
-		case !m.Encrypted:
-			return &Backup{m, from, folder, nil}, nil
 		default:
-			return &Backup{m, from, folder, keys}, nil
+			return opened(m, from, folder, keys), nil
 		}
 	}
 	return nil, fmt.Errorf("%s has no backup: want the place that `quord backup` was given, or one backup in it", from.Path(""))
+}
+
+func opened(m *Manifest, from bucket.Bucket, folder string, keys Identities) *Backup {
+	if !m.Encrypted {
+		keys = nil
+	}
+	return &Backup{m, from, folder, keys}
 }
 
 // clusterOf returns the part of a backup's name that stands for its cluster.

@@ -34,8 +34,8 @@ func (c *Content) addLeaf(item parts.Item) error {
 		return fmt.Errorf("the ledger %q: a leaf is missing or damaged", l.Ledger.Prefix)
 	}
 	c.ledgers[last].leaves++
-	if len(l.Value) > c.longest {
-		c.longest, c.longestKey = len(l.Value), fmt.Sprintf("the ledger %q", l.Ledger.Prefix)
+	if n := max(len(l.Value), len(l.Leaf)); n > c.maxValue {
+		c.maxValue, c.largest = n, fmt.Sprintf("the ledger %q", l.Ledger.Prefix)
 	}
 	return nil
 }

@@ -129,6 +129,9 @@ func (r *restoring) findStart(ctx context.Context) error {
 	switch {
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
 		r.done = *earlier
+	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:
+		return fmt.Errorf("the backup is of another cluster, and this one has keys (%d): to overwrite them with it, name its folder:%s",
+			keys, list([]*Backup{r.backup}))
 	case keys == 0 || r.Replace:
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
@@ -166,8 +169,9 @@ func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	switch err := errors.Join(err1, err2); {
 	case err != nil:
 		return fmt.Errorf("the limits of the cluster: %w", err)
-	case c.longest > maxValue:
-		return fmt.Errorf("%s has a value of %d bytes, and the cluster takes %d: start its nodes with a higher --max-value", c.longestKey, c.longest, maxValue)
+	case c.maxValue > maxValue:
+		return fmt.Errorf("%s is too large for the cluster's --max-value of %d bytes: start its nodes with --max-value %dKiB for the restore",
+			c.largest, maxValue, (c.maxValue+1023)>>10)
 	case maxMemory > 0 && size > maxMemory && r.backup.Match == "":
 		return fmt.Errorf("the backup has %d bytes of data, and the cluster's maxmemory is %d: raise it", size, maxMemory)
 	}

@@ -22,6 +22,19 @@ const (
 	maxRestarts = 3
 )
 
+// A node takes a command of twice its --max-value and freeBytes, and at most a request of 48 MiB. maxPart bounds a part with the name
+// of its key, and leaves room for the other arguments.
+const (
+	freeBytes  = 1 << 20
+	otherBytes = 256
+	maxPart    = 48<<20 - otherBytes
+)
+
+// maxValueFor returns the lowest --max-value with which a node takes the command that stores a part.
+func maxValueFor(k parts.Key) int {
+	return max(len(k.Name), (len(k.Name)+len(k.Part)+otherBytes-freeBytes)/2)
+}
+
 // errNoPart means that the cluster lacks the earlier parts of a key: it was overwritten, or its last part was sent twice.
 var errNoPart = errors.New("its earlier parts are gone; does a program use the cluster?")
 

@@ -90,6 +90,9 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		defer cancel()
 		_, _ = t.cluster.do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
 	}()
+	if err := t.checkWhole(ctx); err != nil {
+		return nil, err
+	}
 	var cut admin.Cut
 	if err := t.cluster.ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
 		return nil, err
@@ -128,6 +131,15 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	defer cancel()
 	_ = remove(ctx, to, name) // the rest has no manifest, and Prune deletes it
 	return nil, err
+}
+
+// checkWhole returns an error during a restore. A timer would otherwise make half of the keys the latest backup, and delete whole ones.
+func (t *taking) checkWhole(ctx context.Context) error {
+	var s admin.Status
+	if err := t.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore == nil {
+		return err
+	}
+	return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", s.Backups.Restore.Name)
 }
 
 // keepAlive tells the nodes again and again that the backup runs, until stop is called.

@@ -19,9 +19,9 @@ type Content struct {
 	keyspaces []keyspace
 	users     string
 	ledgers   []backedLedger
-	// longest is the length of the longest value or element, which longestKey has.
-	longest    int
-	longestKey string
+	// maxValue is the lowest --max-value with which a node takes all commands of a restore. largest names the cause.
+	maxValue int
+	largest  string
 
 	open     parts.Key  // the key whose next part follows
 	openHead parts.Head // of its latest part
@@ -76,8 +76,10 @@ func (c *Content) add(item parts.Item) (err error) {
 		_, err = item.Time()
 	case parts.ScriptItem:
 		c.Scripts++
+		c.needs(len(item.Body), "a script")
 	case parts.LibraryItem:
 		c.Libraries++
+		c.needs(len(item.Body), "a library of functions")
 	case parts.LeafItem:
 		return c.addLeaf(item)
 	case parts.UsersItem:
@@ -108,14 +110,21 @@ func (c *Content) addKey(item parts.Item) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", describe(k), err)
 	}
-	if p.Longest > c.longest {
-		c.longest, c.longestKey = p.Longest, describe(k)
+	if n := maxValueFor(k); n > c.maxValue {
+		c.maxValue, c.largest = n, describe(k)
 	}
 	c.open, c.openHead, c.isOpen = k, p.Head, !p.Last
 	if p.Last {
 		c.Keys++
 	}
 	return nil
+}
+
+// needs notes an argument of a command of the restore.
+func (c *Content) needs(length int, what string) {
+	if length > c.maxValue {
+		c.maxValue, c.largest = length, what
+	}
 }
 
 // describe names a key for people.

@@ -36,6 +36,9 @@ func (w *writer) add(ctx context.Context, item parts.Item) error {
 		if err != nil {
 			return err
 		}
+		if len(k.Name)+len(k.Part) > maxPart { // a script of format 1 can store it
+			return fmt.Errorf("%s has an element of about %d MiB, and no cluster could restore more than 48: shorten or delete it", describe(k), len(k.Part)>>20)
+		}
 		if h.Last {
 			w.backup.Keys++
 		}

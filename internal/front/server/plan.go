@@ -169,7 +169,7 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*c
 // planTablet adds a command on keys to the plan.
 func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Command) {
 	to := request.Command{Args: cmd.Args, Spec: spec, Database: uint8(c.database.Load()), RESP3: c.proto == 3}
-	if cmd.Size > c.srv.cfg.MaxKey {
+	if cmd.Size > c.srv.cfg.MaxKey && spec.Name != "quord.store" { // a backup may have a longer key, which a script has made
 		if n := longestKey(to); n > c.srv.cfg.MaxKey {
 			k.rejected = true
 			b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(n))

@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -142,7 +143,11 @@ func (p *page) buildPart(key []byte, r *record.Record) (last bool) {
 		return buildStreamPart(b, &x, &p.at.Within)
 	default:
 		begin(parts.String)
-		b.Value(wholeString(p.view, key, r))
+		s := longstring.Of(p.view, key, *r)
+		from := int(min(*at, uint64(s.Len())))
+		b.Value(s.Bytes(from, from+parts.StringSize))
+		*at += parts.StringSize
+		return from+parts.StringSize >= s.Len()
 	}
 	return last
 }

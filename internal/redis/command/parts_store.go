@@ -28,6 +28,7 @@ const (
 
 // evalQuordStore implements QUORD.STORE key time piece [piece ...]. The pieces together are a part of the key (package parts). The
 // first part replaces the key, and the last one makes it visible. A part that an unfinished key has already is ignored.
+// View.MaxValue does not apply, because the key may have been stored under a higher limit.
 //
 // If time is not 0, the expiries are later by as much as the tablet's time is. The reply is 1, or 0 if the key has expired.
 func evalQuordStore(v View, args [][]byte, out []byte) []byte {
@@ -42,8 +43,6 @@ func evalQuordStore(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errNotInteger)
 	case err != nil:
 		return resp.AppendError(out, "ERR "+err.Error())
-	case p.Longest > v.MaxValue():
-		return resp.AppendError(out, withMaxValue(v, errTooLong))
 	case since != 0:
 		shiftExpiries(&p, v.Now()-since)
 	}
@@ -90,16 +89,19 @@ func shiftExpiries(p *parts.Part, by int64) {
 // storePart stores the first part of a key, or adds the next one. problem is the text of an error, after which the caller undoes
 // the changes.
 func storePart(v View, key []byte, p *parts.Part) (problem string) {
-	if p.Type == parts.String {
+	switch {
+	case p.Number > 0:
+		problem = addElements(v, key, p)
+	case p.Type == parts.String:
 		longstring.Put(v, key, record.Record{Kind: record.String, ExpireAt: p.ExpireAt, Value: p.Texts[0]})
-		return ""
-	}
-	store := addElements
-	if p.Number == 0 {
+		if p.Last {
+			return ""
+		}
+	default:
 		v.Delete(key)
-		store = fillElements
+		problem = fillElements(v, key, p)
 	}
-	if problem := store(v, key, p); problem != "" {
+	if problem != "" {
 		return problem
 	}
 	r, _ := v.Get(key)
@@ -140,9 +142,19 @@ func fillElements(v View, key []byte, p *parts.Part) (problem string) {
 	return ""
 }
 
-// addElements adds the elements of a part to a collection.
+// addElements adds the elements of a part to a collection, or its bytes to a string.
 func addElements(v View, key []byte, p *parts.Part) (problem string) {
 	switch p.Type {
+	case parts.String:
+		s, _, ok := longstring.Open(v, key)
+		switch {
+		case !ok:
+			return errWrongType
+		case s.Len() > redisMaxValue-len(p.Texts[0]):
+			return errTooLong
+		}
+		s.Write(s.Len(), p.Texts[0])
+		s.Save()
 	case parts.List:
 		l, ok := collection.OpenList(v, key)
 		if !ok {

@@ -13,6 +13,8 @@ const (
 	// part heavier.
 	Size     = 256 << 10
 	Overhead = 64
+	// StringSize is the number of bytes of a string in one part. Every node takes a command of this size, whatever its --max-value.
+	StringSize = 1 << 20
 )
 
 // Builder encodes one part after the other.
@@ -46,7 +48,7 @@ func (b *Builder) added(longer []byte) {
 	b.b = longer
 }
 
-// Value adds the value of a string.
+// Value adds the next bytes of a string.
 func (b *Builder) Value(value []byte) { b.added(append(b.b, value...)) }
 
 // Text adds an element of a list or a member of a set.

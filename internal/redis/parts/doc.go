@@ -20,13 +20,13 @@
 //	7 Leaf      the id of a ledger (16 bytes), its prefix (text), a leaf (text; package ledger), its value. The first item of a ledger has
 //	            an empty leaf
 //
-// The parts of a key are numbered from 0, and follow each other in this order. A string always has one part. A part:
+// The parts of a key are numbered from 0, and follow each other in this order. A part:
 //
 //	type (1 byte)  1 if it is the last one, else 0 (1 byte)  its number  expiry of the key (milliseconds since 1970; 0: never)  elements
 //
 // The elements reach to the end of the part:
 //
-//	1 string      the value, without a length
+//	1 string      the next bytes of the value, without a length
 //	2 list        each element (text)
 //	3 set         each member (text)
 //	4 sorted set  each member (text) with its score (8 bytes, IEEE 754, big endian)

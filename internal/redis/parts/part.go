@@ -33,7 +33,7 @@ type Head struct {
 // Part is a decoded part. Only the fields of its type are set.
 type Part struct {
 	Head
-	// Texts holds the value of a string, the elements of a list, or the members of a set.
+	// Texts holds the next bytes of a string, the elements of a list, or the members of a set.
 	Texts   [][]byte
 	Members []collection.Scored
 	Fields  []collection.Field
@@ -41,8 +41,6 @@ type Part struct {
 	Groups  []Group
 	// Counters is set in the last part of a stream.
 	Counters *Counters
-	// Longest is the length of the longest value, element or name.
-	Longest int
 }
 
 // Entry is an entry of a stream. Fields has its fields and values in turn.
@@ -81,7 +79,7 @@ func parseHead(r *codec.Reader) (Head, error) {
 	switch {
 	case kind > Stream:
 		return Head{}, fmt.Errorf("a value has the type %d: %w", kind, ErrUnknown)
-	case r.Failed() || kind == 0 || last > 1 || kind == String && (h.Number > 0 || !h.Last):
+	case r.Failed() || kind == 0 || last > 1:
 		return Head{}, fmt.Errorf("the beginning of a value is %w", ErrDamaged)
 	}
 	return h, nil
@@ -94,7 +92,7 @@ func Parse(b []byte) (p Part, err error) {
 		return Part{}, err
 	}
 	if p.Type == String {
-		p.Texts, p.Longest = [][]byte{r.Rest()}, len(r.Rest())
+		p.Texts = [][]byte{r.Rest()}
 		return p, nil
 	}
 	for more := true; more; more = len(r.Rest()) > 0 {
@@ -106,26 +104,20 @@ func Parse(b []byte) (p Part, err error) {
 	return p, nil
 }
 
-func (p *Part) text(r *codec.Reader) []byte {
-	b := r.Blob()
-	p.Longest = max(p.Longest, len(b))
-	return b
-}
-
 func (p *Part) parseElement(r *codec.Reader) {
 	switch p.Type {
 	case SortedSet:
-		m := collection.Scored{Member: p.text(r), Score: math.Float64frombits(r.Uint64())}
+		m := collection.Scored{Member: r.Blob(), Score: math.Float64frombits(r.Uint64())}
 		if math.IsNaN(m.Score) {
 			r.Fail()
 		}
 		p.Members = append(p.Members, m)
 	case Hash:
-		p.Fields = append(p.Fields, collection.Field{Name: p.text(r), Value: p.text(r), ExpireAt: decodeTime(r)})
+		p.Fields = append(p.Fields, collection.Field{Name: r.Blob(), Value: r.Blob(), ExpireAt: decodeTime(r)})
 	case Stream:
 		p.parseStreamElement(r)
 	default:
-		p.Texts = append(p.Texts, p.text(r))
+		p.Texts = append(p.Texts, r.Blob())
 	}
 }
 
@@ -140,18 +132,18 @@ func (p *Part) parseStreamElement(r *codec.Reader) {
 	case tag == entryTag:
 		e := Entry{ID: parseID(r), Fields: make([][]byte, r.Count(1))}
 		for i := range e.Fields {
-			e.Fields[i] = p.text(r)
+			e.Fields[i] = r.Blob()
 		}
 		if len(e.Fields)%2 != 0 {
 			r.Fail()
 		}
 		p.Entries = append(p.Entries, e)
 	case tag == groupTag:
-		p.Groups = append(p.Groups, Group{Name: p.text(r), Last: parseID(r), Read: r.Varint()})
+		p.Groups = append(p.Groups, Group{Name: r.Blob(), Last: parseID(r), Read: r.Varint()})
 	case tag == consumerTag && g != nil:
-		g.Consumers = append(g.Consumers, collection.Consumer{Name: p.text(r), SeenAt: r.Varint(), ActiveAt: r.Varint()})
+		g.Consumers = append(g.Consumers, collection.Consumer{Name: r.Blob(), SeenAt: r.Varint(), ActiveAt: r.Varint()})
 	case tag == pendingTag && g != nil:
-		g.Pending = append(g.Pending, collection.PendingEntry{ID: parseID(r), Consumer: p.text(r), DeliveredAt: r.Varint(), Deliveries: r.Uvarint()})
+		g.Pending = append(g.Pending, collection.PendingEntry{ID: parseID(r), Consumer: r.Blob(), DeliveredAt: r.Varint(), Deliveries: r.Uvarint()})
 	case tag == countersTag:
 		p.Counters = &Counters{Last: parseID(r), MaxDeleted: parseID(r), Added: r.Uvarint()}
 	default:

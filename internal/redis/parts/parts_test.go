@@ -25,7 +25,7 @@ func TestWrittenPartsAreRead(t *testing.T) {
 		switch {
 		case !ok:
 		case want == String:
-			ok = string(p.Texts[0]) == "value" && p.ExpireAt == 7 && p.Last && p.Longest == 5
+			ok = string(p.Texts[0]) == "value" && p.ExpireAt == 7 && p.Last
 		case want == List:
 			ok = len(p.Texts) == 2 && p.Number == 3 && !p.Last
 		case want == SortedSet:
@@ -46,7 +46,6 @@ func TestWrittenPartsAreRead(t *testing.T) {
 func TestBadPartsAreRefused(t *testing.T) {
 	for why, text := range map[string]string{
 		"nothing":                  "",
-		"a string in two parts":    "\x01\x00\x00\x00a",
 		"no element":               "\x02\x01\x00\x00",
 		"an element that is cut":   "\x02\x01\x00\x00\x05a",
 		"a score that is NaN":      "\x04\x01\x00\x00\x01a\x7f\xf8\x00\x00\x00\x00\x00\x01",
@@ -93,8 +92,8 @@ func FuzzDecode(f *testing.F) {
 		if again, err := item.Key(); err != nil || !bytes.Equal(again.Name, k.Name) || !bytes.Equal(again.Part, k.Part) {
 			t.Errorf("%q became %q: %v", k, again, err)
 		}
-		if p, err := Parse(k.Part); err == nil && p.Longest > len(k.Part) {
-			t.Errorf("an element of %d bytes in %q", p.Longest, k.Part)
+		if p, err := Parse(k.Part); err == nil && len(bytes.Join(p.Texts, nil)) > len(k.Part) {
+			t.Errorf("the elements %q in %q", p.Texts, k.Part)
 		}
 	})
 }

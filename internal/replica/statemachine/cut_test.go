@@ -203,6 +203,31 @@ func TestKeysOfFormat1AreRestored(t *testing.T) {
 	}
 }
 
+// Format 1 lets a script store values above the limit. They come back from a backup, and format 2 stores no further ones.
+func TestValuesAboveTheLimitAreRestored(t *testing.T) {
+	b := newBackedUp(t)
+	b.state.raised = 0
+	const long = "string.rep('0123456', 500000)"
+	writes := []string{"'SET', KEYS[1], " + long, "'RPUSH', KEYS[1], 'a', " + long, "'HSET', KEYS[1], 'f1', " + long, "'XADD', KEYS[1], '*', 'f', " + long}
+	for i, write := range writes {
+		b.must("EVAL", "return redis.call("+write+")", "1", fmt.Sprint(i))
+	}
+	b.must("PEXPIRE", "0", "5000")
+	b.state.RaiseFormat(format.Two)
+	keys := b.keys("")
+	if n := len(slices.DeleteFunc(slices.Clone(keys), func(k parts.Key) bool { return string(k.Name) != "0" })); n != 4 {
+		t.Errorf("a string of 3.5 MB has %d parts", n)
+	}
+	to := b.restored(keys)
+	for i, write := range writes {
+		b.mustEqual(to, 0, fmt.Sprint(i))
+		if got := to.execute(0, words("EVAL", "return redis.call("+write+")", "1", "new")); !strings.Contains(got, "3500000 bytes is over the limit") {
+			t.Errorf("%s: %q", write, got)
+		}
+	}
+	to.mustCount()
+}
+
 // The keys that generated commands leave come back as they were.
 func TestGeneratedKeysAreRestored(t *testing.T) {
 	compared := 0

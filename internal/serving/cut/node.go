@@ -26,6 +26,8 @@ type Host interface {
 	BetweenBatches() bool
 	// DiskLow reports whether the node's disk is almost full.
 	DiskLow() bool
+	// InUse reports whether clients have used the node or its replicas recently.
+	InUse() bool
 	// InBackground lets another goroutine read, and then calls done on that of the Node.
 	InBackground(read, done func())
 }
@@ -59,10 +61,13 @@ func (n *Node) Tick() {
 	n.holds.expire(n.now)
 	n.shelf.expire(n.now, n.host.DiskLow())
 	n.expireReads()
+	n.readers.pace.resume(n.now)
 }
 
 // Busy reports whether Tick has to be called without a pause. Otherwise every few seconds is enough.
-func (n *Node) Busy() bool { return len(n.holds) > 0 || len(n.readers.asked) > 0 || n.maker.running() }
+func (n *Node) Busy() bool {
+	return len(n.holds)+len(n.readers.asked)+len(n.readers.pace.waiting) > 0 || n.maker.running()
+}
 
 // HasWork reports whether Step has something to do.
 func (n *Node) HasWork() bool { return n.maker.due(n.now) }

@@ -22,6 +22,7 @@ type readers struct {
 	ticket uint64 // the last one issued
 	asked  []askedPage
 	here   int
+	pace   pace
 }
 
 // askedPage is a page that another node was asked for.
@@ -75,6 +76,12 @@ func (n *Node) readHere(q *wire.BackupRead, done func(*wire.BackupPage)) {
 	n.readers.here++
 	s.view.users++
 	pattern := bytes.Clone(q.Pattern)
+	n.readers.pace.add(n.now, func() { n.startRead(s, at, pattern, page, done) })
+}
+
+// startRead fills a page on another goroutine.
+func (n *Node) startRead(s *snapshot, at parts.Cursor, pattern []byte, page *wire.BackupPage, done func(*wire.BackupPage)) {
+	begun := n.now
 	n.host.InBackground(func() {
 		items, next, err := s.Page(s.view.Snapshot, at, pattern)
 		if err != nil {
@@ -85,6 +92,9 @@ func (n *Node) readHere(q *wire.BackupRead, done func(*wire.BackupPage)) {
 	}, func() {
 		n.readers.here--
 		s.view.release()
+		if n.host.InUse() {
+			n.readers.pace.rest(begun, n.now)
+		}
 		done(page)
 	})
 }
