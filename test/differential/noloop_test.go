@@ -57,6 +57,7 @@ func checkNoLoop(t *testing.T, nodes []*Redis) {
 					continue // the node is not going to tell the client of keys that it has forgotten
 				}
 				do(t, other, "MSET", both, "2", fmt.Sprintf("{far%d}unread", round), "2")
+				do(t, other, "GET", both) // waits until the tablet has applied the change
 				do(t, other, "SET", theirs, "1")
 				told += invalidated(t, own, func(v resp.Value) bool {
 					return strings.Contains(v.String(), "theirs") || v.String() == forgetAll
