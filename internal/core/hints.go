@@ -32,9 +32,9 @@ func (h hintHost) Slots() *slot.Map { return h.core.Slots() }
 
 func (h hintHost) Submit(r *request.Request) { h.core.router.Submit(r) }
 
-func (h hintHost) Merges(id ident.NodeID) bool {
+func (h hintHost) Origin(id ident.NodeID) (live, merges bool) {
 	n, live := h.core.members.Node(id)
-	return live && n.Status.Hints.Own > 0
+	return live, live && n.Status.Hints.Own > 0
 }
 
 // Holders prefers other zones, and then the nodes that follow this one by identifier, so that the copies are spread.

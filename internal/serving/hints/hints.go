@@ -34,8 +34,8 @@ type Host interface {
 	Slots() *slot.Map
 	// Submit passes a request to the router.
 	Submit(*request.Request)
-	// Merges reports whether another node is connected and has hints of its own clients.
-	Merges(ident.NodeID) bool
+	// Origin reports whether another node is connected, and whether its latest status has hints of its own clients.
+	Origin(ident.NodeID) (live, merges bool)
 	// Holders returns the connected nodes that can store hints, the best ones first.
 	Holders() []ident.NodeID
 	// Refusal returns why this node can store no hints, or "".

@@ -55,7 +55,7 @@ func (n *node) boot(number uint64) {
 }
 
 func (n *node) Slots() *slot.Map                 { return n.tablets }
-func (n *node) Merges(ident.NodeID) bool         { return false }
+func (n *node) Origin(ident.NodeID) (bool, bool) { return false, false }
 func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders) }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }

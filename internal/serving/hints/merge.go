@@ -16,7 +16,7 @@ const (
 	// askEvery is the interval between merges that cannot go on for a while: without room, or while they are left to the origin.
 	askEvery = time.Second
 	// originReports is the time within which the status of an origin tells of a new hint.
-	originReports = 3 * time.Second
+	originReports = 10 * time.Second
 	// forgetAfter is how long a tablet without hints and requests is asked for a leader.
 	forgetAfter = time.Minute
 	// quickReply is the longest round trip after which the time in a reply is exact enough. After slowReplies, the best of them has to do.
@@ -184,8 +184,11 @@ func (q *queue) next() (next *part) {
 
 // leftToOrigin reports whether a part holds copies that their origin is going to merge.
 func (h *Hints) leftToOrigin(p *part) bool {
-	first := p.hints[0]
-	return p.stream.Origin != h.cfg.Self && (h.host.Merges(p.stream.Origin) || !first.loaded && h.now < first.takenAt+originReports)
+	if p.stream.Origin == h.cfg.Self {
+		return false
+	}
+	live, merges := h.host.Origin(p.stream.Origin)
+	return merges || live && !p.hints[0].loaded && h.now < p.hints[0].takenAt+originReports
 }
 
 // sendMerge sends the next hints of a queue. Without them, a merge asks for a leader, its time and a mark.
