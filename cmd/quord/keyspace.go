@@ -78,7 +78,7 @@ func (a *app) keyspaceSet() *cobra.Command {
 			"  leader    a read sees every acknowledged write\n" +
 			"  quorum    the same, from the answers of a majority of the replicas; quorum=2 asks two\n" +
 			"  session   a read may miss recent writes through other nodes, but is never older than a reply of the same node\n" +
-			"  stale=5s  a read may miss the writes of the last five seconds\n" +
+			"  stale=5s  a read may miss the writes of the last five seconds; all nodes answer for hot keys\n" +
 			"  default   ends this policy\n\n" +
 			"--w is the number of replicas that have a write on disk before it is acknowledged; 0 ends this policy. `quord set replicas`\n" +
 			"sets how many replicas there are.\n\n" +

@@ -4,6 +4,7 @@ package watched
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"regexp"
 	"strings"
@@ -111,9 +112,9 @@ func TestConsole(t *testing.T) {
 func browseData(b *browser) {
 	b.open("data")
 	b.sees("#keyspaces", "session:")
-	b.sees("#slowlog", `(?i)hincrby user:|get session:|zscore scores`)
-	b.sees("#hot tbody", `^\s*scores\s+[1-9](?s).*`+regexp.QuoteMeta(markup))
-	b.press("#hot button", "\r")
+	b.sees("#slowlog", `(?i)hincrby user:|get session:`)
+	b.sees("#hot tbody", regexp.QuoteMeta(markup)+`\s+[1-9]`)
+	b.press(`#hot button[data-id="0:`+base64.RawURLEncoding.EncodeToString([]byte("scores"))+`"]`, "\r")
 	b.sees("#value", `^scores\s+zset`)
 	b.press("#search [name=prefix]", "<img\r")
 	b.sees("#page", "^Page 1: 1 key$")
@@ -137,6 +138,7 @@ func browseData(b *browser) {
 func browseRing(b *browser, self string) {
 	b.open("ring")
 	b.await(`document.querySelectorAll("#circle .disc").length`, "^6$")
+	b.sees("#zones", `^east\s+north\s+west$`)
 	b.press(`#nodes button[data-id="`+self[:8]+`"]`, "\r")
 	b.sees("#route", `(?s)finger 1.*successor 1`)
 	b.inEveryLook("fingers")

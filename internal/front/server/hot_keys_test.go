@@ -2,6 +2,7 @@ package server
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -50,6 +51,41 @@ func TestWhoReadsACopy(t *testing.T) {
 	guest.wantPrefix("(error) NOPERM", "GET", "{k}")
 	if m := s.Metrics(); m.Hot.Copies != 2 || m.Hot.Found < 3000 || m.ReplyBytes != 0 {
 		t.Errorf("%+v, and %d bytes of replies", m.Hot, m.ReplyBytes)
+	}
+}
+
+// Several clients read one key while its copy is fetched again and again.
+func TestClientsShareACopy(t *testing.T) {
+	t.Parallel()
+	node := newFakeNode(t, 1)
+	node.remote, node.rules.Coordinator = func(uint32) bool { return true }, true
+	s := newTestServer(t, Config{}, node)
+	s.dial().want(`"OK"`, "SET", "k", "v", "PX", "1") // the fake tablet's time stands still, so each copy is due at once
+	var clients sync.WaitGroup
+	for range 4 {
+		c := s.dial()
+		clients.Go(func() {
+			c.want(`"OK"`, "QUORD.LEVEL", "stale=1m")
+			for range 20 {
+				c.raw(strings.Repeat("GET k\r\nEXISTS none\r\n", 50), strings.Repeat("$1\r\nv\r\n:0\r\n", 50))
+			}
+		})
+	}
+	clients.Wait()
+	if m := s.Metrics().Hot; m.Found != 0 || m.Missed == 0 || m.Fetches < 3 {
+		t.Errorf("only the absent key should have a copy that answers: %+v", m)
+	}
+}
+
+// The console asks for the status all the time, and must not push other entries out of the slow log.
+func TestTheStatusIsNoSlowCommand(t *testing.T) {
+	t.Parallel()
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	c.want(`"OK"`, "CONFIG", "SET", "slowlog-log-slower-than", "0")
+	c.do("QUORD.STATUS")
+	c.do("GET", "k")
+	if log := c.do("SLOWLOG", "GET"); strings.Contains(log, "STATUS") || !strings.Contains(log, "GET") {
+		t.Errorf("the slow log is %s", log)
 	}
 }
 

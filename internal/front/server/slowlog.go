@@ -67,6 +67,9 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 		return
 	}
 	i := slices.IndexFunc(b.calls, func(k call) bool {
+		if k.queue == nil && k.entry.spec.Flags&command.SkipSlowlog != 0 { // EXEC stands for its commands
+			return false
+		}
 		return k.args != nil && !k.rejected && !secret(k.entry.spec) && (len(k.queue) == 0 || !secret(k.queue[0].entry.spec))
 	})
 	if i < 0 {

@@ -55,7 +55,7 @@ var ownCommands = []Spec{
 	{
 		Name: "quord.status", Summary: "Says whether the cluster is healthy, and why not.",
 		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets.",
-		Arity: 1, Flags: Loading | Stale, Where: Cluster,
+		Arity: 1, Flags: Loading | Stale | SkipSlowlog, Where: Cluster, // it waits for other nodes, and programs repeat it
 	},
 	{
 		Name: "quord.leave", Summary: "Makes this node hand everything over and stop.",

@@ -28,6 +28,8 @@ function chart(id, format, lines) {
     fill(parent);
     return new uPlot({
       ...size(),
+      padding: [12, 30, 0, 0], // the last time fits beside the plot
+      legend: { markers: { width: 0, fill: (_, series) => `var(--${lines[series - 1]?.colour})` } },
       cursor: { sync: { key: "overview" }, y: false, drag: { x: false } },
       scales: { y: { range: (_, __, max) => [0, max * 1.1 || 1] } },
       axes: [

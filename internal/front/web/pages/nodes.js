@@ -39,14 +39,28 @@ export function colour(id) {
 /** @param {string} id of a node, long or short */
 export const short = (id) => id.slice(0, 8);
 
+/** @param {string} id of a node */
+function dot(id) {
+  const element = html("span", { class: "dot" });
+  element.style.color = colour(short(id));
+  return element;
+}
+
 /**
  * Returns a node's short id with its colour.
  * @param {string} id
  */
-export function badge(id) {
-  const dot = html("span", { class: "dot" });
-  dot.style.color = colour(short(id));
-  return html("span", { class: "node" }, dot, short(id));
+export const badge = (id) => html("span", { class: "node" }, dot(id), short(id));
+
+/** Returns the meaning of the colours on the ring: the zones, and red if it is there. */
+export function colourKey() {
+  const all = members();
+  const zones = all.filter((m, i) => m.zone !== all[i - 1]?.zone);
+  const hasRed = all.some(isGone) || state.tablets.some((t) => !t.leader);
+  return [
+    ...(zones.length > 1 ? zones.map((m) => html("span", {}, dot(m.id), m.zone || "no zone")) : []),
+    hasRed && html("span", {}, html("span", { class: "dot bad" }), "no leader, or a node that does not answer"),
+  ];
 }
 
 /** @param {Member} member */

@@ -7,7 +7,7 @@ import { bytes, count, plural } from "./format.js";
 import { radius, slotAt } from "./geometry.js";
 import { describeHealth } from "./health.js";
 import { describeLookup, drawLookup } from "./lookup.js";
-import { badge, consoleLink, members, stateOf, tabletOf } from "./nodes.js";
+import { badge, colourKey, consoleLink, members, stateOf, tabletOf } from "./nodes.js";
 import { describeRoute, drawRoute } from "./routes.js";
 import { state } from "./stream.js";
 
@@ -54,6 +54,7 @@ function draw() {
   if (order !== placed) fill(layers.lookup); // its arrows would point to the old places of the nodes
   placed = order;
   fill(layers.ring, ...drawCircle(chosen));
+  fill(byId("zones"), ...colourKey());
   fill(byId("nodes"), state.refused.members ? note(state.refused.members) : nodeTable());
   showRoute();
 }
