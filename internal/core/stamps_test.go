@@ -186,3 +186,19 @@ func TestNoSweepComesBetweenTwoMerges(t *testing.T) {
 		t.Errorf("%d keys are left after their TTL", n)
 	}
 }
+
+// The batch is in doubt for as long as the test likes. Earlier hints need not wait for it.
+func TestAMergeStopsAtALockedKey(t *testing.T) {
+	w := newStamping(t)
+	free, locked := w.stampedKey(0, "f"), w.stampedKey(0, "l")
+	b := w.fetchByHand(w.nodes[0], 0, locked)
+	b.mustPrepare()
+	lines := []string{"INCR KEY", "INCR " + locked, "INCR KEY"}
+	if got := w.mergeByHand(free, 1, 0, lines...); got.Mark != 1 || got.Stop != hint.Locked {
+		t.Errorf("beside the locks: %+v", got)
+	}
+	b.finish(false)
+	w.mergeByHand(free, 1, 0, lines...)
+	w.want("the counter", w.plain(w.nodes[0], "GET", free), bulk("2"))
+	w.want("the key that was locked", w.plain(w.nodes[0], "GET", locked), bulk("1"))
+}

@@ -63,7 +63,7 @@ func fillAllKinds(ctx context.Context, t *testing.T, db *redis.Client) {
 	one := db.Conn()
 	defer one.Close()
 	for _, command := range [][]any{
-		{"QUORD.KEYSPACE", "SET", "PREFIX", "fixed:jobs:", "TOGETHER", "READ", "session"},
+		{"QUORD.KEYSPACE", "SET", "PREFIX", "fixed:jobs:", "TOGETHER", "READ", "session", "WRITABLE", "always"},
 		members,
 		{"RENAME", "fixed:{s}draft", "fixed:{s}set"},
 		{"RPUSH", "fixed:jobs:list", "a", "", "\xff"},
@@ -209,6 +209,7 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 		expect(ctx, t, to.Nodes[0], 0, `"together":true`, "keyspace", "list", "--json")
 		expect(ctx, t, to.Nodes[0], 0, `"read":"session"`, "keyspace", "list", "--json")
+		expect(ctx, t, to.Nodes[0], 0, `"writable":"always"`, "keyspace", "list", "--json")
 		to.Stop()
 	}
 }

@@ -20,6 +20,7 @@
 //   - A write is applied at most once. It is identified by its RequestID, and a retry gets the stored result.
 //   - An entry takes effect completely or not at all. If it needs damaged data, no entry since the last Flush takes
 //     effect. On the only replica of a tablet, the command is refused instead.
+//   - A hint is merged at most once, unless later writes supersede it (merge.go). Each write to an always-writable key sets stamps.
 //   - Expired keys are deleted by entries only. Until then, commands treat them as absent.
 //   - An entry is evaluated by the rules of the format that the tablet has at its position, whichever version applies it.
 //     From format 2 on, a replica stops at an entry that it does not understand (format.go).

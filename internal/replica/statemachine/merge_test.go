@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
 	"pgregory.net/rapid"
 )
 
@@ -376,6 +377,26 @@ func TestASplitKeepsMarksAndStamps(t *testing.T) {
 	c.want(low, "2")
 	other.want(high, "2")
 	other.want(replaced, "new")
+}
+
+// A recovery may give some slots of a surviving replica to another tablet.
+func TestARecoveredPartKeepsTheMarks(t *testing.T) {
+	c := newCarts(t)
+	_, upper := slot.All.Halves()
+	key := keyIn(upper, "c")
+	hints := hintsAt(10, "incr "+key+";incr "+key)
+	c.merge(20, stream(1), hints[:1])
+	state, copies, err := c.state.Part(c.store, 0, upper.Tablet(), upper)
+	if err == nil {
+		_, err = c.store.Apply(&kv.Write{State: copies}, false)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.state, c.tablet = state, upper.Tablet()
+	c.resume()
+	c.merge(30, stream(1), hints)
+	c.want(key, "2")
 }
 
 // A snapshot, a repair and the scrubber handle the keys within Ranges.

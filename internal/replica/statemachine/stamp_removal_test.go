@@ -123,3 +123,18 @@ func TestTheHeadKeepsTheStateAboutHints(t *testing.T) {
 		t.Errorf("%+v became %+v", c.state.hints, h)
 	}
 }
+
+func FuzzHintState(f *testing.F) {
+	f.Add((&hintState{1, 2, "cursor", true, Rejected{3, 4}, 5, 6}).append(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		r := codec.NewReader(b)
+		h := decodeHintState(&r)
+		if !r.Done() {
+			return
+		}
+		again := codec.NewReader(h.append(nil))
+		if got := decodeHintState(&again); !again.Done() || got != h {
+			t.Fatalf("%+v became %+v", h, got)
+		}
+	})
+}
