@@ -47,6 +47,7 @@ func limitsOfScripts(v View) lua.Limits {
 	if !hasFixedScriptLimit(v) {
 		ms := int64(set.Milliseconds)
 		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: min(max(scriptBytes, scriptBytes*ms/DefaultScriptTimeLimit), maxScriptBytes)}
+		l.Weighted = true
 	}
 	l.Interrupt = set.Interrupt
 	return l

@@ -235,6 +235,7 @@ enter:
 				th.enter(fn, at, n, int(i.c)-1)
 				goto enter
 			}
+			s.steps -= s.extra.native
 			f.native = true
 			th.free = at + 1 + n
 			got := fn.native(Call{th, fn, at + 1, n, true})
@@ -280,6 +281,7 @@ enter:
 		case opForEach:
 			th.save(f, pc)
 			if fn := r[i.a]; fn.isFunction() && fn.function() == nextFunction && r[i.a+1].isTable() && i.c <= 2 {
+				s.steps -= s.extra.next
 				key, v, ok := r[i.a+1].table().next(r[i.a+2])
 				if !ok {
 					s.fail("invalid key to 'next'")

@@ -19,6 +19,7 @@ type State struct {
 	bytes     int64 // bytes that the program may still allocate
 	used      int64 // bytes allocated so far
 	interrupt func() bool
+	extra     extraSteps
 	serial    uint32 // the last number that identify gave out
 	depth     int    // nested calls of Go functions
 	random    uint64 // state of math.random
@@ -34,6 +35,8 @@ type Limits struct {
 	Steps int64
 	// Bytes is the memory that the program may allocate, including memory that it no longer uses.
 	Bytes int64
+	// Weighted counts calls of Go functions and turns of generic loops by their time, instead of as one instruction each.
+	Weighted bool
 	// Interrupt is called every few thousand steps if it is not nil. If it returns true, the run ends with ErrInterrupted.
 	// Different replicas would stop at different steps, so it is only for programs that run on one.
 	Interrupt func() bool
@@ -67,6 +70,10 @@ const (
 	compileSteps   = 20  // for a character of a program
 )
 
+// extraSteps holds the costs that Limits.Weighted adds: for a call of a Go function, for a call by one or by a generic loop, and for a
+// turn of a loop with pairs.
+type extraSteps struct{ native, nested, next int64 }
+
 // states holds closed States for reuse, because a stack and the global variables cost more than most scripts.
 var states = sync.Pool{New: func() any { return &State{main: newThread(nil, firstStack), globals: new(Table)} }}
 
@@ -77,6 +84,9 @@ const maxGlobals = 256
 func NewState(globals *Table, l Limits) *State {
 	s := states.Get().(*State)
 	*s = State{main: s.main, current: s.main, globals: s.globals, reserve: l.Steps, bytes: l.Bytes, interrupt: l.Interrupt}
+	if l.Weighted {
+		s.extra = extraSteps{native: 6, nested: 8, next: 2}
+	}
 	s.main.state = s
 	s.SetGlobals(globals)
 	return s

@@ -139,6 +139,7 @@ func (th *thread) call1(f Value, args ...Value) Value {
 // run calls the value at a position of the stack with the n arguments behind it, and returns the number of results.
 func (th *thread) run(at, n, want int) int {
 	s := th.state
+	s.steps -= s.extra.nested
 	if !th.stack[at].isFunction() {
 		n = th.callable(at, n, description{})
 	}

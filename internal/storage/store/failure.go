@@ -108,6 +108,11 @@ func (l pebbleLogger) log(level slog.Level, msg, format string, args []any) {
 // still report the cause and shut down. Calls that wait for this goroutine never return, so Open also listens to stuck.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
+	for _, arg := range args { // the text does not wrap them
+		if cause, ok := arg.(error); ok && vfs.IsNoSpaceError(cause) {
+			err = fmt.Errorf("%w: %w", kv.ErrNoSpace, err)
+		}
+	}
 	l.store.wedge()
 	_ = l.store.fail("pebble gave up", err)
 	if calledBy("/internal/storage/store.guard") { // called by this package, not by a goroutine of Pebble
