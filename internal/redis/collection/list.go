@@ -62,8 +62,11 @@ func (l *List) Len() int {
 	return l.length
 }
 
-// MeanSize returns about the mean length of the elements of a list that is not empty.
+// MeanSize returns about the mean length of the elements of a list, or 0 if it is empty.
 func (l *List) MeanSize() int {
+	if l.Len() == 0 {
+		return 0
+	}
 	if l.large == nil {
 		return len(l.packed.b) / l.packed.len()
 	}

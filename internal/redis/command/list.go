@@ -193,24 +193,27 @@ func evalLSet(v View, args [][]byte, out []byte) []byte {
 }
 
 // parseRange parses the bounds of a range of indexes; see clampRange.
-func parseRange(start, stop []byte, length int) (first, n int, ok bool) {
+func parseRange(v View, start, stop []byte, length int) (first, n int, ok bool) {
 	from, okFrom := resp.ParseInt(start)
 	to, okTo := resp.ParseInt(stop)
 	if !okFrom || !okTo {
 		return 0, 0, false
 	}
-	first, n = clampRange(from, to, length)
+	first, n = clampRange(v, from, to, length)
 	return first, n, true
 }
 
 // clampRange converts a range of indexes, both of which may count from the end, to the first index and the number of
 // elements.
-func clampRange(from, to int64, length int) (first, n int) {
+func clampRange(v View, from, to int64, length int) (first, n int) {
 	if from < 0 {
 		from = max(from+int64(length), 0)
 	}
 	if to < 0 {
 		to += int64(length)
+	}
+	if !overflowsRanges(v) {
+		to = max(to, -1)
 	}
 	to = min(to, int64(length)-1)
 	return int(min(from, int64(length))), int(max(to-from+1, 0))
@@ -218,7 +221,7 @@ func clampRange(from, to int64, length int) (first, n int) {
 
 func evalLRange(v View, args [][]byte, out []byte) []byte {
 	l, ok := collection.OpenList(v, args[1])
-	first, n, isRange := parseRange(args[2], args[3], l.Len())
+	first, n, isRange := parseRange(v, args[2], args[3], l.Len())
 	if !isRange {
 		return resp.AppendError(out, errNotInteger)
 	}
@@ -235,7 +238,7 @@ func evalLRange(v View, args [][]byte, out []byte) []byte {
 
 func evalLTrim(v View, args [][]byte, out []byte) []byte {
 	l, ok := collection.OpenList(v, args[1])
-	first, n, isRange := parseRange(args[2], args[3], l.Len())
+	first, n, isRange := parseRange(v, args[2], args[3], l.Len())
 	if !isRange {
 		return resp.AppendError(out, errNotInteger)
 	}

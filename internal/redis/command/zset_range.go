@@ -117,7 +117,7 @@ const manySkipped = 256
 func (r *sortedRange) bounds(v View, z *collection.SortedSet) (from, to collection.Bound) {
 	switch r.kind {
 	case byRank:
-		first, n := clampRange(r.first, r.stop, z.Len())
+		first, n := clampRange(v, r.first, r.stop, z.Len())
 		if r.reverse {
 			first = z.Len() - first - n
 		}
