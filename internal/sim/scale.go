@@ -71,7 +71,7 @@ type Change struct {
 }
 
 const (
-	idleFor   = 8 * time.Second
+	idleFor   = 4 * time.Second
 	afterglow = time.Second
 	pollEvery = 20 * time.Millisecond
 	// scaleLimit bounds the wait for each step of a measurement.
@@ -160,14 +160,10 @@ func (r *scaleRun) all(cond func(*core.Core) bool) bool {
 	return !slices.ContainsFunc(r.w.machines, func(m *Machine) bool { return m.proc != nil && !cond(m.proc.core) })
 }
 
-// settle waits until the cluster is healthy, and the ring has the right successors.
+// settle waits until all tablets are on their targets and the ring is whole, and then until the pings for that have ended.
 func (r *scaleRun) settle() error {
 	err := r.await("settle", time.Second, func() bool {
-		if !r.all(func(c *core.Core) bool { return c.Ready() == nil }) || !r.w.machines[0].Core().StatusInfo().Healthy {
-			return false
-		}
-		members, _ := r.w.ring.chains()
-		return r.w.ringApart(members) == ""
+		return r.all(func(c *core.Core) bool { return c.Ready() == nil }) && r.w.Unsettled() == ""
 	})
 	r.w.Run(3 * time.Second)
 	return err

@@ -25,8 +25,9 @@ const (
 	neighbours = 2
 	// Each heartbeat also goes to the next distant members: at least minTurn, and to all within distantRounds heartbeats.
 	minTurn, distantRounds = 32, 8
-	// suspectEvery is the shortest time between two suspicions of one member, and between two probes of all.
-	suspectEvery = time.Second
+	// suspectEvery is the shortest time between two suspicions of one member, and between two probes of all. A member
+	// that has answered a probe cannot be late again sooner.
+	suspectEvery = 400 * time.Millisecond
 )
 
 // distance is the division of the members into close and distant ones.

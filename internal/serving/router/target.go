@@ -106,8 +106,9 @@ func (r *Router) chooseNode(q *pendingRequest, replica *Replica) ident.NodeID {
 	q.rotation++
 	var list []ident.NodeID
 	add := func(nodes []ident.NodeID) {
+		earlier := list // nodes has no repetitions, and may hold thousands
 		for _, n := range nodes {
-			if n != r.cfg.Self && r.members.Live(n) && !slices.Contains(list, n) {
+			if n != r.cfg.Self && r.members.Live(n) && !slices.Contains(earlier, n) {
 				list = append(list, n)
 			}
 		}
