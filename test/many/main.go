@@ -52,8 +52,13 @@ func measure(ctx context.Context, nodes int, duration time.Duration) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Remove()) }()
-	if err := c.StartAll(ctx); err != nil {
-		return err
+	for _, n := range c.Nodes { // one at a time, because all of them share the processors of one machine
+		if err := n.Start(); err != nil {
+			return err
+		}
+		if err := c.WaitJoined(ctx, n); err != nil {
+			return err
+		}
 	}
 	if err := awaitAll(ctx, c); err != nil {
 		return err
