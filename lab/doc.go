@@ -1,5 +1,6 @@
 // Command lab runs the experiments of the papers on Quord's production code, in virtual time: the ring and the placement
-// (package experiment), and whole nodes under churn (internal/sim). doc/paper.md lists the results.
+// (package experiment), and whole nodes under churn and in large numbers (internal/sim). doc/paper.md and doc/scale.md
+// list the results.
 //
 // It is a module of its own, so that readers and users of Quord need none of it. Each verb has its own file, with the
 // structure that --json prints. main.go contains the common parts: exit codes (0 success, 1 failure, 2 wrong usage),

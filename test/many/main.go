@@ -52,7 +52,10 @@ func measure(ctx context.Context, nodes int, duration time.Duration) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Remove()) }()
-	for _, n := range c.Nodes { // one at a time, because all of them share the processors of one machine
+	for i, n := range c.Nodes { // one at a time, because all of them share the processors of one machine
+		if i > 0 {
+			n.Join(c.Nodes[0].PeerAddr)
+		}
 		if err := n.Start(); err != nil {
 			return err
 		}
@@ -116,6 +119,7 @@ func join(ctx context.Context, c *cluster.Cluster, idleRate float64) error {
 	if err != nil {
 		return err
 	}
+	n.Join(c.Nodes[0].PeerAddr)
 	begun := time.Now()
 	if err := n.Start(); err != nil {
 		return err

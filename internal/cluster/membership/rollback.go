@@ -19,6 +19,7 @@ import (
 // also knows that number. Each member keeps an account of every node's processes (account.go), persists it, and gossips
 // it: all accounts when two nodes connect, accounts with a new process in the next status message, and a few others
 // with each status message. So all members reach the same verdict, even if only one of them was connected to a process.
+// In a large cluster the accounts travel between close members (distant.go).
 //
 // Members refuse an outdated process and send it their account. The process checks the account against its own exact
 // count, and exits if writes are missing. It marks its directory as outdated first, and never starts from it again.
