@@ -5,7 +5,7 @@
 // It is a module of its own, so that readers and users of Quord need none of it. Each verb has its own file, with the
 // structure that --json prints. main.go contains the common parts: exit codes (0 success, 1 failure, 2 wrong usage),
 // error output and progress. Results go to standard output and everything else to standard error. Equal seeds give equal
-// results, byte for byte.
+// results, byte for byte, apart from measured processor time and memory.
 //
 // Concurrency: measure (experiment.go) runs one goroutine for each processor, and each measures one ring at a time.
 // Everything else runs on the main goroutine.

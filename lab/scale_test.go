@@ -1,0 +1,32 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestScale(t *testing.T) {
+	dir := t.TempDir()
+	for _, c := range []struct {
+		args []string
+		code int
+		says string
+	}{
+		{[]string{"--nodes", "30,8"}, exitUsage, "8 nodes: want 9 to 1000"},
+		{[]string{"--format", "0"}, exitUsage, "--format 0: want 1 to"},
+		{[]string{"--figures", filepath.Join(dir, "none")}, exitUsage, "no such directory"},
+		{[]string{"--nodes", "9", "--json", "--figures", dir}, exitDone, `"connections":8,`},
+	} {
+		var out bytes.Buffer
+		a := app{out: &out, err: &out}
+		if code := a.run(append([]string{"scale"}, c.args...)); code != c.code || !strings.Contains(out.String(), c.says) {
+			t.Errorf("%q: exit %d with %q, want %d with %q", c.args, code, &out, c.code, c.says)
+		}
+	}
+	if b, err := os.ReadFile(filepath.Join(dir, "nodes-idle.svg")); err != nil || !bytes.Contains(b, []byte("statuses, format 2")) {
+		t.Errorf("the figure of idle nodes: %v\n%s", err, b)
+	}
+}
