@@ -270,11 +270,11 @@ idle: ## what a ring of three costs that nobody uses, with 1, 1024 and 16384 tab
 	go -C test run ./idle $(ARGS)
 
 .PHONY: scale
-scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc/scale.md; takes about ten minutes
+scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc/scale.md; takes about ten minutes and 4 GB
 	bin/lab scale --format 2,1 --figures doc/figures $(ARGS)
 
 .PHONY: many
-many: ## what 30 real processes cost: idle, at a join and at a death; takes about two minutes
+many: ## what 30 real processes cost: idle, at a join and at a death; takes minutes
 	go -C test run ./many $(ARGS)
 
 .PHONY: writable

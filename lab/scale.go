@@ -23,7 +23,7 @@ func (a *app) scale() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "scale", Args: noArgs, Short: "What the number of whole nodes costs: idle, at a join, a death and the loss of a zone",
 		Long: "Simulates clusters of whole nodes in three zones, without clients. Each idles for 4 s; then a node joins, a node loses\n" +
-			"its power, and the rest of that node's zone does. 300 nodes take some minutes and about 2 GB.\n\n" +
+			"its power, and the rest of that node's zone does. 300 nodes take some minutes and about 4 GB.\n\n" +
 			"Convention: idle figures are means for one node and one second. Those of changes are for the whole cluster: the bytes\n" +
 			"beyond those of idle nodes, and the virtual seconds until it serves / all nodes have noticed / all registries agree.",
 	}
