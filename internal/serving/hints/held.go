@@ -27,10 +27,20 @@ type held struct {
 	key *keyHints
 }
 
-// overhead is about the memory that a held hint needs besides its arguments.
-const overhead = 400
+const (
+	// overhead is about the memory that a held hint needs besides its arguments.
+	overhead = 400
+	// fieldOverhead is about that of each further field or member, which has a step of its own in a digest.
+	fieldOverhead = 250
+)
 
-func costOf(h *hint.Hint) int { return h.Size() + overhead }
+func costOf(h *hint.Hint) int {
+	cost := h.Size() + overhead
+	if step := hint.KindOf(&h.Command).FieldStep(); step > 0 {
+		cost += ((len(h.Command.Args)-2)/step - 1) * fieldOverhead
+	}
+	return cost
+}
 
 // append appends the hint as a part of a copy.
 func (e *held) append(dst []byte) []byte {

@@ -3,6 +3,7 @@ package hints
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -290,4 +291,25 @@ func FuzzDecodeCopy(f *testing.F) {
 			t.Fatalf("%d hints became %d: %v", len(hints), len(same), err)
 		}
 	})
+}
+
+// A digest has a step for each member, which needs far more memory than the member.
+func TestTheBytesOfHintsCoverTheirDigests(t *testing.T) {
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	n, before := newNode(t), heap()
+	for i := range 200 {
+		line := []byte("sadd k")
+		for m := range 100 {
+			line = fmt.Appendf(line, " %d", 100*i+m)
+		}
+		n.do(string(line))
+	}
+	if used := heap() - before; used > 2*n.Stats().Bytes {
+		t.Errorf("the hints take %d bytes, and count as %d", used, n.Stats().Bytes)
+	}
 }
