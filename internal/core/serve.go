@@ -59,6 +59,9 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		return request.NotLeader
 	}
 	if c.txn.concerns(g, known, commands) {
+		if write && !known.Coordinated && !statemachine.IsStep(commands) && !c.hasMajority(g) {
+			return request.NoMajority // its locks cannot end, and Busy would keep the write from becoming a hint
+		}
 		var o request.Outcome
 		if w, o = c.txn.intercept(g, write, participant.Write{Known: known, Copies: copies, ID: id, Commands: commands}, w); w == nil {
 			return o
