@@ -200,8 +200,9 @@ func (d *Draft) stamps() (ofKeys []txn.Stamp, ofDatabases uint16) {
 }
 
 // replayStamps sets the stamps of a committed batch. Its changes set none themselves, because they do not tell what the commands did.
+// They get the time of the batch: its clients may have had their replies long before this entry, and may have written hints since.
 func (v *writeView) replayStamps(c *txn.Changes) {
-	v.stampAt(v.m.Time)
+	v.stampAt(min(c.Time, v.m.Time))
 	for _, s := range c.Stamps {
 		if v.stamps.on && v.data.Slots().Contains(s.Slot) {
 			v.setStamp(append([]byte{prefixStamp, byte(s.Slot >> 8), byte(s.Slot)}, s.Name...))
