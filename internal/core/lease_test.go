@@ -303,8 +303,8 @@ func TestExpiredFieldsAreReadAtTheLeader(t *testing.T) {
 		hash = append(hash, fmt.Sprint(i), "v")
 	}
 	w.must(l, hash...)
-	w.run(100 * time.Millisecond)
-	w.must(l, "SET", key(tab)+"{}", "v") // has a time in the log
+	w.run(110 * time.Millisecond)           // the leader's clock may be slow
+	w.must(l, "SET", "{"+key(tab)+"}", "v") // has a time in the log
 	r := request.Request{Tablet: tab, TabletEnd: slots.Range(tab).End, Commands: []request.Command{sim.Command("HGET", key(tab), fmt.Sprint(fields-1))}}
 	if !l.Core().TryRead(l.Now().Mono, &r) || string(r.Replies[0]) != "_\r\n" {
 		t.Errorf("HGET of an expired field needs the worker, or replies %q", r.Replies)

@@ -58,7 +58,8 @@ func TestLongReadsRunInTheBackground(t *testing.T) {
 		{many("GET", text, 1), "$1100000\r\n" + strings.Repeat("a", 1_100_000) + "\r\n"},
 		{[]string{"BITCOUNT", text}, ":3300000\r\n"},
 	} {
-		w.run(time.Second) // the lease ends
+		w.run(time.Second)
+		w.until(5*time.Second, "the end of the lease, which each heartbeat renews", func() bool { _, ok := tryRead(l, tab, 0); return !ok })
 		for _, m := range []*sim.Machine{l, f} {
 			reads, ends = nil, nil
 			long := m.Ask(c.args...)

@@ -243,7 +243,8 @@ func TestRequestsDoNotWaitForTheRing(t *testing.T) {
 	if w.Apart() == "" {
 		t.Error("the ring exists already: the test proves nothing")
 	}
-	w.eventually(3*time.Second, w.Apart)
+	const promise = 3 * time.Second // if the votes are divided, the ring waits until they have expired (ring.Ring.Revive)
+	w.eventually(promise+3*time.Second, w.Apart)
 }
 
 // A node that shuts down hands over leadership first, so that clients do not have to wait for an election.

@@ -48,3 +48,6 @@ func takesAnyArgument(v View) bool { return v.Format() == format.One }
 
 // overflowsRanges reports whether a range of indexes is very long instead of empty if its ends are more than 2⁶³ apart.
 func overflowsRanges(v View) bool { return v.Format() == format.One }
+
+// boundsSamplesFirst reports whether HRANDFIELD and its relatives refuse a large negative count before they look at the key.
+func boundsSamplesFirst(v View) bool { return v.Format() == format.One }

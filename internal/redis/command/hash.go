@@ -225,7 +225,7 @@ func evalHScan(v View, args [][]byte, out []byte) []byte {
 }
 
 func evalHRandField(v View, args [][]byte, out []byte) []byte {
-	c, problem := parseSample(args, "withvalues")
+	c, problem := parseSample(v, args, "withvalues")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

@@ -3,6 +3,7 @@ package command_test
 import (
 	"math"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
@@ -31,6 +32,20 @@ func TestRangesWithExtremeIndexes(t *testing.T) {
 		}
 		if got := run(&memview.View{Rules: format.One}, split(t, "lrange none "+bounds)); got != "*0\r\n" {
 			t.Errorf("lrange none %s in format 1: %q", bounds, got)
+		}
+	}
+}
+
+// As in Redis, the key decides first: only a collection with elements can exceed the bound of a sample.
+func TestASampleLooksAtItsKeyFirst(t *testing.T) {
+	for name, fill := range map[string]string{"hrandfield": "hset k f v", "srandmember": "sadd k m", "zrandmember": "zadd k 1 m"} {
+		v := &memview.View{}
+		run(v, split(t, fill))
+		run(v, split(t, "set text v"))
+		for key, want := range map[string]string{"k": "-ERR at most", "text": "-WRONGTYPE", "none": "*0"} {
+			if got := run(v, split(t, name+" "+key+" -14011005893143")); !strings.HasPrefix(got, want) {
+				t.Errorf("%s %s: %q, want %s", name, key, got, want)
+			}
 		}
 	}
 }

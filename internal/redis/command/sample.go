@@ -18,8 +18,10 @@ type sample struct {
 // maxRepeated is the maximum number of elements of a reply in which they may repeat.
 const maxRepeated = 1 << 20
 
+var errTooManyRepeated = fmt.Sprintf("ERR at most %d elements that may repeat can be returned", maxRepeated)
+
 // parseSample parses the arguments, including the name. option is the word that adds values, or empty.
-func parseSample(args [][]byte, option string) (c sample, problem string) {
+func parseSample(v View, args [][]byte, option string) (c sample, problem string) {
 	if len(args) == 2 {
 		return c, ""
 	}
@@ -41,8 +43,8 @@ func parseSample(args [][]byte, option string) (c sample, problem string) {
 	switch {
 	case c.withValues && (c.count > math.MaxInt64/2 || c.count < math.MinInt64/2):
 		return c, "ERR value is out of range"
-	case c.count < -maxRepeated:
-		return c, fmt.Sprintf("ERR at most %d elements that may repeat can be returned", maxRepeated)
+	case c.count < -maxRepeated && boundsSamplesFirst(v):
+		return c, errTooManyRepeated
 	}
 	return c, ""
 }
@@ -64,6 +66,9 @@ func (c *sample) reply(v View, out []byte, from population) []byte {
 		}
 		element, _ := from.random()
 		return resp.AppendBulk(out, element)
+	}
+	if c.count < -maxRepeated && from.length > 0 {
+		return resp.AppendError(out, errTooManyRepeated)
 	}
 	r := collect(out)
 	add := func(element, value []byte) bool {

@@ -127,7 +127,7 @@ func evalSMove(v View, args [][]byte, out []byte) []byte {
 }
 
 func evalSRandMember(v View, args [][]byte, out []byte) []byte {
-	c, problem := parseSample(args, "")
+	c, problem := parseSample(v, args, "")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

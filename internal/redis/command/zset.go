@@ -292,7 +292,7 @@ func (c *collector) scored(member []byte, score float64, withScore, pair bool) b
 }
 
 func evalZRandMember(v View, args [][]byte, out []byte) []byte {
-	c, problem := parseSample(args, "withscores")
+	c, problem := parseSample(v, args, "withscores")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

@@ -62,6 +62,9 @@ func dumped(reply []byte) (string, bool) {
 		}
 	case rdb.SortedSet:
 		for m, score := range value.Members() {
+			if score == 0 { // Quord stores -0 as 0
+				score = 0
+			}
 			parts = append(parts, fmt.Sprintf("%q:%.14g", m, score)) // the last digits of a distance may differ
 		}
 	case rdb.Hash:
