@@ -30,7 +30,7 @@ func (a *app) scale() *cobra.Command {
 	f := cmd.Flags()
 	f.Uint64Var(&s.seed, "seed", 1, "equal seeds give equal results, apart from processor time and memory")
 	f.IntSliceVar(&nodes, "nodes", []int{30, 100, 300}, "the sizes of the clusters")
-	f.IntSliceVar(&formats, "format", []int{int(registry.Format)}, "the formats of the clusters; with 1 all members are close")
+	f.IntSliceVar(&formats, "format", []int{int(registry.Format)}, "the formats of the clusters; of several, 1 is measured only up to 100 nodes")
 	f.BoolVar(&s.json, "json", false, "print JSON, one line for each cluster")
 	f.StringVar(&figures, "figures", "", "draw the figures into this directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -63,6 +63,9 @@ func (a *app) scale() *cobra.Command {
 	return cmd
 }
 
+// comparedUpTo bounds the clusters of format 1 in a comparison. 300 nodes of that format take more than 7 GB.
+const comparedUpTo = 100
+
 // scaleRuns returns a measurement for each format and size.
 func scaleRuns(seed uint64, nodes, formats []int) (runs []sim.Scale, err error) {
 	for _, format := range formats {
@@ -74,7 +77,9 @@ func scaleRuns(seed uint64, nodes, formats []int) (runs []sim.Scale, err error) 
 			if err := run.Validate(); err != nil {
 				return nil, usagef("--nodes: %w", err)
 			}
-			runs = append(runs, run)
+			if format > 1 || len(formats) == 1 || n <= comparedUpTo {
+				runs = append(runs, run)
+			}
 		}
 	}
 	return runs, nil
