@@ -370,3 +370,16 @@ func TestTTLsOfHints(t *testing.T) {
 	w.run(8 * time.Second)
 	w.script(w.nodes[1], "EXISTS cart:session -> :0")
 }
+
+func TestHintsHoldUpNoSessionReadOfOtherKeys(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 15, Tablets: 1}, 3)
+	n, session := w.nodes[0], request.Level{Kind: request.Session}
+	w.script(n, "SET plain v -> +OK", "GET plain -> $1 v")
+	w.run(time.Second)
+	w.part(n)
+	w.script(n, "INCR cart:n -> :1")
+	for _, read := range []request.Command{line("GET", "plain"), line("EVAL_RO", "return redis.call('get', KEYS[1])", "1", "plain")} {
+		w.want(string(read.Args[0]), w.reply(direct(n, session, read)), bulk("v"))
+	}
+	w.merged()
+}

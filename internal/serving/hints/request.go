@@ -42,7 +42,7 @@ func (h *Hints) Hides(r *request.Request) bool {
 	}
 	l := h.host.Slots().Layout()
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
-		return waitsForAll(&c) || !c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool { return !l.Stamps(db, key) })
+		return waitsForAll(r, &c) || !c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool { return !l.Stamps(db, key) })
 	})
 }
 
@@ -64,9 +64,12 @@ func answerable(l *slot.Layout, r *request.Request, i int) bool {
 	return r.Level.Kind == request.Leader && c.Spec.EachKey(c.Database, c.Args, l.Stamps) && c.Spec.Blocking == nil && statemachine.CanPreview(c)
 }
 
-// waitsForAll reports whether a client's command may use any key.
-func waitsForAll(c *request.Command) bool {
+// waitsForAll reports whether a client's command may use any key, and needs a leader. Other reads must go on in a partition.
+func waitsForAll(r *request.Request, c *request.Command) bool {
 	s := c.Spec
+	if !r.Write && r.Level.Kind != request.Leader {
+		return false
+	}
 	return (s.Flags&command.Internal == 0 || s.IsScript() || s.Flags&command.Nested != 0) && s.UsesOtherKeys(c.Args)
 }
 
@@ -82,7 +85,7 @@ func (h *Hints) blocks(r *request.Request, position uint64) bool {
 		return own != 0 && own <= position && !q.noRoom && (!q.leaderless || q.slots.Tablet() == r.Tablet)
 	}
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
-		return c.Spec != nil && (!c.Spec.EachKey(c.Database, c.Args, merged) || waitsForAll(&c) && slices.ContainsFunc(h.queues, merging))
+		return c.Spec != nil && (!c.Spec.EachKey(c.Database, c.Args, merged) || waitsForAll(r, &c) && slices.ContainsFunc(h.queues, merging))
 	})
 }
 
