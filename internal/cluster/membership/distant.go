@@ -103,8 +103,6 @@ func contains(sorted []ident.NodeID, id ident.NodeID) bool {
 	return found
 }
 
-func (m *Membership) isDistant(id ident.NodeID) bool { return contains(m.distance.distant, id) }
-
 // closeOthers returns the connected members that are close.
 func (m *Membership) closeOthers() []ident.NodeID {
 	distant := m.distance.distant
