@@ -76,7 +76,7 @@ func (a *app) printStatus(s admin.Status) error {
 	}
 	fmt.Fprintf(a.out, "nodes    %s\n", nodeCounts(s.Nodes))
 	fmt.Fprintf(a.out, "tablets  %s\n", tabletCounts(s.Tablets))
-	fmt.Fprintf(a.out, "data     %s in %s\n", bytesText(s.Tablets.Bytes), plural(s.Tablets.Keys, "key"))
+	fmt.Fprintf(a.out, "data     %s\n", dataCounts(s.Tablets))
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
 	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)
@@ -128,6 +128,15 @@ func tabletCounts(t admin.TabletCounts) string {
 	text := fmt.Sprintf("%d, of which %d under-replicated, %d unavailable, %d moving", t.Total, t.UnderReplicated, t.Unavailable, t.Moving)
 	if t.Splitting > 0 {
 		text += fmt.Sprintf(", %d being split", t.Splitting)
+	}
+	return text
+}
+
+// dataCounts describes the amount of data. Only leaders report it, so the text names the tablets that are left out.
+func dataCounts(t admin.TabletCounts) string {
+	text := bytesText(t.Bytes) + " in " + plural(t.Keys, "key")
+	if t.Unavailable > 0 {
+		text += ", not counting the data of " + plural(t.Unavailable, "tablet") + " without a leader"
 	}
 	return text
 }

@@ -124,3 +124,16 @@ func TestHandedOver(t *testing.T) {
 		}
 	}
 }
+
+// Tablets without a leader report no size, which must not look like a loss of data.
+func TestDataCountsNameWhatIsLeftOut(t *testing.T) {
+	for want, counts := range map[string]admin.TabletCounts{
+		"3.0 MiB in 5000 keys": {Total: 4, Keys: 5000, Bytes: 3 << 20},
+		"0 B in 0 keys, not counting the data of 1 tablet without a leader":     {Total: 1, Unavailable: 1},
+		"3.0 MiB in 1 key, not counting the data of 2 tablets without a leader": {Total: 4, Unavailable: 2, Keys: 1, Bytes: 3 << 20},
+	} {
+		if got := dataCounts(counts); got != want {
+			t.Errorf("%+v: %q, want %q", counts, got, want)
+		}
+	}
+}

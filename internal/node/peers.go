@@ -113,11 +113,17 @@ func (n *Node) withHint(addr string, err error) error {
 	switch {
 	case errors.Is(err, peer.ErrStranger) && !n.cfg.Token.IsZero():
 		return fmt.Errorf("%w; this node's join token is %s: `quord token list` at a member shows the valid ones", err, n.cfg.Token)
-	case !errors.Is(err, peer.ErrNotQuord):
+	case !mayBeWrongAddress(err):
 		return err
 	}
 	return fmt.Errorf("%w; --join wants peer addresses (--peer-addr, by default the port of --addr plus 10000): "+
 		"%s may be the address for clients or for HTTP", err, addr)
+}
+
+// mayBeWrongAddress reports whether the error of dialling fits a server that is no node's peer address. A Redis server
+// may answer a TLS handshake with an error, or with silence.
+func mayBeWrongAddress(err error) bool {
+	return errors.Is(err, peer.ErrNotQuord) || errors.Is(err, peer.ErrNoAnswer)
 }
 
 const (
@@ -155,7 +161,7 @@ func (n *Node) findMembers() {
 				last = n.withHint(a, err)
 			}
 		}
-		if mistake := errors.Is(last, peer.ErrNotQuord); !ready && last != nil && (time.Since(told) > waitEvery || mistake && !mistaken) {
+		if mistake := mayBeWrongAddress(last); !ready && last != nil && (time.Since(told) > waitEvery || mistake && !mistaken) {
 			told, mistaken = time.Now(), mistake
 			n.log.Info("waiting for a member of the cluster to answer", "join", n.cfg.Join, "last_error", last)
 		}

@@ -74,9 +74,10 @@ func (t *Transport) encrypt(nc net.Conn, as role) (channel, Peer, error) {
 		c = channel{tls.Server(nc, t.tls)}
 	}
 	if err := c.Handshake(); err != nil {
-		_, notTLS := errors.AsType[tls.RecordHeaderError](err)
-		if notTLS || errors.Is(err, os.ErrDeadlineExceeded) {
+		if _, notTLS := errors.AsType[tls.RecordHeaderError](err); notTLS {
 			err = fmt.Errorf("%w: %w", ErrNotQuord, err)
+		} else if errors.Is(err, os.ErrDeadlineExceeded) {
+			err = fmt.Errorf("%w: %w", ErrNoAnswer, err)
 		}
 		return c, Peer{}, fmt.Errorf("%w: %w", ErrHandshake, err)
 	}

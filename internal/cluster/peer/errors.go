@@ -37,9 +37,12 @@ var (
 	// ErrStranger is returned by Config.Check if a node has not proved that it may connect. A dialler gets it as well
 	// if the other end closes the connection without an answer.
 	ErrStranger = errors.New("the node has not proved that it may connect")
-	// ErrNotQuord is wrapped by the error of a handshake if the other end is not a Quord node: it does not speak TLS, uses
-	// another protocol over TLS, or sent nothing within Settings.HandshakeTimeout.
+	// ErrNotQuord is wrapped by the error of a handshake if the other end is not a Quord node: it does not speak TLS, or
+	// uses another protocol over TLS.
 	ErrNotQuord = errors.New("the other end does not speak Quord's peer protocol")
+	// ErrNoAnswer is wrapped by the error of a TLS handshake that exceeded Settings.HandshakeTimeout. The other end may
+	// be a slow or paused node, or another server that waits for more input.
+	ErrNoAnswer = errors.New("the other end did not answer in time")
 	// ErrFrame is wrapped by the errors of invalid frames.
 	ErrFrame = errors.New("invalid frame")
 )

@@ -202,20 +202,27 @@ func TestOtherProtocols(t *testing.T) {
 // A node that dials the port of another service reports that, also if that service waits for more data.
 func TestOtherServices(t *testing.T) {
 	keys := testKeys(2)
-	a := open(t, keys[0], listen(t), func(cfg *Config) { cfg.HandshakeTimeout = 50 * time.Millisecond })
-	for name, reply := range map[string]string{"redis": "-ERR unknown command\r\n", "silence": ""} {
+	for name, c := range map[string]struct {
+		reply     string
+		timeout   time.Duration
+		want, not error
+	}{
+		"redis":   {"-ERR unknown command\r\n", time.Minute, ErrNotQuord, ErrNoAnswer},
+		"silence": {"", 50 * time.Millisecond, ErrNoAnswer, ErrNotQuord},
+	} {
 		t.Run(name, func(t *testing.T) {
+			a := open(t, keys[0], listen(t), func(cfg *Config) { cfg.HandshakeTimeout = c.timeout })
 			l := listen(t)
 			defer l.Close()
 			go func() {
 				if nc, err := l.Accept(); err == nil {
-					_, _ = nc.Write([]byte(reply)) // the node reads until it gives up
+					_, _ = nc.Write([]byte(c.reply)) // the node reads until it gives up
 					_, _ = io.Copy(io.Discard, nc)
 					nc.Close()
 				}
 			}()
-			if _, err := a.DialSeed(t.Context(), l.Addr().String()); !errors.Is(err, ErrNotQuord) {
-				t.Errorf("got %v, want ErrNotQuord", err)
+			if _, err := a.DialSeed(t.Context(), l.Addr().String()); !errors.Is(err, c.want) || errors.Is(err, c.not) {
+				t.Errorf("got %v, want %v", err, c.want)
 			}
 		})
 	}

@@ -153,8 +153,8 @@ func (c call) leaveDryRun(ctx context.Context) (string, error) {
 	id := c.cfg.NodeID()
 	for _, n := range ring.Nodes {
 		if n.ID == id {
-			return fmt.Sprintf("node %s would hand over its replicas of %d tablets, of which it leads %d, and stop%s",
-				id, n.Holds, n.Leads, afterLeaving(ring, id)), nil
+			return fmt.Sprintf("node %s would hand over its replicas of %s, of which it leads %d, and stop%s",
+				id, tabletsText(n.Holds), n.Leads, afterLeaving(ring, id)), nil
 		}
 	}
 	return "", fmt.Errorf("the ring does not know this node, %s", id)

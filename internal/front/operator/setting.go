@@ -146,9 +146,9 @@ func (c call) setTime(ctx context.Context) (string, error) {
 		return first == "" || ctx.Err() == nil
 	})
 	if first != "" {
-		return "", fmt.Errorf("the time of %d of %d tablets was set; the first of the others answered: %s", done, tablets, first)
+		return "", fmt.Errorf("the time of %d of %s was set; the first of the others answered: %s", done, tabletsText(tablets), first)
 	}
-	return fmt.Sprintf("the time of %d tablets was set; it was up to %s", done, admin.FormatAhead(farthest)), nil
+	return fmt.Sprintf("the time of %s was set; it was up to %s", tabletsText(done), admin.FormatAhead(farthest)), nil
 }
 
 func (c call) setTimeDryRun(ctx context.Context) (string, error) {
@@ -156,5 +156,13 @@ func (c call) setTimeDryRun(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("would set the time of %d tablets anew; it is up to %s", len(c.cfg.Fanout.Tablets()), admin.FormatAhead(status.Time.AheadMillis)), nil
+	return fmt.Sprintf("would set the time of %s anew; it is up to %s", tabletsText(len(c.cfg.Fanout.Tablets())), admin.FormatAhead(status.Time.AheadMillis)), nil
+}
+
+// tabletsText returns a number of tablets with its noun.
+func tabletsText(n int) string {
+	if n == 1 {
+		return "1 tablet"
+	}
+	return fmt.Sprintf("%d tablets", n)
 }

@@ -19,7 +19,7 @@ function figures({ nodes, tablets, backups: { latest, failed }, upgrade }) {
   return [
     figure("Nodes up", `${nodes.up} of ${nodes.up + nodes.suspect + nodes.down}`, zones.size > 1 && `in ${zones.size} zones`),
     figure("Tablets", count(tablets.total), state.members && `${plural(state.members.replicas, "replica")} each`),
-    figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data`),
+    figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data${tablets.unavailable > 0 ? ", in the tablets with a leader" : ""}`),
     state.tablets.length > 0 && figure("Reads / writes", `${rate("reads")} / ${rate("writes")}`, "a second, at the leaders"),
     figure("Version", versions.size === 1 ? [...versions][0] : `${versions.size} versions`, `format ${upgrade.format}`),
     figure("Latest backup", latest ? `${duration(Math.max(state.beat - latest.time_ms, 1000))} ago` : "None",
