@@ -72,15 +72,19 @@ func (c *Core) majorityAdvice() string {
 const recoverAll = "stop all nodes, and `quord recover --dir` goes on with the directories that are left"
 
 // absenceAdvice returns advice about tablets without a leader of which this node holds no replica. It returns "" if all
-// members are connected.
+// members are connected, or if the others are past --replace-after and too few to cost a tablet its majority. A tablet
+// then only seems to lack a leader, because its new one has not reported yet.
 func (c *Core) absenceAdvice() string {
 	var away []ident.NodeID
+	replaced := true
 	for _, id := range c.members.Members() {
 		if !c.members.Live(id) {
 			away = append(away, id)
+			m, ok := c.members.Registry().Member(id)
+			replaced = replaced && ok && !c.members.CanHold(&m)
 		}
 	}
-	if len(away) == 0 {
+	if replaced && 2*len(away) < c.members.Registry().Settings().Replicas {
 		return ""
 	}
 	return fmt.Sprintf("tablets without a leader may need %s: start them again. If their disks are lost for good, `quord status` at the other nodes names the tablets and the way to recover them", c.nodeList(away))

@@ -59,3 +59,6 @@ func (c *Core) LongSnapshots() (n int) {
 
 // ChunksWait returns the number of snapshots of which a chunk may be sent now.
 func (c *Core) ChunksWait() int { return len(c.transfers.sending) }
+
+// AbsenceAdvice returns the advice that the status would give if a tablet without a replica here had no leader.
+func (c *Core) AbsenceAdvice() string { return c.absenceAdvice() }
