@@ -48,7 +48,7 @@ func writeMissingInScripts(b *strings.Builder) {
 		}
 	}
 	b.WriteString("\n### Missing in scripts\nEvery replica executes a script, and must get the same result. So a script cannot call the commands that answer\n" +
-		"from the state of one node, or that ask several tablets:\n\n" + shown(names) + ".\n")
+		"from the state of one node:\n\n" + shown(names) + ".\n")
 }
 
 // shown returns a list of names as the page shows them.
