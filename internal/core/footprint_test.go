@@ -3,6 +3,7 @@ package core
 import (
 	"testing"
 
+	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
@@ -18,7 +19,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		}}},
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
-		c.router, c.txn = &router.Router{}, newTransactions(c)
+		c.router, c.txn, c.hints = &router.Router{}, newTransactions(c), &hints.Hints{}
 		var got []string
 		for _, h := range c.Footprint() {
 			if h.Size > h.Limit {

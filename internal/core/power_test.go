@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -167,7 +168,7 @@ func damagedTable(t *testing.T, damage func(mem *vfs.MemFS, at []spot) vfs.FS) {
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
 		}
-		found := d.inTables(value(11), value(60), value(99), value(130), value(200), value(240))
+		found := d.inTables(keys, value)
 		n.SetDisk(openRealOn(t, damage(d.mem, found), d.mem, d.rng))
 		n.Start()
 		if len(found) > 0 {
@@ -193,8 +194,10 @@ type spot struct {
 	offset int64
 }
 
-// inTables returns where the given values lie in table files, as far as they are found.
-func (d realDisk) inTables(values ...string) (found []spot) {
+// inTables returns where a value lies in each table file with enough of them. The spot has other values around it, because a sector may
+// overlap several blocks, and a node does not start without its own records or the index that finds them.
+func (d realDisk) inTables(keys int, value func(int) string) (found []spot) {
+	const neighbours = 6 // on each side: three sectors
 	names, err := d.mem.List("data")
 	if err != nil {
 		d.t.Fatal(err)
@@ -207,11 +210,16 @@ func (d realDisk) inTables(values ...string) (found []spot) {
 		if err != nil {
 			d.t.Fatal(err)
 		}
-		for _, v := range values {
+		var offsets []int
+		for i := range keys {
 			// A value in a compressed block is not found. Log entries precede the state.
+			v := value(i)
 			if at := bytes.LastIndex(b, []byte(v[len(v)/2:])); at >= 0 && isState(b[:at]) {
-				found = append(found, spot{"data/" + name, int64(at)})
+				offsets = append(offsets, at)
 			}
+		}
+		if slices.Sort(offsets); len(offsets) > 2*neighbours {
+			found = append(found, spot{"data/" + name, int64(offsets[len(offsets)/2])})
 		}
 	}
 	return found

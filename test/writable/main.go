@@ -53,7 +53,7 @@ func run(ctx context.Context) (err error) {
 	if _, problem, code, err := c.Quord(ctx, c.Nodes[0], "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("keyspace set: %s", problem), err)
 	}
-	fmt.Print("| command | no such keyspace | beside it | in it | share of the rate |\n|---|--:|--:|--:|--:|\n")
+	fmt.Print("| command | no such keyspace | beside it | in it | rate in it, of that beside it |\n|---|--:|--:|--:|--:|\n")
 	for _, command := range []string{"SET %sv__rand_int__ " + strings.Repeat("v", 100), "HINCRBY %sh__rand_int__ f 1"} {
 		var plain, beside, inside []cost
 		for range *rounds {
@@ -65,7 +65,7 @@ func run(ctx context.Context) (err error) {
 			}
 			plain, beside, inside = append(plain, a), append(beside, b), append(inside, d)
 		}
-		fmt.Printf("| %s | %s | %s | %s | %.2f |\n", strings.Fields(command)[0], median(plain), median(beside), median(inside), median(inside).rate/median(plain).rate)
+		fmt.Printf("| %s | %s | %s | %s | %.2f |\n", strings.Fields(command)[0], median(plain), median(beside), median(inside), median(inside).rate/median(beside).rate)
 	}
 	return measureHints(ctx, c)
 }

@@ -43,9 +43,6 @@ func keepsLastIDOfFailedClaim(v View) bool { return v.Format() == format.One }
 // hidesFlushes reports whether a script's FLUSHALL, FLUSHDB and SWAPDB have no FlushedEffect.
 func hidesFlushes(v View) bool { return v.Format() == format.One }
 
-// takesAnyArgument reports whether the writes of a script may have arguments of any size.
-func takesAnyArgument(v View) bool { return v.Format() == format.One }
-
 // overflowsRanges reports whether a range of indexes is very long instead of empty if its ends are more than 2⁶³ apart.
 func overflowsRanges(v View) bool { return v.Format() == format.One }
 

@@ -225,8 +225,6 @@ func (h *scriptHost) Call(c script.Command, out []byte) (reply []byte, left int6
 		problem = "OOM command not allowed when used memory > 'maxmemory'."
 	case s.Where == Cluster && !h.view.HoldsAll():
 		return out, 0, otherTablet{}
-	default:
-		problem = oversize(h.view, s, c.Args)
 	}
 	if problem != "" {
 		return resp.AppendError(out, problem), c.Steps, nil

@@ -203,7 +203,7 @@ func TestKeysOfFormat1AreRestored(t *testing.T) {
 	}
 }
 
-// Format 1 lets a script store values above the limit. They come back from a backup, and format 2 stores no further ones.
+// A script may store values above the limit, in either format. They come back from a backup.
 func TestValuesAboveTheLimitAreRestored(t *testing.T) {
 	b := newBackedUp(t)
 	b.state.raised = 0
@@ -221,7 +221,7 @@ func TestValuesAboveTheLimitAreRestored(t *testing.T) {
 	to := b.restored(keys)
 	for i, write := range writes {
 		b.mustEqual(to, 0, fmt.Sprint(i))
-		if got := to.execute(0, words("EVAL", "return redis.call("+write+")", "1", "new")); !strings.Contains(got, "3500000 bytes is over the limit") {
+		if got := to.execute(0, words("EVAL", "return redis.call("+write+")", "1", fmt.Sprint("new", i))); strings.HasPrefix(got, "-") {
 			t.Errorf("%s: %q", write, got)
 		}
 	}
