@@ -52,15 +52,19 @@ func TestALargeCluster(t *testing.T) {
 }
 
 func idleNodesWatchFewMembers(w *world) {
+	w.run(10 * time.Second) // until the ring rests
 	before, watched := w.Traffic(), 0
-	w.run(2 * time.Second)
+	w.run(4 * time.Second)
+	if ring := int(w.Traffic().Since(before).Messages[wire.KindRing]) / 4 / largeNodes; ring > 25 {
+		w.t.Fatalf("an idle node sends %d messages of the ring a second", ring)
+	}
 	for _, n := range w.nodes {
 		if others := len(n.Core().Membership().Others()); others != largeNodes-1 {
 			w.t.Fatalf("%s has %d connections", n.Name(), others)
 		}
 		watched += n.Watched()
 	}
-	statuses := int(w.Traffic().Since(before).Messages[wire.KindNodeStatus]) / 2
+	statuses := int(w.Traffic().Since(before).Messages[wire.KindNodeStatus]) / 4
 	if watched > 7*largeNodes || statuses > watched+32*largeNodes {
 		w.t.Fatalf("an idle node pings %d members, and sends %d statuses a second", watched/largeNodes, statuses/largeNodes)
 	}
@@ -120,6 +124,7 @@ func allNoticeASilentNode(w *world) {
 		m, _ := c.Membership().Registry().Member(dead.Node())
 		return m.State == registry.Down
 	})
+	w.eventually(3*time.Second, w.Apart)
 	dead.Start()
 	w.settled(time.Minute)
 	w.run(3 * time.Second)

@@ -71,6 +71,7 @@ type Change struct {
 }
 
 const (
+	restAfter = 10 * time.Second // until the ring of a large cluster rests
 	idleFor   = 4 * time.Second
 	afterglow = time.Second
 	pollEvery = 20 * time.Millisecond
@@ -170,6 +171,7 @@ func (r *scaleRun) settle() error {
 }
 
 func (r *scaleRun) idle() (idle Idle) {
+	r.w.Run(restAfter)
 	w, nodes := r.w, float64(r.Nodes)
 	before, ticks, cpu := w.Traffic(), w.ticks, r.cpu()
 	w.network.complete = true

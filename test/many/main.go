@@ -24,8 +24,8 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// settle is the pause before the idle nodes are measured: the ring still improves its fingers when the cluster is healthy.
-const settle = 10 * time.Second
+// settle is the pause before the idle nodes are measured: the ring rests after ten seconds without a change.
+const settle = 20 * time.Second
 
 func main() {
 	nodes := flag.Int("nodes", 30, "number of processes, 4 to 100")

@@ -83,6 +83,9 @@ func (m *Membership) updateDistant() {
 			return id == m.self || slices.Contains(near, id) || contains(d.partners, id)
 		})
 	}
+	if m.ring != nil {
+		m.ring.AllowRest(m.Large())
+	}
 	if !slices.Equal(distant, d.distant) {
 		d.distant, d.watch.Distant, d.watch.Changed = distant, distant, true
 	}

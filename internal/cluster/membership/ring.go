@@ -36,6 +36,7 @@ func (m *Membership) RestoreRing(s ring.Snapshot) (err error) {
 	if m.ring, err = ring.New(m.cfg.Ring, m.self, positions(&self), m.cfg.Seed); err != nil {
 		return err
 	}
+	m.ring.AllowRest(m.Large())
 	return m.ring.Restore(m.now, s)
 }
 
@@ -76,6 +77,7 @@ func (m *Membership) enterRing(self *registry.Member, goesOn bool) {
 		return
 	}
 	m.ring = r
+	r.AllowRest(m.Large())
 	if goesOn {
 		r.Abstain(m.now)
 	}

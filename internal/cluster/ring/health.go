@@ -87,6 +87,7 @@ func (h *health) prune(known, contacts []ident.NodeID) {
 // successor it holds stabilize at once. Pointers still change only after a missing answer.
 func (r *Ring) NodeDown(now time.Duration, node ident.NodeID) {
 	r.now = now
+	r.endRest()
 	r.health.change(node, func(c *condition) { c.suspect = true })
 	for _, m := range r.members {
 		switch {
@@ -104,6 +105,7 @@ func (r *Ring) NodeDown(now time.Duration, node ident.NodeID) {
 // that pause or wait for a node that seems to be down, because the connected node may know the ring.
 func (r *Ring) NodeUp(now time.Duration, node ident.NodeID) {
 	r.now = now
+	r.endRest()
 	r.health.heard(node)
 	for _, l := range r.lookups.flight {
 		if l.purpose == forJoin && !r.inRing() && (l.seq == 0 || !r.health.usable(l.hop.Node, now)) {

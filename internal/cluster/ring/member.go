@@ -90,7 +90,7 @@ func (r *Ring) outside(m *member, phase Phase) {
 
 // nextRound returns the time of the next stabilization of m's group.
 func (r *Ring) nextRound(m *member) time.Duration {
-	every := r.cfg.StabilizeEvery
+	every := r.interval()
 	offset := (r.skew + every/stabilizeGroups*time.Duration(m.index%stabilizeGroups)) % every
 	rounds := (r.now-offset)/every + 1
 	if r.now < offset {
@@ -299,6 +299,7 @@ func (r *Ring) setList(m *member, head Token, rest []Token) {
 		r.emit(Event{Kind: SuccessorChanged, Token: r.token(m), Peer: head})
 	}
 	m.list = slices.Clone(list)
+	r.endRest()
 	r.table.invalidate()
 	r.nudge(m, m.pred)
 }

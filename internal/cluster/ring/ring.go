@@ -22,6 +22,9 @@ type Ring struct {
 	now   time.Duration
 	skew  time.Duration // shifts this node's stabilization groups against those of other nodes
 
+	mayRest   bool          // see rest.go
+	changedAt time.Duration // of the latest change that ends a rest
+
 	members  []*member // by identifier
 	contacts []ident.NodeID
 	revive   revival

@@ -184,6 +184,7 @@ func (r *Ring) setPredecessor(m *member, n Token, epoch uint64) {
 	}
 	old := m.pred
 	m.pred, m.predEpoch, m.predGone = n, epoch, false
+	r.endRest()
 	r.cede(m)
 	r.table.invalidate()
 	r.emit(Event{Kind: PredecessorChange, Token: r.token(m), Peer: n})
