@@ -275,3 +275,13 @@ func TestClientsWaitDuringASplit(t *testing.T) {
 	low.Stop()
 	high.Stop()
 }
+
+// The key gets another type while an element is promised. The next client must try its command, which reports that.
+func TestAPromiseHidesNoWrongType(t *testing.T) {
+	w := newRing(t, 1, 3)
+	n := w.nodes[0]
+	w.must(n, "RPUSH", "q", "job")
+	w.want("the first client", w.must(n, "_elements", "100", "0", "list", "q"), ":1\r\n")
+	w.must(n, "SET", "q", "text")
+	w.want("the second client", w.must(n, "_elements", "100", "0", "list", "q"), ":1\r\n")
+}

@@ -152,8 +152,12 @@ func evalElements(v View, args [][]byte, out []byte) []byte {
 			z, ok = collection.OpenSortedSet(v, key)
 			length = z.Len()
 		}
-		if !ok && first {
-			length = 1 // the command has to report the error
+		switch {
+		case ok || !first:
+		case n == 0: // the command has to report the error, whatever was promised to other clients
+			return resp.AppendInt(out, forAll)
+		default:
+			length = 1
 		}
 		n += length
 	}
