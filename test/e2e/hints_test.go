@@ -20,7 +20,9 @@ func TestWritesWithoutAMajority(t *testing.T) {
 	if _, problem, code, err := c.Quord(ctx, last, "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
 		t.Fatalf("keyspace set: exit code %d, %s, %v", code, problem, err)
 	}
-	program := redis.NewClient(&redis.Options{Addr: last.Addr, PoolSize: 1})
+	pool := redis.NewClient(&redis.Options{Addr: last.Addr})
+	defer pool.Close()
+	program := pool.Conn() // WAIT concerns one connection
 	defer program.Close()
 	must(t, c.Nodes[1].Kill())
 	must(t, c.Nodes[2].Kill())
