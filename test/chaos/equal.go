@@ -41,20 +41,29 @@ func compare(nodes []*cluster.Node, slots *slot.Map) (compared int, err error) {
 	}
 	var errs []error
 	for i, replicas := range byTablet {
-		newest := slices.MaxFunc(append(replicas, replica{}), func(a, b replica) int { return int(a.applied) - int(b.applied) })
-		same := slices.DeleteFunc(replicas, func(r replica) bool { return r.applied != newest.applied })
+		same := mostAtOneIndex(replicas)
 		if len(same) > 1 {
 			compared += len(same)
 		}
-		if slices.ContainsFunc(same, func(r replica) bool { return r.sum != newest.sum }) {
+		if slices.ContainsFunc(same, func(r replica) bool { return r.sum != same[0].sum }) {
 			var b strings.Builder
 			for _, r := range same {
 				fmt.Fprintf(&b, "\n  %s: %d records, sum %016x", r.node, r.records, r.sum)
 			}
-			errs = append(errs, fmt.Errorf("the replicas of tablet %d differ, all having applied entry %d:%s", slots.At(i).Tablet(), newest.applied, b.String()))
+			errs = append(errs, fmt.Errorf("the replicas of tablet %d differ, all having applied entry %d:%s", slots.At(i).Tablet(), same[0].applied, b.String()))
 		}
 	}
 	return compared, errors.Join(errs...)
+}
+
+// mostAtOneIndex returns the largest set of replicas that have applied the same entries. A leader may add an entry while it stops.
+func mostAtOneIndex(replicas []replica) (most []replica) {
+	for _, r := range replicas {
+		if same := slices.DeleteFunc(slices.Clone(replicas), func(o replica) bool { return o.applied != r.applied }); len(same) > len(most) {
+			most = same
+		}
+	}
+	return most
 }
 
 // readReplicas adds the replicas of a node to those of each tablet, by its position in slots.

@@ -288,8 +288,21 @@ func (r *round) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.cluster.Stop()
-	compared, err := compare(r.others(nil), slots)
+	// Only an orderly stop stores the state that a node would otherwise derive from its log again.
+	members := r.others(nil)
+	stopped := make([]error, len(members))
+	var wg sync.WaitGroup
+	for i, n := range members {
+		wg.Go(func() { stopped[i] = n.Terminate(ctx) })
+	}
+	wg.Wait()
+	if err := errors.Join(stopped...); err != nil {
+		return err
+	}
+	compared, err := compare(members, slots)
+	if err == nil && compared == 0 {
+		err = errors.New("no two replicas have applied the same entries, so none were compared")
+	}
 	r.report.compared = compared
 	r.say("%d replicas compared, byte by byte", compared)
 	return err
