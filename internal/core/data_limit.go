@@ -92,7 +92,7 @@ func (c *Core) measure(p *tabletState) {
 		return
 	}
 	s := p.group.Sizes()
-	size := membership.DataSize{Bytes: s.Bytes.Total(), Expiring: s.Expiring.Total()}
+	size := membership.DataSize{Bytes: s.Bytes.Total(), Expiring: s.Expiring.Total(), Tablets: 1}
 	if !d.counted {
 		*d = tabletData{counted: true, seen: p.group.Freed()}
 		l.moved, l.movedUntil = l.moved.Plus(size, 1), c.now.Mono+staleStatus
@@ -138,7 +138,7 @@ func (c *Core) stored() membership.DataSize {
 	} else {
 		l.moved = membership.DataSize{}
 	}
-	return l.own.Plus(membership.DataSize{Bytes: max(others.Bytes, 0), Expiring: max(others.Expiring, 0)}, 1)
+	return l.own.Plus(membership.DataSize{Bytes: max(others.Bytes, 0), Expiring: max(others.Expiring, 0), Tablets: max(others.Tablets, 0)}, 1)
 }
 
 // evict proposes to evict keys from a tablet if the cluster has too much data. Each eviction leads to another turn of the
@@ -150,7 +150,7 @@ func (c *Core) evict(p *tabletState) {
 	}
 	all := c.stored()
 	over := all.Bytes - l.bytes
-	if over <= 0 {
+	if over <= 0 || all.Tablets > int64(len(c.tablets)) { // a new leader may report a tablet before the former one has withdrawn it
 		return
 	}
 	part := float64(d.size.Bytes) / float64(max(all.Bytes, 1))

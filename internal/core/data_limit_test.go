@@ -131,7 +131,12 @@ func TestAFullClusterRefusesWrites(t *testing.T) {
 
 // When a tablet has a new leader, the data of the tablet must not count twice for a while. Keys would go for nothing.
 func TestNewLeadersEvictNothing(t *testing.T) {
-	w := newLimited(t, 3, "allkeys-random")
+	newLeadersEvictNothing(t, 3)
+	newLeadersEvictNothing(t, 3+615135675<<32) // a third node gets the status of the new leader first
+}
+
+func newLeadersEvictNothing(t *testing.T, seed uint64) {
+	w := newLimited(t, seed, "allkeys-random")
 	w.load("key", 200)
 	before, _ := w.data()
 	for _, n := range w.nodes {

@@ -75,6 +75,9 @@ func TestReplicasMoveAfterSplits(t *testing.T) {
 		w.run(time.Second)
 		for tab := range w.nodes[0].Core().Slots().Tablets() {
 			g := w.nodes[0].Core().Replica(tab)
+			if g == nil { // the new node has taken this node's place, or the half of a split is not open yet
+				continue
+			}
 			if _, moves := g.Descriptor().Find(n.Node()); moves && g.Slots().End-g.Slots().First > slot.Count/8 {
 				t.Fatalf("the new node gets tablet %d before it is split", tab)
 			}

@@ -23,11 +23,12 @@ type View struct {
 type DataSize struct {
 	Bytes    int64
 	Expiring int64 // number of keys with an expiry
+	Tablets  int64
 }
 
 // Plus returns the sum of s and o times factor.
 func (s DataSize) Plus(o DataSize, factor int64) DataSize {
-	return DataSize{s.Bytes + factor*o.Bytes, s.Expiring + factor*o.Expiring}
+	return DataSize{s.Bytes + factor*o.Bytes, s.Expiring + factor*o.Expiring, s.Tablets + factor*o.Tablets}
 }
 
 // Node is this node or a connected one.
@@ -126,6 +127,6 @@ func (v *View) count(id ident.NodeID, n *Node, factor int) {
 		v.diskFull += factor
 	}
 	if n != nil && id != v.self {
-		v.stored = v.stored.Plus(DataSize{int64(n.Status.Bytes), int64(n.Status.Expiring)}, int64(factor))
+		v.stored = v.stored.Plus(DataSize{int64(n.Status.Bytes), int64(n.Status.Expiring), int64(n.Status.Leads)}, int64(factor))
 	}
 }
