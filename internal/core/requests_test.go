@@ -351,3 +351,14 @@ func TestLeave(t *testing.T) {
 		t.Error("a node that has left is up again")
 	}
 }
+
+// The command has no valid sources, but its destination still decides the tablet.
+func TestAnInvalidNumberOfKeysBesideADestination(t *testing.T) {
+	w := newRing(t, 1, 1)
+	for tablet := range slots.Tablets() {
+		q := w.nodes[0].Plan([][]string{{"ZINTERSTORE", key(tablet), "max", "a", "b"}})
+		q.Send()
+		w.until(10*time.Second, "the reply", q.Over)
+		w.want("ZINTERSTORE", q.Replies[0], "-ERR value is not an integer or out of range\r\n")
+	}
+}

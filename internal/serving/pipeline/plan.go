@@ -128,6 +128,9 @@ func (p *Plan) Empty() bool { return len(p.calls) == 0 }
 // command cannot be divided, and there is no coordinator. The plan refers to the arguments until Clear.
 func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) {
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
+	if at := cmd.Spec.TargetOf(cmd.Args); first > last && at > 0 { // the number of the other keys is invalid
+		first, last, step = at, at, 1
+	}
 	if first > last && p.slots.Len() > 1 {
 		c, k := p.newCall()
 		p.placeAlone(k, cmd, o)
