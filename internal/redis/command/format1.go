@@ -48,3 +48,6 @@ func overflowsRanges(v View) bool { return v.Format() == format.One }
 
 // boundsSamplesFirst reports whether HRANDFIELD and its relatives refuse a large negative count before they look at the key.
 func boundsSamplesFirst(v View) bool { return v.Format() == format.One }
+
+// storesCells reports whether a search of places stores their scores without a fraction.
+func storesCells(v View) bool { return v.Format() == format.One }

@@ -170,7 +170,7 @@ func (s *geoSearch) check(form geoForm, name []byte) (problem string) {
 // foundPlace is a member in the area.
 type foundPlace struct {
 	member   []byte
-	cell     uint64
+	score    float64 // its whole part is the cell
 	distance float64 // in metres
 }
 
@@ -188,12 +188,11 @@ func (s *geoSearch) search(v View, z *collection.SortedSet) (places []foundPlace
 		}
 		from, to := collection.BeforeScore(float64(r.Start)), collection.BeforeScore(float64(r.End))
 		z.Ascend(from, to, func(member []byte, score float64) bool {
-			cell := cellOf(score)
-			distance, inside := s.area.Contains(geo.Decode(cell))
+			distance, inside := s.area.Contains(geo.Decode(cellOf(score)))
 			if !inside {
 				return true
 			}
-			places = appendDoubling(places, foundPlace{c.add(member), cell, distance})
+			places = appendDoubling(places, foundPlace{c.add(member), score, distance})
 			size += len(member) + elementCost
 			enough = size > MaxReply || s.any && len(places) == s.count
 			return !enough
@@ -233,10 +232,10 @@ func (s *geoSearch) run(v View, z *collection.SortedSet, out []byte) []byte {
 			out = appendDistance(out, p.distance/s.unit)
 		}
 		if s.withCell {
-			out = resp.AppendInt(out, int64(p.cell))
+			out = resp.AppendInt(out, int64(cellOf(p.score)))
 		}
 		if s.withPoint {
-			out = appendPoint(out, geo.Decode(p.cell))
+			out = appendPoint(out, geo.Decode(cellOf(p.score)))
 		}
 	}
 	return out
@@ -245,9 +244,12 @@ func (s *geoSearch) run(v View, z *collection.SortedSet, out []byte) []byte {
 func (s *geoSearch) store(v View, places []foundPlace, out []byte) []byte {
 	result := scoredMembers{list: make([]collection.Scored, len(places))}
 	for i, p := range places {
-		score := float64(p.cell)
-		if s.storeDistance {
+		score := p.score
+		switch {
+		case s.storeDistance:
 			score = p.distance / s.unit
+		case storesCells(v):
+			score = float64(cellOf(score))
 		}
 		result.list[i] = collection.Scored{Member: p.member, Score: score}
 	}
