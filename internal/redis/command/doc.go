@@ -47,6 +47,7 @@
 //   - A transaction whose replies take more than MaxReply bytes, or that reads and writes too much, has no effect and answers
 //     EXECABORT. One that watches a key that does not exist may fail although nothing has changed, because some other key
 //     was deleted.
-//   - BY and GET patterns of SORT can name only keys of the tablet. In a cluster, Redis allows none.
+//   - BY and GET patterns of SORT can name any key, but with format 1 only those of the tablet. In a cluster, Redis allows none.
+//   - SORT with ALPHA compares all bytes. Redis uses the locale, and stops at a NUL byte unless it stores the result.
 //   - A SCAN cursor is a position in the keyspace, not a bucket of a hash table: see Cursor.
 package command

@@ -1,6 +1,7 @@
 package gen_test
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/command"
@@ -57,8 +58,12 @@ func TestOnlyAndSame(t *testing.T) {
 		{"ttl", ":1\r\n", "-ERR\r\n", false},
 		{"incr", ":100\r\n", ":101\r\n", false},
 		{"get", "_\r\n", "_\r\n", true},
+		{"sort k alpha", "*2\r\n$0\r\n\r\n$2\r\n\x00a\r\n", "*2\r\n$2\r\n\x00a\r\n$0\r\n\r\n", true},
+		{"sort k", "*2\r\n$0\r\n\r\n$2\r\n\x00a\r\n", "*2\r\n$2\r\n\x00a\r\n$0\r\n\r\n", false},
+		{"sort k alpha", "*2\r\n$0\r\n\r\n$2\r\na\x00\r\n", "*2\r\n$2\r\na\x00\r\n$0\r\n\r\n", false},
+		{"sort k alpha store s", ":1\r\n", ":2\r\n", false},
 	} {
-		if got := gen.Same([][]byte{[]byte(c.name)}, []byte(c.a), []byte(c.b)); got != c.same {
+		if got := gen.Same(bytes.Fields([]byte(c.name)), []byte(c.a), []byte(c.b)); got != c.same {
 			t.Errorf("%s: %q and %q are the same: %v", c.name, c.a, c.b, got)
 		}
 	}

@@ -96,6 +96,18 @@ func sameString(a, b []byte) bool {
 	return errX == nil && errY == nil && withoutResult(x) == withoutResult(y)
 }
 
+// sameUpToNUL reports whether two lists are equal if each element ends at its first NUL byte. SORT with ALPHA ignores the rest in
+// Redis, which gives no order to equal elements.
+func sameUpToNUL(a, b []byte) bool {
+	x, _, errX := resp.Parse(a)
+	y, _, errY := resp.Parse(b)
+	return errX == nil && errY == nil && x.Kind == '*' && y.Kind == '*' && slices.EqualFunc(x.Elems, y.Elems, func(x, y resp.Value) bool {
+		m, _, _ := strings.Cut(string(x.Text), "\x00")
+		n, _, _ := strings.Cut(string(y.Text), "\x00")
+		return x.Kind == y.Kind && m == n
+	})
+}
+
 // dumpedStream describes a stream without times, and without consumers that have no pending entries (see streamShapes).
 func dumpedStream(value *rdb.Value) (parts []string) {
 	for e := range value.Entries() {

@@ -49,6 +49,8 @@ func Same(args [][]byte, a, b []byte) bool {
 		return none[string(a)] && none[string(b)]
 	case "get":
 		return sameString(a, b)
+	case "sort", "sort_ro":
+		return slices.ContainsFunc(args, func(word []byte) bool { return lower(word) == "alpha" }) && sameUpToNUL(a, b)
 	}
 	if last := lower(args[len(args)-1]); last == "novalues" || last == "noscores" {
 		name = "sscan"

@@ -36,7 +36,7 @@ var differences = map[string]string{
 	"save":              "Does nothing.",
 	"set":               "Has the option IFEQ of Valkey 9.",
 	"slowlog|get":       "Shows the commands of one node.",
-	"sort":              "An error for more than about a million elements.",
+	"sort":              "An error for more than about a million elements. ALPHA compares bytes, in every locale.",
 	"sort_ro":           "Like SORT.",
 	"wait":              "Counts replicas that have the writes on disk, and asks the leaders of all tablets for that. An acknowledged write is already on a majority.",
 	"cluster|nodes":     "Only on `--cluster-addr`. A node that leads no tablet is a replica of a master whose tablet it stores.",
