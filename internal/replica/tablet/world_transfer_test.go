@@ -1,6 +1,7 @@
 package tablet
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -70,6 +71,11 @@ func (n *node) nextChunk(o *outgoing) {
 func (n *node) sendChunk(o *outgoing) {
 	var err error
 	o.chunk, err = o.source.Read(o.from, n.w.chunk) // again, if the chunk was lost
+	if errors.Is(err, kv.ErrCorrupt) {
+		o.group.NoteCorruption(err)
+		n.endOut(o)
+		return
+	}
 	n.must(err)
 	o.at = n.w.now
 	id, replica, head, seq, chunk := o.id, o.replica, o.source.Head, o.seq, o.chunk.Data
