@@ -125,8 +125,8 @@ func TestErrorsAreCountedByCode(t *testing.T) {
 		t.Errorf("errors %v, misses %d, set latencies %d", rep.Errors, rep.Misses, rep.Latency.Set.Count)
 	}
 	s.answer = func([]string) string { return "-ERR no\r\n" }
-	if _, err := Run(t.Context(), Config{Addrs: []string{s.addr}, Requests: 10, Clients: 1}); !errors.Is(err, ErrNothingDone) {
-		t.Errorf("a run in which all failed: %v, want ErrNothingDone", err)
+	if _, err := Run(t.Context(), Config{Addrs: []string{s.addr}, Requests: 10, Clients: 1}); !errors.Is(err, ErrNothingDone) || !strings.HasSuffix(err.Error(), ": ERR no") {
+		t.Errorf("a run in which all failed: %v, want ErrNothingDone with its cause", err)
 	}
 }
 

@@ -37,9 +37,19 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	err := r.phase(ctx, "load", c.Requests, (*worker).load)
 	rep := r.report(before, r.cpu())
 	if err == nil && rep.Operations == 0 {
-		err = ErrNothingDone
+		err = r.nothingDone()
 	}
 	return rep, err
+}
+
+// nothingDone returns ErrNothingDone, with one of the servers' errors as its cause.
+func (r *run) nothingDone() error {
+	for _, w := range r.workers {
+		if w.firstError != "" {
+			return fmt.Errorf("%w: %s", ErrNothingDone, w.firstError)
+		}
+	}
+	return ErrNothingDone
 }
 
 // run is the state of one run.

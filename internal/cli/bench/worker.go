@@ -35,6 +35,7 @@ type worker struct {
 	get, set                   *hdrhistogram.Histogram
 	misses, reconnects, unsent int64
 	errors                     map[string]int64
+	firstError                 string // the beginning of the first error reply
 
 	// mu guards conn, which another goroutine closes if the run ends early. conn is nil while the worker is
 	// disconnected.
@@ -240,6 +241,9 @@ func (w *worker) note(o op, r resp.Value, due time.Time) {
 	switch {
 	case failed(r):
 		w.count(code(r), 1)
+		if w.firstError == "" {
+			w.firstError = fmt.Sprintf("%.*s", maxText, r.Text)
+		}
 		return
 	case o.set:
 		record(w.set, time.Since(due))
