@@ -27,7 +27,7 @@ var groups = []group{
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},
-	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writePeers},
+	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writeCollections},
 }
 
 func writePeers(out io.Writer, o options, r *results) { write(out, o, r, r.limits) }

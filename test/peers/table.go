@@ -76,7 +76,7 @@ func (g *goal) against() string {
 	return g.peer
 }
 
-var goals = append([]goal{
+var goals = []goal{
 	{system: quordOne, load: load{"GET", 1}, peer: redisSync, ratio: 0.95},
 	{system: quordOne, load: load{"GET", 16}, peer: redisSync, ratio: 0.95},
 	{system: quordOne, load: load{"SET", 1}, peer: redisSync, ratio: 0.9},
@@ -89,7 +89,7 @@ var goals = append([]goal{
 	{system: quordThree, load: load{sessionGet, 1}, peer: quordOne, other: load{"GET", 1}, ratio: 0.8},
 	{system: quordThree, load: load{sessionGet, 16}, peer: quordOne, other: load{"GET", 16}, ratio: 0.8},
 	{system: quordOne, load: load{"MULTI", 4}, peer: quordOne, other: load{"SET", 4}, ratio: 1},
-}, collectionGoals()...)
+}
 
 // collectionGoals returns the goals for scripts and collections.
 func collectionGoals() (all []goal) {
@@ -117,7 +117,7 @@ func write(out io.Writer, o options, r *results, limits []limit) {
 		machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
 	fmt.Fprintln(out, "| system | work | requests/s | p50 | p99 | p99.9 | server CPU us/op |")
 	fmt.Fprintln(out, "|---|---|--:|--:|--:|--:|--:|")
-	for _, s := range systems("", o.collections) {
+	for _, s := range systems("", false) {
 		for _, l := range s.Cases() {
 			if m, ok := r.median(s.Name(), l); ok {
 				fmt.Fprintf(out, "| %s | %s | %.0f | %s | %s | %s | %.1f |\n", s.Name(), l, m.perSecond, m.p50, m.p99, m.p999, m.cpu)
@@ -131,7 +131,7 @@ func write(out io.Writer, o options, r *results, limits []limit) {
 			fmt.Fprintf(out, "| %s: %s / %s | %.2f | %.2f | %s |\n", g.load, g.system, g.against(), ratio, wanted, verdict(ratio >= wanted))
 		}
 	}
-	for _, l := range slices.Concat(latencyLimits(r), serverTimeLimits(r), limits) {
+	for _, l := range slices.Concat(latencyLimits(r), limits) {
 		fmt.Fprintln(out, l.String())
 	}
 }

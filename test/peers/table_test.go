@@ -52,3 +52,25 @@ func TestUpdate(t *testing.T) {
 		t.Error("no complaint about a document without a place for figures")
 	}
 }
+
+// A small collection is judged by the share that SET reaches, and a large one by the small one.
+func TestTableOfCollections(t *testing.T) {
+	r := newResults()
+	r.add(quordOne, load{"SET", 1}, measurement{perSecond: 800})
+	r.add(redisSync, load{"SET", 1}, measurement{perSecond: 1000})
+	r.add(quordOne, load{"ZADD", 1}, measurement{perSecond: 700, cpu: 3})
+	r.add(redisSync, load{"ZADD", 1}, measurement{perSecond: 1000, cpu: 2})
+	r.add(quordOne, load{"ZADD of 1000000", 1}, measurement{perSecond: 280, cpu: 9})
+	r.add(quordOne, load{"ZRANK of 1000000", 1}, measurement{perSecond: 1, cpu: 18})
+	var out strings.Builder
+	writeCollections(&out, options{}, r)
+	for _, want := range []string{
+		"| ZADD P1 | 700 (3.0) | 1000 (2.0) | 0.70 | 0.68 | reached |",
+		"| ZADD of 1000000 P1 | 280 (9.0) | 0.40 | 0.50 | missed |",
+		"| ZRANK of 1000000: server time | 18 us | 200 us | reached |",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no row %q in\n%s", want, out.String())
+		}
+	}
+}

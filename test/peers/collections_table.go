@@ -1,0 +1,31 @@
+package main
+
+import (
+	"fmt"
+	"io"
+)
+
+// writeCollections writes a row for each goal of scripts and collections: first those beside Redis, then those that compare a large
+// collection with a small one.
+func writeCollections(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s. Values of %d B, %d small collections, %d connections, %s a measurement, median of %d.\n\n",
+		machine(), o.size, smallCollections, o.connections, o.duration, o.rounds)
+	wanted := map[load]float64{}
+	for _, g := range collectionGoals() {
+		_, wanted[g.load], _ = g.reached(r)
+	}
+	writeShares(out, r, quordOne, redisSync, collections(false), func(l load) float64 { return wanted[l] })
+
+	fmt.Fprintln(out, "\n| requests/s (server CPU us/op) | Quord, 1 node | share of a small collection's rate | wanted | |\n|---|--:|--:|--:|---|")
+	for _, g := range collectionGoals() {
+		if share, least, ok := g.reached(r); ok && g.peer == quordOne {
+			m, _ := r.median(quordOne, g.load)
+			fmt.Fprintf(out, "| %s | %.0f (%.1f) | %.2f | %.2f | %s |\n", g.load, m.perSecond, m.cpu, share, least, verdict(share >= least))
+		}
+	}
+
+	fmt.Fprintln(out, "\n| goal | measured | wanted | |\n|---|--:|--:|---|")
+	for _, l := range serverTimeLimits(r) {
+		fmt.Fprintln(out, l.String())
+	}
+}
