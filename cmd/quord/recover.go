@@ -21,6 +21,8 @@ type recoveryResult struct {
 	Directories []recoveredDir    `json:"directories"`
 	Tablets     []recoveredTablet `json:"tablets"`
 	Answer      string            `json:"answer"`
+	// AlwaysWritable is set if the cluster has such a keyspace. The logs do not show which of its hints were on lost disks.
+	AlwaysWritable bool `json:"always_writable"`
 }
 
 type recoveredDir struct {
@@ -139,6 +141,7 @@ func countHas(n int, what string) string {
 
 func describeRecovery(s *node.Survivors) recoveryResult {
 	out := recoveryResult{Cluster: s.Plan.From.String(), DryRun: true}
+	out.AlwaysWritable = len(s.Plan.Registry.Layout().AllWritable()) > 0
 	for i := range s.Dirs {
 		d := &s.Dirs[i]
 		row := recoveredDir{Dir: d.Name, Node: d.Node.String(), Holds: len(d.Copies), Damaged: len(d.Corrupt)}
@@ -210,6 +213,9 @@ func (a *app) printRecovered(r recoveryResult) error {
 	}
 	if some && len(r.Tablets) > 1 {
 		fmt.Fprintln(a.out, halfTransactions)
+	}
+	if r.AlwaysWritable {
+		fmt.Fprintln(a.out, "Always-writable keyspaces may also miss writes: hints that only the lost nodes held.")
 	}
 	fmt.Fprintln(a.out, r.Answer)
 	return nil

@@ -23,3 +23,17 @@ func TestRecoveryWarnsOfHalfTransactions(t *testing.T) {
 		}
 	}
 }
+
+// Hints are in no tablet's log, so complete logs do not show that no write is lost.
+func TestRecoveryWarnsOfLostHints(t *testing.T) {
+	for _, writable := range []bool{false, true} {
+		r := recoveryResult{Tablets: []recoveredTablet{{Missing: "nothing"}}, AlwaysWritable: writable}
+		var out strings.Builder
+		if err := (&app{out: &out}).printRecovered(r); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(out.String(), "hints"); got != writable {
+			t.Errorf("always writable: %t, but the output is\n%s", writable, &out)
+		}
+	}
+}
