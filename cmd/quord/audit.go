@@ -23,7 +23,8 @@ func (a *app) verifyAudit() *cobra.Command {
 		Short: "Check the chain and the signatures of a node's audit log",
 		Long: "Check the chain and the signatures of one node's audit log. It needs no running node. Rotated files may be named in any order,\n" +
 			"and may be compressed with gzip; - is the standard input. Anybody can make a log with another key, so give --node.",
-		Args: args(cobra.MinimumNArgs(1)),
+		Example: "  quord verify-audit audit.log* --node ID",
+		Args:    args(cobra.MinimumNArgs(1)),
 	}
 	cmd.Flags().StringSliceVar(&nodes, "node", nil, "fail unless the node with this whole `id` has signed, or these nodes")
 	jsonFlag(cmd, &asJSON)

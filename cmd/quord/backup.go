@@ -131,7 +131,8 @@ func (a *app) verifyBackup() *cobra.Command {
 		Short: "Read all of a backup, and say whether it is intact",
 		Long: "Read all files of a backup, compare their checksums, and decode every key. It needs no cluster.\n" +
 			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there.\n\n" + aboutS3,
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord verify-backup /var/backups/quord",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	jsonFlag(cmd, &asJSON)
 	open := a.backupSource(cmd, backup.Open)

@@ -27,7 +27,8 @@ func (a *app) bench() *cobra.Command {
 		Long: "Generate load on nodes, or on any Redis server, and measure it. Connections are spread over --addrs.\n" +
 			"With --rate, latency counts from the time when an operation was due. The keys are key:000000000000 and up, and\n" +
 			"their values are overwritten. If a connection breaks, it reconnects to the next address.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord bench --duration 10s --mix 9:1 --pipeline 16\n  quord bench --duration 1m --rate 500 --command 'INCR n:__rand_int__'",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, 0, "the keys' database, a `number`")

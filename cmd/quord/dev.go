@@ -64,7 +64,8 @@ func (a *app) dev() *cobra.Command {
 			"Redis clients use --port and the following ports, nodes the same plus 10000, and HTTP the same plus 1000,\n" +
 			"cluster-aware Redis clients the same plus 2000. The Sentinels are at the same plus 3000, and name the same plus 4000.\n" +
 			"Without --dir the data is deleted at the end. With it, the next `quord dev --dir` continues with the same data.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord dev --nodes 5 --dir ./ring",
+		Args:    args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			if !signal.Ignored(syscall.SIGHUP) {

@@ -52,7 +52,12 @@ func eachRejected(ctx context.Context, c *client.Client, fn func(page []admin.Re
 }
 
 func (a *app) hintsList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "The rejected hints", Args: args(cobra.NoArgs)}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "The rejected hints",
+		Example: "  quord hints list --json",
+		Args:    args(cobra.NoArgs),
+	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c := t.dial(0) // all tablets are asked
@@ -93,15 +98,27 @@ func shortCommand(h *admin.RejectedHint) string {
 
 func (a *app) hintsExport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "export FILE",
-		Short: "Move the rejected hints to a new file",
-		Long:  "Write the rejected hints to a new file, one JSON object in each line. When the file is on disk, the tablets drop them.",
-		Args:  args(cobra.ExactArgs(1)),
+		Use:     "export FILE",
+		Short:   "Move the rejected hints to a new file",
+		Long:    "Write the rejected hints to a new file, one JSON object in each line. When the file is on disk, the tablets drop them.",
+		Example: "  quord hints export rejected.jsonl",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
+	dryRun := cmd.Flags().Bool("dry-run", false, "only show how many hints would be moved")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c := t.dial(0)
 		defer c.Close()
+		if *dryRun {
+			if _, err := os.Lstat(args[0]); err == nil {
+				return errHintsFile(args[0])
+			}
+			n, err := countRejected(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			return a.exportedHints(t, n, args[0], true)
+		}
 		n, last, err := writeRejected(cmd.Context(), c, args[0])
 		if err != nil {
 			return fmt.Errorf("%w; no hint was dropped", err)
@@ -111,13 +128,37 @@ func (a *app) hintsExport() *cobra.Command {
 				return fmt.Errorf("%s has all rejected hints, but some tablets still keep theirs: %w", args[0], err)
 			}
 		}
-		if t.asJSON {
-			return printJSON(a.out, map[string]any{"exported": n})
-		}
-		fmt.Fprintf(a.out, "moved %s to %s\n", plural(n, "rejected hint"), args[0])
-		return nil
+		return a.exportedHints(t, n, args[0], false)
 	}
 	return cmd
+}
+
+// exportedHints prints the result of an export.
+func (a *app) exportedHints(t *target, n int, file string, dryRun bool) error {
+	if t.asJSON {
+		return printJSON(a.out, struct {
+			Exported int  `json:"exported"`
+			DryRun   bool `json:"dry_run"`
+		}{n, dryRun})
+	}
+	said := "moved"
+	if dryRun {
+		said = "would move"
+	}
+	_, err := fmt.Fprintf(a.out, "%s %s to %s\n", said, plural(n, "rejected hint"), file)
+	return err
+}
+
+func countRejected(ctx context.Context, c *client.Client) (n int, err error) {
+	err = eachRejected(ctx, c, func(page []admin.RejectedHint) error {
+		n += len(page)
+		return nil
+	})
+	return n, err
+}
+
+func errHintsFile(name string) error {
+	return fmt.Errorf("%s exists, and may have the only copy of earlier hints: choose another name", name)
 }
 
 // writeRejected writes the rejected hints to a new file, and syncs it. It returns their number, and the last one of each page. After an
@@ -125,7 +166,7 @@ func (a *app) hintsExport() *cobra.Command {
 func writeRejected(ctx context.Context, c *client.Client, name string) (n int, last []admin.RejectedHint, _ error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return 0, nil, fmt.Errorf("%s exists, and may have the only copy of earlier hints: choose another name", name)
+		return 0, nil, errHintsFile(name)
 	}
 	if err != nil {
 		return 0, nil, err
@@ -159,20 +200,35 @@ func syncFolder(name string) error {
 }
 
 func (a *app) hintsDrop() *cobra.Command {
-	cmd := &cobra.Command{Use: "drop", Short: "Remove all rejected hints for good", Args: args(cobra.NoArgs)}
+	cmd := &cobra.Command{
+		Use:     "drop",
+		Short:   "Remove all rejected hints for good",
+		Example: "  quord hints drop --dry-run",
+		Args:    args(cobra.NoArgs),
+	}
 	t := a.targetFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	dryRun := cmd.Flags().Bool("dry-run", false, "only show how many hints would be dropped")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		c := t.dial(0)
 		defer c.Close()
-		var n int64
-		if err := c.Ask(cmd.Context(), &n, "QUORD.HINTS", "DROP"); err != nil {
+		n, said := 0, "dropped"
+		if *dryRun {
+			said = "would drop"
+			n, err = countRejected(cmd.Context(), c)
+		} else {
+			err = c.Ask(cmd.Context(), &n, "QUORD.HINTS", "DROP")
+		}
+		switch {
+		case err != nil:
 			return err
+		case t.asJSON:
+			return printJSON(a.out, struct {
+				Dropped int  `json:"dropped"`
+				DryRun  bool `json:"dry_run"`
+			}{n, *dryRun})
 		}
-		if t.asJSON {
-			return printJSON(a.out, map[string]any{"dropped": n})
-		}
-		fmt.Fprintf(a.out, "dropped %s\n", plural(n, "rejected hint"))
-		return nil
+		_, err = fmt.Fprintf(a.out, "%s %s\n", said, plural(n, "rejected hint"))
+		return err
 	}
 	return cmd
 }

@@ -36,7 +36,12 @@ func (a *app) keyspace() *cobra.Command {
 }
 
 func (a *app) keyspaceList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "The keyspaces with policies of their own", Args: args(cobra.NoArgs)}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "The keyspaces with policies of their own",
+		Example: "  quord keyspace list --json",
+		Args:    args(cobra.NoArgs),
+	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c := t.dial(client.ReplyTimeout)
@@ -132,6 +137,7 @@ func (a *app) keyspaceDelete() *cobra.Command {
 		Short: "End the policies of a keyspace",
 		Long: "The keys with the prefix, or of the database, are treated like all others again. Keys that exist and would need another\n" +
 			"slot are in the way, as for `quord keyspace set`.",
+		Example: "  quord keyspace delete sess:\n  quord keyspace delete --db 3 --dry-run",
 	}
 	a.changeKeyspace(cmd, "DELETE", func() ([]any, error) { return nil, nil })
 	return cmd

@@ -32,7 +32,12 @@ func (a *app) ledger() *cobra.Command {
 }
 
 func (a *app) ledgerAdd() *cobra.Command {
-	cmd := &cobra.Command{Use: "add PREFIX", Short: "Make an empty prefix a ledger, for good", Args: args(cobra.ExactArgs(1))}
+	cmd := &cobra.Command{
+		Use:     "add PREFIX",
+		Short:   "Make an empty prefix a ledger, for good",
+		Example: "  quord ledger add invoice:",
+		Args:    args(cobra.ExactArgs(1)),
+	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c := t.dial(0) // all tablets count their keys
@@ -51,7 +56,12 @@ func (a *app) ledgerAdd() *cobra.Command {
 }
 
 func (a *app) ledgerList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "The ledgers and their writers", Args: args(cobra.NoArgs)}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "The ledgers and their writers",
+		Example: "  quord ledger list --json",
+		Args:    args(cobra.NoArgs),
+	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c := t.dial(client.ReplyTimeout)
@@ -80,10 +90,11 @@ const shortWriter = 16
 
 func (a *app) ledgerKeygen() *cobra.Command {
 	return &cobra.Command{
-		Use:   "keygen NAME",
-		Short: "Make the files NAME.key and NAME.pub of a new writer",
-		Long:  "Make the files NAME.key and NAME.pub of a new writer. They are like those of `openssl genpkey -algorithm ed25519`.",
-		Args:  args(cobra.ExactArgs(1)),
+		Use:     "keygen NAME",
+		Short:   "Make the files NAME.key and NAME.pub of a new writer",
+		Long:    "Make the files NAME.key and NAME.pub of a new writer. They are like those of `openssl genpkey -algorithm ed25519`.",
+		Example: "  quord ledger keygen writer",
+		Args:    args(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			public, err := writerkey.Generate(args[0])
 			if err == nil {
@@ -95,7 +106,12 @@ func (a *app) ledgerKeygen() *cobra.Command {
 }
 
 func (a *app) ledgerWriter(verb, short, result string) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " PREFIX WRITER", Short: short, Args: args(cobra.ExactArgs(2))}
+	cmd := &cobra.Command{
+		Use:     verb + " PREFIX WRITER",
+		Short:   short,
+		Example: "  quord ledger " + verb + " invoice: writer.pub",
+		Args:    args(cobra.ExactArgs(2)),
+	}
 	cmd.Long = short + ".\nWRITER is a file such as bob.pub, or the 64 digits that `quord ledger list --json` shows."
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -128,7 +144,8 @@ func (a *app) ledgerTrust() *cobra.Command {
 		Short: "Print the file with which receipts are verified: quord ledger trust > cluster.pub",
 		Long: "Print the ids of the ledgers, the present and former members, and the number of signatures that a receipt needs.\n" +
 			"Whoever verifies receipts must get this file from a source that they trust.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord ledger trust > cluster.pub",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

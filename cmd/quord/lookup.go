@@ -23,7 +23,8 @@ func (a *app) lookup() *cobra.Command {
 			"iterative mode it queries each hop itself; in recursive mode each hop queries the next one.\n\n" +
 			"The level is that of reads in the key's keyspace. A read through the node at --addr is answered by the replica at\n" +
 			"\"read from\".",
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord lookup greeting --trace --mode recursive",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().StringVar(&mode, "mode", "iterative", "iterative or recursive")

@@ -33,7 +33,8 @@ func (a *app) leave() *cobra.Command {
 		Long: "The node at --addr moves all its replicas to other nodes, leaves the ring, and stops for good.\n" +
 			"The command waits until that is done. Interrupting the command does not interrupt the node; `quord status` and\n" +
 			"`quord ring` show the progress.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord leave --addr 10.0.0.3:6379 --dry-run",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be moved")
@@ -187,7 +188,8 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 		Long: long + "\n\nThe command fails if a tablet has no leader, or would lose its majority; the error lists the nodes whose\n" +
 			"return would help. --force shows the losses and continues.\n\n" +
 			"NODE is the id of the node, or a unique prefix of it.",
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord " + verb + " c3b6fd34 --addr 10.0.0.4:6379 --dry-run",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would happen")

@@ -27,10 +27,11 @@ func (a *app) receipt() *cobra.Command {
 	var leaf int64
 	var against string
 	cmd := &cobra.Command{
-		Use:   "receipt KEY",
-		Short: "Print the proof that a ledger has a version of a key",
-		Long:  "Print the receipt for a version of a key, as JSON. A majority of the replicas signs it. `quord verify` checks it.",
-		Args:  args(cobra.ExactArgs(1)),
+		Use:     "receipt KEY",
+		Short:   "Print the proof that a ledger has a version of a key",
+		Long:    "Print the receipt for a version of a key, as JSON. A majority of the replicas signs it. `quord verify` checks it.",
+		Example: "  quord receipt invoice:7 > receipt.json",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().Int64Var(&leaf, "leaf", 0, "the `leaf` of the version (default the latest one)")
@@ -66,7 +67,8 @@ func (a *app) verify() *cobra.Command {
 		Short: "Check a receipt for a file, without the cluster",
 		Long: "Check that a writer has signed the file as a version of a key, and that the cluster has accepted it. It needs no network.\n" +
 			"The exit code is 1 if the receipt does not prove that.",
-		Args: args(cobra.ExactArgs(2)),
+		Example: "  quord verify receipt.json bill.pdf --cluster cluster.pub",
+		Args:    args(cobra.ExactArgs(2)),
 	}
 	cmd.Flags().StringVar(&cluster, "cluster", "cluster.pub", "the `file` from quord ledger trust")
 	cmd.Flags().StringVar(&against, "against", "", "also check that the ledger has not lost a leaf since this older `receipt`")

@@ -18,7 +18,8 @@ func (a *app) ring() *cobra.Command {
 			"their size, the keys that clients read and the commands with which they write per second, the part of one core that\n" +
 			"this takes on the leader, and splits in progress. Of many tablets, only the largest and busiest ones are shown; --json\n" +
 			"lists all.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord ring --addr 10.0.0.1:6379",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

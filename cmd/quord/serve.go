@@ -35,6 +35,7 @@ func (a *app) serve() *cobra.Command {
 			"An empty directory needs --init (a new cluster) or --join (a member's peer address). Without either, the node\n" +
 			"creates a cluster if all addresses are loopback. If the directory contains a node, that node continues.\n\n" +
 			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.",
+		Example: "  quord serve --init --dir ./data\n  quord serve --config /etc/quord/quord.yaml",
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) == 1 && slices.Contains([]string{".conf", ".yaml", ".yml"}, filepath.Ext(given[0])) {
 				return usagef("a file of settings needs its flag: want `quord serve --config FILE`")

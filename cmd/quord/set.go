@@ -79,7 +79,8 @@ func (a *app) set() *cobra.Command {
 		Short: "A setting of the running cluster",
 		Long: "Changes a setting of the running cluster:\n" + strings.Join(lines, "\n") +
 			"\n\nAfter a change of replicas, it waits until all copies are made. Ctrl-C ends only the wait.",
-		Args: args(cobra.ExactArgs(2)),
+		Example: "  quord set replicas 5 --dry-run\n  quord set replace-after 30m",
+		Args:    args(cobra.ExactArgs(2)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would change")

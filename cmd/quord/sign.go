@@ -82,7 +82,8 @@ func (a *app) sign() *cobra.Command {
 		Short: "Write a file as the next version of a key in a ledger",
 		Long: "Sign a file, or the standard input for -, and write it as the next version of a key in a ledger.\n" +
 			"It fails if another version is written at the same time. `quord ledger` makes ledgers and writers.",
-		Args: args(cobra.ExactArgs(2)),
+		Example: "  quord sign invoice:7 bill.pdf --key writer.key",
+		Args:    args(cobra.ExactArgs(2)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().StringVar(&keyFile, "key", "", "the `file` with the writer's private key")
@@ -133,7 +134,12 @@ func appendVersion(ctx context.Context, c *client.Client, writer ed25519.Private
 
 func (a *app) history() *cobra.Command {
 	var value int64
-	cmd := &cobra.Command{Use: "history KEY", Short: "The versions of a key in a ledger, the latest one first", Args: args(cobra.ExactArgs(1))}
+	cmd := &cobra.Command{
+		Use:     "history KEY",
+		Short:   "The versions of a key in a ledger, the latest one first",
+		Example: "  quord history invoice:7\n  quord history invoice:7 --value 12 > bill.pdf",
+		Args:    args(cobra.ExactArgs(1)),
+	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().Int64Var(&value, "value", 0, "print only the value of the version with this `leaf`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

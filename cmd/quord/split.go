@@ -20,7 +20,8 @@ func (a *app) split() *cobra.Command {
 		Long: "Split a tablet in two halves of its slots, each with a leader and replicas of its own. No data moves at first, and no\n" +
 			"client notices. Tablets are never merged.\n\n" +
 			"TABLET is the number of the tablet, as `quord lookup KEY` shows it.",
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord split 0 --dry-run",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show how the tablet would be split")

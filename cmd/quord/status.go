@@ -22,7 +22,8 @@ func (a *app) status() *cobra.Command {
 			"work, as seen by the node at --addr.\n" +
 			"The exit code is 0 even if the cluster is not healthy; scripts can read `healthy` from --json. `--wait healthy`\n" +
 			"returns when the cluster is healthy, or with exit code 1 after --timeout, and prints the reason for waiting.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord status --addr 10.0.0.1:6379\n  quord status --wait healthy --timeout 5m",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().StringVar(&wait, "wait", "", "return once the cluster is in this `state`: healthy")

@@ -45,7 +45,8 @@ func (a *app) tokenNew() *cobra.Command {
 		Short: "Make a token and print it",
 		Long: "Make a token and print it. The token is made here, and the cluster gets only the part with which it can check the token.\n" +
 			"So the token itself is not sent, and cannot be shown again.",
-		Args: args(cobra.NoArgs),
+		Example: "  quord token new --ttl 10m --uses 1 > token",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long nodes can join with it; 0 means until it is revoked")
@@ -80,7 +81,12 @@ func (a *app) tokenNew() *cobra.Command {
 }
 
 func (a *app) tokenList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "The tokens that are valid", Args: args(cobra.NoArgs)}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "The tokens that are valid",
+		Example: "  quord token list --json",
+		Args:    args(cobra.NoArgs),
+	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c := t.dial(client.ReplyTimeout)
@@ -114,7 +120,8 @@ func (a *app) tokenRevoke() *cobra.Command {
 		Short: "End a token",
 		Long: "No further node can join with the token. Nodes that have joined with it stay.\n\n" +
 			"TOKEN is the id that `quord token list` shows, a unique prefix of it, or the token itself.",
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord token revoke 5f3a",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -39,7 +39,8 @@ func (a *app) usersLoad() *cobra.Command {
 		Short: "Store the users of a users.acl",
 		Long: "Store the users of a users.acl in the place of those with the same names: all of them, or none after an error.\n" +
 			"The passwords are hashed here, and are not sent. FILE may be - for the standard input.",
-		Args: args(cobra.ExactArgs(1)),
+		Example: "  quord users load users.acl --replace --dry-run",
+		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&replace, "replace", false, "delete the users that the file lacks, except for the default user")
@@ -107,10 +108,11 @@ func (a *app) hashedUsers(name string) (string, error) {
 
 func (a *app) usersDump() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "dump",
-		Short: "Print the users as a file for load",
-		Long:  "Print the users as a file for `quord users load`. It has the hashes of their passwords, and lacks the default user until that is changed.",
-		Args:  args(cobra.NoArgs),
+		Use:     "dump",
+		Short:   "Print the users as a file for load",
+		Long:    "Print the users as a file for `quord users load`. It has the hashes of their passwords, and lacks the default user until that is changed.",
+		Example: "  quord users dump > users.acl",
+		Args:    args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -84,9 +84,10 @@ func vcsCommit(settings []debug.BuildSetting) string {
 func (a *app) version() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Version, commit, Go and format of this binary",
-		Args:  args(cobra.NoArgs),
+		Use:     "version",
+		Short:   "Version, commit, Go and format of this binary",
+		Example: "  quord version --json",
+		Args:    args(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			b := thisBuild()
 			if asJSON {

@@ -61,7 +61,14 @@ func TestRejectedHintsReachTheOperator(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "rejected.jsonl")
 	quord(1, "hints", "export", filepath.Join(file, "in no directory"))
+	if out := quord(0, "hints", "drop", "--dry-run"); out != "would drop 4 rejected hints\n" {
+		t.Errorf("drop --dry-run: %s", out)
+	}
+	if out := quord(0, "hints", "export", file, "--dry-run"); out != "would move 4 rejected hints to "+file+"\n" {
+		t.Errorf("export --dry-run: %s", out)
+	}
 	quord(0, "hints", "export", file)
+	quord(1, "hints", "export", file, "--dry-run")
 	quord(1, "hints", "export", file)
 	written, err := os.ReadFile(file)
 	must(t, err)
