@@ -50,6 +50,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damaged data"
+      - alert: QuordHintsWait
+        expr: quord_hints_waiting + quord_hints_copies > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hints at {{ $labels.instance }} that are not merged: {{ $value }}"
+      - alert: QuordHintsNearLimit
+        expr: quord_hints_bytes / quord_hints_limit_bytes > 0.8
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its room for hints"
+      # Only a tablet's leader reports the next two. The range bridges an election.
+      - alert: QuordHintsRejected
+        expr: max by (job) (max_over_time(quord_hints_rejected[3m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has acknowledged writes that it could not merge"
+      - alert: QuordHintsLost
+        expr: max by (job) (max_over_time(quord_hints_lost[3m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost acknowledged writes that it could neither merge nor keep"
       - alert: QuordTimeOff
         expr: abs(quord_tablet_time_ahead_seconds) > 60
         for: 5m
