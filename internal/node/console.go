@@ -6,25 +6,31 @@ import (
 	"os"
 	"slices"
 
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
-// openConsole serves the pages, the probes and the metrics.
+// openConsole serves the pages, the probes and the metrics. Without --http-addr, the node only answers other consoles.
 func (n *Node) openConsole(l listeners) {
 	hostName, _ := os.Hostname() // "" is left out
-	pages := web.New(web.Config{
+	n.pages = web.New(web.Config{
 		Node: consoleNode{&backend{n}}, NodeID: n.self.Short(), Server: n.server.Load, Hosts: n.cfg.CertificateNames(hostName, l.bound()),
 		OnlyLoopback: config.IsLoopback(n.cfg.Addr),
 	})
+	n.spawn(func() { n.pages.Record(n.ctx) })
+	if l.http == nil {
+		return
+	}
 	cfg := n.consoleConfig()
-	cfg.Pages = pages
+	cfg.Pages = n.pages
 	n.console = console.Open(l.http, cfg)
-	n.spawn(func() { pages.Record(n.ctx) })
+	n.spawn(func() { n.pages.Watch(n.ctx) })
 }
 
 // consoleNode implements web.Node. The console asks only once the node is a member, so the registry exists.
@@ -50,9 +56,7 @@ func (n consoleNode) Members(ctx context.Context) (web.Members, error) {
 
 // Positions implements web.Node. It computes the tokens outside the worker.
 func (n consoleNode) Positions(ctx context.Context) (map[string][]web.Position, error) {
-	members, err := ask(ctx, n.node.worker, func(c *core.Core, done func([]registry.Member, error)) {
-		done(c.Membership().Registry().Members(), nil)
-	})
+	members, err := n.registered(ctx)
 	positions := map[string][]web.Position{}
 	for _, m := range members {
 		id := m.ID.Short()
@@ -72,6 +76,38 @@ func (n consoleNode) Routes(ctx context.Context) ([]web.Route, error) {
 			routes = append(routes, web.Route{At: position(t.ID), Successors: knownTokens(t.Successors), Fingers: knownTokens(t.Fingers)})
 		}
 		done(routes, nil)
+	})
+}
+
+// Ask implements web.Node.
+func (n consoleNode) Ask(ctx context.Context, node string, question []byte) ([][]byte, error) {
+	answered := make(signal)
+	q := &pubsub.Question{Text: server.ConsoleQuestion(question), Owner: answered}
+	if node != "" {
+		members, err := n.registered(ctx)
+		i := slices.IndexFunc(members, func(m registry.Member) bool { return m.ID.Short() == node })
+		if i < 0 {
+			return nil, err
+		}
+		q.To = members[i].ID
+	}
+	var sent bool
+	n.node.publisher.do(func(h *pubsub.Hub) { sent = h.Ask(q) })
+	if !sent {
+		return nil, nil
+	}
+	select {
+	case <-answered:
+		return q.Answers, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// registered returns the members in the registry.
+func (n consoleNode) registered(ctx context.Context) ([]registry.Member, error) {
+	return ask(ctx, n.node.worker, func(c *core.Core, done func([]registry.Member, error)) {
+		done(c.Membership().Registry().Members(), nil)
 	})
 }
 

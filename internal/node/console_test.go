@@ -2,14 +2,21 @@ package node
 
 import (
 	"bufio"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/quorddb/quord/internal/front/web"
 )
 
 // visitor uses the routes of the console like a browser.
@@ -99,7 +106,7 @@ func valuePath(key string) string {
 	return "/console/value?id=" + base64.RawURLEncoding.EncodeToString([]byte(key))
 }
 
-var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces", "/console/notable"}
+var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes"}
 
 func TestConsoleShowsData(t *testing.T) {
 	t.Parallel()
@@ -125,6 +132,8 @@ func TestConsoleShowsData(t *testing.T) {
 	}
 	v.get("/console/keys?db=1", 200, `"keys":[]`)
 	v.get("/console/lookup?key=foo&mode=recursive", 200, `"slot":12182`, `"mode":"recursive"`)
+	v.get("/console/routes", 200, `"fingers"`)
+	v.get("/console/routes?node=x", 404, "no member")
 	v.get("/console/slowlog", 200, "[")
 	v.get("/console/keyspaces", 200, "[]")
 	v.get(valuePath("none"), 404, "does not exist")
@@ -154,13 +163,74 @@ func TestConsoleShowsData(t *testing.T) {
 	}
 
 	events, rest := v.firstBeat()
-	for name, want := range map[string]string{"members": m.addr, "positions": m.node.self.Short(), "routes": `"fingers"`, "tablets": `"slots":[0,`, "refused": "{}"} {
+	for name, want := range map[string]string{"members": m.addr, "positions": m.node.self.Short(), "tablets": `"slots":[0,`, "refused": "{}"} {
 		if !strings.Contains(events[name], want) {
 			t.Errorf("the event %s lacks %s: %s", name, want, events[name])
 		}
 	}
 	m.stop()
 	_, _ = io.Copy(io.Discard, rest) // an open page must not keep the node from stopping
+}
+
+// The second node has no --http-addr, and only that node has a client.
+func TestConsoleShowsOtherNodes(t *testing.T) {
+	t.Parallel()
+	first, v := startConsole(t)
+	second := newMachine(t)
+	second.start("--join", first.peer)
+	first.healthy(2)
+	id := second.node.self.Short()
+	positions, err := consoleNode{&backend{first.node}}.Positions(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the routes of the second node", func() error {
+		res := v.send("GET", "/console/routes?node="+id, "")
+		defer res.Body.Close()
+		var routes []web.Route
+		err := json.NewDecoder(res.Body).Decode(&routes)
+		isWrong := func(r web.Route) bool { return len(r.Successors) == 0 || !slices.Contains(positions[id], r.At) }
+		if err != nil || len(routes) != len(positions[id]) || slices.ContainsFunc(routes, isWrong) {
+			return fmt.Errorf("the routes are %v: %v", routes, err)
+		}
+		return nil
+	})
+
+	c, stream := second.client(), bufio.NewScanner(v.send("GET", "/console/stream", "").Body)
+	errorsOfBoth := regexp.MustCompile(`"nodes":2,"ops":[\d.]+,"errors":(0\.|[1-9])`)
+	for !errorsOfBoth.MatchString(stream.Text()) {
+		c.must("-ERR syntax error", "SET", "k", "v", "nonsense")
+		if !stream.Scan() {
+			t.Fatalf("the charts lack the errors of the second node: %v", stream.Err())
+		}
+	}
+
+	second.stop()
+	v.get("/console/routes?node="+id, 503, "node "+id)
+}
+
+// interrupted is a context that calls a function when a login first waits.
+type interrupted struct {
+	context.Context
+	call func()
+}
+
+// Done implements context.Context.
+func (i interrupted) Done() <-chan struct{} {
+	i.call()
+	return i.Context.Done()
+}
+
+func TestChangeOfAUserEndsALoginUnderWay(t *testing.T) {
+	t.Parallel()
+	m, _ := startConsole(t)
+	c := m.client()
+	c.must("+OK", "ACL", "SETUSER", "app", "on", ">pw")
+	ctx := interrupted{t.Context(), sync.OnceFunc(func() { c.must("+OK", "ACL", "SETUSER", "app", "+get") })}
+	v := m.node.server.Load().VisitAs(ctx, "app", "pw", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if v == nil || !v.Outdated() {
+		t.Errorf("the visitor is %+v, want an outdated one", v)
+	}
 }
 
 func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
@@ -184,7 +254,7 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 		t.Errorf("the list has a key of others: %s", page)
 	}
 	v.get(valuePath("app:1"), 200, "mine")
-	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable"} {
+	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes"} {
 		v.get(path, 403, "NOPERM")
 	}
 	events, rest := v.firstBeat()

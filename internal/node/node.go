@@ -24,6 +24,7 @@ import (
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/console"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -43,6 +44,7 @@ type Node struct {
 	publisher *publisher
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *console.Server
+	pages     *web.Console
 	sentinel  sentinelHost
 	tls       *tlsHost
 	audit     *audit.Log // nil without --audit
@@ -166,9 +168,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	if err := n.connect(c, l.peer, key, boot); err != nil {
 		return err
 	}
-	if l.http != nil {
-		n.openConsole(l)
-	}
+	n.openConsole(l)
 	n.spawn(n.watchDisk)
 	n.spawn(n.watchDiskSpace)
 	n.spawn(n.reclaimSpace)
@@ -345,7 +345,7 @@ func (n *Node) serve(l listeners) error {
 	}
 	s, err := server.New(server.Config{
 		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
-		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, MaxCopies: int64(n.cfg.Memory) / 32,
+		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})

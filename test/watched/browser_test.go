@@ -128,7 +128,7 @@ func (b *browser) look(scheme string, width int64) {
 	b.do(chromedp.EmulateViewport(width, 800))
 }
 
-// inEveryLook checks that the page fits the window in each look, and saves the screenshots.
+// inEveryLook checks that neither the page nor a list scrolls sideways in any look, and saves the screenshots.
 func (b *browser) inEveryLook(name string) {
 	b.t.Helper()
 	for _, look := range []struct {
@@ -139,6 +139,7 @@ func (b *browser) inEveryLook(name string) {
 		b.await("innerWidth", fmt.Sprintf("^%d$", look.width))
 		b.await("document.documentElement.scrollWidth <= innerWidth", "true")
 		b.picture(name + "-" + look.name)
+		b.await(`[...document.querySelectorAll(".scroll")].filter(e => e.scrollWidth > e.clientWidth).map(e => e.id || e.parentNode.id)`, "^$")
 	}
 }
 

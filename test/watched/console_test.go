@@ -87,9 +87,7 @@ func TestConsole(t *testing.T) {
 	b.checkComplaints(`401 .*/console/login`)
 
 	browseData(b)
-	self, err := c.ID(ctx, c.Nodes[0], c.Nodes[0])
-	must(t, err)
-	browseRing(b, self)
+	browseRing(b)
 	watchChanges(ctx, b, c, client)
 
 	b.open("overview")
@@ -97,6 +95,7 @@ func TestConsole(t *testing.T) {
 	b.sees("#health", "^Healthy")
 	b.sees("#figures", `6 of 7(?s).*2,002`)
 	b.sees("#chart-latency", `p99\.9\s*[\d.]+ m?s`)
+	b.sees("#chart-ops", `on 6 nodes`)
 	b.inEveryLook("overview")
 	b.checkComplaints()
 
@@ -135,12 +134,19 @@ func browseData(b *browser) {
 	b.inEveryLook("data")
 }
 
-func browseRing(b *browser, self string) {
+func browseRing(b *browser) {
 	b.open("ring")
 	b.await(`document.querySelectorAll("#circle .disc").length`, "^6$")
 	b.sees("#zones", `^east\s+north\s+west$`)
-	b.press(`#nodes button[data-id="`+self[:8]+`"]`, "\r")
-	b.sees("#route", `(?s)finger 1.*successor 1`)
+	ids, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll("#nodes button")].map(e => e.dataset.id)`))
+	must(b.t, err)
+	if len(ids) != 6 {
+		b.t.Fatalf("the table has the nodes %q", ids)
+	}
+	for _, id := range ids {
+		b.press(`#nodes button[data-id="`+id+`"]`, "\r")
+		b.sees("#route", `(?s)The token of\s+`+id+`.*finger 1.*successor 1`)
+	}
 	b.inEveryLook("fingers")
 	for i, mode := range []string{"recursive", "iterative"} {
 		b.press("#lookup select", mode[:1])

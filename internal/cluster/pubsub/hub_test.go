@@ -302,6 +302,17 @@ func TestQuestions(t *testing.T) {
 	})
 }
 
+func TestQuestionToOneNode(t *testing.T) {
+	w := connected(t, 3)
+	ended := 0
+	q := &Question{Text: []byte("?"), To: id(2), Owner: ender(func() { ended++ })}
+	w.do(w.nodes[0], func() { w.nodes[0].hub.Ask(q) })
+	w.settle()
+	if got := fmt.Sprintf("%s", q.Answers); ended != 1 || len(q.Answers) != 1 || !strings.Contains(got, "2: ?") {
+		t.Errorf("the question has ended %d times, with the answers %s", ended, got)
+	}
+}
+
 type ender func()
 
 // Ended implements Waiter.

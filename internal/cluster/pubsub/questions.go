@@ -14,6 +14,8 @@ const questionTimeout = 10 * time.Second
 // Question is a question to all other nodes, such as the number of subscribers of a channel.
 type Question struct {
 	Text []byte
+	// To is the only node to ask, unless it is zero.
+	To ident.NodeID
 	// Owner is notified when all nodes have answered, except for those that are late or do not answer in time.
 	Owner Waiter
 	// Answers are the answers, in any order.
@@ -35,7 +37,7 @@ func (h *Hub) Ask(q *Question) (sent bool) {
 	h.ticket++
 	q.at = h.now
 	for _, p := range h.peers {
-		if p.connected && !p.late {
+		if p.connected && !p.late && (q.To.IsZero() || q.To == p.id) {
 			h.frame(p.id)
 			h.out = appendTicket(h.out, kindQuestion, h.ticket, q.Text)
 			q.nodes = append(q.nodes, p.id)

@@ -68,6 +68,8 @@ type Config struct {
 
 	// Gate lets clients use TLS, or requires it. Without one, all connections are plain.
 	Gate *secure.Gate `json:"-"`
+	// AnswerConsole answers the question in another node's ConsoleQuestion. It may be nil.
+	AnswerConsole func(question []byte) []byte `json:"-"`
 	// Now is the clock; default time.Now.
 	Now func() time.Time `json:"-"`
 	// Log receives messages for the operator; default slog.Default.

@@ -31,8 +31,8 @@ func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
 	return replies, ""
 }
 
-// Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone, or
-// its hot keys. It may take as long as AdminTimeout.
+// Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone,
+// its hot keys, or the answer of its console. It may take as long as AdminTimeout.
 func (s *Server) Answer(question []byte) []byte {
 	v, _, err := resp.Parse(question)
 	if err != nil || len(v.Elems) < 2 {
@@ -52,6 +52,10 @@ func (s *Server) Answer(question []byte) []byte {
 		return s.ownClients(pubsub.Shard, args)
 	case hotKeysQuestion:
 		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
+	case consoleQuestion:
+		if s.cfg.AnswerConsole != nil && len(args) == 1 {
+			return s.cfg.AnswerConsole(args[0].Text)
+		}
 	}
 	return resp.AppendError(nil, fmt.Sprintf("ERR internal error: a node asked for '%.32s'", v.Elems[1].Text))
 }

@@ -9,7 +9,16 @@ import (
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
+
+// consoleQuestion marks a question from the console of another node; see Server.Answer.
+const consoleQuestion = "console"
+
+// ConsoleQuestion wraps a question, so that Server.Answer passes it to Config.AnswerConsole.
+func ConsoleQuestion(question []byte) []byte {
+	return resp.AppendCommand(nil, "quord.status", consoleQuestion, string(question))
+}
 
 // Visitor is a user of the console. Any goroutine may use it.
 type Visitor struct {
@@ -34,14 +43,18 @@ func (s *Server) Visit(client net.Addr) *Visitor {
 
 // VisitAs returns the user with a name and a password, or nil. Wrong passwords count like those of AUTH.
 func (s *Server) VisitAs(ctx context.Context, user, password string, client net.Addr) *Visitor {
+	// The check of a password is slow. A change of the user during the check must end the login too.
+	var version *users.Version
+	if before := s.users.Find(user); before != nil {
+		version = before.Now()
+	}
 	account := s.loginOverHTTP(ctx, "/console", user, password, client)
-	if account == nil {
+	if account == nil || version == nil {
 		return nil
 	}
 	if s.cfg.Audit != nil {
 		s.cfg.Audit.Note(audit.Event{Kind: audit.Login, User: account.Name, Address: addrOf(client), Command: "/console", Outcome: "OK"})
 	}
-	version := account.Now()
 	anyPassword := version.NoPassword && (account.Name != acl.Default || s.users.NoPassword())
 	return &Visitor{HasPassword: !anyPassword, srv: s, account: account, version: version, client: client}
 }

@@ -6,6 +6,7 @@
 //	session    the visitor's user; login and logout change it
 //	stream     server-sent events: the status, the nodes, the tablets and the last hour (see feeds)
 //	lookup     the way of a key through the ring
+//	routes     the fingers and successors of a node
 //	keys       a page of the keys with a prefix
 //	value      the beginning of a value
 //	notable    the hot keys, and the largest collection
@@ -17,8 +18,11 @@
 // a password is served only under the node's own host names, because a foreign page can make its name point to this node
 // (DNS rebinding).
 //
-// Cost: all streams share each answer of the node, and a large cluster is asked less often. Without an open page, the console
-// takes one sample of the counters and the status every five seconds.
+// The charts show the whole cluster. Each node records the counters of its own clients (history). While a page is open, its node
+// asks all others for theirs, and adds them up (charts).
 //
-// Concurrency: any goroutine may use a Console. The host runs Record on a goroutine of its own.
+// Cost: all streams share each answer of the node, and a large cluster is asked less often. Without an open page, the console
+// reads the counters and the status every five seconds, and sends nothing.
+//
+// Concurrency: any goroutine may use a Console. The host runs Record and Watch, each on a goroutine of its own.
 package web

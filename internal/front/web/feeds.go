@@ -58,7 +58,7 @@ type health struct {
 	Repair *repair      `json:"repair"`
 }
 
-// newFeeds returns the feeds in the order in which a stream sends them. The first is the one that Record keeps up to date.
+// newFeeds returns the feeds in the order in which a stream sends them. The first is the one that Watch keeps up to date.
 func (c *Console) newFeeds() []*feed {
 	node := c.cfg.Node
 	return []*feed{
@@ -84,10 +84,6 @@ func (c *Console) newFeeds() []*feed {
 				tokens += len(of)
 			}
 			return positions, keepFor(tokens, 500), err
-		}},
-		{name: "routes", right: "QUORD.RING", read: func(ctx context.Context) (any, time.Duration, error) {
-			routes, err := node.Routes(ctx)
-			return routes, keepFor(len(routes), 16), err
 		}},
 		{name: "tablets", right: "QUORD.RING", read: func(ctx context.Context) (any, time.Duration, error) {
 			tablets, err := node.Tablets(ctx)

@@ -10,19 +10,22 @@ import (
 )
 
 const (
-	sampleEvery = 5 * time.Second
-	maxSamples  = int(time.Hour / sampleEvery)
+	// step is the interval at which a node reads its counters, and the distance between the samples of a chart.
+	step     = 5 * time.Second
+	maxSteps = int(time.Hour / step)
 )
 
-// Record collects the figures of the last hour and the events, also while no page is open. It returns when ctx ends.
+// Record keeps the counters of this node's clients for the last hour. A node without pages runs it too, for the charts of the
+// others. It returns when ctx ends.
 func (c *Console) Record(ctx context.Context) {
-	ticker := time.NewTicker(sampleEvery)
+	ticker := time.NewTicker(step)
 	defer ticker.Stop()
 	for {
+		var counters counts
 		if s := c.cfg.Server(); s != nil {
-			c.history.add(totalsOf(time.Now(), s.Metrics()))
-			c.feeds[0].current(ctx)
+			counters = countsOf(s.Metrics())
 		}
+		c.history.add(time.Now(), counters)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -31,97 +34,104 @@ func (c *Console) Record(ctx context.Context) {
 	}
 }
 
-// sample describes the commands of this node's clients since the previous sample.
-type sample struct {
-	Time   int64   `json:"time_s"`
-	Ops    float64 `json:"ops"`
-	Errors float64 `json:"errors"`
-	// Millis holds p50, p99 and p99.9; nil without commands.
-	Millis []float64 `json:"ms"`
-}
+// counts holds numbers of commands: all, the failed ones, and those in each bucket of latency.
+type counts [firstBucket + server.Buckets]uint64
 
-// totals are the counters of the server at one time.
-type totals struct {
-	at               time.Time
-	commands, errors uint64
-	buckets          [server.Buckets]uint64
-}
+// The indexes of counts.
+const (
+	allCommands = iota
+	failedCommands
+	firstBucket
+)
 
 // waiting lists the commands that may wait on purpose. Their times are no latency.
 var waiting = []string{"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup"}
 
-func totalsOf(at time.Time, m server.Metrics) totals {
-	t := totals{at: at}
+func countsOf(m server.Metrics) (n counts) {
 	for _, c := range m.ByCommand {
-		t.commands += c.OK.Calls + c.Failed.Calls + c.Rejected
-		t.errors += c.Failed.Calls + c.Rejected
+		n[allCommands] += c.OK.Calls + c.Failed.Calls + c.Rejected
+		n[failedCommands] += c.Failed.Calls + c.Rejected
 		if slices.Contains(waiting, c.Name) {
 			continue
 		}
-		for i := range t.buckets {
-			t.buckets[i] += c.OK.Buckets[i] + c.Failed.Buckets[i]
+		for i := range server.Buckets {
+			n[firstBucket+i] += c.OK.Buckets[i] + c.Failed.Buckets[i]
 		}
 	}
-	return t
+	return n
 }
 
-// since returns the sample for the time since earlier totals.
-func (t totals) since(before totals) sample {
-	// A counter that has shrunk was reset by CONFIG RESETSTAT.
-	growth := func(now, then uint64) float64 {
-		if now < then {
-			return float64(now)
-		}
-		return float64(now - then)
-	}
-	seconds := t.at.Sub(before.at).Seconds()
-	s := sample{Time: t.at.Unix(), Ops: growth(t.commands, before.commands) / seconds, Errors: growth(t.errors, before.errors) / seconds}
-	var counts [server.Buckets]float64
-	all := 0.0
-	for i := range counts {
-		counts[i] = growth(t.buckets[i], before.buckets[i])
-		all += counts[i]
-	}
-	if all > 0 {
-		s.Millis = []float64{timeOfRank(counts, 0.5*all), timeOfRank(counts, 0.99*all), timeOfRank(counts, 0.999*all)}
-	}
-	return s
+// span is a series of steps. It has an age instead of a time, so the clocks of the nodes need not agree.
+type span struct {
+	Steps int `json:"steps"`
+	// Age is the time since the end of the last step.
+	Age time.Duration `json:"age_ns"`
 }
 
-// timeOfRank returns the milliseconds that rank commands did not exceed. It assumes an even distribution within a bucket.
-func timeOfRank(counts [server.Buckets]float64, rank float64) float64 {
-	lower := 0.0
-	for i, n := range counts {
-		upper := server.BucketBound(i).Seconds() * 1000
-		if rank <= n {
-			return lower + (upper-lower)*rank/n
-		}
-		rank, lower = rank-n, upper
-	}
-	return lower
+// end returns the end of step i. The step -1 ends where the span begins.
+func (s span) end(now time.Time, i int) time.Time {
+	return now.Add(-s.Age - time.Duration(s.Steps-1-i)*step)
 }
 
-// history holds the samples of the last hour.
+// history holds the readings of this node's counters in the last hour.
 type history struct {
-	mu      sync.Mutex
-	latest  totals   // guarded by mu
-	samples []sample // guarded by mu: only appended to, so readers may keep parts
-	taken   int      // guarded by mu: the number of samples since the start
+	mu       sync.Mutex
+	counters counts    // guarded by mu: as the server has reported them last
+	readings []reading // guarded by mu: only appended to, so readers may keep the slice
 }
 
-func (h *history) add(t totals) {
+// reading holds the commands since the node's start. Unlike the server's counters, it never shrinks.
+type reading struct {
+	at    time.Time
+	total counts
+}
+
+func (h *history) add(at time.Time, counters counts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.latest.at.IsZero() && t.at.After(h.latest.at) {
-		h.samples = keepLast(append(h.samples, t.since(h.latest)), maxSamples)
-		h.taken++
+	next := reading{at: at}
+	if len(h.readings) > 0 {
+		next.total = h.readings[len(h.readings)-1].total
 	}
-	h.latest = t
+	for i, n := range counters {
+		if n >= h.counters[i] { // otherwise CONFIG RESETSTAT has reset it
+			n -= h.counters[i]
+		}
+		next.total[i] += n
+	}
+	h.counters, h.readings = counters, keepLast(append(h.readings, next), maxSteps+int(chartLag/step)+2)
 }
 
-// after returns the samples after the first n, and the n for the next call.
-func (h *history) after(n int) (samples []sample, next int) {
+// during returns the commands in each step of a span; nil for a step outside the history.
+func (h *history) during(now time.Time, s span) []*counts {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	return keepLast(h.samples, h.taken-n), h.taken
+	readings := h.readings
+	h.mu.Unlock()
+	steps := make([]*counts, s.Steps)
+	for i := range steps {
+		from, to := s.end(now, i-1), s.end(now, i)
+		if len(readings) == 0 || !to.After(readings[0].at) || !from.Before(readings[len(readings)-1].at) {
+			continue
+		}
+		n := totalAt(readings, to)
+		for k, earlier := range totalAt(readings, from) {
+			n[k] -= earlier
+		}
+		steps[i] = &n
+	}
+	return steps
+}
+
+// totalAt returns the commands up to a time. It assumes an even rate between two readings. There must be at least one.
+func totalAt(readings []reading, t time.Time) counts {
+	i, _ := slices.BinarySearchFunc(readings, t, func(r reading, t time.Time) int { return r.at.Compare(t) })
+	if i == 0 || i == len(readings) {
+		return readings[max(i-1, 0)].total
+	}
+	before, after := readings[i-1], readings[i]
+	part := float64(t.Sub(before.at)) / float64(after.at.Sub(before.at))
+	for k, n := range before.total {
+		before.total[k] += uint64(part * float64(after.total[k]-n))
+	}
+	return before.total
 }

@@ -38,7 +38,7 @@ type Token struct {
 	Node string   `json:"node"`
 }
 
-// Route is what a token of this node knows of the ring.
+// Route holds the successors and fingers of a token.
 type Route struct {
 	At         Position `json:"at"`
 	Successors []Token  `json:"successors"`
@@ -76,6 +76,33 @@ func inRingOrder(list []admin.Tablet) []tablet {
 	}
 	slices.SortFunc(out, func(a, b tablet) int { return cmp.Compare(a.Slots[0], b.Slots[0]) })
 	return out
+}
+
+// routes answers with the fingers and successors of a node's tokens. Only that node knows them.
+func (c *Console) routes(q *query) (any, error) {
+	if err := q.visitor.Check("QUORD.RING"); err != nil {
+		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
+	}
+	node := cmp.Or(q.Get("node"), c.cfg.NodeID)
+	if node == c.cfg.NodeID {
+		return c.cfg.Node.Routes(q.ctx)
+	}
+	members, err := c.cfg.Node.Members(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(members.Nodes, func(m Member) bool { return m.ID == node }) {
+		return nil, &failure{http.StatusNotFound, fmt.Sprintf("no member has the short id %.32q", node)}
+	}
+	answers, err := c.cfg.Node.Ask(q.ctx, node, question{Routes: true}.encode())
+	if err != nil || len(answers) == 0 {
+		return nil, fmt.Errorf("node %s does not answer", node)
+	}
+	a, err := decodeAnswer(answers[0])
+	if err != nil {
+		return nil, fmt.Errorf("node %s cannot tell its fingers: %w", node, err)
+	}
+	return append([]Route{}, a.Routes...), nil // never null
 }
 
 // lookup answers like QUORD.LOOKUP.

@@ -63,7 +63,7 @@ func (c *Console) sendBeat(ctx context.Context, s *sender, v *server.Visitor) er
 	s.sendValue("beat", time.Now().UnixMilli())
 	if may("samples", "INFO") {
 		var samples []sample
-		if samples, s.samples = c.history.after(s.samples); len(samples) > 0 {
+		if samples, s.samples = c.charts.after(s.samples); len(samples) > 0 {
 			s.sendValue("samples", samples)
 		}
 	}

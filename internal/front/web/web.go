@@ -39,6 +39,9 @@ type Node interface {
 	Positions(ctx context.Context) (map[string][]Position, error)
 	// Routes returns what each token of this node knows of the ring.
 	Routes(ctx context.Context) ([]Route, error)
+	// Ask passes a question to Console.Answer at the node with a short id, or at all other nodes if that is empty. It returns the
+	// answers that come in time.
+	Ask(ctx context.Context, node string, question []byte) ([][]byte, error)
 }
 
 // Config configures a Console.
@@ -60,6 +63,7 @@ type Console struct {
 	handler http.Handler
 	logins  logins
 	history history
+	charts  charts
 	journal journal
 	feeds   []*feed
 
@@ -72,7 +76,7 @@ type Console struct {
 func New(cfg Config) *Console {
 	c := &Console{cfg: cfg, streams: make(places, maxStreams), queries: make(places, maxQueries)}
 	c.closed, c.close = context.WithCancel(context.Background())
-	c.feeds = c.newFeeds()
+	c.feeds, c.charts.wanted = c.newFeeds(), make(chan struct{}, 1)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, pages, "pages/index.html") })
 	mux.Handle("GET /pages/", http.FileServerFS(pages))
@@ -81,6 +85,7 @@ func New(cfg Config) *Console {
 	mux.Handle("POST /console/logout", c.route(c.logout))
 	mux.Handle("GET /console/stream", c.route(c.stream))
 	mux.Handle("GET /console/lookup", c.query(c.lookup))
+	mux.Handle("GET /console/routes", c.query(c.routes))
 	mux.Handle("GET /console/keys", c.query(c.keys))
 	mux.Handle("GET /console/value", c.query(readValue))
 	mux.Handle("GET /console/notable", c.query(readNotableKeys))

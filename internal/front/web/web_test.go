@@ -1,7 +1,6 @@
 package web
 
 import (
-	"math"
 	"net/http"
 	"slices"
 	"testing"
@@ -37,35 +36,6 @@ func TestDataReachesNoFurtherThanRedisClients(t *testing.T) {
 		if err := New(Config{OnlyLoopback: c.onlyLoopback}).checkOpenAccess(r, &server.Visitor{HasPassword: c.password}); (err == nil) != c.allowed {
 			t.Errorf("%+v: %v", c, err)
 		}
-	}
-}
-
-func TestSamples(t *testing.T) {
-	start := time.Unix(1000, 0)
-	get := server.CommandMetrics{Name: "get", OK: server.Tally{Calls: 995}, Failed: server.Tally{Calls: 5}, Rejected: 10}
-	get.OK.Buckets[8], get.Failed.Buckets[12] = 995, 5 // up to 1.05 ms and 16.8 ms
-	pop := server.CommandMetrics{Name: "blpop", OK: server.Tally{Calls: 90}}
-	pop.OK.Buckets[20] = 90
-	var h history
-	h.add(totalsOf(start, server.Metrics{}))
-	h.add(totalsOf(start.Add(5*time.Second), server.Metrics{ByCommand: []server.CommandMetrics{get, pop}}))
-	h.add(totalsOf(start.Add(10*time.Second), server.Metrics{})) // CONFIG RESETSTAT
-	samples, next := h.after(0)
-	near := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
-	if s := samples[0]; s.Ops != 220 || s.Errors != 3 || !slices.EqualFunc(s.Millis, []float64{0.79, 1.05, 15.1}, near) {
-		t.Errorf("the first sample is %+v", s)
-	}
-	if s := samples[1]; s.Ops != 0 || s.Millis != nil {
-		t.Errorf("the sample after a reset is %+v", s)
-	}
-	if more, _ := h.after(next); len(more) > 0 {
-		t.Errorf("these come twice: %v", more)
-	}
-	for i := range 1000 {
-		h.add(totals{at: start.Add(time.Duration(3+i) * sampleEvery)})
-	}
-	if samples, _ = h.after(next); len(samples) != maxSamples {
-		t.Errorf("an hour has %d samples", len(samples))
 	}
 }
 

@@ -1,13 +1,16 @@
 // Draws the last hour with uPlot.
 
 import { byId, fill, note } from "./dom.js";
-import { clock, duration, rounded } from "./format.js";
+import { clock, duration, plural, rounded } from "./format.js";
 import { state } from "./stream.js";
 
 /** @typedef {{label: string, colour: string, of: (sample: Sample) => number | null}} Line */
 
 /** @param {string} name of a colour in the style sheet */
 const themed = (name) => () => getComputedStyle(document.body).getPropertyValue(`--${name}`);
+
+/** @param {Sample | undefined} sample */
+const moment = (sample) => (sample ? `${clock(1000 * sample.time_s)}, on ${plural(sample.nodes, "node")}` : "–");
 
 /**
  * Returns the function that draws a chart.
@@ -37,7 +40,7 @@ function chart(id, format, lines) {
         { ...axis, size: 56, values: (_, values) => values.map(format) },
       ],
       series: [
-        { label: "At", value: (_, time) => clock(1000 * (time ?? drawn?.at(-1)?.time_s)) },
+        { label: "At", value: (_, __, ___, index) => moment(drawn?.at(index ?? -1)) },
         ...lines.map((line) => ({
           label: line.label, stroke: themed(line.colour), width: 1.75, points: { size: 4 },
           /** @type {(plot: unknown, value: number | null, series: number, index: number | null) => string} */
@@ -54,7 +57,7 @@ function chart(id, format, lines) {
   new ResizeObserver(() => parent.clientWidth > 0 && plot?.setSize(size())).observe(parent);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => plot?.redraw(false, true));
   return () => {
-    if (!plot && state.samples.length < 2) return fill(parent, note(state.refused.samples ?? "The first figures come within ten seconds."));
+    if (!plot && state.samples.length < 2) return fill(parent, note(state.refused.samples ?? "The first figures come within twenty seconds."));
     if (drawn === state.samples) return;
     drawn = state.samples;
     plot ??= create();

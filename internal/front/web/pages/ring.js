@@ -7,14 +7,13 @@ import { bytes, count, plural } from "./format.js";
 import { radius, slotAt } from "./geometry.js";
 import { describeHealth } from "./health.js";
 import { describeLookup, drawLookup } from "./lookup.js";
-import { badge, colourKey, consoleLink, members, stateOf, tabletOf } from "./nodes.js";
-import { describeRoute, drawRoute } from "./routes.js";
+import { badge, colourKey, members, stateOf, tabletOf } from "./nodes.js";
+import { routeLayer, showRoutes } from "./routes.js";
 import { state } from "./stream.js";
 
 const legend = "From the outside: the tokens, each tablet in the colour of its leader, its followers, and the nodes.";
 const circle = byId("circle");
-const token = /** @type {HTMLInputElement} */ (byId("token"));
-const layers = { ring: svg("g"), route: svg("g"), lookup: svg("g") };
+const layers = { ring: svg("g"), route: routeLayer, lookup: svg("g") };
 const beginLookup = latestOnly();
 let chosen = "";
 /** @type {unknown[]} */
@@ -35,19 +34,11 @@ function nodeTable() {
     stateOf(m), m.zone || "–", m.addr, count(leads[m.id] ?? 0), count(holds[m.id] ?? 0)]));
 }
 
-function showRoute() {
-  const member = members().find((m) => m.id === chosen);
-  token.max = String(Math.max(state.routes.length - 1, 0));
-  const route = chosen === state.self ? state.routes.at(token.valueAsNumber) : undefined;
-  byId("routes").hidden = !member;
-  byId("token-choice").hidden = !route;
-  fill(layers.route, ...(route ? drawRoute(route) : []));
-  fill(byId("route"), ...(route ? describeRoute(route) : [note("Each node knows only its own. ", member?.http_addr && consoleLink(member))]));
-}
-
 function draw() {
   fill(byId("work"), ...describeHealth());
-  const shown = [state.members, state.positions, state.tablets, state.routes, state.refused, chosen];
+  if (!members().some((m) => m.id === chosen)) chosen = ""; // the node was removed
+  showRoutes(chosen);
+  const shown = [state.members, state.positions, state.tablets, state.refused, chosen];
   if (shown.every((part, i) => part === drawn[i])) return;
   drawn = shown;
   const order = members().map((m) => m.id).join();
@@ -56,7 +47,6 @@ function draw() {
   fill(layers.ring, ...drawCircle(chosen));
   fill(byId("zones"), ...colourKey());
   fill(byId("nodes"), state.refused.members ? note(state.refused.members) : nodeTable());
-  showRoute();
 }
 
 /** @param {string} id of a node */
@@ -91,7 +81,6 @@ onSubmit("lookup", async (fields) => {
 });
 onChoice(circle, choose);
 onChoice(byId("nodes"), choose);
-token.addEventListener("input", showRoute);
 circle.addEventListener("pointermove", describePointed);
 circle.append(layers.ring, layers.route, layers.lookup);
 fill(byId("pointed"), legend);

@@ -1,24 +1,36 @@
-// Shows what one token of this node knows of the ring.
+// Shows what one token of a node knows of the ring.
 
-import { code, html, svg, table } from "./dom.js";
+import { get, latestOnly } from "./api.js";
+import { byId, code, fill, html, note, problem, svg, table } from "./dom.js";
 import { hex } from "./format.js";
 import { point, radius, turnOf } from "./geometry.js";
 import { badge, colour } from "./nodes.js";
 
+export const routeLayer = svg("g");
+const token = /** @type {HTMLInputElement} */ (byId("token"));
+const begin = latestOnly();
+/** The node whose routes are shown, or "". */
+let shown = "";
+/** @type {Route[]} */
+let routes = [];
+/** The text that stands in for a route. */
+let substitute = note();
+let nextAt = 0;
+
 /** @param {Route} route */
-export function describeRoute({ at, successors, fingers }) {
+function describeRoute({ at, successors, fingers }) {
   /** @type {(kind: string) => (token: Token, i: number) => Child[]} */
   const row = (kind) => (token, i) =>
     [`${kind} ${i + 1}`, hex(token.at), badge(token.node), `${(100 * turnOf((token.at - at) >>> 0)).toFixed(2)} %`];
   return [
-    html("p", {}, "The token at ", code(hex(at)), " knows these others:"),
+    html("p", {}, "The token of ", badge(shown), " at ", code(hex(at)), " knows these others:"),
     html("div", { class: "scroll", tabindex: 0 },
       table(["Entry", "Position", "Node", "#Ahead"], [...fingers.map(row("finger")), ...successors.map(row("successor"))])),
   ];
 }
 
 /** @param {Route} route */
-export function drawRoute({ at, successors, fingers }) {
+function drawRoute({ at, successors, fingers }) {
   const from = point(turnOf(at), radius.inside - 4);
   /** @type {(token: Token, r: number) => SVGElement} */
   const mark = (token, r) => {
@@ -34,3 +46,36 @@ export function drawRoute({ at, successors, fingers }) {
     svg("circle", { cx: from[0], cy: from[1], r: 6, class: "tip" }),
   ];
 }
+
+function draw() {
+  token.max = String(Math.max(routes.length - 1, 0));
+  const route = routes.at(token.valueAsNumber);
+  byId("routes").hidden = !shown;
+  byId("token-choice").hidden = !route;
+  fill(routeLayer, ...(route ? drawRoute(route) : []));
+  fill(byId("route"), ...(route ? describeRoute(route) : [substitute.cloneNode(true)]));
+}
+
+/**
+ * Shows the routes of a node, and asks it again if that is due. The page's stream calls it every second.
+ * @param {string} node its id, or "" for none
+ */
+export async function showRoutes(node) {
+  if (node === shown && performance.now() < nextAt) return;
+  const isLatest = begin();
+  nextAt = Infinity;
+  if (node !== shown) {
+    [shown, routes, substitute] = [node, [], note("Asking the node…")];
+    draw();
+  }
+  if (!node) return;
+  const answer = await get("routes", { node }).then(
+    (list) => ({ routes: list, substitute: note("This node has no place on the ring yet.") }),
+    (error) => ({ routes: [], substitute: problem(error) }));
+  if (!isLatest()) return;
+  ({ routes, substitute } = answer);
+  nextAt = performance.now() + 1000 * (2 + routes.length / 16); // a node with many tokens is asked less often
+  draw();
+}
+
+token.addEventListener("input", draw);

@@ -1,7 +1,7 @@
 // The JSON of the routes, as far as the pages use it. Package web and package admin define it.
 
 interface Identity { node: string; user: string; logged_in: boolean }
-interface Sample { time_s: number; ops: number; errors: number; ms: number[] | null }
+interface Sample { time_s: number; nodes: number; ops: number; errors: number; ms: number[] | null }
 interface Member { id: string; addr: string; http_addr: string; zone: string; state: string; since_ms: number }
 interface Members { cluster: string; replicas: number; replace_after_ms: number; nodes: Member[] }
 interface Token { at: number; node: string }
@@ -40,7 +40,7 @@ interface SlowCommand { time_s: number; took_us: number; command: string; client
 /** The latest event of each kind, and the id of the node that sends them. */
 interface State {
   self: string; beat: number; samples: Sample[]; health?: Health; members?: Members; positions: Record<string, number[]>;
-  routes: Route[]; tablets: Tablet[]; refused: Record<string, string>;
+  tablets: Tablet[]; refused: Record<string, string>;
 }
 /** A view draws the state after each change. It calls open when the visitor enters it. */
 interface View { draw(): void; open?(): void }

@@ -1,0 +1,137 @@
+package web
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/quorddb/quord/internal/front/server"
+)
+
+// chartLag is the age at which a step enters the charts. By then every node has read its counters after the end of the step.
+const chartLag = step + time.Second
+
+// Watch notes the events of the cluster, and extends the charts while a page is open. It returns when ctx ends.
+func (c *Console) Watch(ctx context.Context) {
+	ticker := time.NewTicker(step)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if c.cfg.Server() != nil {
+				c.feeds[0].current(ctx)
+			}
+		case <-c.charts.wanted:
+			c.extendCharts(ctx, time.Now())
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// extendCharts asks all nodes for the steps that the charts lack. A node that does not answer is left out of these steps.
+func (c *Console) extendCharts(ctx context.Context, now time.Time) {
+	missing := c.charts.missing(now)
+	if missing.Steps == 0 {
+		return
+	}
+	nodes := [][]*counts{c.history.during(now, missing)}
+	answers, _ := c.cfg.Node.Ask(ctx, "", question{Counts: &missing}.encode()) // fails only while the node stops
+	for _, text := range answers {
+		if a, err := decodeAnswer(text); err == nil && len(a.Counts) == missing.Steps {
+			nodes = append(nodes, a.Counts)
+		}
+	}
+	c.charts.add(now, missing, nodes)
+}
+
+// sample describes the commands of all clients in one step.
+type sample struct {
+	Time int64 `json:"time_s"`
+	// Nodes is the number of nodes whose clients are counted.
+	Nodes  int     `json:"nodes"`
+	Ops    float64 `json:"ops"`
+	Errors float64 `json:"errors"`
+	// Millis holds p50, p99 and p99.9; nil without commands.
+	Millis []float64 `json:"ms"`
+}
+
+func newSample(at time.Time, nodes int, n counts) sample {
+	s := sample{Time: at.Unix(), Nodes: nodes, Ops: float64(n[allCommands]) / step.Seconds(), Errors: float64(n[failedCommands]) / step.Seconds()}
+	buckets, all := n[firstBucket:], 0.0
+	for _, count := range buckets {
+		all += float64(count)
+	}
+	if all > 0 {
+		s.Millis = []float64{timeOfRank(buckets, 0.5*all), timeOfRank(buckets, 0.99*all), timeOfRank(buckets, 0.999*all)}
+	}
+	return s
+}
+
+// timeOfRank returns the milliseconds that rank commands did not exceed. It assumes an even distribution within a bucket.
+func timeOfRank(buckets []uint64, rank float64) float64 {
+	lower := 0.0
+	for i, count := range buckets {
+		n, upper := float64(count), server.BucketBound(i).Seconds()*1000
+		if rank <= n {
+			return lower + (upper-lower)*rank/n
+		}
+		rank, lower = rank-n, upper
+	}
+	return lower
+}
+
+// charts holds the samples of the whole cluster for an hour.
+type charts struct {
+	wanted chan struct{} // has an element if a page has read the samples since Watch has extended them
+	until  time.Time     // the end of the latest step; only Watch uses it
+
+	mu      sync.Mutex
+	samples []sample // guarded by mu: only appended to, so readers may keep parts
+	taken   int      // guarded by mu: the number of samples since the start
+}
+
+// missing returns the steps that are due, at most those of an hour.
+func (c *charts) missing(now time.Time) span {
+	due := now.Sub(c.until) - chartLag
+	if c.until.IsZero() || due > time.Hour {
+		return span{Steps: maxSteps, Age: chartLag}
+	}
+	return span{Steps: int(due / step), Age: chartLag + due%step}
+}
+
+// add appends a sample for each step that a node has counted. Percentiles cannot be added, so it adds the buckets.
+func (c *charts) add(now time.Time, s span, nodes [][]*counts) {
+	var samples []sample
+	for i := range s.Steps {
+		var sum counts
+		counted := 0
+		for _, steps := range nodes {
+			if steps[i] == nil {
+				continue
+			}
+			counted++
+			for k, n := range steps[i] {
+				sum[k] += n
+			}
+		}
+		if counted > 0 {
+			samples = append(samples, newSample(s.end(now, i), counted, sum))
+		}
+	}
+	c.until = s.end(now, s.Steps-1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.samples, c.taken = keepLast(append(c.samples, samples...), maxSteps), c.taken+len(samples)
+}
+
+// after returns the samples after the first n, and the n for the next call. It also lets Watch ask for newer ones.
+func (c *charts) after(n int) (samples []sample, next int) {
+	select {
+	case c.wanted <- struct{}{}:
+	default:
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return keepLast(c.samples, c.taken-n), c.taken
+}
