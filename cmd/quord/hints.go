@@ -110,8 +110,8 @@ func (a *app) hintsExport() *cobra.Command {
 		c := t.dial(0)
 		defer c.Close()
 		if *dryRun {
-			if _, err := os.Lstat(args[0]); err == nil {
-				return errHintsFile(args[0])
+			if err := checkNewFile(args[0]); err != nil {
+				return err
 			}
 			n, err := countRejected(cmd.Context(), c)
 			if err != nil {
@@ -155,6 +155,18 @@ func countRejected(ctx context.Context, c *client.Client) (n int, err error) {
 		return nil
 	})
 	return n, err
+}
+
+// checkNewFile returns an error if the file for hints exists, or its directory does not.
+func checkNewFile(name string) error {
+	_, err := os.Lstat(name)
+	switch {
+	case err == nil:
+		return errHintsFile(name)
+	case errors.Is(err, fs.ErrNotExist):
+		_, err = os.Stat(filepath.Dir(name))
+	}
+	return err
 }
 
 func errHintsFile(name string) error {

@@ -61,6 +61,7 @@ func TestRejectedHintsReachTheOperator(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "rejected.jsonl")
 	quord(1, "hints", "export", filepath.Join(file, "in no directory"))
+	quord(1, "hints", "export", filepath.Join(file, "in no directory"), "--dry-run")
 	if out := quord(0, "hints", "drop", "--dry-run"); out != "would drop 4 rejected hints\n" {
 		t.Errorf("drop --dry-run: %s", out)
 	}
