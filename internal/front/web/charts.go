@@ -11,6 +11,15 @@ import (
 // chartLag is the age at which a step enters the charts. By then every node has read its counters after the end of the step.
 const chartLag = step + time.Second
 
+// A question goes to all nodes, and makes this node ping the distant ones for a while. So a large cluster is asked less often, and
+// for a part of the hour at a time.
+const (
+	// nodesForAStep is the number of nodes for which the pause between two questions grows by a step.
+	nodesForAStep = 25
+	// stepsInAnswers bounds the steps in all answers to a question, unless the pause has more.
+	stepsInAnswers = 100 * maxSteps
+)
+
 // Watch notes the events of the cluster, and extends the charts while a page is open. It returns when ctx ends.
 func (c *Console) Watch(ctx context.Context) {
 	ticker := time.NewTicker(step)
@@ -22,7 +31,9 @@ func (c *Console) Watch(ctx context.Context) {
 				c.feeds[0].current(ctx)
 			}
 		case <-c.charts.wanted:
-			c.extendCharts(ctx, time.Now())
+			if members := int(c.members.Load()); members > 0 {
+				c.extendCharts(ctx, time.Now(), members)
+			}
 		case <-ctx.Done():
 			return
 		}
@@ -30,19 +41,38 @@ func (c *Console) Watch(ctx context.Context) {
 }
 
 // extendCharts asks all nodes for the steps that the charts lack. A node that does not answer is left out of these steps.
-func (c *Console) extendCharts(ctx context.Context, now time.Time) {
-	missing := c.charts.missing(now)
+func (c *Console) extendCharts(ctx context.Context, now time.Time, members int) {
+	missing := c.charts.missing(now, members)
 	if missing.Steps == 0 {
 		return
 	}
-	nodes := [][]*counts{c.history.during(now, missing)}
+	total := make(sums, missing.Steps)
+	total.add(c.history.during(now, missing))
 	answers, _ := c.cfg.Node.Ask(ctx, "", question{Counts: &missing}.encode()) // fails only while the node stops
 	for _, text := range answers {
 		if a, err := decodeAnswer(text); err == nil && len(a.Counts) == missing.Steps {
-			nodes = append(nodes, a.Counts)
+			total.add(a.Counts)
 		}
 	}
-	c.charts.add(now, missing, nodes)
+	c.charts.add(now, missing, total)
+}
+
+// sums holds the counts of several nodes for each step of a span. Percentiles cannot be added, but buckets can.
+type sums []struct {
+	nodes  int
+	counts counts
+}
+
+func (s sums) add(steps []*counts) {
+	for i, counted := range steps {
+		if counted == nil {
+			continue
+		}
+		s[i].nodes++
+		for k, n := range counted {
+			s[i].counts[k] += n
+		}
+	}
 }
 
 // sample describes the commands of all clients in one step.
@@ -91,32 +121,26 @@ type charts struct {
 	taken   int      // guarded by mu: the number of samples since the start
 }
 
-// missing returns the steps that are due, at most those of an hour.
-func (c *charts) missing(now time.Time) span {
+// missing returns the oldest steps that are due within the last hour, or none during the pause between two questions.
+func (c *charts) missing(now time.Time, members int) span {
 	due := now.Sub(c.until) - chartLag
 	if c.until.IsZero() || due > time.Hour {
-		return span{Steps: maxSteps, Age: chartLag}
+		due = time.Hour
 	}
-	return span{Steps: int(due / step), Age: chartLag + due%step}
+	steps, pause := int(due/step), 1+members/nodesForAStep
+	if steps < pause {
+		return span{}
+	}
+	steps = min(steps, max(pause, stepsInAnswers/members))
+	return span{Steps: steps, Age: chartLag + due - time.Duration(steps)*step}
 }
 
-// add appends a sample for each step that a node has counted. Percentiles cannot be added, so it adds the buckets.
-func (c *charts) add(now time.Time, s span, nodes [][]*counts) {
+// add appends a sample for each step that a node has counted.
+func (c *charts) add(now time.Time, s span, total sums) {
 	var samples []sample
-	for i := range s.Steps {
-		var sum counts
-		counted := 0
-		for _, steps := range nodes {
-			if steps[i] == nil {
-				continue
-			}
-			counted++
-			for k, n := range steps[i] {
-				sum[k] += n
-			}
-		}
-		if counted > 0 {
-			samples = append(samples, newSample(s.end(now, i), counted, sum))
+	for i, sum := range total {
+		if sum.nodes > 0 {
+			samples = append(samples, newSample(s.end(now, i), sum.nodes, sum.counts))
 		}
 	}
 	c.until = s.end(now, s.Steps-1)

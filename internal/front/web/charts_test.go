@@ -48,8 +48,8 @@ func TestChartsAddUpAllNodes(t *testing.T) {
 	c.history.add(start, counts{})
 	c.history.add(start.Add(step), countsOf(server.Metrics{ByCommand: []server.CommandMetrics{get}}))
 	c.history.add(start.Add(2*step), counts{}) // CONFIG RESETSTAT
-	c.extendCharts(t.Context(), now)
-	c.extendCharts(t.Context(), now.Add(step-1))
+	c.extendCharts(t.Context(), now, 3)
+	c.extendCharts(t.Context(), now.Add(step-1), 3)
 
 	samples, next := c.charts.after(0)
 	if len(samples) != 2 {
@@ -79,7 +79,7 @@ func TestChartsCountEachCommandOnce(t *testing.T) {
 		now := start.Add(time.Duration(i)*step + time.Duration(i%3)*100*time.Millisecond)
 		c.history.add(now, counters)
 		if i%50 > 30 {
-			c.extendCharts(t.Context(), now.Add(time.Duration(i%4)*1300*time.Millisecond))
+			c.extendCharts(t.Context(), now.Add(time.Duration(i%4)*1300*time.Millisecond), 3)
 		}
 	}
 	samples, _ := c.charts.after(0)
@@ -98,7 +98,7 @@ func TestChartsHoldAnHour(t *testing.T) {
 		now := start.Add(time.Duration(i) * step)
 		c.history.add(now, counts{allCommands: uint64(50 * i)})
 		if i == 10 || i == 3*maxSteps-1 {
-			c.extendCharts(t.Context(), now)
+			c.extendCharts(t.Context(), now, 3)
 		}
 	}
 	samples, _ := c.charts.after(0)
@@ -107,6 +107,33 @@ func TestChartsHoldAnHour(t *testing.T) {
 	}
 	if n := len(c.history.readings); n > maxSteps+3 {
 		t.Errorf("the history keeps %d readings", n)
+	}
+}
+
+// With a page that stays open for an hour, each node gets few questions and gives short answers. The charts still miss no step.
+func TestALargeClusterIsAskedLessOften(t *testing.T) {
+	for _, size := range []struct{ members, questions, steps int }{{3, 721, 720}, {100, 145, 720}, {1000, 28, 72}, {4096, 9, 164}} {
+		var asked []span
+		c := New(Config{Node: answering{answers: func(s span) [][]byte {
+			asked = append(asked, s)
+			return nil
+		}}})
+		for i := range 2 * 3600 {
+			now := start.Add(time.Duration(i) * time.Second)
+			if i%5 == 0 {
+				c.history.add(now, counts{})
+			}
+			if i >= 3600 {
+				c.extendCharts(t.Context(), now, size.members)
+			}
+		}
+		if len(asked) > size.questions || slices.ContainsFunc(asked, func(s span) bool { return s.Steps > size.steps || s.Age > time.Hour }) {
+			t.Errorf("%d members got %d questions: %v", size.members, len(asked), asked)
+		}
+		samples, _ := c.charts.after(0)
+		if len(samples) != maxSteps || samples[maxSteps-1].Time-samples[0].Time != 3595 {
+			t.Errorf("%d members: the charts have %d samples", size.members, len(samples))
+		}
 	}
 }
 

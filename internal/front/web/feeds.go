@@ -71,6 +71,7 @@ func (c *Console) newFeeds() []*feed {
 			if err != nil {
 				return nil, 0, err
 			}
+			c.members.Store(int64(len(members.Nodes)))
 			return c.journal.observe(time.Now(), withoutKeys(status), members), keepFor(len(members.Nodes), 100), nil
 		}},
 		{name: "members", right: "QUORD.RING", read: func(ctx context.Context) (any, time.Duration, error) {

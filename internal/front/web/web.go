@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -66,6 +67,7 @@ type Console struct {
 	charts  charts
 	journal journal
 	feeds   []*feed
+	members atomic.Int64 // their number; 0 until the feed "health" has read it
 
 	streams, queries places
 	closed           context.Context

@@ -48,7 +48,7 @@ function drawRoute({ at, successors, fingers }) {
 }
 
 function draw() {
-  token.max = String(Math.max(routes.length - 1, 0));
+  if (routes.length > 0) token.max = String(routes.length - 1); // an error keeps the choice
   const route = routes.at(token.valueAsNumber);
   byId("routes").hidden = !shown;
   byId("token-choice").hidden = !route;
