@@ -127,7 +127,19 @@ func (s *Sequence) Next() [][]byte {
 	if s.oneIn(40) {
 		args = s.spoil(args)
 	}
+	if s.choices[i].name == "lpos" {
+		avoidLeastRank(args)
+	}
 	return args
+}
+
+// avoidLeastRank replaces the rank -2⁶³, which overflows in Redis 7.0.
+func avoidLeastRank(args [][]byte) {
+	for i := 1; i < len(args); i++ {
+		if lower(args[i-1]) == "rank" && string(args[i]) == "-9223372036854775808" {
+			args[i] = []byte("-9223372036854775807")
+		}
+	}
 }
 
 // spoil drops, adds or swaps arguments, but never the name. Commands with a relative expiry only lose or gain a word. A

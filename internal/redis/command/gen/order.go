@@ -2,6 +2,8 @@ package gen
 
 import (
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,19 +42,25 @@ var orders = map[string]order{
 
 // sameDump reports whether two replies to DUMP hold the same value. Payloads have several encodings.
 func sameDump(a, b []byte) bool {
-	x, okX := dumped(a)
-	y, okY := dumped(b)
-	return okX && okY && x == y
+	x, scoresX, okX := dumped(a)
+	y, scoresY, okY := dumped(b)
+	return okX && okY && x == y && maps.EqualFunc(scoresX, scoresY, sameScore)
 }
 
-func dumped(reply []byte) (string, bool) {
+// sameScore reports whether two scores are equal but for the last bits, in which the distances of places may differ.
+func sameScore(a, b float64) bool {
+	return a == b || math.Abs(a-b) <= 1e-14*min(math.Abs(a), math.Abs(b)) && !math.IsInf(a, 0)
+}
+
+// dumped describes the value in a reply to DUMP. The members of a sorted set are only in scores.
+func dumped(reply []byte) (text string, scores map[string]float64, ok bool) {
 	payload, rest, err := resp.BulkAt(reply)
 	if err != nil || len(rest) > 0 {
-		return "", false
+		return "", nil, false
 	}
 	value, err := rdb.Parse(payload, len(payload)*100)
 	if err != nil {
-		return "", false
+		return "", nil, false
 	}
 	var parts []string
 	switch value.Kind {
@@ -61,11 +69,9 @@ func dumped(reply []byte) (string, bool) {
 			parts = append(parts, strconv.Quote(string(e)))
 		}
 	case rdb.SortedSet:
+		scores = map[string]float64{}
 		for m, score := range value.Members() {
-			if score == 0 { // Quord stores -0 as 0
-				score = 0
-			}
-			parts = append(parts, fmt.Sprintf("%q:%.14g", m, score)) // the last digits of a distance may differ
+			scores[string(m)] = score
 		}
 	case rdb.Hash:
 		for f := range value.Fields() {
@@ -77,7 +83,7 @@ func dumped(reply []byte) (string, bool) {
 	if value.Kind != rdb.List {
 		slices.Sort(parts)
 	}
-	return fmt.Sprint(value.Kind, withoutResult(value.Text()), parts), true
+	return fmt.Sprint(value.Kind, withoutResult(value.Text()), parts), scores, true
 }
 
 // withoutResult describes a string. A HyperLogLog is described by its registers: Redis stores results in it.
