@@ -85,14 +85,14 @@ func TestTightDisksTakeNoEntries(t *testing.T) {
 	w.until(10*time.Second, "no leadership on the node with a tight disk", func() bool { return leads(n) == 0 })
 	had := map[uint32]uint64{}
 	for tab := range slots.Tablets() {
-		had[tab] = n.Core().Replica(tab).Applied()
+		had[tab] = n.Core().Replica(tab).Log().Last
 	}
 	for tab := range slots.Tablets() {
 		w.must(w.nodes[0], "SET", key(tab), "value")
 	}
 	for tab, index := range had {
-		if g := n.Core().Replica(tab); g.Applied() > index {
-			t.Errorf("tablet %d was applied from %d to %d on a tight disk", tab, index, g.Applied())
+		if g := n.Core().Replica(tab); g.Log().Last > index {
+			t.Errorf("the log of tablet %d grew from %d to %d on a tight disk", tab, index, g.Log().Last)
 		}
 	}
 	setDiskFree(w.nodes[1], testMinFree/8)

@@ -298,7 +298,10 @@ func TestALostMajorityIsNamed(t *testing.T) {
 // logs, or not know of it. Every acknowledged write survives.
 func TestRecoverDuringASplit(t *testing.T) {
 	found := map[string]bool{}
-	for seed := range uint64(24 * *worlds) {
+	states := []string{"1 replicas of 1 tablets, then 1", "1 replicas of 1 tablets, then 2", "1 replicas of 2 tablets, then 2", "2 replicas of 2 tablets, then 2"}
+	lacking := func(state string) bool { return !found[state] }
+	least := uint64(24 * *worlds)
+	for seed := uint64(0); seed < least || seed < 10*least && slices.ContainsFunc(states, lacking); seed++ {
 		w := newCluster(t, sim.Config{Seed: 480 + seed, Tablets: 1}, 3)
 		calls := map[string]*sim.Call{}
 		w.nodes[0].Do(func(c *core.Core) { c.Split(0, false, func(admin.Split, error) {}) })
@@ -326,7 +329,7 @@ func TestRecoverDuringASplit(t *testing.T) {
 		w.settled(time.Minute)
 		w.checkKeys(survivors[seed%2], acknowledged(calls))
 	}
-	for _, state := range []string{"1 replicas of 1 tablets, then 1", "1 replicas of 1 tablets, then 2", "1 replicas of 2 tablets, then 2", "2 replicas of 2 tablets, then 2"} {
+	for _, state := range states {
 		if !found[state] {
 			t.Errorf("no recovery found %s, but %v", state, found)
 		}
