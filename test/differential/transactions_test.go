@@ -91,7 +91,8 @@ func (d *duel) transaction() {
 			some := [...]string{"PING", "DBSIZE", "MULTI", "UNWATCH", "RANDOMKEY x", "FLUSHDB", "NOSUCH", "SELECT 0", "WATCH a", "ECHO a b"}
 			args = line(some[d.rand.IntN(len(some))])
 		}
-		if len(args) > 1 && bytes.EqualFold(args[0], []byte("eval_ro")) { // in a transaction it does not store its script (doc/consistency.md)
+		// EXEC stores the scripts of a transaction first. Redis stores each one only if it runs.
+		if len(args) > 1 && (bytes.EqualFold(args[0], []byte("eval")) || bytes.EqualFold(args[0], []byte("eval_ro"))) {
 			d.send(d.rival, [][]byte{[]byte("SCRIPT"), []byte("LOAD"), args[1]})
 		}
 		if string(d.both(d.client, args)) == "+QUEUED\r\n" {

@@ -80,7 +80,7 @@ func (c *session) planExec(b *batch, k *call) {
 		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis
 	}
 	if !p.own {
-		k.kind, k.planned = plannedCall, b.plan.AddTo(p.tablet, cmd, t.size, o)
+		k.kind, k.planned = plannedCall, b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o)
 		return
 	}
 	noLoop := b.caching
@@ -91,7 +91,7 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	var reply []byte
 	if len(cmd.Args) > emptyTransaction {
-		reply = b.answer(b.plan.AddTo(p.tablet, cmd, t.size, o), nil)
+		reply = b.answer(b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o), nil)
 	}
 	b.inline = c.execMixed(b, t.queue, reply, b.inline)
 }

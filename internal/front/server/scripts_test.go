@@ -40,6 +40,24 @@ func TestScriptsAreKnownForAllKeys(t *testing.T) {
 	}
 }
 
+// A script of a transaction is known for all keys too.
+func TestScriptsOfTransactionsAreKnownForAllKeys(t *testing.T) {
+	node := newFakeNode(t, 16)
+	here, there := newTestServer(t, Config{}, node).dial(), newTestServer(t, Config{}, node).dial()
+	for i := range 12 {
+		text, reply := fmt.Sprint("return ", i), fmt.Sprint("(integer) ", i)
+		here.want(`"OK"`, "MULTI")
+		here.want(`"QUEUED"`, []string{"EVAL", "EVAL_RO"}[i%2], text, "1", "a")
+		if i%3 == 0 { // the session executes it
+			here.want(`"QUEUED"`, "ECHO", "x")
+			here.want("["+reply+` "x"]`, "EXEC")
+		} else {
+			here.want("["+reply+"]", "EXEC")
+		}
+		there.want(reply, "EVALSHA", sha(text), "1", "b")
+	}
+}
+
 // The commands of a pipeline are executed in order, also if the tablet needs the text of a script in the middle.
 func TestUnknownScriptKeepsThePlaceInItsPipeline(t *testing.T) {
 	s := newTestServer(t, Config{}, newFakeNode(t, 16))

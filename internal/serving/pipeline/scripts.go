@@ -50,16 +50,11 @@ func (u *Uses) Count(d script.Digest) int {
 	return n + 1
 }
 
-// shorten returns EVAL with the SHA1 in place of the text if the tablet probably has it. The first two times, it also
-// sends the text to the home of the script, unless the command is certain to store it there.
-func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Command {
-	sent := cmd.Spec.Public()
-	if sent != specEval && sent != specEvalRO {
-		return cmd
-	}
-	text := cmd.Args[1]
-	d := script.DigestOf(text)
-	use := p.host.CountUse(d)
+// sendHome counts a use of the script of EVAL or EVAL_RO in a tablet. The first two times, it sends the text to the home of the
+// script, unless the command is certain to store it there.
+func (p *Plan) sendHome(tablet uint32, sent *command.Spec, text []byte, o Options) (d script.Digest, use int) {
+	d = script.DigestOf(text)
+	use = p.host.CountUse(d)
 	if home := Home(p.slots, d); use < 3 && (home != tablet || sent == specEvalRO || p.ordering) {
 		load := LoadScript(text)
 		if use == 1 {
@@ -67,6 +62,27 @@ func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Co
 		}
 		p.AddTo(home, load, len(text), o)
 	}
+	return d, use
+}
+
+// AddTransaction is AddTo for a transaction with these commands. The cluster learns their scripts, even if a watched key has changed.
+func (p *Plan) AddTransaction(tablet uint32, cmd request.Command, commands []command.TransactionCommand, size int, o Options) Call {
+	for _, c := range commands {
+		if spec := command.Resolve(c.Args); spec != nil && (spec.Public() == specEval || spec.Public() == specEvalRO) {
+			p.sendHome(tablet, spec.Public(), c.Args[1], o)
+		}
+	}
+	return p.AddTo(tablet, cmd, size, o)
+}
+
+// shorten returns EVAL with the SHA1 in place of the text if the tablet probably has it. The home of the script gets the text.
+func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Command {
+	sent := cmd.Spec.Public()
+	if sent != specEval && sent != specEvalRO {
+		return cmd
+	}
+	text := cmd.Args[1]
+	d, use := p.sendHome(tablet, sent, text, o)
 	if use == 1 || sent == specEvalRO { // a read is not in the log, so its length does not matter
 		return cmd
 	}
