@@ -65,16 +65,31 @@ func (s service) checkCalls(t *testing.T) (calls []string) {
 		refused := expandCalls(t, []string{"@clock"})
 		maps.DeleteFunc(allowed, func(call string, _ bool) bool { return slices.Contains(refused, call) })
 	}
-	for _, call := range strings.Fields(read(t, s.trace)) {
-		if call == "syscall" || call == "total" || strings.HasPrefix(call, "-") {
-			continue // the frame of the table
-		}
-		calls = append(calls, call)
+	calls = tracedCalls(read(t, s.trace))
+	for _, call := range calls {
 		if !allowed[call] {
 			t.Errorf("%s: the unit refuses %s", s.unit["ExecStart"][0], call)
 		}
 	}
 	return calls
+}
+
+// tracedCalls returns the system calls in strace's table. A thread that ends with its process may leave a line before the table.
+func tracedCalls(trace string) (calls []string) {
+	for line := range strings.Lines(trace) {
+		call := strings.TrimSpace(line)
+		if call != "syscall" && call != "total" && !strings.HasPrefix(call, "-") && !strings.HasSuffix(call, "<detached ...>") {
+			calls = append(calls, strings.Fields(call)...)
+		}
+	}
+	return calls
+}
+
+func TestTracedCalls(t *testing.T) {
+	got := tracedCalls("1030  ???( <detached ...>\nsyscall\n------\nfutex\nread\n------\ntotal\n")
+	if want := []string{"futex", "read"}; !slices.Equal(got, want) {
+		t.Errorf("the calls are %q, want %q", got, want)
+	}
 }
 
 // expandCalls replaces the names of groups by their system calls.
