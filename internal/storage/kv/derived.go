@@ -2,6 +2,7 @@ package kv
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -52,6 +53,8 @@ func (w *Write) Underived(dst *Write) {
 type Withheld[T any] struct {
 	groups map[uint32]*withheld[T]
 	heads  map[string]uint32
+	// sorted holds the heads in order. It is nil until a Write deletes a range, which most Writes do not.
+	sorted []string
 }
 
 type withheld[T any] struct {
@@ -71,6 +74,10 @@ func (h *Withheld[T]) Note(w *Write, d Derived) *T {
 		}
 		g = &withheld[T]{head: string(w.State[d.To-1].Key)}
 		h.groups[d.Group], h.heads[g.head] = g, d.Group
+		if h.sorted != nil {
+			at, _ := slices.BinarySearch(h.sorted, g.head)
+			h.sorted = slices.Insert(h.sorted, at, g.head)
+		}
 	}
 	return &g.note
 }
@@ -94,17 +101,26 @@ func (h *Withheld[T]) TakeNeeded(dst []*T, w *Write) []*T {
 			}
 			continue
 		}
-		for head, group := range h.heads {
-			if head >= string(op.Key) && head < string(op.Value) {
-				dst = h.take(dst, group)
-			}
+		for _, head := range h.headsWithin(string(op.Key), string(op.Value)) {
+			dst = h.take(dst, h.heads[head])
 		}
 	}
 	return dst
 }
 
+// headsWithin returns the heads in [lower, upper) in a new slice.
+func (h *Withheld[T]) headsWithin(lower, upper string) []string {
+	if h.sorted == nil {
+		h.sorted = slices.Sorted(maps.Keys(h.heads))
+	}
+	from, _ := slices.BinarySearch(h.sorted, lower)
+	n, _ := slices.BinarySearch(h.sorted[from:], upper)
+	return slices.Clone(h.sorted[from : from+n])
+}
+
 // TakeAll removes all notes and appends them to dst, in no particular order.
 func (h *Withheld[T]) TakeAll(dst []*T) []*T {
+	h.sorted = nil
 	for group := range h.groups {
 		dst = h.take(dst, group)
 	}
@@ -118,5 +134,8 @@ func (h *Withheld[T]) take(dst []*T, group uint32) []*T {
 	}
 	delete(h.groups, group)
 	delete(h.heads, g.head)
+	if at, found := slices.BinarySearch(h.sorted, g.head); found {
+		h.sorted = slices.Delete(h.sorted, at, at+1)
+	}
 	return append(dst, &g.note)
 }
