@@ -72,7 +72,11 @@ func TestClientsShareACopy(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	if m := s.Metrics().Hot; m.Found != 0 || m.Missed == 0 || m.Fetches < 3 {
+	found := s.Metrics().Hot.Found // a read may use a copy whose fetch another client has begun after it
+	c := s.dial()
+	c.want(`"OK"`, "QUORD.LEVEL", "stale=1m")
+	c.heat("GET k")
+	if m := s.Metrics().Hot; m.Found != found || m.Missed == 0 || m.Fetches < 3 {
 		t.Errorf("only the absent key should have a copy that answers: %+v", m)
 	}
 }
