@@ -14,9 +14,9 @@ const chartLag = step + time.Second
 // A question goes to all nodes, and makes this node ping the distant ones for a while. So a large cluster is asked less often, and
 // for a part of the hour at a time.
 const (
-	// nodesForAStep is the number of nodes for which the pause between two questions grows by a step.
+	// nodesForAStep sets the pause between two questions: one step, and one more for each so many nodes.
 	nodesForAStep = 25
-	// stepsInAnswers bounds the steps in all answers to a question, unless the pause has more.
+	// stepsInAnswers bounds the steps of a question times the number of nodes. A question may always cover the last pause.
 	stepsInAnswers = 100 * maxSteps
 )
 

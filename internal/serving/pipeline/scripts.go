@@ -65,7 +65,8 @@ func (p *Plan) sendHome(tablet uint32, sent *command.Spec, text []byte, o Option
 	return d, use
 }
 
-// AddTransaction is AddTo for a transaction with these commands. The cluster learns their scripts, even if a watched key has changed.
+// AddTransaction is AddTo for a transaction with these commands. It first sends their scripts to their homes, so the
+// cluster may know a script although a watched key prevents the transaction.
 func (p *Plan) AddTransaction(tablet uint32, cmd request.Command, commands []command.TransactionCommand, size int, o Options) Call {
 	for _, c := range commands {
 		if spec := command.Resolve(c.Args); spec != nil && (spec.Public() == specEval || spec.Public() == specEvalRO) {
