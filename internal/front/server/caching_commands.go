@@ -72,7 +72,6 @@ func (c *session) clientTracking(args [][]byte, out []byte) []byte {
 	}
 	r := &c.srv.readers
 	r.mu.Lock()
-	defer r.mu.Unlock()
 	if c.caching == nil {
 		r.start(&wanted)
 	} else {
@@ -83,6 +82,8 @@ func (c *session) clientTracking(args [][]byte, out []byte) []byte {
 	}
 	wanted.prefixes = prefixes
 	c.caching = &wanted
+	r.mu.Unlock()
+	c.rights.checkFeeds()
 	return resp.AppendOK(out)
 }
 

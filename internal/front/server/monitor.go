@@ -42,6 +42,7 @@ func (m *monitors) set(c *session, on bool) {
 func (c *session) monitor(_ [][]byte, out []byte) []byte {
 	c.beginWriting()
 	c.srv.monitors.set(c, true)
+	c.rights.checkFeeds()
 	return resp.AppendOK(out)
 }
 

@@ -56,6 +56,7 @@ func (r *rights) login(name, password, command []byte) bool {
 	r.account.Store(a)
 	c.trail.login(command)
 	c.quit = c.quit || a.Now().Deleted // AdoptUsers may have missed the session
+	r.checkFeeds()
 	return true
 }
 

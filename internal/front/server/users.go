@@ -5,11 +5,12 @@ import (
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// AdoptUsers adopts the users in the registry. It closes the connections of deleted users, and of subscribers that have lost a
-// channel. It does not wait for anything, and any goroutine may call it.
+// AdoptUsers adopts the users in the registry. It closes the connections of deleted users, and those that have lost the right to a
+// channel or to a feed. It does not wait for anything, and any goroutine may call it.
 func (s *Server) AdoptUsers(stored acl.Users) {
 	changed := s.users.Adopt(stored)
 	if len(changed) == 0 {
@@ -23,7 +24,7 @@ func (s *Server) AdoptUsers(stored acl.Users) {
 	subscribers := false
 	for _, c := range s.all() {
 		switch a := c.rights.account.Load(); {
-		case changed[a] && a.Now().Deleted:
+		case changed[a] && (a.Now().Deleted || !c.rights.keepsFeeds()):
 			expel(c)
 		case changed[a] && c.isSubscriber():
 			subscribers = true
@@ -55,6 +56,30 @@ func (r *rights) keepsTopics() bool {
 	return true
 }
 
+// keepsFeeds reports whether the user may still have the session's feeds: MONITOR, and CLIENT TRACKING with BCAST. Both tell of the
+// keys of other clients without a further command. Any goroutine may call it.
+func (r *rights) keepsFeeds() bool {
+	c, v := r.c, r.now()
+	if v.All() {
+		return true
+	}
+	monitor := [][]byte{[]byte("monitor")}
+	if c.monitoring.Load() && command.Resolve(monitor).CheckRights(&v.Rights, monitor).Reason != acl.Allowed {
+		return false
+	}
+	c.srv.readers.mu.Lock()
+	defer c.srv.readers.mu.Unlock()
+	return c.caching == nil || !c.caching.broadcast || v.Rights.ReadsAllKeys()
+}
+
+// checkFeeds closes the connection if the user may not have its feeds. The session calls it when it has got a feed or another user,
+// because AdoptUsers may have looked at the session just before.
+func (r *rights) checkFeeds() {
+	if !r.keepsFeeds() {
+		r.c.kill()
+	}
+}
+
 // subscribersWith returns the session of each subscription that passes a test. The test must take no lock.
 func (t *topics) subscribersWith(test func(*session, pubsub.Topic) bool) (found []*session) {
 	for kind := range pubsub.Kind(pubsub.Kinds) {
@@ -76,7 +101,7 @@ func (t *topics) subscribersWith(test func(*session, pubsub.Topic) bool) (found 
 	return found
 }
 
-// administer calls a function that may change users. If the session loses its own user or a channel, it ends after its reply.
+// administer calls a function that may change users. If the session loses its own user, a channel or a feed, it ends after its reply.
 func (r *rights) administer(change func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(r.c.srv.ctx, r.c.srv.cfg.AdminTimeout)
 	defer cancel()
@@ -84,7 +109,7 @@ func (r *rights) administer(change func(ctx context.Context) error) error {
 	r.changing.Store(true)
 	err := change(ctx)
 	r.changing.Store(false)
-	if v := r.now(); v.Deleted || v != before && !r.keepsTopics() {
+	if v := r.now(); v.Deleted || v != before && !(r.keepsTopics() && r.keepsFeeds()) {
 		r.c.quit = true
 	}
 	return err

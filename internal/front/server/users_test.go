@@ -260,3 +260,26 @@ func TestOptionsThatReadAnyKeyNeedAllKeys(t *testing.T) {
 	u.want("[]", "SORT", "a", "BY", "b*")
 	u.want(`"OK"`, "CLIENT", "TRACKING", "ON", "BCAST")
 }
+
+// A client learns nothing more about the keys of others once its right to them is gone.
+func TestARevokedRightEndsItsFeed(t *testing.T) {
+	for _, feed := range []struct{ command, harmless, revoked string }{
+		{"CLIENT TRACKING ON BCAST", "resetkeys %R~* -monitor", "resetkeys ~a*"},
+		{"MONITOR", "resetkeys ~a*", "-monitor"},
+	} {
+		s, admin, u := withUser(t, 1, "~* +@all")
+		admin.set("narrow", "on nopass +@all ~* "+feed.revoked)
+		switching, plain := s.as("u"), s.as("u")
+		switching.want(`"OK"`, strings.Fields(feed.command)...)
+		switching.send(resp.AppendCommand(nil, "AUTH", "narrow", ""))
+		switching.closed()
+
+		plain.want(`"OK"`, "CLIENT", "TRACKING", "ON")
+		u.want(`"OK"`, strings.Fields(feed.command)...)
+		admin.set("u", feed.harmless)
+		u.want(`"OK"`, "AUTH", "u", "")
+		admin.set("u", feed.revoked)
+		u.closed()
+		plain.want(`"PONG"`, "PING")
+	}
+}

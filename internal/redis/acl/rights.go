@@ -71,6 +71,11 @@ func (r *Rights) AllowsChannel(name []byte, isPattern bool) bool {
 	return slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allowsChannel(name, isPattern) })
 }
 
+// ReadsAllKeys reports whether a client may learn of every key, whatever commands the rights allow.
+func (r *Rights) ReadsAllKeys() bool {
+	return slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allKeys || s.table.grants(s.keys, nil, ReadAll) })
+}
+
 // String returns the rules that make the rights.
 func (r *Rights) String() string { return r.text }
 
