@@ -60,9 +60,9 @@ func TestWrongPasswordsAreDelayed(t *testing.T) {
 		attacker := s.dialFrom(t, "2001:db8::1")
 		const wrong = "(error) WRONGPASS invalid username-password pair or user is disabled."
 		begun := time.Now()
-		for range 10 {
-			attacker.want(wrong, "AUTH", "guess")
-			attacker.want(wrong, "HELLO", "3", "AUTH", "default", "guess")
+		for _, letter := range "abcdefghij" {
+			attacker.want(wrong, "AUTH", "guess"+string(letter))
+			attacker.want(wrong, "HELLO", "3", "AUTH", "default", string(letter))
 		}
 		if took := time.Since(begun); took < 20*time.Second {
 			t.Errorf("20 guesses took %v", took)
@@ -88,6 +88,31 @@ func TestWrongPasswordsAreDelayed(t *testing.T) {
 		if n := log.count("wrong passwords"); n != 2 || log.count("count=20") != 1 {
 			t.Errorf("%d log lines after a minute: %s", n, log.text.String())
 		}
+	})
+}
+
+// A program with an old password does not lock out the programs that share its address, and gets in as soon as its password is valid.
+func TestAnOldPasswordDelaysNoNeighbour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newPipedServer(t, Config{AuthTimeout: time.Hour}, newFakeNode(t, 1))
+		admin, outdated := s.dialFrom(t, "10.0.0.1"), s.dialFrom(t, "10.0.0.1")
+		admin.set("shop", "on >new")
+		admin.set("mail", "on >other")
+		for range 7 {
+			outdated.wantPrefix("(error) WRONGPASS", "AUTH", "shop", "old")
+		}
+		login := func(user, password string, most time.Duration) {
+			t.Helper()
+			begun := time.Now()
+			s.dialFrom(t, "10.0.0.1").want(`"OK"`, "AUTH", user, password)
+			if took := time.Since(begun); took > most {
+				t.Errorf("%s with the password %q waited %v", user, password, took)
+			}
+		}
+		login("mail", "other", 0)
+		login("shop", "new", 50*time.Millisecond)
+		admin.set("shop", ">old")
+		login("shop", "old", 50*time.Millisecond)
 	})
 }
 

@@ -82,16 +82,16 @@ func (c *session) setAuthenticated(yes bool) {
 	c.setReadDeadline(until)
 }
 
-// login checks a password. After wrong passwords from the same address it waits first, even if this password is right;
-// otherwise the delay would tell an attacker which one is right.
+// login checks a password. After wrong passwords it waits first, even if this one is right; see auth.Throttle.
 func (c *session) login(user, password, command []byte) bool {
-	if d := c.srv.loginThrottle.Delay(c.from, time.Now()); d > 0 && !c.sleep(d) {
+	attempt := c.srv.users.Attempt(c.from, string(user), string(password))
+	if d := c.srv.loginThrottle.Delay(attempt, time.Now()); d > 0 && !c.sleep(d) {
 		c.quit = true
 		return false
 	}
 	if !c.rights.login(user, password, command) {
 		c.srv.counted.authFailed.Add(1)
-		if n := c.srv.loginThrottle.Wrong(c.from, time.Now()); n > 0 {
+		if n := c.srv.loginThrottle.Wrong(attempt, time.Now()); n > 0 {
 			c.srv.cfg.Log.Warn("wrong passwords from a client", "client", c.addr, "count", n)
 		}
 		return false

@@ -22,8 +22,9 @@ func (s *Server) MayReadMetrics(ctx context.Context, user, password string, clie
 // those of AUTH do.
 func (s *Server) loginOverHTTP(ctx context.Context, page, user, password string, client net.Addr) *users.Account {
 	from := auth.PrefixOf(client)
+	attempt := s.users.Attempt(from, user, password)
 	select {
-	case <-time.After(s.loginThrottle.Delay(from, time.Now())):
+	case <-time.After(s.loginThrottle.Delay(attempt, time.Now())):
 	case <-ctx.Done():
 		return nil
 	}
@@ -33,7 +34,7 @@ func (s *Server) loginOverHTTP(ctx context.Context, page, user, password string,
 		if s.cfg.Audit != nil {
 			s.cfg.Audit.NoteRefusal(audit.Event{Kind: audit.Login, User: audit.Text([]byte(user)), Address: addrOf(client), Command: page, Outcome: "WRONGPASS"})
 		}
-		if n := s.loginThrottle.Wrong(from, time.Now()); n > 0 {
+		if n := s.loginThrottle.Wrong(attempt, time.Now()); n > 0 {
 			s.cfg.Log.Warn("wrong passwords for "+page, "client", addrOf(client), "count", n)
 		}
 	}

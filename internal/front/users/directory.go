@@ -172,6 +172,15 @@ func (d *Directory) parse(s acl.Stored) *acl.User {
 // Find returns the account with a name, or nil.
 func (d *Directory) Find(name string) *Account { return d.state.Load().accounts[name] }
 
+// Attempt describes a login for an auth.Throttle.
+func (d *Directory) Attempt(from netip.Prefix, name, password string) auth.Attempt {
+	attempt := auth.Attempt{From: from, User: name, Password: password}
+	if a := d.Find(name); a != nil {
+		attempt.Revision = a.Now().revision
+	}
+	return attempt
+}
+
 // NoPassword reports whether the default user accepts any password at this node.
 func (d *Directory) NoPassword() bool {
 	return d.cfg.Password == "" && d.Find(acl.Default).Now().NoPassword
