@@ -23,6 +23,10 @@
 //
 // All replicas must end a program at the same instruction, so the costs are part of the format of the log.
 //
+// # Memory
+//
+// The values of a run are in its arena as far as they fit, and the next run uses that memory again (arena.go).
+//
 // # Errors
 //
 // An error of a program is a panic with an *Error until pcall, or State.Run at the latest, recovers it. This keeps errors

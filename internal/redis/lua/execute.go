@@ -315,7 +315,8 @@ enter:
 			clear(to[copy(to, th.stack[f.base-n:f.base]):])
 		case opCell:
 			s.allocate(tableBytes / 2)
-			c := &cell{object{kind: kindCell}, r[i.a]}
+			c := s.arena.cells.one()
+			c.kind, c.v = kindCell, r[i.a]
 			r[i.a] = Value{of: &c.object}
 		case opGetCell:
 			r[i.a] = r[i.b].cell().v
@@ -355,9 +356,10 @@ func (th *thread) finish(at, got, want int) {
 // newClosure returns a function with its upvalues.
 func (th *thread) newClosure(outer *Function, p *proto, r *[maxRegisters]Value) Value {
 	th.state.allocate(tableBytes + 8*len(p.captures))
-	fn := &Function{object: object{kind: FunctionKind}, proto: p}
+	fn := th.state.arena.functions.one()
+	fn.kind, fn.proto = FunctionKind, p
 	if len(p.captures) > 0 {
-		fn.cells = make([]*cell, len(p.captures))
+		fn.cells = th.state.arena.captures.several(len(p.captures))
 		for i, c := range p.captures {
 			if c.register {
 				fn.cells[i] = r[c.index].cell()

@@ -115,8 +115,8 @@ func (c Call) String(i int) string {
 	case String:
 		return v.str().s
 	case Number:
-		c.th.state.Spend(numberSteps)
-		return FormatNumber(v.num)
+		text, _ := c.th.state.toText(v)
+		return text
 	}
 	c.failType(i, "string")
 	return ""

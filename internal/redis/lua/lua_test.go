@@ -25,6 +25,12 @@ func runProgram(t *testing.T, text string, l Limits) (v Value, steps int64, err 
 	s := NewState(testGlobals(), l)
 	defer s.Close()
 	v, err = s.Run(p.Function())
+	if v.isString() { // neither a value nor an error outlives its State
+		v = Constant(v.Str())
+	}
+	if e, failed := errors.AsType[*Error](err); failed {
+		e.Value = Constant(e.Error())
+	}
 	return v, l.Steps - s.StepsLeft(), err
 }
 

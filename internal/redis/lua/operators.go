@@ -2,7 +2,6 @@ package lua
 
 import (
 	"math"
-	"strings"
 
 	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
@@ -231,13 +230,12 @@ func (th *thread) concat(first, last int) Value {
 		}
 		from++
 		s.allocate(size)
-		var joined strings.Builder
-		joined.Grow(size)
+		joined := s.chunks.take(size)
 		for _, v := range th.stack[from : last+1] {
-			joined.WriteString(v.str().s)
+			joined = append(joined, v.str().s...)
 		}
 		last = from
-		th.stack[last] = s.adopt(joined.String())
+		th.stack[last] = s.adopt(stringOf(joined))
 	}
 	return th.stack[first]
 }

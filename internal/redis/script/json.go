@@ -154,7 +154,7 @@ func (b *buffer) pay() {
 	}
 }
 
-func (b *buffer) value() lua.Value { return b.s.String(string(b.b)) }
+func (b *buffer) value() lua.Value { return b.s.Copy(b.b) }
 
 type jsonEncoder struct {
 	c        lua.Call

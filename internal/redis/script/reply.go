@@ -39,12 +39,12 @@ func (d *decoder) value() lua.Value {
 	d.s.Spend(4)
 	switch t.Kind {
 	case '$':
-		return d.s.String(string(t.Text))
+		return d.s.Copy(t.Text)
 	case ':':
 		n, _ := resp.ParseInt(t.Text)
 		return lua.Num(float64(n))
 	case '+':
-		return d.field(fieldOK, d.s.String(string(t.Text)))
+		return d.field(fieldOK, d.s.Copy(t.Text))
 	case '-', '!':
 		e := errorTable(d.s, "-"+string(t.Text))
 		e.Table().SetKey(fieldIgnore, lua.Bool(true))
@@ -76,9 +76,9 @@ func (d *decoder) value() lua.Value {
 		}
 		return a.Value()
 	case '=':
-		return d.s.String(string(t.Text[4:]))
+		return d.s.Copy(t.Text[4:])
 	default: // ',' and '('
-		return d.s.String(string(t.Text))
+		return d.s.Copy(t.Text)
 	}
 }
 
@@ -91,11 +91,11 @@ func (d *decoder) newValue(t resp.Token) lua.Value {
 		n, _ := lua.ParseNumber(string(t.Text))
 		return d.field(fieldDouble, lua.Num(n))
 	case '(':
-		return d.field(fieldBig, d.s.String(string(t.Text)))
+		return d.field(fieldBig, d.s.Copy(t.Text))
 	case '=':
 		v := d.s.NewTable(0, 2)
-		v.SetKey(fieldString, d.s.String(string(t.Text[4:])))
-		v.SetKey(fieldFormat, d.s.String(string(t.Text[:3])))
+		v.SetKey(fieldString, d.s.Copy(t.Text[4:]))
+		v.SetKey(fieldFormat, d.s.Copy(t.Text[:3]))
 		return d.field(fieldVerbatim, v.Value())
 	case '%':
 		m := d.s.NewTable(0, 0)
