@@ -96,7 +96,7 @@ var layout = map[string]struct {
 	"internal/cluster/peer":       {shell, "codec ident"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/txn":          {pure, "codec command record request resp slot"},
+	"internal/replica/txn":          {pure, "format codec command record request resp slot"},
 	"internal/replica/statemachine": {pure, "codec collection command eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
@@ -161,7 +161,7 @@ var layout = map[string]struct {
 	"internal/cli/keycopy":    {pure, "rdb"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client ledger parts record slot"},
+	"internal/cli/backup":     {shell, "admin bucket client format ledger parts record slot"},
 	"internal/cli/writerkey":  {shell, ""},
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "client keycopy slot"},

@@ -43,7 +43,7 @@ func TestFormat1KeepsLaterCommandsOutOfTheLog(t *testing.T) {
 			t.Errorf("a script of format 1 calls MSETEX: %q", got)
 		}
 	}
-	if u := w.nodes[0].Core().StatusInfo().Upgrade; keys() != 0 || u.Format != 1 || !strings.Contains(u.NextStep, "quord set format 2") {
+	if u := w.nodes[0].Core().StatusInfo().Upgrade; keys() != 0 || u.Format != 1 || !strings.Contains(u.NextStep, fmt.Sprint("quord set format ", registry.Format)) {
 		t.Errorf("%d keys, and the upgrade is %+v", keys(), u)
 	}
 }

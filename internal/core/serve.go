@@ -183,7 +183,7 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	case len(m.Replies) > maxReplies:
 		m = wire.Response{ID: w.id, Outcome: request.Invalid, Text: fmt.Sprintf(
 			"the reply takes %d bytes, and one node sends another %d at most: ask for fewer keys at a time", len(m.Replies), maxReplies)}
-	case w.core.Format() >= format.Two: // the node of the client counts them
+	case w.core.Format().Has(format.LookupsAtClient): // the node of the client counts them
 		m.Lookups = w.lookups
 		w.core.lookupsForOthers.Add(w.lookups)
 	}

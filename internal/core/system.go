@@ -38,7 +38,7 @@ func (s *registryMachine) Apply(m *statemachine.ApplyContext, commands []request
 			res.Refusal = &registry.Error{Kind: registry.ErrInvalid, Text: "a command of the system group has one argument"}
 		} else if cmd, err := registry.DecodeCommand(c.Args[1]); err != nil {
 			res.Refusal = &registry.Error{Kind: registry.ErrInvalid, Text: err.Error()}
-			if format.Number(next.Settings().Format) > format.One { // a newer leader has understood it
+			if next.Settings().Has(format.TabletFormats) { // a newer leader has understood it
 				m.Stop(format.Unknown(fmt.Sprintf("a change of the registry (%v)", err)))
 			}
 		} else {

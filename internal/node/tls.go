@@ -43,7 +43,7 @@ func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, err
 func (h *tlsHost) adopt(reg *registry.Registry) {
 	current := reg.Authorities().Current
 	h.keeper.Adopt(current)
-	if current == nil && format.Number(reg.Settings().Format) >= format.Two {
+	if current == nil && reg.Settings().Has(format.Authority) {
 		select {
 		case h.lacks <- struct{}{}:
 		default:

@@ -26,8 +26,8 @@ func plannedLayout(r *registry.Registry, policies policy.Policies, change operat
 		}
 	}
 	if change.Writable {
-		if format.Number(r.Settings().Format) < format.Two {
-			return nil, errors.New("always-writable keyspaces need format 2: when all nodes have this version, run `quord set format 2`")
+		if err := format.Number(r.Settings().Format).Require(format.AlwaysWritable, "an always-writable keyspace"); err != nil {
+			return nil, err
 		}
 		l = l.WithPhase(change.Keyspace, slot.Open)
 	}

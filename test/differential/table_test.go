@@ -27,7 +27,7 @@ func TestCommandInfoAgreesWithRedis(t *testing.T) {
 	for _, spec := range command.List() {
 		for _, s := range append([]*command.Spec{spec}, spec.Subcommands...) {
 			name := s.FullName()
-			if strings.HasPrefix(name, "quord.") || newer[name] || newerInfo[name] || s.Format > format.One {
+			if strings.HasPrefix(name, "quord.") || newer[name] || newerInfo[name] || s.Format > format.Oldest {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {

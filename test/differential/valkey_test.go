@@ -19,7 +19,7 @@ import (
 func named(name string) *command.Spec { return command.Resolve(bytes.Split([]byte(name), []byte("|"))) }
 
 // ofLaterFormat reports whether a command came after format 1. Redis 7.0 lacks those; they are compared with Valkey.
-func ofLaterFormat(name string) bool { return named(name).Format > format.One }
+func ofLaterFormat(name string) bool { return named(name).Format > format.Oldest }
 
 // Programs that use the newer commands and options get the replies of Valkey.
 func TestFormat2AgreesWithValkey(t *testing.T) {
@@ -68,7 +68,7 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 func TestLaterCommandsHaveTheInfoOfValkey(t *testing.T) {
 	server := newTestValkey(t)
 	for _, s := range command.List() {
-		if s.Format <= format.One || s.First == 0 || strings.HasPrefix(s.Name, "quord.") {
+		if s.Format <= format.Oldest || s.First == 0 || strings.HasPrefix(s.Name, "quord.") {
 			continue
 		}
 		want := infoOf(t, do(t, server, "COMMAND", "INFO", s.Name))

@@ -4,7 +4,8 @@
 //
 // The registry holds the format of the cluster, which only the operator raises. Each tablet follows by an entry in its own
 // log, so that all its replicas change at the same position. Until then, a newer version behaves exactly like the one that
-// introduced the format, and the cluster can return to that version. ADR 29 has the rules for a change.
+// introduced the format, and the cluster can return to that version. Each difference between two formats is a Rule, and
+// code asks Number.Has. ADR 29 tells how to make a change.
 //
 // The package is pure.
 package format
@@ -12,24 +13,61 @@ package format
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Number is the number of a format. A version knows all formats up to its newest.
 type Number uint32
 
-// The formats.
+// The formats. Other packages do not compare them, but ask for a Rule.
 const (
-	// One is the oldest format that this version can serve.
-	One Number = 1
-	// Two adds the formats of tablets, further commands and options, and corrections. The files named format1.go hold the
-	// differences.
-	Two Number = 2
+	two   Number = 2
+	three Number = 3
 
+	// Oldest is the oldest format that this version can serve.
+	Oldest Number = 1
 	// Newest is the newest format that this version knows, and that of a new cluster.
-	Newest = Two
+	Newest = three
 )
 
-// VersionOfOne is the only version whose newest format is One. Its nodes do not report their version.
+// A Rule is one difference between two formats. rules.go has all of them.
+type Rule struct {
+	// Since is the first format that has the rule.
+	Since Number
+	// Change tells users what holds from that format on.
+	Change string
+}
+
+var rules []*Rule
+
+func define(since Number, change string) *Rule {
+	r := &Rule{Since: since, Change: change}
+	rules = append(rules, r)
+	return r
+}
+
+// Changes returns the rules that a format has added.
+func (n Number) Changes() []*Rule {
+	return slices.DeleteFunc(slices.Clone(rules), func(r *Rule) bool { return r.Since != n })
+}
+
+// Has reports whether a rule holds in the format.
+func (n Number) Has(r *Rule) bool { return n >= r.Since }
+
+// Require returns nil if a rule holds in the format of a cluster, and otherwise the refusal of what, such as "a ledger". It is for
+// refusals before a proposal: an entry that is evaluated gets the error of the old format.
+func (n Number) Require(r *Rule, what string) error { return n.AtLeast(r.Since, what) }
+
+// AtLeast is like Require for the first format of a rule.
+func (n Number) AtLeast(needs Number, what string) error {
+	if n >= needs {
+		return nil
+	}
+	return fmt.Errorf("%s needs format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %d`",
+		what, needs, n, Newest)
+}
+
+// VersionOfOne is the only version whose newest format is 1. Its nodes do not report their version.
 const VersionOfOne = "5870921"
 
 // ErrUnknown is wrapped by errors about intact data that only a newer version understands. Such data is not damaged: a

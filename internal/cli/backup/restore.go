@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -115,8 +116,8 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err := r.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return err
 	}
-	if s.Upgrade.Format < 2 {
-		return errors.New("a restore needs format 2: when all nodes have this version, run `quord set format 2`")
+	if err := format.Number(s.Upgrade.Format).Require(format.Backups, "a restore"); err != nil {
+		return err
 	}
 	keys, err := r.countKeys(ctx)
 	if err != nil {

@@ -70,7 +70,7 @@ func (m *Membership) SetPartners(nodes []ident.NodeID) {
 
 // Large reports whether the cluster can have distant members.
 func (v *View) Large() bool {
-	return len(v.members) > allCloseUpTo && format.Number(v.registry.Settings().Format) >= format.Two
+	return len(v.members) > allCloseUpTo && v.registry.Settings().Has(format.LargeClusters)
 }
 
 // updateDistant divides the members anew.

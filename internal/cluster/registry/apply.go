@@ -3,6 +3,7 @@ package registry
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/placement"
@@ -299,7 +300,7 @@ func (r *Registry) changeSettings(c *ChangeSettings) *Error {
 	set(&s.Tablets, c.Tablets)
 	set(&s.ReplaceAfter, c.ReplaceAfter)
 	set(&s.Format, c.Format)
-	if r.settings.Format == 1 && s.Format > 1 {
+	if !r.settings.Has(format.Transactions) && s.Has(format.Transactions) {
 		s.SplitMultiKey = r.slots.Len() > 1
 	}
 	set(&s.SplitMultiKey, c.SplitMultiKey)

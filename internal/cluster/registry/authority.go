@@ -32,7 +32,7 @@ type Authorities struct {
 }
 
 func (a Authorities) check(s Settings) error {
-	if a.Current == nil && a.Next != nil || a.Current != nil && format.Number(s.Format) < format.Two {
+	if a.Current == nil && a.Next != nil || a.Current != nil && !s.Has(format.Authority) {
 		return errors.New("authorities: want a current one, and format 2")
 	}
 	for _, one := range []*Authority{a.Current, a.Next} {
@@ -61,8 +61,8 @@ func (r *Registry) Authorities() Authorities { return r.authorities }
 
 func (r *Registry) changeAuthorities(c *ChangeAuthorities) *Error {
 	switch err := c.To.check(r.settings); {
-	case format.Number(r.settings.Format) < format.Two:
-		return refuse(ErrFormat, "a certificate authority needs format %d, and the cluster uses format %d", format.Two, r.settings.Format)
+	case !r.settings.Has(format.Authority):
+		return refuse(ErrFormat, "a certificate authority needs format %d, and the cluster uses format %d", format.Authority.Since, r.settings.Format)
 	case err != nil:
 		return refuse(ErrInvalid, "%v", err)
 	case c.To.Current == nil:

@@ -52,8 +52,8 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 		return refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
 	case l.Version != c.Version:
 		return refuse(ErrStale, "the keyspaces have changed since version %d, the present one is %d: try again", c.Version, l.Version)
-	case c.Ledger != nil && format.Number(r.settings.Format) < format.Two:
-		return refuse(ErrFormat, "ledgers need format %d, and the cluster uses format %d", format.Two, r.settings.Format)
+	case c.Ledger != nil && !r.settings.Has(format.Ledgers):
+		return refuse(ErrFormat, "ledgers need format %d, and the cluster uses format %d", format.Ledgers.Since, r.settings.Format)
 	case slices.Equal(l.Kept, c.Kept) && c.Ledger == nil:
 		return nil
 	}

@@ -58,8 +58,19 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("replace_after %v: want %v to %v", s.ReplaceAfter, MinReplaceAfter, MaxReplaceAfter)
 	case s.Format < 1:
 		return fmt.Errorf("format %d: want 1 or more", s.Format)
-	case s.Format < uint32(format.Two) && (s.SplitMultiKey || s.OrderedPipelines || s.NeverSplit):
-		return fmt.Errorf("format %d: multi-key, pipelines and split need format %d", s.Format, format.Two)
+	case !s.Has(format.TabletSettings) && (s.SplitMultiKey || s.OrderedPipelines || s.NeverSplit):
+		return fmt.Errorf("format %d: multi-key, pipelines and split need format %d", s.Format, format.TabletSettings.Since)
 	}
 	return nil
+}
+
+// Has reports whether a rule holds in the format of the cluster.
+func (s Settings) Has(r *format.Rule) bool { return format.Number(s.Format).Has(r) }
+
+// maxMembers returns the largest number of members.
+func (s Settings) maxMembers() int {
+	if !s.Has(format.LargeClusters) {
+		return 1024
+	}
+	return MaxMembers
 }

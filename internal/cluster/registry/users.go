@@ -14,8 +14,8 @@ const maxUsersCommand = 4 * acl.MaxAll
 func (r *Registry) Users() acl.Users { return r.users }
 
 func (r *Registry) changeUsers(c *acl.Change) *Error {
-	if format.Number(r.settings.Format) < format.Two {
-		return refuse(ErrFormat, "users need format %d, and the cluster uses format %d", format.Two, r.settings.Format)
+	if !r.settings.Has(format.Users) {
+		return refuse(ErrFormat, "users need format %d, and the cluster uses format %d", format.Users.Since, r.settings.Format)
 	}
 	next, err := r.users.Changed(*c, r.revision+1)
 	switch {

@@ -28,8 +28,8 @@ func (r *Registry) setWritable(c *SetWritable) *Error {
 	switch {
 	case c.On == l.PhaseOf(c.Keyspace).On():
 		return nil
-	case format.Number(r.settings.Format) < format.Two:
-		return refuse(ErrFormat, "always-writable keyspaces need format %d, and the cluster uses format %d", format.Two, r.settings.Format)
+	case !r.settings.Has(format.AlwaysWritable):
+		return refuse(ErrFormat, "always-writable keyspaces need format %d, and the cluster uses format %d", format.AlwaysWritable.Since, r.settings.Format)
 	case l != nil && l.Changing:
 		return refuse(ErrStale, "the keyspaces are being changed already: try again in a moment")
 	}

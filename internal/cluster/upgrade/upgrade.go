@@ -27,7 +27,7 @@ func Describe(r *registry.Registry, statusOf func(ident.NodeID) wire.NodeStatus)
 		u.Nodes = append(u.Nodes, admin.NodeVersion{ID: m.ID.String(), Addr: m.Addresses.RESP, Version: Version(&m, &s), Format: int(m.Format)})
 		newest = max(newest, int(m.Format))
 		switch {
-		case u.Format == int(format.One): // no tablet has an older one
+		case !r.Settings().Has(format.TabletFormats): // no tablet has an older one
 		case s.Format < uint64(u.Format):
 			u.TabletsBehind += int(s.Leads)
 		default:
@@ -47,7 +47,7 @@ func Describe(r *registry.Registry, statusOf func(ident.NodeID) wire.NodeStatus)
 
 // Version returns the version of a member with the given status, or "" if it is not known.
 func Version(m *registry.Member, s *wire.NodeStatus) string {
-	if s.Version == "" && format.Number(m.Format) == format.One {
+	if s.Version == "" && format.Number(m.Format) == format.Oldest {
 		return format.VersionOfOne
 	}
 	return s.Version

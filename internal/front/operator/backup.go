@@ -37,8 +37,8 @@ const usageBackup = errSyntax + ": QUORD.BACKUP CUT id | READ id tablet index no
 
 // quordBackup implements QUORD.BACKUP.
 func (c call) quordBackup(args [][]byte, out []byte) []byte {
-	if c.cfg.Node.Format() < format.Two {
-		return resp.AppendError(out, "ERR backup and restore need format 2: when all nodes have this version, run `quord set format 2`. Until then there is `quord export`")
+	if err := c.cfg.Node.Format().Require(format.Backups, "a backup or restore"); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error()+". Until then there is `quord export`")
 	}
 	if len(args) == 4 && is(args[1], "record") {
 		return c.appendOK(out, c.record(string(args[2]), args[3]))

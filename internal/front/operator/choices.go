@@ -49,9 +49,8 @@ func (ch choice) change(c call, ctx context.Context, value []byte, dryRun bool) 
 	if err != nil {
 		return "", err
 	}
-	if used := ring.Upgrade.Format; used == int(format.One) {
-		return "", fmt.Errorf("%s needs format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %[2]d`",
-			ch.name, format.Two, used)
+	if err := format.Number(ring.Upgrade.Format).Require(format.TabletSettings, ch.name); err != nil {
+		return "", err
 	}
 	chosen, other := ch.usual, is(value, ch.other[0])
 	if other {

@@ -12,7 +12,7 @@ import (
 // knownFormat reports whether value is the number of a format that this version knows.
 func knownFormat(value []byte) bool {
 	n, err := strconv.Atoi(string(value))
-	return err == nil && n >= int(format.One) && n <= int(format.Newest)
+	return err == nil && n >= int(format.Oldest) && n <= int(format.Newest)
 }
 
 // setFormat raises the format of the cluster. The tablets follow afterwards.

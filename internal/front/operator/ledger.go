@@ -30,14 +30,14 @@ type LedgerNode interface {
 const (
 	usageLedger  = errSyntax + ": QUORD.LEDGER LIST | ADD prefix [id] | TRUST"
 	usageReceipt = errSyntax + ": QUORD.RECEIPT key [LEAF number] [SINCE size]"
-	needsFormat  = "ERR ledgers need format 2: when all nodes have this version, run `quord set format 2`"
 )
 
 // quordLedger implements QUORD.LEDGER.
 func (c call) quordLedger(args [][]byte, out []byte) []byte {
+	if err := c.cfg.Node.Format().Require(format.Ledgers, "a ledger"); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
+	}
 	switch {
-	case c.cfg.Node.Format() < format.Two:
-		return resp.AppendError(out, needsFormat)
 	case len(args) == 2 && is(args[1], "list"):
 		return withAdminTimeout(c, out, c.listLedgers)
 	case len(args) == 2 && is(args[1], "trust"):
@@ -104,8 +104,8 @@ func (c call) listLedgers(ctx context.Context) (admin.Ledgers, error) {
 
 // quordReceipt implements QUORD.RECEIPT.
 func (c call) quordReceipt(args [][]byte, out []byte) []byte {
-	if c.cfg.Node.Format() < format.Two {
-		return resp.AppendError(out, needsFormat)
+	if err := c.cfg.Node.Format().Require(format.Ledgers, "a ledger"); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	leaf, since := []byte("0"), []byte("0")
 	for words := args[2:]; len(words) > 0; words = words[2:] {

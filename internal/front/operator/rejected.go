@@ -26,8 +26,8 @@ func (c call) quordHints(args [][]byte, out []byte) []byte {
 	if len(args) != 2 && len(args) != 4 || !list && !is(args[1], "drop") {
 		return resp.AppendError(out, usageHints)
 	}
-	if c.cfg.Node.Format() < format.Two {
-		return resp.AppendError(out, "ERR hints need format 2: when all nodes have this version, run `quord set format 2`")
+	if err := c.cfg.Node.Format().Require(format.AlwaysWritable, "a list of hints"); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	tablets, serial := c.cfg.Fanout.Tablets(), int64(0)
 	if len(args) == 4 {

@@ -1,9 +1,6 @@
 package server
 
 import (
-	"fmt"
-
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
@@ -22,20 +19,15 @@ func (s *Server) checkFormat(spec *command.Spec, args [][]byte) (problem string)
 	if spec.Format < needs {
 		what = "an option of " + what
 	}
-	return "ERR " + needsFormat(what, needs, used)
+	return "ERR " + used.AtLeast(needs, what).Error()
 }
 
 // checkPolicy returns why the cluster cannot have a value of maxmemory-policy yet, or "". A node of an older version would take
 // it for noeviction, and refuse writes.
 func (s *Server) checkPolicy(name string) (problem string) {
 	_, needs, _ := eviction.ParsePolicy(name)
-	if used := s.backend.Format(); needs > used {
-		return needsFormat("this policy", needs, used)
+	if err := s.backend.Format().AtLeast(needs, "this policy"); err != nil {
+		return err.Error()
 	}
 	return ""
-}
-
-func needsFormat(what string, needs, used format.Number) string {
-	return fmt.Sprintf("%s needs format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %d`",
-		what, needs, used, needs)
 }

@@ -38,7 +38,7 @@ func TestConfigSet(t *testing.T) {
 // A password that CONFIG SET has set is asked of new connections, at every node, and no node stores it.
 func TestRequirePass(t *testing.T) {
 	node := newFakeNode(t, 1)
-	node.format = format.One // later it is a password of the default user
+	node.format = format.Oldest // later it is a password of the default user
 	s := newTestServer(t, Config{}, node)
 	c := s.dial()
 	c.want(`"OK"`, "CONFIG", "SET", "requirepass", "first secret")

@@ -193,10 +193,10 @@ func TestTheDefaultUserHasOnePasswordForAllNodes(t *testing.T) {
 
 func TestAPasswordOfFormat1StaysWithTheDefaultUser(t *testing.T) {
 	node := newFakeNode(t, 1)
-	node.format = format.One
+	node.format = format.Oldest
 	old := newTestServer(t, Config{}, node).dial()
 	old.want(`"OK"`, "CONFIG", "SET", "requirepass", "early")
-	old.wantPrefix("(error) ERR users need format 2", "ACL", "SETUSER", "u")
+	old.wantPrefix("(error) ERR a change of users needs format 2", "ACL", "SETUSER", "u")
 
 	s := newTestServer(t, Config{}, newFakeNode(t, 1))
 	admin := s.dial()

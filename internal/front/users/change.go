@@ -18,13 +18,12 @@ import (
 var ErrOwnPassword = errors.New("this node was started with --password, so clients always need a password")
 
 // Stores reports whether the format of the cluster has users.
-func (d *Directory) Stores() bool { return d.cfg.Store.Format() >= format.Two }
+func (d *Directory) Stores() bool { return d.cfg.Store.Format().Has(format.Users) }
 
 // change stores the change that compute makes of the present users. It repeats both if a user has changed in between.
 func (d *Directory) change(ctx context.Context, compute func(*state) (acl.Change, error)) error {
-	if !d.Stores() {
-		return fmt.Errorf("users need format %d, and the cluster uses format %d: when all nodes have this version, run `quord set format %d`",
-			format.Two, d.cfg.Store.Format(), format.Two)
+	if err := d.cfg.Store.Format().Require(format.Users, "a change of users"); err != nil {
+		return err
 	}
 	for ctx.Err() == nil {
 		c, err := compute(d.state.Load())

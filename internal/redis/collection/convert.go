@@ -1,6 +1,10 @@
 package collection
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
 
 // A large collection of format 1 becomes paged when it is written, if that takes little work. Otherwise it keeps its form until it has
 // shrunk enough. All replicas must convert the same collections, so the bounds are part of the format.
@@ -19,7 +23,7 @@ type spender interface{ Spend(n int) (sum int) }
 
 // converts reports whether Save converts a collection of a length.
 func (h *head) converts(length int) bool {
-	if !h.changed || h.large == nil || h.paged != nil || !hasPages(h.store) {
+	if !h.changed || h.large == nil || h.paged != nil || !h.store.Format().Has(format.PagedCollections) {
 		return false
 	}
 	s, ok := h.store.(spender)

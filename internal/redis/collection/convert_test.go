@@ -21,7 +21,7 @@ func TestWritesConvertCollectionsOfFormat1(t *testing.T) {
 		{"XGROUP CREATE k g 0 MKSTREAM", "XADD k 1-%d f v", "XINFO STREAM k FULL COUNT 0"},
 	} {
 		for length, want := range map[int]bool{300: true, 5000: false} {
-			stays, raised := &memview.View{Rules: format.One, Time: 1}, &memview.View{Rules: format.One, Time: 1}
+			stays, raised := &memview.View{Rules: format.Oldest, Time: 1}, &memview.View{Rules: format.Oldest, Time: 1}
 			run := func(v *memview.View, line string) string {
 				var args [][]byte
 				for _, w := range strings.Fields(line) {
@@ -37,7 +37,7 @@ func TestWritesConvertCollectionsOfFormat1(t *testing.T) {
 				run(v, c.setup)
 				for i := range length + 256 {
 					if v == raised && i == length {
-						v.Rules = format.Two
+						v.Rules = format.Number(2)
 					}
 					run(v, fmt.Sprintf(c.add, i+1))
 				}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -165,7 +166,7 @@ func (z *SortedSet) Fill(members []Scored) {
 
 // Fill adds elements to an empty list.
 func (l *List) Fill(values [][]byte) {
-	if len(values) <= maxEntries || hasPages(l.store) {
+	if len(values) <= maxEntries || l.store.Format().Has(format.PagedCollections) {
 		for _, v := range values {
 			l.Insert(l.Len(), v)
 		}

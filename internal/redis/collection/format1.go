@@ -1,15 +1,8 @@
 package collection
 
-import (
-	"bytes"
-
-	"github.com/quorddb/quord/internal/base/format"
-)
+import "bytes"
 
 // This file holds the behaviour of format 1 that later formats have changed. It must stay exactly as it is.
-
-// hasPages reports whether a collection that becomes large is paged. In format 1, each of its elements has a key in the store.
-func hasPages(s Store) bool { return s.Format() > format.One }
 
 // endOfMostInFormat1 returns how many bytes of a long bound SortedSet.setMost keeps. It drops all bytes at the end that are no UTF-8.
 // If that leaves none, the command fails with an internal error.

@@ -7,11 +7,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"pgregory.net/rapid"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
-	"pgregory.net/rapid"
 )
 
 var key = []byte("key")
@@ -40,7 +41,7 @@ func drawFill(t *rapid.T) int {
 
 // drawFormat returns the format whose form a large collection has.
 func drawFormat(t *rapid.T) format.Number {
-	return rapid.SampledFrom([]format.Number{format.Two, format.One}).Draw(t, "format")
+	return rapid.SampledFrom([]format.Number{format.Number(2), format.Oldest}).Draw(t, "format")
 }
 
 // mustKnowSize fails unless the record knows the size of its elements.

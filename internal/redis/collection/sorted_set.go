@@ -327,7 +327,7 @@ func (z *SortedSet) setMost(b []byte) {
 	for b[end-1] == 0xff { // no score has the rank ff ff...
 		end--
 	}
-	if z.store.Format() == format.One {
+	if !z.store.Format().Has(format.BinaryBounds) {
 		end = endOfMostInFormat1(b)
 	}
 	z.most = bytes.Clone(b[:end])

@@ -99,7 +99,7 @@ func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
 func (h *head) grow() {
 	h.record.Elements = h.store.NewElements(h.key)
 	h.large, h.paged = h.store.Elements(h.record.Elements), nil
-	if hasPages(h.store) {
+	if h.store.Format().Has(format.PagedCollections) {
 		h.paged = newPaged(h.store, h.large, h.record.Kind, nil)
 		h.large = h.paged
 	}

@@ -190,7 +190,7 @@ func parseFieldOps(words [][]byte, limit int) (ops []fieldOp, size int, problem 
 
 // reachOfBitField is the Reach of BITFIELD.
 func reachOfBitField(args [][]byte, f format.Number) int {
-	if !storesZeros(f) {
+	if f.Has(format.StringPieces) {
 		return 0
 	}
 	_, size, _ := parseFieldOps(args[2:], maxReach)

@@ -82,7 +82,7 @@ func evalSetBit(v View, args [][]byte, out []byte) []byte {
 // reachOfSetBit is the Reach of SETBIT.
 func reachOfSetBit(args [][]byte, f format.Number) int {
 	offset, ok := bitOffset(args[2], maxReach)
-	if !ok || !storesZeros(f) {
+	if !ok || f.Has(format.StringPieces) {
 		return 0
 	}
 	return int(offset>>3) + 1

@@ -95,7 +95,7 @@ func TestQueuesPassOverNoDeletedElements(t *testing.T) {
 			run(v, words(fmt.Sprintf("XDEL s %d-1", i)))
 		},
 	} {
-		v := &graveyard{View: &memview.View{Rules: format.One}}
+		v := &graveyard{View: &memview.View{Rules: format.Oldest}}
 		for i := range length {
 			run(v, words(fmt.Sprintf("ZADD z %d %d", i, i)))
 			run(v, words(fmt.Sprintf("XADD s %d-1 f v", i)))

@@ -3,6 +3,7 @@ package command
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -41,7 +42,7 @@ const FlushedEffect = "flushed"
 
 // reportFlush emits a FlushedEffect if a command of a script has changed all keys.
 func reportFlush(v View, s *Spec, args [][]byte, reply []byte) {
-	if s.Where == Cluster && s.IsWrite() && !hidesFlushes(v) && len(reply) > 0 && reply[0] != '-' {
+	if s.Where == Cluster && s.IsWrite() && v.Format().Has(format.ScriptFlushes) && len(reply) > 0 && reply[0] != '-' {
 		v.Spend(effectWork)
 		v.Emit(append([][]byte{[]byte(FlushedEffect), []byte(s.Name), strconv.AppendInt(nil, int64(v.Selected()), 10)}, args[1:]...)...)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -38,7 +39,7 @@ func beginScan(v View, args [][]byte, isKind bool, length int) (s elementScan, p
 		return s, ""
 	}
 	words := args[2:]
-	if !lacksScanOptions(v) {
+	if v.Format().Has(format.Commands2) {
 		words, s.withoutValues, problem = cutNamesOnly(args)
 	}
 	if problem != "" {

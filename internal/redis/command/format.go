@@ -6,7 +6,7 @@ import "github.com/quorddb/quord/internal/base/format"
 // an older format must not get it in its log. The commands that a script calls are not known beforehand: in an older format
 // they get the error of that format.
 func (s *Spec) Needs(args [][]byte) format.Number {
-	needs := max(s.Format, format.One)
+	needs := max(s.Format, format.Oldest)
 	switch {
 	case s.Flags&Nested != 0:
 		s.EachNested(args, func(inner *Spec, _ uint8, args [][]byte) { needs = max(needs, inner.Needs(args)) })
@@ -24,13 +24,13 @@ func (s *Spec) In(f format.Number) *Spec {
 	return s
 }
 
-// ofFormat2 returns the OptionFormat of a command that has gained an option with format 2. uses reports whether args have it.
-func ofFormat2(uses func(args [][]byte) bool) func(args [][]byte) format.Number {
+// optionOf returns the OptionFormat of a command that has gained an option with a rule. uses reports whether args have it.
+func optionOf(r *format.Rule, uses func(args [][]byte) bool) func(args [][]byte) format.Number {
 	return func(args [][]byte) format.Number {
 		if uses(args) {
-			return format.Two
+			return r.Since
 		}
-		return format.One
+		return format.Oldest
 	}
 }
 

@@ -35,11 +35,11 @@ func TestFormat1LacksWhatNeedsFormat2(t *testing.T) {
 	later := 0
 	for _, group := range allGroups {
 		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true})
-		view := &memview.View{Time: 1_000_000, Max: 4096, Rules: format.One}
+		view := &memview.View{Time: 1_000_000, Max: 4096, Rules: format.Oldest}
 		for range 1000 {
 			args, changes := commands.Next(), view.Changes
 			reply := run(view, args)
-			if s := command.Resolve(args); s == nil || s.Needs(args) == format.One {
+			if s := command.Resolve(args); s == nil || s.Needs(args) == format.Oldest {
 				continue
 			}
 			later++

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/geo"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -179,7 +180,7 @@ func (s *geoSearch) search(v View, z *collection.SortedSet) (places []foundPlace
 	var c copies
 	size, enough := 0, false
 	cover := s.area.Cover
-	if coversAsFormat1(v) {
+	if !v.Format().Has(format.PortablePlaces) {
 		cover = s.area.CoverFormat1
 	}
 	for _, r := range cover() {
@@ -248,7 +249,7 @@ func (s *geoSearch) store(v View, places []foundPlace, out []byte) []byte {
 		switch {
 		case s.storeDistance:
 			score = p.distance / s.unit
-		case storesCells(v):
+		case !v.Format().Has(format.PlaceFractions):
 			score = float64(cellOf(score))
 		}
 		result.list[i] = collection.Scored{Member: p.member, Score: score}

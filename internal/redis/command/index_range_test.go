@@ -30,7 +30,7 @@ func TestRangesWithExtremeIndexes(t *testing.T) {
 				t.Errorf("%s: %q, want %s", c[0], got, c[1])
 			}
 		}
-		if got := run(&memview.View{Rules: format.One}, split(t, "lrange none "+bounds)); got != "*0\r\n" {
+		if got := run(&memview.View{Rules: format.Oldest}, split(t, "lrange none "+bounds)); got != "*0\r\n" {
 			t.Errorf("lrange none %s in format 1: %q", bounds, got)
 		}
 	}

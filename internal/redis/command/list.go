@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -212,7 +213,7 @@ func clampRange(v View, from, to int64, length int) (first, n int) {
 	if to < 0 {
 		to += int64(length)
 	}
-	if !overflowsRanges(v) {
+	if v.Format().Has(format.ExtremeRanges) {
 		to = max(to, -1)
 	}
 	to = min(to, int64(length)-1)

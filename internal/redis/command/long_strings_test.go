@@ -53,11 +53,11 @@ func longStringCommand(r *rand.Rand) string {
 // Format 1 keeps every string in one record, so it is the model for strings in pieces.
 func TestPiecesChangeNoReply(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	whole, pieces := &memview.View{Rules: format.One}, &memview.View{Rules: format.One}
+	whole, pieces := &memview.View{Rules: format.Oldest}, &memview.View{Rules: format.Oldest}
 	withPieces := 0
 	for i := range 6000 {
 		if i == 100 {
-			pieces.Rules = format.Two // with long strings of format 1
+			pieces.Rules = format.Number(2) // with long strings of format 1
 		}
 		line := longStringCommand(r)
 		want, got := run(whole, words(line)), run(pieces, words(line))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -43,7 +44,7 @@ func parseSample(v View, args [][]byte, option string) (c sample, problem string
 	switch {
 	case c.withValues && (c.count > math.MaxInt64/2 || c.count < math.MinInt64/2):
 		return c, "ERR value is out of range"
-	case c.count < -maxRepeated && boundsSamplesFirst(v):
+	case c.count < -maxRepeated && !v.Format().Has(format.LateSampleBound):
 		return c, errTooManyRepeated
 	}
 	return c, ""

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/lua"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -44,7 +45,7 @@ const scriptBytes, maxScriptBytes = 256 << 20, 1 << 30
 func limitsOfScripts(v View) lua.Limits {
 	set := v.ScriptLimits()
 	l := script.DefaultLimits
-	if !hasFixedScriptLimit(v) {
+	if v.Format().Has(format.ScriptTimeLimit) {
 		ms := int64(set.Milliseconds)
 		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: min(max(scriptBytes, scriptBytes*ms/DefaultScriptTimeLimit), maxScriptBytes)}
 		l.Weighted = true
@@ -56,7 +57,7 @@ func limitsOfScripts(v View) lua.Limits {
 // callSteps returns the cost of a command of a script that has keys, and for which the View has counted work.
 func callSteps(v View, s *Spec, keys, work int) int64 {
 	steps := work / workPerStep
-	if !hasFixedScriptLimit(v) {
+	if v.Format().Has(format.ScriptTimeLimit) {
 		steps += keys * keySteps
 		if s.IsWrite() {
 			steps += writeSteps
@@ -67,7 +68,7 @@ func callSteps(v View, s *Spec, keys, work int) int64 {
 
 // countScript counts the steps of a script as work of the View. spent is the work that its commands have counted already.
 func countScript(v View, name string, steps int64, spent int) {
-	if hasFixedScriptLimit(v) {
+	if !v.Format().Has(format.ScriptTimeLimit) {
 		v.NoteScript(name, int(steps)*stepWork)
 		v.Spend(int(steps) * stepWork)
 		return
@@ -79,7 +80,7 @@ func countScript(v View, name string, steps int64, spent int) {
 // withScriptLimit adds the limit to the error of a script that has exceeded it.
 func withScriptLimit(v View, err error, l lua.Limits) error {
 	switch {
-	case hasFixedScriptLimit(v):
+	case !v.Format().Has(format.ScriptTimeLimit):
 		return err
 	case errors.Is(err, lua.ErrSteps):
 		return fmt.Errorf("%w: more than the work of %d ms (CONFIG SET %s)", err, v.ScriptLimits().Milliseconds, ScriptTimeLimit)
@@ -101,7 +102,7 @@ type transactionWork struct {
 func (w *transactionWork) add(s *Spec) (problem string) {
 	work := w.view.Spend(0) - w.spent
 	w.spent += work
-	if s == nil || !s.IsScript() || hasFixedScriptLimit(w.view) {
+	if s == nil || !s.IsScript() || !w.view.Format().Has(format.ScriptTimeLimit) {
 		if w.others += work; w.others > maxTransactionWork {
 			return "it reads and writes too much"
 		}

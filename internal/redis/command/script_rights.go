@@ -24,7 +24,7 @@ func restrictedScripts(commands []Spec) (restricted []Spec) {
 		if s.Eval == nil {
 			continue
 		}
-		s.Name, s.Flags, s.Format, s.unrestricted = "_"+s.Name, s.Flags|Internal, format.Two, &commands[i]
+		s.Name, s.Flags, s.Format, s.unrestricted = "_"+s.Name, s.Flags|Internal, format.Users.Since, &commands[i]
 		s.Arity, s.Count, s.First, s.Eval = s.Arity-1, s.Count+1, s.First+1, withCaller(s.Eval)
 		restricted = append(restricted, s)
 	}

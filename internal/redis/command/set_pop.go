@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -41,7 +42,7 @@ func evalSPop(v View, args [][]byte, out []byte) []byte {
 		})
 		v.Stamp(record.KeyEdited, args[1], nil)
 		v.Delete(args[1])
-	case count <= fewPopped || popsOneByOne(v):
+	case count <= fewPopped || !v.Format().Has(format.BulkPops):
 		popEach(v, &s, count, &c)
 	default:
 		popMany(v, &s, count, &c)

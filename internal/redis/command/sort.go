@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -201,7 +202,7 @@ func (s *sorting) affordable() bool {
 func (s *sorting) problem() string {
 	switch {
 	case s.elsewhere != nil:
-		if !answersCrossSlot(s.view) {
+		if s.view.Format().Has(format.Transactions) {
 			s.view.Refuse(Missing{Key: s.elsewhere})
 		}
 		return sortElsewhere(s.elsewhere)

@@ -11,7 +11,7 @@ const MaxFetched = 1 << 20
 
 // valueCommands serve the copies of hot values (package hot).
 var valueCommands = []Spec{{
-	Name: "_value", Summary: "Returns the tablet's time, and a value as it is stored.", Since: "0.1.0", Format: format.Two,
+	Name: "_value", Summary: "Returns the tablet's time, and a value as it is stored.", Since: "0.1.0", Format: format.HotCopies.Since,
 	Complexity: "O(N) where N is the size of the value.",
 	Arity:      2, Flags: ReadOnly | Internal, First: 1, Last: 1, Step: 1, KeyFlags: "RO access", Scope: OneRecord, Eval: evalValue,
 }}

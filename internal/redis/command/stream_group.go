@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -123,7 +124,7 @@ func evalXGroupSetID(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	last, ok := parseLastID(x, args[4])
-	if !ok && !lacksExtremeIDs(v) {
+	if !ok && v.Format().Has(format.Commands2) {
 		last, ok = extremeID(args[4])
 	}
 	if !ok {
@@ -379,7 +380,7 @@ func evalXClaim(v View, args [][]byte, out []byte) []byte {
 	}
 	if o.last.Compare(g.Last) > 0 {
 		g.Last = o.last
-		if keepsLastIDOfFailedClaim(v) {
+		if !v.Format().Has(format.UndoneClaims) {
 			g.Save()
 		}
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -90,7 +91,7 @@ func evalXRead(v View, args [][]byte, out []byte) []byte {
 			after[i] = streams[i].Last
 			continue
 		case "+":
-			if !lacksExtremeIDs(v) {
+			if v.Format().Has(format.Commands2) {
 				after[i] = beforeLastEntry(&streams[i])
 				continue
 			}
@@ -177,7 +178,7 @@ func evalXReadGroup(v View, args [][]byte, out []byte) []byte {
 		case "$":
 			return resp.AppendError(out, meaninglessID("$"))
 		case "+":
-			if !lacksExtremeIDs(v) {
+			if v.Format().Has(format.Commands2) {
 				return resp.AppendError(out, meaninglessID("+"))
 			}
 		case ">":

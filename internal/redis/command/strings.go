@@ -238,7 +238,7 @@ const maxReach = 64 << 20
 // reachOfSetRange is the Reach of SETRANGE.
 func reachOfSetRange(args [][]byte, f format.Number) int {
 	offset, ok := resp.ParseInt(args[2])
-	if !storesZeros(f) || !ok || offset < 0 || offset > maxReach {
+	if f.Has(format.StringPieces) || !ok || offset < 0 || offset > maxReach {
 		return 0
 	}
 	return int(offset)

@@ -11,7 +11,7 @@ var userArg = Argument{Name: "username", Type: "string"}
 // aclSubcommand returns the entry of a subcommand of ACL for administrators.
 func aclSubcommand(name, summary, since, complexity string, arity int, arguments ...Argument) *Spec {
 	return &Spec{
-		Name: name, Summary: summary, Since: since, Complexity: complexity, Format: format.Two,
+		Name: name, Summary: summary, Since: since, Complexity: complexity, Format: format.Users.Since,
 		Arity: arity, Flags: aboutUsers | Admin, Arguments: arguments,
 	}
 }
@@ -23,7 +23,7 @@ const (
 
 var userCommands = []Spec{{
 	Name: "quord.users", Summary: "Returns the users as a file, or stores the users of a file.", Since: "0.1.0", Complexity: perUser,
-	Format: format.Two, Arity: -2, Flags: operator | NoMulti, Where: Cluster,
+	Format: format.Users.Since, Arity: -2, Flags: operator | NoMulti, Where: Cluster,
 	Arguments: []Argument{
 		{Name: "operation", Type: "oneof", Arguments: []Argument{word("DUMP"), after("LOAD", Argument{Name: "text", Type: "string"})}},
 		optional(word("REPLACE")), dryRunArg,

@@ -2,6 +2,8 @@ package command
 
 import (
 	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 const perField = "O(N) where N is the number of fields."
@@ -97,7 +99,7 @@ var hashCommands = []Spec{
 	{
 		Name: "hscan", Summary: "Goes through the fields of a hash, some at a time.", Since: "2.8.0", Complexity: "O(COUNT)",
 		Arity: -3, Flags: ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: slices.Concat(scanArgs, []Argument{optional(word("NOVALUES"))}), OptionFormat: ofFormat2(scansNamesOnly),
+		Arguments: slices.Concat(scanArgs, []Argument{optional(word("NOVALUES"))}), OptionFormat: optionOf(format.Commands2, scansNamesOnly),
 		Tips: tipUnordered, Scope: OneRecord, Copies: true, Eval: evalHScan,
 	},
 }

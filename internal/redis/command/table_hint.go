@@ -8,7 +8,7 @@ import (
 // rejectedCommands are those of `quord hints`.
 var rejectedCommands = []Spec{{
 	Name: "quord.hints", Summary: "Lists or removes the hints of always-writable keyspaces that tablets have rejected.",
-	Since: "0.1.0", Complexity: "O(N) where N is the number of tablets, or the size of a page.", Format: format.Two,
+	Since: "0.1.0", Complexity: "O(N) where N is the number of tablets, or the size of a page.", Format: format.AlwaysWritable.Since,
 	Arity: -2, Flags: operator | NoMulti, Where: Cluster,
 	Arguments: []Argument{
 		{Name: "operation", Type: "oneof", Arguments: []Argument{word("LIST"), word("DROP")}},
@@ -28,7 +28,7 @@ const mergeName = "_merge"
 
 func aboutHints(name string, flags Flags, summary string) Spec {
 	return Spec{
-		Name: name, Summary: summary, Since: "0.1.0", Complexity: "O(N) where N is the number of hints.", Format: format.Two,
+		Name: name, Summary: summary, Since: "0.1.0", Complexity: "O(N) where N is the number of hints.", Format: format.AlwaysWritable.Since,
 		Arity: 2, Flags: flags | Internal, Scope: SeveralRecords, Eval: evalAboutHints,
 	}
 }

@@ -89,7 +89,7 @@ var ownCommands = []Spec{
 	},
 	{
 		Name: "quord.ca", Summary: "Returns the certificate authorities for TLS, or takes a step in their replacement.",
-		Since: "0.1.0", Complexity: constant, Format: format.Two,
+		Since: "0.1.0", Complexity: constant, Format: format.Authority.Since,
 		Arity: -1, Flags: operator | NoMulti, Where: Cluster,
 		Arguments: []Argument{{Name: "step", Type: "oneof", Optional: true, Arguments: []Argument{word("ROTATE"), word("FINISH"), word("CANCEL")}}},
 	},

@@ -55,7 +55,7 @@ var scriptingCommands = []Spec{
 				Arguments: []Argument{{Name: "sha1", Type: "string", Multiple: true}},
 			},
 			{
-				Name: "show", Summary: "Returns the text of a script.", Since: "8.0.0", Complexity: constant, Format: format.Two,
+				Name: "show", Summary: "Returns the text of a script.", Since: "8.0.0", Complexity: constant, Format: format.Commands2.Since,
 				Arity: 3, Flags: NoScript | Stale, Where: Cluster, Categories: ScriptingCategory, Arguments: []Argument{digestArg},
 			},
 			{

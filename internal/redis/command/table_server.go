@@ -117,7 +117,7 @@ var clientSubcommands = []*Spec{
 		}}},
 	},
 	{
-		Name: "capa", Summary: "Tells what the client library can do.", Since: "8.0.0", Complexity: constant, Format: format.Two,
+		Name: "capa", Summary: "Tells what the client library can do.", Since: "8.0.0", Complexity: constant, Format: format.Commands2.Since,
 		Arity: -3, Flags: onClient | AllowBusy, Categories: ConnectionCategory,
 		Arguments: []Argument{{Name: "capability", Type: "string", Multiple: true}},
 	},
@@ -321,7 +321,7 @@ var replicationCommands = []Spec{
 	},
 	{
 		Name: "waitaof", Summary: "Returns 1, and how many other replicas have the writes of this connection on disk.",
-		Since: "7.2.0", Complexity: constant, Format: format.Two,
+		Since: "7.2.0", Complexity: constant, Format: format.Commands2.Since,
 		Arity: 4, Flags: NoScript, Categories: ConnectionCategory,
 		Tips: []string{"request_policy:all_shards", "response_policy:agg_min"},
 		Arguments: []Argument{
@@ -447,7 +447,7 @@ var clusterCommands = []Spec{
 			clusterView("myid", "Returns the identifier of this node."),
 			{
 				Name: "myshardid", Summary: "Returns the identifier of this node's master, which may be this node.", Since: "7.2.0",
-				Complexity: constant, Format: format.Two, Arity: 2, Flags: always, Tips: tipUnordered,
+				Complexity: constant, Format: format.Commands2.Since, Arity: 2, Flags: always, Tips: tipUnordered,
 			},
 			clusterReplicas("replicas", "5.0.0"),
 			clusterReplicas("slaves", "3.0.0"),
@@ -470,7 +470,7 @@ func clusterMode(name, summary string, flags Flags) Spec {
 // clusterReplicas returns CLUSTER REPLICAS under one of its names.
 func clusterReplicas(name, since string) *Spec {
 	return &Spec{
-		Name: name, Summary: "Lists the replicas of a master.", Since: since, Complexity: "O(N) where N is the number of nodes.", Format: format.Two,
+		Name: name, Summary: "Lists the replicas of a master.", Since: since, Complexity: "O(N) where N is the number of nodes.", Format: format.Commands2.Since,
 		Arity: 3, Flags: Admin | Stale, Tips: tipUnordered, Arguments: []Argument{{Name: "node-id", Type: "string"}},
 	}
 }

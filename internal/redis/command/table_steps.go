@@ -17,7 +17,7 @@ var stepCommands = []Spec{
 
 func step(name string, flags Flags, summary string) Spec {
 	return Spec{
-		Name: name, Summary: summary, Since: "0.1.0", Complexity: perKey, Format: format.Two,
+		Name: name, Summary: summary, Since: "0.1.0", Complexity: perKey, Format: format.Transactions.Since,
 		Arity: 2, Flags: flags | Internal | Step, Scope: SeveralRecords, Eval: evalStep,
 	}
 }

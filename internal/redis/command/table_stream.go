@@ -1,6 +1,10 @@
 package command
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
 
 const (
 	perEntry   = "O(N) where N is the number of entries."
@@ -74,7 +78,7 @@ var streamCommands = []Spec{
 		Name: "xread", Summary: "Returns the entries of streams after given IDs.", Since: "5.0.0", Complexity: perEntry,
 		Arity: -4, Flags: ReadOnly | WaitsForData | MovableKeys, First: 1, Step: 1, Keyword: "streams", KeyFlags: "RO access",
 		Arguments: []Argument{readCountArg, blockArg, streamsArg}, Scope: SeveralRecords, Eval: evalXRead,
-		OptionFormat: ofFormat2(readsLastEntry),
+		OptionFormat: optionOf(format.Commands2, readsLastEntry),
 		Blocking:     &Blocking{Timeout: streamTimeout, condition: entriesOf},
 	},
 	{
@@ -110,7 +114,7 @@ var streamCommands = []Spec{
 				evalXGroupDelConsumer, groupArg, consumerArg),
 			streamSubcommand("destroy", "Deletes a consumer group.", "5.0.0", "O(1)", 4, Write, "RW delete", evalXGroupDestroy, groupArg),
 			streamSubcommand("setid", "Changes the last delivered ID of a consumer group.", "5.0.0", constant, -5, Write, "RW update",
-				evalXGroupSetID, groupArg, groupStartArg, entriesReadArg).gained(ofFormat2(setsExtremeID)),
+				evalXGroupSetID, groupArg, groupStartArg, entriesReadArg).gained(optionOf(format.Commands2, setsExtremeID)),
 			helpFor("5.0.0"),
 		},
 	},

@@ -89,7 +89,7 @@ var stringCommands = []Spec{
 	},
 	{
 		Name: "msetex", Summary: "Stores strings at several keys, with one expiry and one condition.", Since: "9.1.0",
-		Complexity: perKey, Format: format.Two,
+		Complexity: perKey, Format: format.Commands2.Since,
 		Arity: -4, Flags: Write | DenyOOM | MovableKeys, First: 2, Step: 2, Count: 1, KeyFlags: "OW update",
 		Arguments: []Argument{keyCountArg, pairsArg, choice("condition", word("NX"), word("XX")), lifetime("KEEPTTL")},
 		Tips:      []string{"request_policy:multi_shard", "response_policy:all_succeeded"}, Scope: SeveralRecords, Eval: evalMSetEX,

@@ -2,6 +2,8 @@ package command
 
 import (
 	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 const perRank = "O(log(N)+M) where N is the number of members of the set, and M the number of members in the range."
@@ -114,7 +116,7 @@ var sortedSetCommands = []Spec{
 	{
 		Name: "zscan", Summary: "Goes through the members of a sorted set, some at a time.", Since: "2.8.0", Complexity: "O(COUNT)",
 		Arity: -3, Flags: ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: slices.Concat(scanArgs, []Argument{optional(word("NOSCORES"))}), OptionFormat: ofFormat2(scansNamesOnly),
+		Arguments: slices.Concat(scanArgs, []Argument{optional(word("NOSCORES"))}), OptionFormat: optionOf(format.Commands2, scansNamesOnly),
 		Tips: tipUnordered, Scope: OneRecord, Eval: evalZScan,
 	},
 	{

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 )
 
@@ -67,7 +68,7 @@ const shortSet = 128
 func (r *sortedRange) memberBounds(v View, z *collection.SortedSet) (from, to collection.Bound) {
 	var lowest, highest float64
 	z.Ascend(collection.First, collection.Last, func(_ []byte, s float64) bool { lowest = s; return false })
-	if highest = lowest; !assumesEqualScores(v) {
+	if highest = lowest; v.Format().Has(format.LexAcrossScores) {
 		z.Descend(collection.First, collection.Last, func(_ []byte, s float64) bool { highest = s; return false })
 	}
 	if lowest == highest {

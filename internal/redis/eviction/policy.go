@@ -35,14 +35,14 @@ var policies = []struct {
 	policy Policy
 	since  format.Number
 }{
-	{"volatile-lru", Policy{LeastRecent, true}, format.Two},
-	{"volatile-lfu", Policy{LeastFrequent, true}, format.Two},
-	{"volatile-random", Policy{Random, true}, format.Two},
-	{"volatile-ttl", Policy{Soonest, true}, format.One},
-	{"allkeys-lru", Policy{LeastRecent, false}, format.Two},
-	{"allkeys-lfu", Policy{LeastFrequent, false}, format.Two},
-	{"allkeys-random", Policy{Random, false}, format.One},
-	{"noeviction", Policy{}, format.One},
+	{"volatile-lru", Policy{LeastRecent, true}, format.EvictionPolicies.Since},
+	{"volatile-lfu", Policy{LeastFrequent, true}, format.EvictionPolicies.Since},
+	{"volatile-random", Policy{Random, true}, format.EvictionPolicies.Since},
+	{"volatile-ttl", Policy{Soonest, true}, format.Original.Since},
+	{"allkeys-lru", Policy{LeastRecent, false}, format.EvictionPolicies.Since},
+	{"allkeys-lfu", Policy{LeastFrequent, false}, format.EvictionPolicies.Since},
+	{"allkeys-random", Policy{Random, false}, format.Original.Since},
+	{"noeviction", Policy{}, format.Original.Since},
 }
 
 // ParsePolicy returns the policy with a name, in any case, and the format from which every node knows it.

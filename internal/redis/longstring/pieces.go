@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -75,7 +76,7 @@ const fewPieces = 64
 
 // Put is like the Put of the store, but stores a long string in pieces.
 func Put(s collection.Store, key []byte, r record.Record) {
-	if len(r.Value) < Long || r.Kind != record.String || lacksPieces(s) {
+	if len(r.Value) < Long || r.Kind != record.String || !s.Format().Has(format.StringPieces) {
 		s.Put(key, r)
 		return
 	}

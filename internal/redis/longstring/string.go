@@ -3,6 +3,7 @@ package longstring
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -120,7 +121,7 @@ func (s *String) Extend(length int) {
 	switch {
 	case s.elements != nil:
 		s.head.length = length
-	case length > PieceSize && !lacksPieces(s.store):
+	case length > PieceSize && s.store.Format().Has(format.StringPieces):
 		s.record.Elements = s.store.NewElements(s.key)
 		s.elements = s.store.Elements(s.record.Elements)
 		s.head = split(s.elements, s.record.Value)

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidwall/btree"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/storage/kv"
-	"github.com/tidwall/btree"
 )
 
 // uncompacted is a store that counts the records that reads visit. It keeps each deleted record, as a real one does until a compaction.
@@ -257,7 +258,7 @@ func TestHistoryCostsInFormat1(t *testing.T) {
 	for kind, line := range map[string]string{"set": "smembers k", "stream": "xpending k g0 - + 10"} {
 		c := commandOf(line)
 		c.Args[slices.IndexFunc(c.Args, func(arg []byte) bool { return string(arg) == "k" })] = gen.Key(kind, 0)
-		aged, fresh := age(t, format.One, kind)
+		aged, fresh := age(t, format.Oldest, kind)
 		if old, young := aged.try(c), fresh.try(c); !old.costsMore(young) {
 			t.Errorf("%s: %+v, and %+v on a fresh copy", line, old, young)
 		}

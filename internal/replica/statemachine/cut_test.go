@@ -196,7 +196,7 @@ func TestKeysOfFormat1AreRestored(t *testing.T) {
 	b.fill(5000, func(i int) []string { return []string{fmt.Sprint(i % 7), fmt.Sprint("m", i)} }, "ZADD", "zset")
 	b.must("SETRANGE", "string", "900000", "end")
 	b.must("XADD", "stream", "1-1", "f", "v")
-	b.state.RaiseFormat(format.Two)
+	b.state.RaiseFormat(format.Number(2))
 	to := b.restored(b.keys(""))
 	for _, key := range []string{"list", "set", "zset", "string", "stream"} {
 		b.mustEqual(to, 0, key)
@@ -213,7 +213,7 @@ func TestValuesAboveTheLimitAreRestored(t *testing.T) {
 		b.must("EVAL", "return redis.call("+write+")", "1", fmt.Sprint(i))
 	}
 	b.must("PEXPIRE", "0", "5000")
-	b.state.RaiseFormat(format.Two)
+	b.state.RaiseFormat(format.Number(2))
 	keys := b.keys("")
 	if n := len(slices.DeleteFunc(slices.Clone(keys), func(k parts.Key) bool { return string(k.Name) != "0" })); n != 4 {
 		t.Errorf("a string of 3.5 MB has %d parts", n)

@@ -63,7 +63,8 @@ type DraftConfig struct {
 	Store  kv.Reader
 	Slots  slot.Range
 	Layout *slot.Layout
-	// MaxValue, ScriptLimit and Notify are those of ApplyContext.
+	// Format, MaxValue, ScriptLimit and Notify are those of ApplyContext.
+	Format                format.Number
 	MaxValue, ScriptLimit int
 	Notify                command.EventClasses
 	// Cached is set if a client has a cache. The changes then name their writers.
@@ -87,7 +88,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.store = draftStore{source: cfg.Source, local: cfg.Store, records: map[string][]byte{}}
 	d.tx = Tx{store: &d.store, maxCommand: MaxDraftBytes}
 	d.context = ApplyContext{
-		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: format.Newest,
+		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format,
 		Notify: cfg.Notify &^ command.ExpiredEvent, // only the tablet of a key knows
 	}
 	if cfg.Cached {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -23,6 +24,9 @@ func (a *Applier) Fetch(r *ReadContext, f *txn.Fetch) (answer txn.Answer, err er
 		return answer, txn.ErrDamaged
 	}
 	answer = txn.Answer{Basis: a.state.basis(), Time: r.Time, Finished: a.state.batch.finished}
+	if f := a.state.Format(); f.Has(format.BatchFormats) {
+		answer.Format = f
+	}
 	for db := uint8(0); db < record.Databases && f.Reserve == txn.Whole; db++ {
 		stored := r.Databases.Stored(db)
 		answer.Sizes = append(answer.Sizes, txn.Size{Keys: uint64(r.Sizes.Keys[stored]), Expiring: uint64(r.Sizes.Expiring[stored])})

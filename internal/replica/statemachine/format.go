@@ -12,7 +12,7 @@ import (
 // the replicas at different positions of their logs.
 
 // Format returns the format by whose rules the next entry is evaluated. The system group has its own in the registry.
-func (s *State) Format() format.Number { return max(s.raised, format.One) }
+func (s *State) Format() format.Number { return max(s.raised, format.Oldest) }
 
 // RaiseFormat sets the format of a tablet, unless it has a newer one. Apart from a SetFormat, it is only for a new tablet.
 func (s *State) RaiseFormat(f format.Number) {
@@ -41,7 +41,7 @@ func (a *Applier) setFormat(e *Entry) error {
 
 // Needs returns the oldest format that has all the commands with their options.
 func Needs(commands []request.Command) format.Number {
-	needs := format.One
+	needs := format.Oldest
 	for i := range commands {
 		if c := &commands[i]; c.Spec != nil {
 			needs = max(needs, c.Spec.Needs(c.Args))

@@ -13,7 +13,7 @@ import (
 // internalError returns the error text for a command whose evaluation has panicked. Format 1 includes the cause, which may be a
 // text of Go's runtime, and differ between replicas that were built with different versions of Go.
 func internalError(f format.Number, name []byte, cause any) string {
-	if f == format.One {
+	if !f.Has(format.QuietDefects) {
 		return fmt.Sprintf("ERR internal error: %.64q failed: %v", name, cause)
 	}
 	return fmt.Sprintf("ERR internal error: %.64q failed, and has no effect; the logs of the replicas name the cause", name)
@@ -21,7 +21,7 @@ func internalError(f format.Number, name []byte, cause any) string {
 
 // checkEntry is like CheckKnown for the commands of an entry. Format 1 checks nothing, and answers an unknown command with an error.
 func checkEntry(f format.Number, e *Entry) error {
-	if f == format.One {
+	if !f.Has(format.TabletFormats) {
 		return nil
 	}
 	return CheckKnown(e.Commands)
@@ -38,7 +38,3 @@ func (w *dedupTable) store(o RequestID, replies []byte) (apart bool, dropped []R
 	}
 	return apart, dropped
 }
-
-// recordsSwaps reports whether SWAPDB changes the versions of the keys in its databases. In format 1 they keep those of their
-// latest writes.
-func recordsSwaps(f format.Number) bool { return f > format.One }

@@ -67,16 +67,16 @@ func commandOf(line string) request.Command {
 func TestTheHeadKeepsTheFormat(t *testing.T) {
 	f := newFormatTablet()
 	before := f.state.AppendPartition(nil)
-	f.raise(t, format.One)
+	f.raise(t, format.Oldest)
 	if after := f.state.AppendPartition(nil); string(after) != string(before) {
 		t.Errorf("format 1 has changed the partition from %x to %x", before, after)
 	}
-	f.raise(t, format.Two)
-	f.raise(t, format.One)
+	f.raise(t, format.Number(2))
+	f.raise(t, format.Oldest)
 	var decoded State
 	r := codec.NewReader(f.state.AppendPartition(nil))
 	decoded.DecodePartition(&r)
-	if !r.Done() || decoded.Format() != format.Two {
+	if !r.Done() || decoded.Format() != format.Number(2) {
 		t.Errorf("the decoded state has format %d, want 2, which never decreases", decoded.Format())
 	}
 }
@@ -101,7 +101,7 @@ func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
 		},
 	} {
 		f := newFormatTablet()
-		f.raise(t, format.Two)
+		f.raise(t, format.Number(2))
 		_, err := apply(f)
 		if !errors.Is(err, format.ErrUnknown) || errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), "format 3") {
 			t.Errorf("an unknown %s: %v; want an error that asks for a version with format 3", name, err)
@@ -112,7 +112,7 @@ func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
 // No client may stop the replicas.
 func TestAnUnknownCommandInAScriptGetsAnError(t *testing.T) {
 	f := newFormatTablet()
-	f.raise(t, format.Two)
+	f.raise(t, format.Number(2))
 	r, err := f.apply(Write, commandOf("eval return(redis.call('newset')) 0"))
 	if err != nil || !strings.Contains(string(r.Replies[0]), "Unknown Redis command") {
 		t.Errorf("replies %q, error %v", r.Replies, err)
@@ -124,14 +124,14 @@ func TestAnInternalErrorNamesItsCauseOnlyInFormat1(t *testing.T) {
 	panics := request.Command{Args: [][]byte{[]byte("boom")}, Spec: &command.Spec{
 		Name: "boom", Arity: 1, Eval: func(_ command.View, args [][]byte, _ []byte) []byte { return args[len(args)] },
 	}}
-	for _, n := range []format.Number{format.One, format.Two} {
+	for _, n := range []format.Number{format.Oldest, format.Number(2)} {
 		f := newFormatTablet()
 		f.raise(t, n)
 		r, err := f.applier.Apply(2, &Entry{Kind: Write, ID: RequestID{Boot: 1, Number: 2}, Commands: []request.Command{panics}}, false)
 		if err != nil || r.Failure == nil || !strings.Contains(r.Failure.Error(), "index out of range") {
 			t.Fatalf("format %d: failure %v, error %v", n, r.Failure, err)
 		}
-		if named := strings.Contains(string(r.Replies[0]), "runtime error"); named != (n == format.One) {
+		if named := strings.Contains(string(r.Replies[0]), "runtime error"); named != (n == format.Oldest) {
 			t.Errorf("format %d: %q", n, r.Replies[0])
 		}
 	}
@@ -141,7 +141,7 @@ func TestAnInternalErrorNamesItsCauseOnlyInFormat1(t *testing.T) {
 func TestWatchNoticesAnExchangeOfKeysFromOneEntry(t *testing.T) {
 	for swaps, aborts := range map[string]bool{"0 1": true, "0 1,0 1": true, "1 2": false, "0 0": false} {
 		f := newFormatTablet()
-		f.raise(t, format.Two)
+		f.raise(t, format.Number(2))
 		must := func(commands ...request.Command) string {
 			r, err := f.apply(Write, commands...)
 			if err != nil {

@@ -40,12 +40,12 @@ func TestWeightCountsWhatReplicasDo(t *testing.T) {
 		{request.NewCommand(many...), size, maxWeight},
 		{request.NewCommand(fields...), 1000 * kv.OpCost, size / 2}, // a client that fills a hash must not be held back
 	} {
-		if w := l.Weight([]request.Command{c.command}, format.One); w < c.least || w > c.most {
+		if w := l.Weight([]request.Command{c.command}, format.Oldest); w < c.least || w > c.most {
 			t.Errorf("%.20q weighs %d, want %d to %d", c.command.Args, w, c.least, c.most)
 		}
 	}
 	l.note([]byte("long"), 10) // the long value is replaced
-	if w := l.Weight([]request.Command{words("EXPIRE", "long", "1")}, format.One); w > 100 {
+	if w := l.Weight([]request.Command{words("EXPIRE", "long", "1")}, format.Oldest); w > 100 {
 		t.Errorf("the weight of a long value outlives it: %d", w)
 	}
 }
@@ -61,7 +61,7 @@ func TestSlowCommandsAreRemembered(t *testing.T) {
 	}
 	r.do(add...)
 	r.do("SUNIONSTORE", "copy", "s")
-	weight := func(args ...string) int { return long.Weight([]request.Command{words(args...)}, format.One) }
+	weight := func(args ...string) int { return long.Weight([]request.Command{words(args...)}, format.Oldest) }
 	if w := weight("SUNIONSTORE", "another", "s"); w < 1<<20 {
 		t.Errorf("the same command costs %d", w)
 	}

@@ -15,7 +15,7 @@ func TestPoppingManyMembersTakesLinearWork(t *testing.T) {
 	const members = 5000
 	for _, count := range []int{200, 1000, 4000, 4990} {
 		f := newFormatTablet()
-		f.raise(t, format.Two)
+		f.raise(t, format.Number(2))
 		do := func(c request.Command) resp.Value {
 			r, err := f.apply(Write, c)
 			if err != nil {

@@ -19,11 +19,11 @@ func TestSlowScriptsAreRemembered(t *testing.T) {
 	sha := script.DigestOf(text).String()
 	r.do("EVAL", text, "0")
 	for _, again := range [][]string{{"EVALSHA", sha, "0"}, {"evalsha", strings.ToUpper(sha), "0"}} {
-		if w := long.Weight([]request.Command{words(again...)}, format.One); w < 1<<20 {
+		if w := long.Weight([]request.Command{words(again...)}, format.Oldest); w < 1<<20 {
 			t.Errorf("%q costs %d", again, w)
 		}
 	}
-	if w := long.Weight([]request.Command{words("EVALSHA", script.DigestOf("").String(), "0")}, format.One); w > 1000 {
+	if w := long.Weight([]request.Command{words("EVALSHA", script.DigestOf("").String(), "0")}, format.Oldest); w > 1000 {
 		t.Errorf("another script costs %d", w)
 	}
 	now := r.state.Time

@@ -117,7 +117,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	s.kept = decodeKept(r)
 	if len(r.Rest()) > 0 {
 		s.raised = format.Number(r.Uvarint32())
-		if s.raised <= format.One {
+		if !s.raised.Has(format.TabletFormats) {
 			r.Fail()
 		}
 		s.Swaps = decodeSwaps(r)

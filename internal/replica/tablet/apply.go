@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
-	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // apply applies as many committed entries as fit into one Write and into the turn (see lane.full). It adds their changes and the new head to
@@ -17,7 +18,7 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	g.work.waited = 0
 	from := g.head.applied.Index
 	done, events, databases, layout := len(l.done), len(g.events), g.head.state.Databases, g.Layout()
-	derived, corruptCount := g.Format() >= format.Two, g.corruptCount
+	derived, corruptCount := g.Format().Has(format.DerivedChanges), g.corruptCount
 	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxStateBytes && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
 		e := g.work.applying[0]
 		g.work.applying = g.work.applying[1:]

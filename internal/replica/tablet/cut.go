@@ -34,7 +34,7 @@ func (g *Group) ProposeCut(now time.Duration, backup, attempt uint64, w Waiter) 
 	if !g.leading {
 		return request.NotLeader
 	}
-	if g.Format() < format.Two || len(g.waiting) >= maxWaiting || g.corruption.stuck || g.Locks() != nil {
+	if !g.Format().Has(format.Backups) || len(g.waiting) >= maxWaiting || g.corruption.stuck || g.Locks() != nil {
 		return request.Busy
 	}
 	id := statemachine.RequestID{Boot: backup, Number: attempt} // no node has the zero identity

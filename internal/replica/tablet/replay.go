@@ -3,10 +3,11 @@ package tablet
 import (
 	"fmt"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
-	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // From format 2 on, the log is the only write-ahead log of ordinary writes (ADR 11). Their changes are derived (kv.Derived): the store
@@ -18,7 +19,7 @@ import (
 
 // derives reports whether the changes of an entry may be left to the log. The entry is the next one to be applied.
 func (g *Group) derives(e *pb.Entry) bool {
-	return g.Format() >= format.Two && !g.settling && e.GetType() == pb.EntryNormal &&
+	return g.Format().Has(format.DerivedChanges) && !g.settling && e.GetType() == pb.EntryNormal &&
 		(len(e.GetData()) == 0 || statemachine.IsOrdinary(e.GetData()))
 }
 

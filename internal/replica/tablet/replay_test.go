@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
-	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // storedApplied returns the index in the head of a tablet.
@@ -54,10 +55,10 @@ func TestReplayRestoresTheState(t *testing.T) {
 // Only the known kinds of ordinary writes are left to the log, and only from format 2 on.
 func TestWhichEntriesAreDerived(t *testing.T) {
 	g := &Group{head: &head{state: statemachine.NewState(statemachine.SlotsOf(born(t, 1, 1).machine()), worldStart)}}
-	for _, f := range []format.Number{format.One, format.Two} {
+	for _, f := range []format.Number{format.Oldest, format.Number(2)} {
 		g.head.state.RaiseFormat(f)
 		for kind := range statemachine.Kind(64) {
-			want := f == format.Two && (kind == statemachine.Write || kind == statemachine.Expiry || kind == statemachine.Eviction)
+			want := f == format.Number(2) && (kind == statemachine.Write || kind == statemachine.Expiry || kind == statemachine.Eviction)
 			for _, e := range []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}} {
 				data := e.Encode()
 				if g.derives(newEntry(1, 1, pb.EntryNormal, data)) != want || g.derives(newEntry(1, 1, pb.EntryConfChangeV2, data)) {

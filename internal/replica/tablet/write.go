@@ -63,7 +63,7 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 		}
 	}
 	e.Seed, e.MaxValue, e.Full = g.cfg.Random.Uint64(), uint64(g.cfg.MaxValue), g.Full
-	if g.Format() > format.One {
+	if g.Format().Has(format.ScriptTimeLimit) {
 		e.ScriptLimit = g.cfg.Long.ScriptLimit()
 	}
 	o := g.propose(e)

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -108,7 +109,12 @@ type Answer struct {
 	Sizes []Size
 	// Found answers the first wants, at least one.
 	Found []Found
+	// Format is the format of the tablet. It is 0, and not encoded, in a format without format.BatchFormats.
+	Format format.Number
 }
+
+// TabletFormat returns the format of the tablet that has answered.
+func (a *Answer) TabletFormat() format.Number { return max(a.Format, format.Transactions.Since) }
 
 // Size counts the keys of a database, and those of them with an expiry.
 type Size struct{ Keys, Expiring uint64 }
@@ -135,6 +141,9 @@ func (a *Answer) Append(dst []byte) []byte {
 		f := &a.Found[i]
 		dst = appendElements(f.Range.append(appendNumbers(appendRecord(dst, f.Record), f.Version)), f.Elements)
 	}
+	if a.Format != 0 {
+		dst = appendNumbers(dst, uint64(a.Format))
+	}
 	return dst
 }
 
@@ -144,5 +153,10 @@ func DecodeAnswer(b []byte) (Answer, error) {
 	a := Answer{Basis: decodeBasis(&r), Time: int64(r.Uvarint()), Applied: r.Uvarint(), Finished: r.Uvarint(), Room: request.Outcome(below(&r, 256))}
 	a.Sizes = decodeList(&r, func() Size { return Size{r.Uvarint(), r.Uvarint()} })
 	a.Found = decodeList(&r, func() Found { return Found{decodeRecord(&r), r.Uvarint(), decodeRange(&r), decodeElements(&r)} })
+	if len(r.Rest()) > 0 {
+		if a.Format = format.Number(r.Uvarint32()); !a.Format.Has(format.BatchFormats) {
+			r.Fail()
+		}
+	}
 	return a, end(&r)
 }

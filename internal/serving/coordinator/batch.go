@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -41,6 +43,7 @@ type batch struct {
 	phase    phase
 	reserve  txn.Reserve
 	requests []*pending
+	format   format.Number // of the evaluation; no tablet of the batch has an older one
 	evaluation
 
 	calls     []*call // that the phase waits for
@@ -92,6 +95,11 @@ func (c *Coordinator) begin() {
 	}
 	cfg := c.host.Draft()
 	cfg.Source, cfg.Slots, cfg.Layout = b.data, c.group.Slots(), b.data.slots.Layout()
+	b.format, c.retry.format = cmp.Or(c.retry.format, c.group.Format()), 0
+	for _, p := range b.requests { // a later command waits until all its tablets have followed the raise
+		b.format = max(b.format, statemachine.Needs(p.commands))
+	}
+	cfg.Format = b.format
 	b.draft = statemachine.NewDraft(cfg)
 	b.wantDeclared()
 	b.fetch()
@@ -171,6 +179,8 @@ func (b *batch) learn(p *part, wants []txn.Want, k *call) bool {
 		c.stats.Timeouts++
 	case a.Finished >= b.id.Serial:
 		c.serial = max(c.serial, a.Finished)
+	case a.TabletFormat() < b.format:
+		c.retry.format = a.TabletFormat()
 	case b.data.learn(p, wants, &a, &c.cache) != nil:
 		b.conflict()
 		return false

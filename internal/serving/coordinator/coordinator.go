@@ -86,6 +86,8 @@ type retry struct {
 	at       time.Duration
 	// whole reserves whole tablets, all reserves all of them, and alone takes one command only.
 	whole, all, alone bool
+	// format is that of a tablet which has not followed a raise yet, or 0.
+	format format.Number
 }
 
 // pending is a request of a client.
@@ -118,7 +120,7 @@ func (c *Coordinator) At(now time.Duration) { c.now = now }
 // Take takes a request while g leads tablet 0. If it returns request.Accepted, w receives the outcome. The replies end with one more, see
 // txn.AppendPositions. copies is that of the request.Request. Take copies the commands.
 func (c *Coordinator) Take(g *tablet.Group, id statemachine.RequestID, copies uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if g.Format() < format.Two {
+	if !g.Format().Has(format.Transactions) || statemachine.Needs(commands) > g.Format() {
 		return request.Busy // its sender knows that the format is about to be raised
 	}
 	c.checkLeadership()

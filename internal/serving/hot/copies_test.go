@@ -115,7 +115,7 @@ func TestFetchesAreFew(t *testing.T) {
 func TestWhoKeepsNoCopy(t *testing.T) {
 	for name, change := range map[string]func(*node){
 		"a node with a replica": func(n *node) { n.replica = true },
-		"a cluster of format 1": func(n *node) { n.format = format.One },
+		"a cluster of format 1": func(n *node) { n.format = format.Oldest },
 	} {
 		n := newNode(t)
 		change(n)
@@ -217,12 +217,12 @@ func TestCopiesReplyLikeTheLeader(t *testing.T) {
 	answered := map[string]bool{}
 	for i, group := range append(gen.Groups(), "") {
 		n := newNode(t)
-		n.leader.Rules = []format.Number{format.Two, format.One}[i%2]
+		n.leader.Rules = []format.Number{format.Number(2), format.Oldest}[i%2]
 		commands := gen.New(gen.Config{Seed: uint64(i), Group: group, Large: group != "", Valkey: true, Format2: true, Now: n.leader.Time, MaxValue: 100_000})
 		for step := range 1500 {
 			cmd := request.NewCommand(commands.Next()...)
 			if step == 300 { // large collections of format 1 stay as they are
-				n.leader.Rules = format.Two
+				n.leader.Rules = format.Number(2)
 			}
 			if cmd.Spec == nil || cmd.Spec.Eval == nil || !cmd.Spec.CheckArity(len(cmd.Args)) {
 				continue
@@ -230,7 +230,7 @@ func TestCopiesReplyLikeTheLeader(t *testing.T) {
 			cmd.RESP3 = step%2 == 0
 			want := string(n.evaluate(cmd))
 			key, ok := onlyKey(&cmd)
-			if !ok || n.leader.Rules == format.One {
+			if !ok || n.leader.Rules == format.Oldest {
 				continue
 			}
 			v, ok := decodeValue(n.evaluate(request.NewCommand([]byte("_value"), key)))

@@ -125,7 +125,7 @@ func (p *Participant) Fetch(g *tablet.Group, known request.Known, message []byte
 		return request.Invalid
 	}
 	t := p.state(g)
-	if t == nil || g.Format() < format.Two || len(t.fetches) >= maxHeld {
+	if t == nil || !g.Format().Has(format.Transactions) || len(t.fetches) >= maxHeld {
 		return request.Busy
 	}
 	if f.Reserve == txn.Release {

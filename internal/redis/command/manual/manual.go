@@ -80,7 +80,7 @@ func writeRow(b *strings.Builder, s *command.Spec) {
 	if s.ReplacedBy != "" {
 		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
 	}
-	if s.Format > format.One && s.Eval != nil {
+	if s.Format > format.Oldest && s.Eval != nil {
 		notes = strings.TrimSpace(fmt.Sprintf("Needs format %d. %s", s.Format, notes))
 	}
 	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))

@@ -1,0 +1,92 @@
+package quord_test
+
+import (
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/token"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
+
+var update = flag.Bool("update", false, "write the list of format rules in doc/upgrading.md instead of comparing it")
+
+// mayNameFormats lists the files that may name format.Newest, each with its reason.
+var mayNameFormats = []string{
+	"internal/cluster/registry/settings.go",      // the format of a new cluster, and the one that a member announces
+	"internal/front/operator/format.go",          // the values of `quord set format`
+	"internal/front/operator/setting.go",         // the same
+	"internal/replica/tablet/format.go",          // a tablet of the newest format need not check commands
+	"internal/cli/scratch/scratch.go",            // no replica: a tool's own store
+	"internal/redis/command/memview/memview.go",  // no replica: the view of tests
+	"internal/replica/statemachine/data.go",      // reads outside the log, which no replica compares
+	"internal/replica/statemachine/read_view.go", // the same
+	"internal/replica/statemachine/preview.go",   // the same
+	"internal/serving/hot/view.go",               // the same
+}
+
+// A write that is evaluated in the newest format instead of its tablet's makes the replicas of two versions differ. A comparison with
+// a number is a difference that the list for users lacks.
+func TestCodeAsksForFormatRules(t *testing.T) {
+	for dir, p := range packages(t, "internal", "cmd") {
+		for name, file := range p.files {
+			ast.Inspect(file, func(n ast.Node) bool {
+				switch n := n.(type) {
+				case *ast.SelectorExpr:
+					if pkg, ok := n.X.(*ast.Ident); ok && pkg.Name == "format" && n.Sel.Name == "Newest" && !slices.Contains(mayNameFormats, name) {
+						t.Errorf("%s names format.Newest: use the format of the tablet or of the cluster", p.set.Position(n.Pos()))
+					}
+				case *ast.BinaryExpr:
+					number, ok := n.Y.(*ast.BasicLit)
+					if ok && number.Kind == token.INT && isFormat(n.X) && number.Value != "0" && (number.Value != "1" || n.Op != token.LSS) &&
+						dir != "internal/base/format" {
+						t.Errorf("%s compares a format with a number: add a row to internal/base/format/rules.go", p.set.Position(n.Pos()))
+					}
+				}
+				return true
+			})
+		}
+	}
+}
+
+// isFormat reports whether an expression is a field or a call with the name Format.
+func isFormat(x ast.Expr) bool {
+	if call, ok := x.(*ast.CallExpr); ok {
+		x = call.Fun
+	}
+	field, ok := x.(*ast.SelectorExpr)
+	return ok && field.Sel.Name == "Format"
+}
+
+// An operator reads before a raise what it changes.
+func TestTheManualListsTheFormatRules(t *testing.T) {
+	const page, begin, end = "doc/upgrading.md", "-update writes this list -->\n", "<!-- end of the list -->"
+	var want strings.Builder
+	for f := format.Newest; f > format.Oldest; f-- {
+		fmt.Fprintf(&want, "### Format %d\n", f)
+		for _, r := range f.Changes() {
+			fmt.Fprintf(&want, "- %s\n", r.Change)
+		}
+		want.WriteString("\n")
+	}
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(text), begin)
+	got, after, ok := strings.Cut(rest, end)
+	switch {
+	case !ok:
+		t.Fatalf("%s lacks the marks around its list", page)
+	case *update:
+		if err := os.WriteFile(page, []byte(before+begin+want.String()+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != want.String():
+		t.Errorf("%s differs from the table of format rules: go test . -run FormatRules -update writes its list anew", page)
+	}
+}

@@ -1,0 +1,46 @@
+package format
+
+// The table of rules has one row for each difference between two formats. Code that a row guards keeps the behaviour of the
+// older formats exactly, with its faults. The sentences are the list in doc/upgrading.md.
+
+// The rules of format 3.
+var (
+	BatchFormats = define(three, "A command on keys of several tablets follows the oldest format among them.")
+)
+
+// The rules of format 2.
+var (
+	TabletFormats    = define(two, "Each tablet has its own format, and a replica stops at an entry that it does not know.")
+	Transactions     = define(two, "Commands, transactions and scripts work on keys of any tablets. Format 1 answers CROSSSLOT.")
+	TabletSettings   = define(two, "`quord set` has `multi-key`, `pipelines` and `split`.")
+	Backups          = define(two, "`quord backup` and `quord restore` work.")
+	Users            = define(two, "The cluster has users with ACL rules.")
+	Authority        = define(two, "The cluster has its own certificate authority.")
+	Ledgers          = define(two, "A prefix can be a ledger.")
+	AlwaysWritable   = define(two, "A keyspace can be always writable.")
+	EvictionPolicies = define(two, "`maxmemory-policy` can be LRU, LFU or `volatile-random`.")
+	HotCopies        = define(two, "Nodes without a replica answer stale reads of hot keys from copies.")
+	LookupsAtClient  = define(two, "Hits and misses count at the client's node.")
+	LargeClusters    = define(two, "A cluster has up to 4,096 members instead of 1,024, and pings only the close ones.")
+	ParkedSessions   = define(two, "No retry is applied twice, however many nodes write.")
+	DerivedChanges   = define(two, "The journal holds a write once, without its changes.")
+	PagedCollections = define(two, "A large collection is stored in pages instead of single elements.")
+	StringPieces     = define(two, "A long string is stored in pieces, without the zeros before a write behind its end.")
+	ScriptTimeLimit  = define(two, "`script-time-limit` bounds a script, and its commands count towards it.")
+	ScriptFlushes    = define(two, "A script's FLUSHALL, FLUSHDB and SWAPDB invalidate the caches of clients.")
+	Commands2        = define(two, "MSETEX, HSCAN NOVALUES, ZSCAN NOSCORES, `XREAD ... +` and `XGROUP SETID ... -` work.")
+	WatchedSwaps     = define(two, "WATCH notices SWAPDB.")
+	LexAcrossScores  = define(two, "BYLEX works with different scores.")
+	BinaryBounds     = define(two, "ZREM works beside long binary members.")
+	ExtremeRanges    = define(two, "A range with indexes near ±2⁶³ is empty.")
+	BulkPops         = define(two, "SPOP of many members takes linear time.")
+	LateSampleBound  = define(two, "HRANDFIELD and its relatives accept any negative count for an absent key.")
+	UndoneClaims     = define(two, "An XCLAIM that fails keeps no LASTID.")
+	PortablePlaces   = define(two, "A search of places reads the same cells on every processor.")
+	PlaceFractions   = define(two, "A stored search of places keeps the fractions of scores.")
+	NamedMaxValue    = define(two, "The error for a value that is too long names `--max-value`.")
+	QuietDefects     = define(two, "The reply to an internal error leaves its cause to the log.")
+)
+
+// Original stands for all that the oldest format has.
+var Original = &Rule{Since: Oldest}
