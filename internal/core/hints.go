@@ -37,6 +37,13 @@ func (h hintHost) Origin(id ident.NodeID) (live, merges bool) {
 	return live, live && n.Status.Hints.Own > 0
 }
 
+func (h hintHost) Members() (ids []ident.NodeID) {
+	for _, m := range h.core.members.Registry().Members() {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
 // Holders prefers other zones, and then the nodes that follow this one by identifier, so that the copies are spread.
 func (h hintHost) Holders() []ident.NodeID {
 	c, members := h.core, h.core.members.Registry()

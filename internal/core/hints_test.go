@@ -198,6 +198,67 @@ func TestHintsOutliveOneHolder(t *testing.T) {
 	}
 }
 
+// The copy of SET arrives after the increments that followed it were taken. With that time, it would supersede them.
+func TestALateCopyKeepsItsTime(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 16}, 5)
+	origin, second := w.minority("cart:n", true)
+	w.part(origin, second)
+	w.script(origin, "GET cart:n -> _")
+	resume := second.Pause()
+	w.script(origin, "SET cart:n 0 -> +OK")
+	for i := range 50 {
+		w.script(origin, fmt.Sprint("INCR cart:n -> :", i+1))
+	}
+	w.run(500 * time.Millisecond)
+	resume()
+	w.until(time.Second, "the late copy", func() bool { return second.Core().Hints().Held() == 1 })
+	w.Heal()
+	w.Split(origin)
+	w.until(time.Minute, "the merge of the copy", func() bool { return second.Core().Hints().Held() == 0 })
+	w.merged()
+	w.script(second, "GET cart:n -> $2 50")
+}
+
+// After a restart, the origin's estimate of the time lags by as long as it was down. A copy that has come in time does not need it.
+func TestATimelyCopyNeedsNoEstimate(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 17}, 5)
+	origin, second := w.minority("cart:n", true)
+	w.part(origin, second)
+	origin.Kill()
+	w.run(time.Minute)
+	origin.Start()
+	w.run(5 * time.Second)
+	w.script(origin, "SET cart:n v EX 50 -> +OK")
+	w.run(time.Second)
+	origin.Kill()
+	w.merged()
+	w.script(second, "GET cart:n -> $1 v")
+}
+
+// One holder cannot read some hints in the middle of a stream. The other one has them, and is back later.
+func TestDamagedHintsComeFromTheOtherHolder(t *testing.T) {
+	for _, atOrigin := range []bool{true, false} {
+		w := newCarts(t, sim.Config{Seed: 18}, 5)
+		damaged, intact := w.minority("cart:n", true)
+		w.part(damaged, intact)
+		for i := range 20 {
+			w.script(damaged, fmt.Sprint("INCR cart:n -> :", i+1))
+		}
+		if !atOrigin {
+			damaged, intact = intact, damaged
+		}
+		damaged.Kill()
+		intact.Kill()
+		damaged.Memory().MarkBad([]byte("nhint\x00\x00\x00\x00\x00\x00\x00\x06"), []byte("nhinu"), 5)
+		damaged.Start()
+		w.Heal()
+		w.run(20 * time.Second)
+		intact.Start()
+		w.merged()
+		w.script(intact, "GET cart:n -> $2 20")
+	}
+}
+
 // A node alone has only its own disk.
 func TestAnAcknowledgedHintIsOnDisk(t *testing.T) {
 	w := newCarts(t, sim.Config{Seed: 6}, 3)

@@ -77,7 +77,7 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		handleBusy(c, from, m)
 	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
 		c.backups.Receive(from, m)
-	case *wire.HintCopy, *wire.HintAck, *wire.PreviewRequest, *wire.PreviewReply:
+	case *wire.HintCopy, *wire.HintAck, *wire.HintNotice, *wire.PreviewRequest, *wire.PreviewReply:
 		c.hints.Receive(from, m)
 	case *wire.RootRequest:
 		c.witness.HandleRequest(from, m)

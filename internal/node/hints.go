@@ -20,5 +20,6 @@ func (n *Node) hintMetrics(e console.Emitter) {
 	e.Gauge("quord_hints_limit_bytes", "Limit of quord_hints_bytes.", hints.MaxBytes)
 	e.Counter("quord_hints_taken_total", "Writes that this node has taken without a leader.", float64(s.Taken))
 	e.Counter("quord_hints_refused_total", "Writes without a leader that this node could not store as hints.", float64(s.Refused))
+	e.Counter("quord_hints_damaged_total", "Stored hints that this node could not read at its start.", float64(s.Damaged))
 	e.Counter("quord_reads_without_leader_total", "Reads of always-writable keys that this node has answered without a leader.", float64(s.Previews))
 }

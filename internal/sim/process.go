@@ -104,6 +104,12 @@ func (p *Process) pause() {
 	p.w.network.silent(p)
 }
 
+// Pause stops the machine's process, as SIGSTOP does, until resume is called.
+func (m *Machine) Pause() (resume func()) {
+	m.proc.pause()
+	return m.proc.wake
+}
+
 // wake resumes the process. It handles all events that have arrived before it takes a turn.
 func (p *Process) wake() {
 	if p.m.proc != p || !p.paused {

@@ -42,6 +42,7 @@ func someMessages() []Message {
 		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}, Rejected: Rejected{Kept: 5, Lost: 1}},
 		&HintCopy{Ticket: 1 << 40, Hints: []byte("hints")},
 		&HintAck{Ticket: 1 << 40, Stored: true},
+		&HintNotice{News: HintsTimely, Number: 300, Stream: []byte("stream")},
 		&PreviewRequest{Ticket: 300, Slot: 16383, Commands: []byte("c")},
 		&PreviewReply{Ticket: 300, Reply: []byte("r")},
 		&Busy{Milliseconds: 1750},

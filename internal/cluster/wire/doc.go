@@ -35,6 +35,7 @@
 //	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
+//	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)
 //	PreviewRequest      ticket, slot, then commands
 //	PreviewReply        ticket, then the reply; empty for a refusal
 //	RootRequest         ticket, number of leaves, the bytes to sign, then a key of the ledger

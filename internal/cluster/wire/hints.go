@@ -21,6 +21,26 @@ type HintAck struct {
 	Stored bool
 }
 
+// HintNotice tells a holder of a stream of hints about the other one.
+type HintNotice struct {
+	News   HintNews
+	Number uint64
+	Stream []byte
+}
+
+// HintNews is the meaning of a HintNotice. The numbers are on the wire.
+type HintNews uint8
+
+// The meanings.
+const (
+	// HintsTimely: the origin has waited for the copies up to Number before it replied to their clients.
+	HintsTimely HintNews = iota + 1
+	// HintsMissing: the sender has lost hints of the stream, and asks the receiver to merge its own.
+	HintsMissing
+	// HintsMerged answers HintsMissing, when the sender has nothing of the stream to merge.
+	HintsMerged
+)
+
 // PreviewRequest asks a node to evaluate a read on its replica of the tablet with a slot, however old that is.
 type PreviewRequest struct {
 	Ticket   uint64
@@ -36,6 +56,7 @@ type PreviewReply struct {
 
 func (*HintCopy) kind() Kind       { return KindHintCopy }
 func (*HintAck) kind() Kind        { return KindHintAck }
+func (*HintNotice) kind() Kind     { return KindHintNotice }
 func (*PreviewRequest) kind() Kind { return KindPreviewRequest }
 func (*PreviewReply) kind() Kind   { return KindPreviewReply }
 
@@ -55,6 +76,10 @@ func (m *HintAck) append(b []byte) []byte {
 	return append(b, 0)
 }
 
+func (m *HintNotice) append(b []byte) []byte {
+	return append(append(binary.AppendUvarint(b, m.Number), byte(m.News)), m.Stream...)
+}
+
 func (m *PreviewRequest) append(b []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(b, m.Ticket), uint64(m.Slot)), m.Commands...)
 }
@@ -70,6 +95,8 @@ func decodeHintMessage(kind Kind, r *codec.Reader) Message {
 		return &HintCopy{Ticket: ticket, Hints: r.Rest()}
 	case KindHintAck:
 		return &HintAck{Ticket: ticket, Stored: r.Byte() == 1}
+	case KindHintNotice:
+		return &HintNotice{Number: ticket, News: HintNews(r.Byte()), Stream: r.Rest()}
 	case KindPreviewRequest:
 		return &PreviewRequest{Ticket: ticket, Slot: r.Uvarint32(), Commands: r.Rest()}
 	}

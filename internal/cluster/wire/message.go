@@ -51,6 +51,7 @@ const (
 	KindPreviewReply
 	KindRegistryChanges
 	KindSuspicion
+	KindHintNotice
 )
 
 // Message is a message from one node to another.
@@ -542,7 +543,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &RootRequest{Ticket: r.Uvarint(), Size: r.Uvarint(), Signed: r.Blob(), Key: r.Rest()}
 	case KindRootSignature:
 		m = &RootSignature{Ticket: r.Uvarint(), Key: r.Blob(), Signature: r.Rest()}
-	case KindHintCopy, KindHintAck, KindPreviewRequest, KindPreviewReply:
+	case KindHintCopy, KindHintAck, KindHintNotice, KindPreviewRequest, KindPreviewReply:
 		m = decodeHintMessage(kind, &r)
 	case KindBackupRead, KindBackupPage, KindBackupNotice:
 		m = decodeBackup(kind, &r)

@@ -18,9 +18,13 @@
 // this and the monotonic clock follows the time of each hint, so it does not matter how long a merge is under way. The second holder leaves
 // the merge to the origin while that is connected, because only the origin has all its streams.
 //
+// The second holder counts from the arrival of a copy only if the origin tells it that the client has waited for this copy. Another one
+// may have been under way for any time, and keeps the time that its origin has estimated.
+//
 // # Invariants
 //
-//   - A holder has a prefix of the stream. So a mark covers no hint that the tablet has not seen.
+//   - A holder has a prefix of the stream. So a mark covers no hint that the tablet has not seen. If damage leaves a gap, the holder
+//     merges nothing after it until the other one has merged its own, or is removed.
 //   - A hint is deleted only when a committed mark covers it.
 //   - No command goes to a leader while an earlier hint of this node on one of its keys waits.
 //   - A preview counts no hint that its replica has merged.
@@ -32,7 +36,8 @@
 // checksum (kv.Seal).
 //
 // The files: hints has the events; request the way of a client's request; preview its evaluation without a leader, and digest the short
-// form of a key's hints; held the hints on this node; stream the second holder; merge the queues.
+// form of a key's hints; held the hints on this node, load their reading at the start, and gap those that are damaged; stream the
+// second holder; merge the queues.
 //
 // Concurrency: One goroutine uses a Hints. Any goroutine may call Waits and Hides. The package is pure.
 package hints

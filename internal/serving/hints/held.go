@@ -1,9 +1,7 @@
 package hints
 
 import (
-	"bytes"
 	"encoding/binary"
-	"fmt"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -23,6 +21,8 @@ type held struct {
 	// takenAt is when this process got the hint, unless it was loaded.
 	takenAt time.Duration
 	loaded  bool
+	// timely is shared by the copies of a stream, and nil for other hints. Up to this number, the origin has waited for them.
+	timely *uint64
 	// key lists the hint until it is known to be merged. It is nil for a copy.
 	key *keyHints
 }
@@ -92,31 +92,6 @@ func decodeCopy(b []byte) (hints []*held, _ error) {
 		hints = append(hints, e)
 	}
 	return hints, nil
-}
-
-// load reads the stored hints. It drops a damaged one, since the node would otherwise never start again.
-func (h *Hints) load(store kv.Reader) error {
-	lower, upper := kv.PrefixRange([]byte(storedPrefix))
-	err := store.Scan(lower, upper, func(key, sealed []byte) bool {
-		value, err := kv.Unseal(key, sealed)
-		hints, damaged := decodeCopy(bytes.Clone(value))
-		if err != nil || damaged != nil || len(key) != len(storedPrefix)+8 {
-			h.cfg.Log.Error("a stored hint is damaged; its write is lost unless the other holder merges it first", "key", fmt.Sprintf("%x", key))
-			h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Delete, Key: bytes.Clone(key)})
-			return true
-		}
-		h.position = binary.BigEndian.Uint64(key[len(storedPrefix):])
-		e := hints[0]
-		e.position, e.loaded = h.position, true
-		h.hold(e)
-		h.received[e.stream.Origin] = received{stream: e.stream}
-		return true
-	})
-	if err != nil {
-		return fmt.Errorf("read the stored hints: %w", err)
-	}
-	h.disk.written, h.disk.synced = h.position, h.position
-	return nil
 }
 
 // store adds a new hint for the next turn to write.

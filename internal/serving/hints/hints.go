@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -36,6 +37,8 @@ type Host interface {
 	Submit(*request.Request)
 	// Origin reports whether another node is connected, and whether its latest status has hints of its own clients.
 	Origin(ident.NodeID) (live, merges bool)
+	// Members returns all members, also those that are down.
+	Members() []ident.NodeID
 	// Holders returns the connected nodes that can store hints, the best ones first.
 	Holders() []ident.NodeID
 	// Refusal returns why this node can store no hints, or "".
@@ -72,6 +75,8 @@ type Stats struct {
 	// Taken counts the hints of this process's clients, Refused their writes for which there was no room, and Previews their reads without
 	// a leader.
 	Taken, Refused, Previews uint64
+	// Damaged counts the stored hints that this process could not read at its start. It is too high if the last ones are among them.
+	Damaged uint64
 }
 
 // Hints holds a node's hints, and the requests that depend on them.
@@ -89,6 +94,8 @@ type Hints struct {
 	keys     map[keyName]*keyHints
 	disk     disk
 	oldest   atomic.Uint64 // position of the oldest hint of this node's clients, or 0
+
+	damage damage // gap.go
 
 	// The streams (stream.go).
 	stream   stream
@@ -149,6 +156,7 @@ func (h *Hints) Step() {
 	}
 	h.stepAt = tablet.Never
 	h.stepPreviews()
+	h.stepGaps()
 	h.stepQueues()
 	waiting := h.waiting
 	h.waiting = nil
@@ -166,10 +174,30 @@ func (h *Hints) Receive(from ident.NodeID, m any) {
 		h.handleCopy(from, m)
 	case *wire.HintAck:
 		h.handleAck(from, m)
+	case *wire.HintNotice:
+		h.handleNotice(from, m)
 	case *wire.PreviewRequest:
 		h.handlePreviewRequest(from, m)
 	case *wire.PreviewReply:
 		h.handlePreviewReply(from, m)
+	}
+}
+
+func (h *Hints) notify(to ident.NodeID, news wire.HintNews, s hint.Stream, number uint64) {
+	h.cfg.Out.Add(to, false, &wire.HintNotice{News: news, Number: number, Stream: s.Append(nil)})
+}
+
+func (h *Hints) handleNotice(from ident.NodeID, m *wire.HintNotice) {
+	r := codec.NewReader(m.Stream)
+	s := hint.DecodeStream(&r)
+	switch {
+	case !r.Done():
+	case m.News == wire.HintsTimely:
+		h.handleTimely(from, s, m.Number)
+	case m.News == wire.HintsMissing:
+		h.handleMissing(from, s)
+	case m.News == wire.HintsMerged:
+		h.handleMerged(from, s)
 	}
 }
 

@@ -58,6 +58,7 @@ func (n *node) boot(number uint64) {
 func (n *node) Slots() *slot.Map                 { return n.tablets }
 func (n *node) Origin(ident.NodeID) (bool, bool) { return false, false }
 func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders) }
+func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }
 func (n *node) TabletTime(uint32) (int64, int64) { return 0, start + n.now.Milliseconds() }
@@ -182,7 +183,8 @@ func TestTheReplyWaitsForTheSecondHolder(t *testing.T) {
 	n.holders = []ident.NodeID{other}
 	write := func() (*client, *wire.HintCopy, *held) {
 		c := n.send("incr k")
-		m := n.turn()[0].(*wire.HintCopy)
+		sent := n.turn()
+		m := sent[len(sent)-1].(*wire.HintCopy)
 		hints, err := decodeCopy(m.Hints)
 		if err != nil || c.reply != "" {
 			t.Fatalf("%v; the reply is %q before the second holder has answered", err, c.reply)
@@ -231,8 +233,8 @@ func TestADamagedHintIsReportedAndOthersStay(t *testing.T) {
 	n.merges = nil
 	n.turn()
 	n.merges[0].End(nil, request.NoLeader)
-	if got := n.do("get k"); got != "$2\r\n10\r\n" || n.log.Len() != 1 {
-		t.Errorf("the counter is %q, with %d lines in the log", got, n.log.Len())
+	if got := n.do("get k"); got != "$2\r\n10\r\n" || n.Stats().Damaged != 1 || n.log.Len() == 0 {
+		t.Errorf("the counter is %q, with %+v and %d lines in the log", got, n.Stats(), n.log.Len())
 	}
 }
 

@@ -44,6 +44,8 @@ type part struct {
 	stream hint.Stream
 	hints  []*held
 	sendAt time.Duration
+	// takenOver is set if the other holder lacks hints of this stream or a later one, and waits for this node.
+	takenOver bool
 }
 
 // clock converts this node's monotonic time to that of a tablet.
@@ -65,11 +67,14 @@ func (c *clock) observe(tabletTime int64, now, roundTrip time.Duration) {
 	}
 }
 
-// timed returns a hint with its tablet time. After a restart, the origin's estimate has to do.
+// timed returns a hint with its tablet time. After a restart, and for a late copy, the origin's estimate has to do.
 func (h *Hints) timed(q *queue, e *held) hint.Hint {
 	one := e.Hint
 	if !e.loaded {
 		one.Time = e.takenAt.Milliseconds() + q.clock.offset
+	}
+	if e.late() && e.Time > 0 {
+		one.Time = min(one.Time, e.Time)
 	}
 	one.Time = max(one.Time, e.notBefore)
 	if e.stream.Origin == h.cfg.Self && one.Time > 0 {
@@ -184,7 +189,7 @@ func (q *queue) next() (next *part) {
 
 // leftToOrigin reports whether a part holds copies that their origin is going to merge.
 func (h *Hints) leftToOrigin(p *part) bool {
-	if p.stream.Origin == h.cfg.Self {
+	if p.stream.Origin == h.cfg.Self || p.takenOver {
 		return false
 	}
 	live, merges := h.host.Origin(p.stream.Origin)
@@ -203,12 +208,12 @@ func (h *Hints) sendMerge(q *queue) {
 	case h.now < p.sendAt:
 		h.wake(p.sendAt)
 		return
-	case h.leftToOrigin(p):
+	case h.leftToOrigin(p), h.behindGap(p.hints[0]):
 		p.sendAt = h.now + askEvery
 	case q.clock.replies >= slowReplies:
 		p.sendAt = h.now
 		for _, e := range p.hints {
-			if !m.Add(h.timed(q, e)) {
+			if h.behindGap(e) || !m.Add(h.timed(q, e)) {
 				break
 			}
 		}

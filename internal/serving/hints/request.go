@@ -82,7 +82,7 @@ func (h *Hints) blocks(r *request.Request, position uint64) bool {
 	// A request needs the leader of its own tablet anyway, and that leader may be back before this node knows it.
 	merging := func(q *queue) bool {
 		own := h.oldestOwn(q)
-		return own != 0 && own <= position && !q.noRoom && (!q.leaderless || q.slots.Tablet() == r.Tablet)
+		return own != 0 && own <= position && !q.noRoom && !h.atGap(q) && (!q.leaderless || q.slots.Tablet() == r.Tablet)
 	}
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
 		return c.Spec != nil && (!c.Spec.EachKey(c.Database, c.Args, merged) || waitsForAll(r, &c) && slices.ContainsFunc(h.queues, merging))

@@ -37,14 +37,16 @@ type stream struct {
 
 // sentCopy is a copy without an answer.
 type sentCopy struct {
-	ticket, last uint64
+	ticket       uint64
+	last, number uint64 // position and number of its last hint
 	at           time.Duration
 }
 
 // received is the latest stream of an origin that this node has got.
 type received struct {
 	stream hint.Stream
-	next   uint64 // number of the next hint; 0 if this node takes no more
+	next   uint64  // number of the next hint; 0 if this node takes no more
+	timely *uint64 // see held
 }
 
 // refusal returns why this node cannot store hints of this size, or "".
@@ -92,7 +94,7 @@ func (h *Hints) sendCopy() {
 	s := &h.stream
 	h.ticket++
 	h.cfg.Out.Add(s.holder, false, &wire.HintCopy{Ticket: h.ticket, Hints: s.unsent})
-	s.unsent, s.sent = nil, append(s.sent, sentCopy{ticket: h.ticket, last: s.last, at: h.now})
+	s.unsent, s.sent = nil, append(s.sent, sentCopy{ticket: h.ticket, last: s.last, number: s.number, at: h.now})
 }
 
 // stepStream sends the hints of this turn to the second holder, and gives up one that is late.
@@ -123,6 +125,7 @@ func (h *Hints) handleAck(from ident.NodeID, m *wire.HintAck) {
 	switch {
 	case i < 0 || from != s.holder:
 	case m.Stored: // and so are all earlier hints
+		h.notify(from, wire.HintsTimely, s.name, s.sent[i].number)
 		s.copied, s.sent = s.sent[i].last, s.sent[i+1:]
 		h.endStored()
 	default:
@@ -142,12 +145,27 @@ func (h *Hints) handleCopy(from ident.NodeID, m *wire.HintCopy) {
 		h.cfg.Out.Add(from, false, &wire.HintAck{Ticket: m.Ticket})
 		return
 	}
+	timely := h.received[from].timely
+	if hints[0].Number == 1 {
+		timely = new(uint64)
+	}
 	for _, e := range hints {
+		e.timely = timely
 		h.store(e)
-		h.received[from] = received{stream: e.stream, next: e.Number + 1}
+		h.received[from] = received{stream: e.stream, next: e.Number + 1, timely: timely}
 	}
 	h.disk.acks = append(h.disk.acks, ack{to: from, ticket: m.Ticket})
 }
+
+// handleTimely notes that the origin has waited for the copies of a stream up to a number.
+func (h *Hints) handleTimely(from ident.NodeID, s hint.Stream, number uint64) {
+	if r := h.received[from]; r.stream == s && r.timely != nil {
+		*r.timely = max(*r.timely, number)
+	}
+}
+
+// late reports whether a hint is a copy that may have arrived after its client had the reply.
+func (e *held) late() bool { return e.timely != nil && e.Number > *e.timely }
 
 // continues reports whether a hint is the next one of the stream, or the first one of a later stream.
 func (r received) continues(e *held) bool {
