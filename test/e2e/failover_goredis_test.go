@@ -53,6 +53,9 @@ func TestGoRedisLeavesTheSentinelOfTheNewMaster(t *testing.T) {
 		o.await(t, killed)
 	}
 	at := slices.IndexFunc(first, func(c *watchedConn) bool { return c.addr == master.SentinelAddr })
+	if at < 0 {
+		t.Fatalf("no client has begun at the Sentinel of %s", master.Name)
+	}
 	select {
 	case <-first[at].closed:
 	case <-time.After(time.Minute):

@@ -96,7 +96,8 @@ func (f *failoverCluster) sentinels() []string {
 	return []string{f.victim.SentinelAddr, others[0].SentinelAddr, others[1].SentinelAddr}
 }
 
-// master waits until the Sentinels of some nodes name the same master, and returns it.
+// master waits until the Sentinels of some nodes name the same one of these nodes as the master, and returns it. Just after
+// a fault they still agree on the victim.
 func (f *failoverCluster) master(t *testing.T, asked ...*cluster.Node) *cluster.Node {
 	t.Helper()
 	var named []string
@@ -113,10 +114,10 @@ func (f *failoverCluster) master(t *testing.T, asked ...*cluster.Node) *cluster.
 				named = append(named, net.JoinHostPort(addr[0], addr[1]))
 			}
 		}
-		at = slices.IndexFunc(f.Nodes, func(n *cluster.Node) bool { return n.FailoverAddr == named[0] })
+		at = slices.IndexFunc(asked, func(n *cluster.Node) bool { return n.FailoverAddr == named[0] })
 		return at >= 0 && len(slices.Compact(slices.Clone(named))) == 1
 	}, func() string { return fmt.Sprint(named) })
-	return f.Nodes[at]
+	return asked[at]
 }
 
 // awaitServing waits until /servingz answers with a code, and returns its text.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/resume"
 	"github.com/quorddb/quord/test/workload"
 	"github.com/redis/go-redis/v9"
 )
@@ -20,12 +21,14 @@ import (
 const tablets = 64
 
 func TestMain(m *testing.M) {
-	workload.Quiet()
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	resume.Main(func() int {
+		workload.Quiet()
+		code := m.Run()
+		if err := cluster.Cleanup(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		return code
+	})
 }
 
 // within returns a context that ends after d, with a cause that names the operation.
