@@ -19,6 +19,7 @@ TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 failover watched story chaos upgrade aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
+SOAK_AFTER := repeat
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
@@ -33,6 +34,7 @@ POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
 AGING_TIME ?= 20m
 SCALE ?= 2
+REPEATS ?= 2
 FUZZTIME ?= 10000x
 SOAK_TIMEOUT ?= 1h
 
@@ -71,9 +73,9 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; about 55 minutes (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stage repeat (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
-	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' $(SOAK_STAGES)) || \
+	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
 	@echo "soak: passed with SEED=$(SEED)"
 
@@ -145,6 +147,19 @@ E2E_PARALLEL ?= 3
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
 	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
+
+# A test in real time may fail only on a fast machine, or only on a busy one. The race detector would hide the first kind.
+REPEATED_UNIT ?= $(filter-out $(CALM),$(CONCURRENT))
+REPEATED_E2E ?= ./e2e ./embedded ./readme
+REPEAT = $(GOTEST) -count $(REPEATS) -shuffle $(SEED) -timeout $(SOAK_TIMEOUT) -p 1 -parallel $(E2E_PARALLEL)
+
+.PHONY: repeat
+repeat: packages ## the tests in real time, REPEATS times idle and as often beside other load (some: ARGS='-run Sentinel')
+	@failed=0; for load in '' '$(CURDIR)/tools/under-load.sh'; do \
+		echo "repeat: $${load:-idle}"; \
+		$$load $(REPEAT) $(REPEATED_UNIT) $(ARGS) || failed=1; \
+		(cd test && $$load $(REPEAT) $(REPEATED_E2E) $(ARGS)) || failed=1; \
+	done; exit $$failed
 
 .PHONY: examples
 examples: packages ## the applications in examples/, each with a node that is killed

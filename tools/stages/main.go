@@ -1,10 +1,11 @@
 // Command stages runs the stages of `make test` and `make soak`, and ends with a summary: the time of each stage, the
 // slowest tests, and everything that was skipped.
 //
-//	stages [-strict] [-beside 'STAGE...'] STAGE...
+//	stages [-strict] [-beside 'STAGE...'] [-after 'STAGE...'] STAGE...
 //
 // A stage is a target of the Makefile. The stages run one after the other, and a failure does not stop the later ones.
-// The stages of -beside run meanwhile at the lowest priority, so they use the processor while the others wait.
+// The stages of -beside run meanwhile at the lowest priority, so they use the processor while the others wait. Those of
+// -after run when all others have ended, so they have the machine to themselves.
 //
 // A stage reports a skipped check as an event of `go test -json`, or as a line "SKIP what: why". With -strict, a skipped
 // check fails its stage.
@@ -40,6 +41,7 @@ type timing struct {
 func main() {
 	strict := flag.Bool("strict", false, "fail a stage that skips a check")
 	beside := flag.String("beside", "", "stages that run beside the others at the lowest priority")
+	after := flag.String("after", "", "stages that run when all others have ended")
 	flag.Parse()
 
 	begun := time.Now()
@@ -48,6 +50,7 @@ func main() {
 	wg.Go(func() { back = runAll(os.Stdout, strings.Fields(*beside), 19) })
 	front = runAll(os.Stdout, flag.Args(), 0)
 	wg.Wait()
+	front = append(front, runAll(os.Stdout, strings.Fields(*after), 0)...)
 	passed := summarize(os.Stdout, slices.Concat(back, front), time.Since(begun), *strict)
 	if !passed {
 		os.Exit(1)
