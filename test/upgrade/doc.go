@@ -9,6 +9,6 @@
 //
 // The recorded data never changes with the product. To record it again, with the code of its release:
 //
-//	test/upgrade/record.sh                                 the log that package statemachine replays
+//	test/upgrade/record.sh FORMAT                          the log that package statemachine replays
 //	go -C test test -tags record -run Record ./upgrade     the directories
 package upgrade

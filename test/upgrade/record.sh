@@ -1,11 +1,23 @@
 #!/usr/bin/env bash
-# Records the log of format 1 again, with the code of its release. The same recorder writes the same file.
-# Further arguments go to the recorder: `--show lua` prints the commands and replies of that chapter.
+# Records the log of a format again, with the code of its release. The same recorder writes the same file.
+# Usage: record.sh FORMAT [--show CHAPTER], where `--show lua` prints the commands and replies of that chapter.
 set -euo pipefail
+format=${1-}
+case $format in
+  1) commit=5870921 ;;
+  2) commit=c1f0669a ;;
+  *) echo "record: the format is '$format': want 1 or 2" >&2 && exit 2 ;;
+esac
+shift
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
+recorder=$root/test/upgrade/testdata/recorder
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
-git -C "$root" archive 5870921 go.mod go.sum internal | tar -x -C "$tree"
-cp -r "$root/test/upgrade/testdata/recorder" "$tree/recorder"
+git -C "$root" archive "$commit" go.mod go.sum internal | tar -x -C "$tree"
+mkdir "$tree/recorder"
+cp -r "$recorder"/*.go "$recorder/format$format"/*.go "$recorder/cases" "$tree/recorder"
+if [[ $format == 1 ]]; then # its packages are not in the folders of their layers
+  sed -i -E 's#/internal/(base|redis|replica|storage)/#/internal/#' "$tree"/recorder/*.go
+fi
 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \
-	--out "$root/internal/replica/statemachine/testdata/format1.log.gz" "$@"
+	--out "$root/internal/replica/statemachine/testdata/format$format.log.gz" "$@"

@@ -9,10 +9,10 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
@@ -22,12 +22,13 @@ import (
 	"github.com/quorddb/quord/internal/storage/store/memstore"
 )
 
-// recording holds log entries with the effects that they had in commit 5870921, the release of format 1.
-// test/upgrade/record.sh writes it, with the code of that commit. The file is compressed with gzip; numbers are
+// recording holds log entries with the effects that they had in the release of a format.
+// test/upgrade/record.sh writes it, with the code of that release. The file is compressed with gzip; numbers are
 // uvarint, and texts have their length before them:
 //
 //	names of the commands that a tablet evaluates; names of the other commands
-//	'c' name                      a chapter begins, with an empty store and one tablet
+//	'c' name                      a chapter begins, with an empty store and one tablet of format 1
+//	'u' name                      the same, for a chapter without a meter: its work is 0
 //	'e' tablet, entry, number of replies, each reply (abridge), summary, work, State.Changes, checksum of the State
 //	's' checksum of the store     the chapter ends
 type recording struct {
@@ -37,6 +38,7 @@ type recording struct {
 
 type chapter struct {
 	name    string
+	metered bool
 	entries []recordedEntry
 	store   uint32
 }
@@ -55,8 +57,32 @@ type effect struct {
 	changes, state uint32
 }
 
-var loadRecording = sync.OnceValues(func() (*recording, error) {
-	compressed, err := os.ReadFile("testdata/format1.log.gz")
+// releases has a row for each released format.
+var releases = []release{
+	{format: 1, lastKind: statemachine.MoveElements},
+	{format: 2, lastKind: statemachine.RemoveStamps},
+}
+
+type release struct {
+	format   format.Number
+	lastKind statemachine.Kind
+}
+
+// eachRelease runs a subtest with the recording of each release.
+func eachRelease(t *testing.T, test func(*testing.T, release, *recording)) {
+	for _, of := range releases {
+		t.Run(fmt.Sprint("format ", of.format), func(t *testing.T) {
+			r, err := loadRecording(of.format)
+			if err != nil {
+				t.Fatal(err)
+			}
+			test(t, of, r)
+		})
+	}
+}
+
+func loadRecording(f format.Number) (*recording, error) {
+	compressed, err := os.ReadFile(fmt.Sprintf("testdata/format%d.log.gz", f))
 	if err != nil {
 		return nil, err
 	}
@@ -70,8 +96,8 @@ var loadRecording = sync.OnceValues(func() (*recording, error) {
 	}
 	r := codec.NewReader(b)
 	all := &recording{evaluated: strings.Fields(string(r.Blob())), others: strings.Fields(string(r.Blob()))}
-	for r.Byte() == 'c' {
-		c := chapter{name: string(r.Blob())}
+	for kind := r.Byte(); kind == 'c' || kind == 'u'; kind = r.Byte() {
+		c := chapter{name: string(r.Blob()), metered: kind == 'c'}
 		for r.Byte() == 'e' {
 			e := recordedEntry{tablet: r.Uvarint32(), encoded: r.Blob()}
 			for range r.Count(1) {
@@ -87,23 +113,17 @@ var loadRecording = sync.OnceValues(func() (*recording, error) {
 		}
 	}
 	return nil, fmt.Errorf("the recording is damaged after %d chapters", len(all.chapters))
-})
-
-func recorded(t *testing.T) *recording {
-	t.Helper()
-	r, err := loadRecording()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
 }
 
 // Replicas of two releases that evaluate an entry differently diverge, and the minority loses its data. If this test
-// fails, a change needs a gate that keeps the old behaviour in format 1. The recording is never the thing to correct.
-func TestFormat1LogIsEvaluatedAsByItsRelease(t *testing.T) {
-	for _, c := range recorded(t).chapters {
+// fails, a change needs a gate that keeps the old behaviour in the released formats. The recording is never the thing
+// to correct.
+func TestLogsAreEvaluatedAsByTheirReleases(t *testing.T) { eachRelease(t, replay) }
+
+func replay(t *testing.T, _ release, r *recording) {
+	for _, c := range r.chapters {
 		t.Run(c.name, func(t *testing.T) {
-			p := newPlayer(t)
+			p := newPlayer(t, c.metered)
 			for i, want := range c.entries {
 				e := decode(t, want.encoded)
 				got := p.apply(want.tablet, &e)
@@ -122,8 +142,9 @@ func TestFormat1LogIsEvaluatedAsByItsRelease(t *testing.T) {
 }
 
 // A command that only fails in the recording could change unnoticed.
-func TestFormat1LogHasEveryCommandAndKindOfEntry(t *testing.T) {
-	r := recorded(t)
+func TestLogsHaveEveryCommandAndKindOfEntry(t *testing.T) { eachRelease(t, checkCoverage) }
+
+func checkCoverage(t *testing.T, of release, r *recording) {
 	succeeded, kinds := map[string]bool{}, map[statemachine.Kind]bool{}
 	for _, c := range r.chapters {
 		for _, recorded := range c.entries {
@@ -150,16 +171,19 @@ func TestFormat1LogHasEveryCommandAndKindOfEntry(t *testing.T) {
 			t.Errorf("%s never succeeds in the recording", name)
 		}
 	}
-	for kind := statemachine.Write; kind <= statemachine.MoveElements; kind++ {
+	for kind := statemachine.Write; kind <= of.lastKind; kind++ {
 		if !kinds[kind] {
 			t.Errorf("the recording has no entry of kind %d", kind)
 		}
 	}
 }
 
-// The recording cannot name every command that a later release adds. A script of format 1 must find none of them.
-func TestFormat1ScriptsKnowOnlyTheCommandsOfItsRelease(t *testing.T) {
-	r, p := recorded(t), newPlayer(t)
+// The recording cannot name every command that a later release adds. A script of a released format must find none of them.
+func TestScriptsKnowOnlyTheCommandsOfTheirFormat(t *testing.T) { eachRelease(t, checkKnownCommands) }
+
+func checkKnownCommands(t *testing.T, of release, r *recording) {
+	p := newPlayer(t, false)
+	p.tablets[0].state.RaiseFormat(of.format)
 	number := uint64(0)
 	for _, container := range command.List() {
 		for _, s := range append([]*command.Spec{container}, container.Subcommands...) {
@@ -172,7 +196,7 @@ func TestFormat1ScriptsKnowOnlyTheCommandsOfItsRelease(t *testing.T) {
 			}).replies[0]
 			known := slices.Contains(r.evaluated, s.FullName()) || slices.Contains(r.others, s.FullName())
 			if unknown := bytes.HasPrefix(got, []byte("-ERR Unknown Redis command called from script")); unknown == known {
-				t.Errorf("%s (in format 1: %t) answers a script with %q", s.FullName(), known, got)
+				t.Errorf("%s (in the release: %t) answers a script with %q", s.FullName(), known, got)
 			}
 		}
 	}
@@ -194,21 +218,21 @@ func decode(t *testing.T, encoded []byte) statemachine.Entry {
 func (got *effect) differenceTo(want *effect, commands []request.Command) string {
 	for i := range min(len(got.replies), len(want.replies)) {
 		if !bytes.Equal(got.replies[i], want.replies[i]) {
-			return fmt.Sprintf("command %d\n\t%.1000s\nreplies\n\t%q\nand in format 1\n\t%q", i+1, gen.Format(commands[i].Args), got.replies[i], want.replies[i])
+			return fmt.Sprintf("command %d\n\t%.1000s\nreplies\n\t%q\nand in the release\n\t%q", i+1, gen.Format(commands[i].Args), got.replies[i], want.replies[i])
 		}
 	}
 	var difference string
 	switch {
 	case len(got.replies) != len(want.replies):
-		difference = fmt.Sprintf("%d commands are executed, and in format 1 %d", len(got.replies), len(want.replies))
+		difference = fmt.Sprintf("%d commands are executed, and in the release %d", len(got.replies), len(want.replies))
 	case got.summary != want.summary:
-		difference = fmt.Sprintf("%s; in format 1 %s", got.summary, want.summary)
+		difference = fmt.Sprintf("%s; in the release %s", got.summary, want.summary)
 	case got.changes != want.changes:
-		difference = "other bytes are stored than in format 1, or in another order"
+		difference = "other bytes are stored than in the release, or in another order"
 	case got.work != want.work:
-		difference = fmt.Sprintf("the work is %d, and in format 1 %d, so limits would be reached at another command", got.work, want.work)
+		difference = fmt.Sprintf("the work is %d, and in the release %d, so limits would be reached at another command", got.work, want.work)
 	case got.state != want.state:
-		difference = "the encoded State is another than in format 1"
+		difference = "the encoded State is another than in the release"
 	default:
 		return ""
 	}
@@ -230,11 +254,12 @@ func abridge(reply []byte) []byte {
 	return fmt.Appendf(nil, "%s... %d bytes, %08x", reply[:keep], len(reply), crc32.ChecksumIEEE(reply))
 }
 
-// player applies the entries of a chapter to tablets of format 1.
+// player applies the entries of a chapter to tablets.
 type player struct {
 	t       *testing.T
 	store   *memstore.Store
 	tablets map[uint32]*playedTablet
+	metered bool
 	work    int // of the last write
 }
 
@@ -244,8 +269,8 @@ type playedTablet struct {
 	applier *statemachine.Applier
 }
 
-func newPlayer(t *testing.T) *player {
-	p := &player{t: t, store: memstore.New(), tablets: map[uint32]*playedTablet{}}
+func newPlayer(t *testing.T, metered bool) *player {
+	p := &player{t: t, metered: metered, store: memstore.New(), tablets: map[uint32]*playedTablet{}}
 	state := statemachine.NewState(slot.All, 0)
 	p.open(0, &state)
 	return p
@@ -253,7 +278,10 @@ func newPlayer(t *testing.T) *player {
 
 func (p *player) open(index uint64, state *statemachine.State) {
 	id := uint32(state.Slots().First)
-	machine := state.MachineFor(meter{statemachine.NewData(slot.All), &p.work})
+	machine := state.MachineFor(statemachine.NewData(slot.All))
+	if p.metered {
+		machine = state.MachineFor(meter{statemachine.NewData(slot.All), &p.work})
+	}
 	p.tablets[id] = &playedTablet{index, state, statemachine.NewApplier(id, machine, p.store, state, new(statemachine.LongValues), nil)}
 }
 
@@ -316,7 +344,8 @@ func (p *player) checksum() (sum uint32) {
 	return sum
 }
 
-// meter is a Data machine that notes the work of a write. It asks with one more command, whose reply it drops.
+// meter is a Data machine that notes the work of a write. It asks with one more command, whose reply it drops. Merges of
+// hints and the steps of transactions need the Data machine itself.
 type meter struct {
 	*statemachine.Data
 	work *int

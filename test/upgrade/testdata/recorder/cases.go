@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/rdb"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/script"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
 )
 
 //go:embed cases

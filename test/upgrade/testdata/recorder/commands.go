@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // words splits a line at spaces. A word may be a quoted string of Go, and "ab"*3 stands for ababab.

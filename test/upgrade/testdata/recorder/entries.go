@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
 // retries records writes that are sent again, and more writes than a tablet remembers.
@@ -61,7 +61,7 @@ func (r *recorder) expiries() {
 	for r.expire() {
 	}
 	for i := range 6 {
-		keys, err := r.at.applier.FindEvictable(r.reading(), i < 2, 4)
+		keys, err := r.findEvictable(i < 2, 4)
 		check(err)
 		chosen := r.at.index
 		for _, c := range keys[:min(1, len(keys))] {

@@ -3,7 +3,7 @@ package main
 import (
 	"strings"
 
-	"github.com/quorddb/quord/internal/request"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // limits records commands at and beyond the limits of evaluation.
@@ -31,7 +31,11 @@ func (r *recorder) limits() {
 
 	r.chapter("limits of a script")
 	for _, line := range lines("lua_limits.txt") {
+		if strings.Contains(line, "while true do end") { // these would take seconds
+			r.scriptLimit = 100
+		}
 		r.write(lua(line))
+		r.scriptLimit = 0
 	}
 	r.do("eval \" \"*1048576 0", "eval \" \"*1048577 0")
 	r.write(lua("return "+strings.Repeat("(", 250)+"1"+strings.Repeat(")", 250)), lua(strings.Repeat("local a ", 201)))

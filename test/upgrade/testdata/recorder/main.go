@@ -1,5 +1,6 @@
-// Command recorder writes the log that TestFormat1LogIsEvaluatedAsByItsRelease (package statemachine) replays. It
-// compiles only in the tree of commit 5870921: test/upgrade/record.sh runs it there. The test describes the file.
+// Command recorder writes a log that TestLogsAreEvaluatedAsByTheirReleases (package statemachine) replays. It compiles only
+// in the tree of a release, together with the files in the directory of its format: test/upgrade/record.sh runs it there.
+// The test describes the file.
 package main
 
 import (
@@ -10,12 +11,12 @@ import (
 	"os"
 	"strings"
 
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/gen"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
 )
 
 func main() {
-	out := flag.String("out", "format1.log.gz", "the file to write")
+	out := flag.String("out", "log.gz", "the file to write")
 	show := flag.String("show", "", "print the commands and replies of the chapters whose names begin with this, or of all")
 	flag.Parse()
 	r := &recorder{show: *show}
@@ -34,6 +35,7 @@ func main() {
 	r.retries()
 	r.expiries()
 	r.splits()
+	r.ownChapters()
 	r.endChapter()
 
 	f, err := os.Create(*out)
@@ -52,9 +54,6 @@ func check(err error) {
 		log.Fatal(err)
 	}
 }
-
-// internalWrites are the internal commands that enter a log.
-const internalWrites = "_clear _clearall _swap _exec _loadscript _function _setlibraries _flushscripts _settime"
 
 // specs returns all commands and subcommands that a client can name.
 func specs() (all []*command.Spec) {

@@ -8,14 +8,14 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"github.com/quorddb/quord/internal/codec"
-	"github.com/quorddb/quord/internal/command"
-	"github.com/quorddb/quord/internal/command/gen"
-	"github.com/quorddb/quord/internal/kv"
-	"github.com/quorddb/quord/internal/request"
-	"github.com/quorddb/quord/internal/slot"
-	"github.com/quorddb/quord/internal/statemachine"
-	"github.com/quorddb/quord/internal/store/memstore"
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memstore"
 )
 
 // startTime is the time at which every chapter begins, in milliseconds since 1970.
@@ -29,6 +29,7 @@ type recorder struct {
 
 	// Of the current chapter:
 	name    string
+	metered bool // the work of writes is recorded
 	rand    *rand.Rand
 	store   *memstore.Store
 	tablets map[uint32]*tablet
@@ -38,6 +39,8 @@ type recorder struct {
 	maxValue uint64
 	full     bool
 	number   uint64
+	// scriptLimit is 0 for the default, and ignored in format 1.
+	scriptLimit uint64
 }
 
 type tablet struct {
@@ -72,21 +75,32 @@ func (r *recorder) writeNames(evaluated, others []string) {
 	r.file = codec.AppendBlob(r.file, []byte(strings.Join(others, " ")))
 }
 
-// chapter begins a log with an empty store. Its random choices depend only on its name.
+// chapter begins a log with an empty store, in the format of the release.
 func (r *recorder) chapter(name string) {
+	r.begin(name, true)
+	r.raise()
+}
+
+// begin begins a log with an empty store, in format 1. Its random choices depend only on its name.
+func (r *recorder) begin(name string, metered bool) {
 	r.endChapter()
+	r.metered, r.scriptLimit = metered, 0
 	seed := fnv.New64()
 	seed.Write([]byte(name))
 	r.name, r.rand, r.store, r.tablets = name, rand.New(rand.NewPCG(seed.Sum64(), 1)), memstore.New(), map[uint32]*tablet{}
 	r.now, r.maxValue, r.full, r.number = startTime, 32<<20, false, 0
 	state := statemachine.NewState(slot.All, 0)
 	r.at = r.open(0, 0, &state)
-	r.file = codec.AppendBlob(append(r.file, 'c'), []byte(name))
+	r.file = codec.AppendBlob(append(r.file, map[bool]byte{true: 'c', false: 'u'}[metered]), []byte(name))
 }
 
 func (r *recorder) open(id uint32, index uint64, state *statemachine.State) *tablet {
 	t := &tablet{id: id, index: index, state: state}
-	t.applier = statemachine.NewApplier(id, state.MachineFor(meter{work: &t.work}), r.store, state, nil, nil)
+	var machine statemachine.Machine = statemachine.NewData(slot.All)
+	if r.metered {
+		machine = meter{work: &t.work}
+	}
+	t.applier = statemachine.NewApplier(id, state.MachineFor(machine), r.store, state, nil, nil)
 	r.tablets[id] = t
 	return t
 }
@@ -129,6 +143,9 @@ func (r *recorder) do(lines ...string) {
 }
 
 func (r *recorder) apply(proposed statemachine.Entry) statemachine.Result {
+	if !r.propose(&proposed) {
+		return statemachine.Result{}
+	}
 	t, encoded := r.at, proposed.Encode()
 	e, err := statemachine.DecodeEntry(encoded, new(statemachine.CommandBuffer))
 	check(err)
@@ -189,7 +206,9 @@ func abridge(reply []byte) []byte {
 // reading returns the context of a leader's search for keys.
 func (r *recorder) reading() *statemachine.ReadContext {
 	s := r.at.state
-	return &statemachine.ReadContext{State: r.store, Time: r.now, Seed: r.at.index, MaxValue: int(r.maxValue), Databases: s.Databases, Sizes: &s.Sizes}
+	return withVersions(s, &statemachine.ReadContext{
+		State: r.store, Time: r.now, Seed: r.at.index, MaxValue: int(r.maxValue), Databases: s.Databases, Sizes: &s.Sizes,
+	})
 }
 
 // expire proposes an Expiry if keys have expired, and reports whether some had.
