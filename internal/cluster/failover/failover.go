@@ -26,9 +26,9 @@ const (
 	patience = time.Second
 	// standInAfter is how long a node waits for a claim, which may come only after patience.
 	standInAfter = patience + patience/2
-	// cutOffAfter is how long a node must be unable to serve until it sends its clients away. Meanwhile the other nodes
+	// CutOffAfter is how long a node must be unable to serve until it sends its clients away. Meanwhile the other nodes
 	// choose a new master, so these clients find one.
-	cutOffAfter = time.Second
+	CutOffAfter = time.Second
 )
 
 // Member is the input about one member of the cluster.
@@ -49,7 +49,7 @@ type Node struct {
 
 // State is what a node's Sentinel tells its clients.
 type State struct {
-	// Serving is false if the node has not served since its start, or has been unable to for cutOffAfter.
+	// Serving is false if the node has not served since its start, or has been unable to for CutOffAfter.
 	Serving bool
 	// Master is zero while a master is being chosen.
 	Master Node
@@ -96,7 +96,7 @@ func (t *Tracker) Update(now time.Duration, members []Member, serves, closing bo
 	switch {
 	case !serves:
 		t.own.Role, t.masterAt = wire.RoleUnable, now
-		next.Serving = t.state.Serving && now-t.servedAt < cutOffAfter
+		next.Serving = t.state.Serving && now-t.servedAt < CutOffAfter
 		t.settled = !next.Serving
 	default:
 		t.servedAt = now

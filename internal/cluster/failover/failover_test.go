@@ -95,11 +95,11 @@ func TestNewLeaderBecomesMasterAndStays(t *testing.T) {
 func TestNodeSendsClientsAwayAfterOneSecond(t *testing.T) {
 	w := newWorld(t)
 	w.connect(0, false)
-	w.run(cutOffAfter / 2)
+	w.run(CutOffAfter / 2)
 	if s := w.trackers[0].State(); !s.Serving || !s.Master.ID.IsZero() || w.trackers[0].Settled() {
 		t.Errorf("at first the state is %+v", s)
 	}
-	w.run(cutOffAfter)
+	w.run(CutOffAfter)
 	if s := w.trackers[0].State(); s.Serving || !w.trackers[0].Settled() {
 		t.Errorf("then the state is %+v", s)
 	}

@@ -19,6 +19,8 @@ var limits = resp.Limits{MaxArgs: 1 + maxSubscriptions, MaxBulk: 1 << 10, MaxCom
 // flushAt is the number of bytes of replies from which a client's further commands wait for a write.
 const flushAt = 16 << 10
 
+const errSyntax = "ERR syntax error"
+
 // client is one connection. Other goroutines use only socket, greeted and element, under Server.mu.
 type client struct {
 	server  *Server
@@ -26,9 +28,14 @@ type client struct {
 	greeted bool          // socket is final, and no handshake is under way
 	element *list.Element // of Server.clients
 	id      int64
+	since   time.Time
 
 	protocol           int64 // 2 or 3
 	name               string
+	libName, libVer    string
+	tracking           tracking
+	silent             bool // after CLIENT REPLY OFF
+	skip               int  // 2 after CLIENT REPLY SKIP, 1 during the next command
 	race               race
 	channels, patterns []string
 	reported           *failover.State // the state up to which events were sent; nil if there was no master yet
@@ -52,6 +59,7 @@ func (c *client) serve() {
 		case ok:
 			c.server.touch(c)
 			c.execute(cmd.Args)
+			c.skip = max(c.skip-1, 0)
 		}
 		if ok && !c.quit && len(c.out) < flushAt {
 			continue
@@ -83,76 +91,17 @@ func (c *client) flush() error {
 
 // reply queues one reply of RESP3 in the protocol of the client.
 func (c *client) reply(b []byte) {
-	if c.protocol == 3 {
+	switch {
+	case (c.silent || c.skip > 0) && b[0] != '>':
+	case c.protocol == 3:
 		c.out = append(c.out, b...)
-		return
+	default:
+		c.out, _ = resp.Downgrade(c.out, b) // cannot fail: this package has built the reply
 	}
-	c.out, _ = resp.Downgrade(c.out, b) // cannot fail: this package has built the reply
 }
 
 func (c *client) fail(format string, args ...any) {
 	c.reply(resp.AppendError(nil, fmt.Sprintf(format, args...)))
-}
-
-// handler implements a command. It is called with least to most arguments, without the names of the command.
-type handler struct {
-	least, most int
-	run         func(*client, []string)
-}
-
-var commands = map[string]handler{
-	"ping":  {0, 1, (*client).ping},
-	"hello": {0, 6, (*client).hello},
-	"auth":  {1, 2, acknowledge},
-	"quit":  {0, 0, func(c *client, _ []string) { c.reply(resp.AppendOK(nil)); c.quit = true }},
-	"role":  {0, 0, (*client).role},
-	"info":  {0, limits.MaxArgs, (*client).info},
-
-	"client|setname": {1, 1, func(c *client, args []string) { c.name = args[0]; c.reply(resp.AppendOK(nil)) }},
-	"client|getname": {0, 0, (*client).getName},
-	"client|setinfo": {2, 2, (*client).setInfo},
-	"client|id":      {0, 0, func(c *client, _ []string) { c.reply(resp.AppendInt(nil, c.id)) }},
-
-	"subscribe":    {1, maxSubscriptions, func(c *client, args []string) { c.subscribe("subscribe", &c.channels, args) }},
-	"psubscribe":   {1, maxSubscriptions, (*client).subscribePatterns},
-	"unsubscribe":  {0, maxSubscriptions, func(c *client, args []string) { c.unsubscribe("unsubscribe", &c.channels, args) }},
-	"punsubscribe": {0, maxSubscriptions, func(c *client, args []string) { c.unsubscribe("punsubscribe", &c.patterns, args) }},
-
-	"sentinel|get-master-addr-by-name": {1, 1, (*client).masterAddr},
-	"sentinel|masters":                 {0, 0, (*client).masters},
-	"sentinel|master":                  {1, 1, about(appendMaster)},
-	"sentinel|replicas":                {1, 1, about(appendReplicas)},
-	"sentinel|slaves":                  {1, 1, about(appendReplicas)},
-	"sentinel|sentinels":               {1, 1, (*client).sentinels},
-	"sentinel|ckquorum":                {1, 1, about(appendQuorum)},
-	"sentinel|myid":                    {0, 0, func(c *client, _ []string) { c.reply(resp.AppendBulk(nil, runID(c.server.cfg.Self))) }},
-}
-
-func acknowledge(c *client, _ []string) { c.reply(resp.AppendOK(nil)) }
-
-func (c *client) execute(words [][]byte) {
-	args := make([]string, len(words))
-	for i, w := range words {
-		args[i] = string(w)
-	}
-	name, args := strings.ToLower(args[0]), args[1:]
-	group := name == "sentinel" || name == "client"
-	if group && len(args) > 0 {
-		name, args = name+"|"+strings.ToLower(args[0]), args[1:]
-	}
-	switch h, known := commands[name]; {
-	case known && len(args) >= h.least && len(args) <= h.most:
-		h.run(c, args)
-	case known || group && len(words) == 1:
-		c.fail("ERR wrong number of arguments for '%s' command", name)
-	case strings.HasPrefix(name, "sentinel|") && group:
-		c.fail("ERR unknown subcommand '%.128s'. This Sentinel only answers questions: the nodes of Quord choose the master themselves", words[1])
-	case group:
-		c.fail("ERR unknown subcommand '%.128s'", words[1])
-	default:
-		c.fail("ERR unknown command '%.128s'. This is a Sentinel: SENTINEL GET-MASTER-ADDR-BY-NAME %s tells the address for data",
-			words[0], c.server.cfg.Names[0])
-	}
 }
 
 func (c *client) ping(args []string) {
@@ -195,10 +144,43 @@ func (c *client) hello(args []string) {
 }
 
 func (c *client) setInfo(args []string) {
-	if strings.EqualFold(args[0], "lib-name") {
-		c.race = race{goRedis: strings.HasPrefix(args[1], "go-redis")}
+	switch strings.ToLower(args[0]) {
+	case "lib-name":
+		c.libName, c.race = args[1], race{goRedis: strings.HasPrefix(args[1], "go-redis")}
+	case "lib-ver":
+		c.libVer = args[1]
 	}
 	c.reply(resp.AppendOK(nil))
+}
+
+func (c *client) setName(args []string) {
+	c.name = args[0]
+	c.reply(resp.AppendOK(nil))
+}
+
+// setReplies implements CLIENT REPLY ON|OFF|SKIP.
+func (c *client) setReplies(args []string) {
+	switch strings.ToLower(args[0]) {
+	case "on":
+		c.silent, c.skip = false, 0
+		c.reply(resp.AppendOK(nil))
+	case "off":
+		c.silent = true
+	case "skip":
+		c.skip = 2
+	default:
+		c.fail(errSyntax)
+	}
+}
+
+// describe implements CLIENT INFO, and CLIENT LIST. That lists no other client, because anybody may ask.
+func (c *client) describe([]string) {
+	word := func(s string) string { return strings.Join(strings.Fields(s), "_") }
+	c.reply(resp.AppendVerbatim(nil, fmt.Sprintf(
+		"id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=0 flags=N db=0 sub=%d psub=%d ssub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 "+
+			"multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=client|info user=default redir=%d resp=%d lib-name=%s lib-ver=%s\n",
+		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), word(c.name), int(time.Since(c.since).Seconds()), len(c.channels), len(c.patterns),
+		c.tracking.redirect(), c.protocol, word(c.libName), word(c.libVer))))
 }
 
 func (c *client) getName([]string) {

@@ -18,13 +18,14 @@ type view struct {
 	*failover.State
 	name string
 	self ident.NodeID
+	down downTimes
 }
 
 // view waits for a master. Without one it returns false, and the connection ends.
 func (c *client) view(name string) (view, bool) {
-	state := c.server.await()
+	state, down := c.server.await()
 	c.quit = state == nil
-	return view{state, name, c.server.cfg.Self}, state != nil
+	return view{state, name, c.server.cfg.Self, down}, state != nil
 }
 
 // about returns the handler of a question whose argument is a name of the master.
@@ -110,9 +111,10 @@ func (c *client) info(sections []string) {
 
 func appendMaster(b []byte, v view) []byte {
 	others := strconv.Itoa(len(v.Nodes) - 1)
-	return appendNode(b, v.name, v.Master.Addr, "master", v.Master,
-		"role-reported", "master", "config-epoch", strconv.FormatUint(v.Epoch, 10),
-		"num-slaves", others, "num-other-sentinels", others, "quorum", strconv.Itoa(len(v.Nodes)/2+1))
+	return v.appendNode(b, v.name, v.Master.Addr, "master", v.Master,
+		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", strconv.FormatUint(v.Epoch, 10),
+		"num-slaves", others, "num-other-sentinels", others, "quorum", strconv.Itoa(len(v.Nodes)/2+1),
+		"failover-timeout", strconv.FormatInt(masterWait.Milliseconds(), 10), "parallel-syncs", "1")
 }
 
 func appendReplicas(b []byte, v view) []byte {
@@ -121,9 +123,10 @@ func appendReplicas(b []byte, v view) []byte {
 	for _, n := range v.Nodes {
 		if n.ID != v.Master.ID {
 			link := map[bool]string{true: "ok", false: "err"}[n.Up]
-			b = appendNode(b, n.Addr, n.Addr, "slave", n,
-				"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", port,
-				"slave-priority", "100", "slave-repl-offset", "0")
+			b = v.appendNode(b, n.Addr, n.Addr, "slave", n,
+				"info-refresh", "0", "role-reported", "slave", "role-reported-time", "0",
+				"master-link-down-time", v.downFor(n), "master-link-status", link, "master-host", host, "master-port", port,
+				"slave-priority", "100", "slave-repl-offset", "0", "replica-announced", "1")
 		}
 	}
 	return b
@@ -133,7 +136,8 @@ func appendSentinels(b []byte, v view) []byte {
 	b = resp.AppendArray(b, len(v.Nodes)-1)
 	for _, n := range v.Nodes {
 		if n.ID != v.self {
-			b = appendNode(b, runID(n.ID), n.Sentinel, "sentinel", n)
+			b = v.appendNode(b, runID(n.ID), n.Sentinel, "sentinel", n,
+				"last-hello-message", v.downFor(n), "voted-leader", "?", "voted-leader-epoch", "0")
 		}
 	}
 	return b
@@ -150,13 +154,40 @@ func appendQuorum(b []byte, v view) []byte {
 	return resp.AppendSimple(b, fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", up))
 }
 
-// appendNode appends the fields that masters, replicas and Sentinels have in common, and further pairs.
-func appendNode(b []byte, name, addr, flags string, n failover.Node, more ...string) []byte {
+// isDown implements SENTINEL IS-MASTER-DOWN-BY-ADDR host port epoch runid. It never votes, so it names no leader.
+func (c *client) isDown(args []string) {
+	v, ok := c.view("")
+	if !ok {
+		return
+	}
+	down := int64(0)
+	if slices.ContainsFunc(v.Nodes, func(n failover.Node) bool { return !n.Up && n.Addr == net.JoinHostPort(args[0], args[1]) }) {
+		down = 1
+	}
+	c.reply(resp.AppendInt(resp.AppendBulk(resp.AppendInt(resp.AppendArray(nil, 3), down), "*"), 0))
+}
+
+// downFor returns for how many milliseconds a node has been down; "0" if it is up.
+func (v view) downFor(n failover.Node) string {
+	if n.Up {
+		return "0"
+	}
+	return strconv.FormatInt(time.Since(v.down[n.ID]).Milliseconds(), 10)
+}
+
+// appendNode appends the fields that masters, replicas and Sentinels have in common, and further pairs. Some clients know a dead node
+// by its flags, others by the field s-down-time. Connections take the place of pings, so a node that is up has just answered.
+func (v view) appendNode(b []byte, name, addr, flags string, n failover.Node, more ...string) []byte {
+	silent := v.downFor(n)
 	if !n.Up {
-		flags = "s_down," + flags + ",disconnected"
+		flags, more = "s_down,"+flags+",disconnected", append(more, "s-down-time", silent)
 	}
 	host, port := split(addr)
-	fields := append([]string{"name", name, "ip", host, "port", port, "runid", runID(n.ID), "flags", flags}, more...)
+	fields := append([]string{
+		"name", name, "ip", host, "port", port, "runid", runID(n.ID), "flags", flags, "link-pending-commands", "0", "link-refcount", "1",
+		"last-ping-sent", silent, "last-ok-ping-reply", silent, "last-ping-reply", silent,
+		"down-after-milliseconds", strconv.FormatInt(failover.CutOffAfter.Milliseconds(), 10),
+	}, more...)
 	return appendStrings(resp.AppendMap(b, len(fields)/2), fields...)
 }
 

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/failover"
 	"github.com/quorddb/quord/internal/front/secure"
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 const (
@@ -40,14 +42,17 @@ type Config struct {
 
 // Server is the Sentinel of a node.
 type Server struct {
-	cfg     Config
-	running sync.WaitGroup // connections; Add only under mu while not closed
+	cfg      Config
+	commands map[string]handler
+	specs    []*command.Spec // of commands
+	running  sync.WaitGroup  // connections; Add only under mu while not closed
 
 	mu       sync.Mutex
 	state    *failover.State // guarded by mu
 	named    *failover.State // guarded by mu: the latest state with a master, or nil
 	former   string          // guarded by mu: the address of the master before the one of named
 	switched time.Time       // guarded by mu: when that one was replaced
+	down     downTimes       // guarded by mu: of the nodes in named; replaced, never changed
 	changed  chan struct{}   // guarded by mu: closed when state is replaced
 	clients  list.List       // guarded by mu: of *client, by the time of their latest command
 	lastID   int64           // guarded by mu
@@ -56,7 +61,8 @@ type Server struct {
 
 // New returns a Server that closes all connections until Update tells it that the node serves.
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg, state: &failover.State{}, changed: make(chan struct{})}
+	commands := newCommands()
+	return &Server{cfg: cfg, commands: commands, specs: specsOf(commands), state: &failover.State{}, changed: make(chan struct{})}
 }
 
 // Update replaces the state, and has the subscribers told. It waits for no client.
@@ -68,7 +74,7 @@ func (s *Server) Update(state *failover.State) {
 		if s.named != nil && s.named.Master.Addr != state.Master.Addr {
 			s.former, s.switched = s.named.Master.Addr, time.Now()
 		}
-		s.named = state
+		s.named, s.down = state, s.down.next(state, time.Now())
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -83,6 +89,20 @@ func (s *Server) Update(state *failover.State) {
 }
 
 func hasMaster(s *failover.State) bool { return s.Serving && !s.Master.ID.IsZero() }
+
+// downTimes tells since when nodes are down.
+type downTimes map[ident.NodeID]time.Time
+
+// next returns the times for a new state.
+func (d downTimes) next(state *failover.State, now time.Time) downTimes {
+	next := downTimes{}
+	for _, n := range state.Nodes {
+		if !n.Up {
+			next[n.ID] = cmp.Or(d[n.ID], now)
+		}
+	}
+	return next
+}
 
 // latest returns the latest state with a master, or nil if there was none.
 func (s *Server) latest() *failover.State {
@@ -101,22 +121,22 @@ func (s *Server) recentlyLost() string {
 	return s.former
 }
 
-// await returns a state with a master. It returns nil if the node cannot serve, or after masterWait.
-func (s *Server) await() *failover.State {
+// await returns a state with a master, and since when its nodes are down. It returns nil if the node cannot serve, or after masterWait.
+func (s *Server) await() (*failover.State, downTimes) {
 	for timeout := time.After(masterWait); ; {
 		s.mu.Lock()
-		state, changed := s.state, s.changed
+		state, down, changed := s.state, s.down, s.changed
 		s.mu.Unlock()
 		switch {
 		case hasMaster(state):
-			return state
+			return state, down
 		case !state.Serving:
-			return nil
+			return nil, nil
 		}
 		select {
 		case <-changed:
 		case <-timeout:
-			return nil
+			return nil, nil
 		}
 	}
 }
@@ -149,7 +169,7 @@ func (s *Server) admit(conn net.Conn) {
 		s.clients.Remove(s.clients.Front()).(*client).socket.Close()
 	}
 	s.lastID++
-	c := &client{server: s, socket: conn, id: s.lastID, protocol: 2, reported: s.named}
+	c := &client{server: s, socket: conn, id: s.lastID, since: time.Now(), protocol: 2, reported: s.named}
 	c.element = s.clients.PushBack(c)
 	s.running.Add(1)
 	go func() {
