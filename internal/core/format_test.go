@@ -63,7 +63,7 @@ func TestEveryReplicaFollowsTheRaise(t *testing.T) {
 		}
 	}
 	write(time.Millisecond)
-	w.raiseFormat(w.nodes[0], 2)
+	w.raiseFormat(w.nodes[0], registry.Format)
 	calls = append(calls, w.nodes[0].Ask("MSETEX", "1", key(tabletSlots), "at once"))
 	write(time.Millisecond)
 	write(100 * time.Millisecond) // a leader may hear of the raise only with the next status
@@ -72,7 +72,7 @@ func TestEveryReplicaFollowsTheRaise(t *testing.T) {
 		t.Errorf("before the raise %q, at it %q, after it %q", first, direct, last)
 	}
 	w.run(3 * time.Second)
-	if u := w.nodes[1].Core().StatusInfo().Upgrade; u.Format != 2 || u.TabletsBehind != 0 || u.NextStep != "" {
+	if u := w.nodes[1].Core().StatusInfo().Upgrade; u.Format != int(registry.Format) || u.TabletsBehind != 0 || u.NextStep != "" {
 		t.Errorf("idle tablets have not followed: %+v", u)
 	}
 

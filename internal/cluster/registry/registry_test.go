@@ -507,7 +507,7 @@ func TestAddTablets(t *testing.T) {
 func TestDecodeRefuses(t *testing.T) {
 	good := string(newTestRegistry(t, 2).Encode())
 	for _, c := range []struct{ from, to, words string }{
-		{`,"format":1},"members"`, `,"format":3},"members"`, "start a newer version"},
+		{`,"format":1},"members"`, `,"format":99},"members"`, "start a newer version"},
 		{`"revision"`, `"surprise":1,"revision"`, "unknown field"},
 		{`"removed":[]}`, `"removed":[]}{}`, ""},
 		{`"state":"up"`, `"state":"asleep"`, "want one of joining"},

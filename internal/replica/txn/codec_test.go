@@ -45,7 +45,8 @@ func examples() [][]byte {
 	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
 	return [][]byte{
 		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}}}).Append(nil),
-		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, 6, within, elements}}}).Append(nil),
+		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, 6, within, elements}}, 0}).Append(nil),
+		(&Answer{Basis: basis, Format: 3}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15}).Append(nil),
 		Finish{id, true}.Append(nil),
