@@ -12,6 +12,7 @@ func (c *Core) adoptFormat(f format.Number) {
 		return
 	}
 	c.format.Store(uint32(f))
+	c.out.Long.Allowed = f.Has(format.LongReplies)
 	c.members.StatusSoon()
 	for _, p := range c.tablets {
 		if p.led && p.group.RaiseFormat(c.now.Mono, f) {

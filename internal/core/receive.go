@@ -32,6 +32,10 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			}
 		case *wire.Response:
 			c.router.HandleResponse(from, m)
+		case *wire.Part:
+			if member {
+				return wire.Each(c.out.Long.HandlePart(from, m), func(whole any) error { c.handleLong(from, whole); return nil })
+			}
 		case *wire.Registry, *wire.RegistryChanges:
 			if leader := c.system.leader(); !leader.IsZero() && leader != from {
 				return nil // a replica of the system group that has a leader believes only that, as its log does
@@ -49,6 +53,15 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 		}
 		return nil
 	})
+}
+
+// handleLong handles a message of a member that has arrived in parts.
+func (c *Core) handleLong(from ident.NodeID, m any) {
+	if response, ok := m.(*wire.Response); ok {
+		c.router.HandleResponse(from, response)
+		return
+	}
+	c.handleMemberMessage(from, m)
 }
 
 // handleMemberMessage handles a message that only members may send.
@@ -73,6 +86,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.quorums.HandleRead(from, m)
 	case *wire.ReplicaReply:
 		c.quorums.HandleReply(from, m)
+	case *wire.PartRequest:
+		c.out.Long.HandleRequest(from, m)
 	case *wire.Busy:
 		handleBusy(c, from, m)
 	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
@@ -156,6 +171,8 @@ func (c *Core) Tick() {
 		return
 	}
 	c.router.Tick()
+	c.out.Long.Tick(c.now.Mono)
+	c.heavy.Long.Result.Tick(c.now.Mono, c.cfg.RequestTimeout)
 	c.quorums.Tick()
 	if c.members.Leaving() {
 		c.members.TickLeave(c.ReplicaCount() > 0 || c.hints.Held() > 0)

@@ -177,10 +177,10 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 			}
 		}
 	}
-	switch {
-	case len(m.Replies) > maxReplies && w.write:
+	switch tooLong := len(m.Replies) > maxReplies && !w.core.out.Long.Allowed; {
+	case tooLong && w.write:
 		m = wire.Response{ID: w.id, Outcome: request.Forgotten} // the write was applied, so it must not look refused
-	case len(m.Replies) > maxReplies:
+	case tooLong:
 		m = wire.Response{ID: w.id, Outcome: request.Invalid, Text: fmt.Sprintf(
 			"the reply takes %d bytes, and one node sends another %d at most: ask for fewer keys at a time", len(m.Replies), maxReplies)}
 	case w.core.Format().Has(format.LookupsAtClient): // the node of the client counts them
@@ -206,8 +206,8 @@ func (c *Core) refusal(p *tabletState, id uint64, o request.Outcome) *wire.Respo
 	return m
 }
 
-// maxReplies bounds the replies to one request, in bytes. They have to fit into a frame.
-const maxReplies = 60 << 20
+// maxReplies bounds the replies that have to fit into a frame, in bytes.
+const maxReplies = wire.MaxReplies
 
 // handleRequest handles a request from another node.
 func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {

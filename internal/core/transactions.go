@@ -120,6 +120,10 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	}
 }
 
+func (h transactionHost) KeepResult(id statemachine.RequestID, replies [][]byte) {
+	h.core.heavy.Long.Result.Keep(0, id, replies)
+}
+
 func (h transactionHost) Committed(events statemachine.Events, failure error) {
 	h.core.publishEvents(events)
 	if failure != nil {

@@ -6,6 +6,8 @@ package format
 // The rules of format 3.
 var (
 	BatchFormats = define(three, "A command on keys of several tablets follows the oldest format among them.")
+	LongReplies  = define(three, "A reply of more than 60 MiB reaches its client through any node.")
+	NeededValues = define(three, "A command on keys of several tablets fetches only the long values that it reads.")
 )
 
 // The rules of format 2.

@@ -46,6 +46,8 @@ func someMessages() []Message {
 		&PreviewRequest{Ticket: 300, Slot: 16383, Commands: []byte("c")},
 		&PreviewReply{Ticket: 300, Reply: []byte("r")},
 		&Busy{Milliseconds: 1750},
+		&Part{Transfer: 300, Size: 1 << 30, Offset: 1 << 22, Data: []byte("data")},
+		&PartRequest{Transfer: 300, Offset: 1 << 22},
 		&Report{Ticket: 300, Revision: 12, Tablets: []byte("tablets")},
 		Bootstrap{&bootstrap.State{
 			List: []string{"10.0.0.1:1", "10.0.0.2:1"}, Seat: 1, Ballot: bootstrap.Ballot{Node: nodeID(1), Boot: 1 << 20, Attempt: 3},

@@ -53,6 +53,8 @@
 //	Bootstrap           the state of a node that is in no cluster (package bootstrap)
 //	RepairRequest       tablet, index: requests a snapshot at that index or later, to repair a damaged replica
 //	Busy                milliseconds for which scripts have kept the sender from sending heartbeats
+//	Part                transfer, size of a message that does not fit into a frame, offset, then its bytes from there on
+//	PartRequest         transfer, offset of the next Part
 //	Survey              ticket: requests a Report
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
 //	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern

@@ -52,6 +52,8 @@ const (
 	KindRegistryChanges
 	KindSuspicion
 	KindHintNotice
+	KindPart
+	KindPartRequest
 )
 
 // Message is a message from one node to another.
@@ -611,6 +613,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &ProcessReport{Node: decodeNode(&r), Account: r.Rest()}
 	case KindRepairRequest:
 		m = &RepairRequest{Tablet: r.Uvarint32(), Index: r.Uvarint()}
+	case KindPart:
+		m = &Part{Transfer: r.Uvarint(), Size: r.Uvarint(), Offset: r.Uvarint(), Data: r.Rest()}
+	case KindPartRequest:
+		m = &PartRequest{Transfer: r.Uvarint(), Offset: r.Uvarint()}
 	case KindBusy:
 		m = &Busy{Milliseconds: r.Uvarint32()}
 	case KindSurvey:

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/ident"
 )
@@ -18,6 +19,8 @@ type Outbox struct {
 	SyncedWrites uint64
 	// Closed drops all frames: this process must not send any more.
 	Closed bool
+	// Long carries the messages that do not fit into a frame.
+	Long LongMessages
 
 	boxes map[ident.NodeID]*box
 	order []*box // the boxes that hold messages
@@ -35,7 +38,11 @@ type part struct {
 }
 
 // NewOutbox returns an empty outbox.
-func NewOutbox() *Outbox { return &Outbox{boxes: map[ident.NodeID]*box{}} }
+func NewOutbox() *Outbox {
+	o := &Outbox{boxes: map[ident.NodeID]*box{}}
+	o.Long.out = o
+	return o
+}
 
 // Add appends a message for a node.
 func (o *Outbox) Add(to ident.NodeID, late bool, m Message) {
@@ -45,8 +52,15 @@ func (o *Outbox) Add(to ident.NodeID, late bool, m Message) {
 	// The length of the body is not known yet, so it gets a fixed width and is filled in below.
 	p.open = append(p.open, 0, 0, 0, 0, 0)
 	p.open = m.append(p.open)
-	putLength(p.open[start+1:], len(p.open)-start-6)
+	putLength(p.open[start+1:], len(p.open)-start-messageHead)
+	if encoded := p.open[start:]; len(encoded) > maxWhole && o.Long.Allowed {
+		p.open = slices.Clone(p.open[:start])
+		o.Long.send(to, late, encoded)
+	}
 }
+
+// messageHead is the size of the kind and the length that Add writes.
+const messageHead = 6
 
 // Raft appends an encoded Raft message of a tablet.
 func (o *Outbox) Raft(to ident.NodeID, tablet uint32, late bool, encoded []byte) {

@@ -27,7 +27,7 @@ type Commit struct {
 	Scripts []Script
 }
 
-// CommitResult holds the replies to one request.
+// CommitResult holds the replies to one request, or none if they are too long for an entry (see LongResult).
 type CommitResult struct {
 	ID      RequestID
 	Replies [][]byte

@@ -41,8 +41,11 @@ type Draft struct {
 type Source interface {
 	// Use notes that the current command uses a key, and returns the time of its tablet.
 	Use(k txn.Key) int64
-	// Record returns the live record of a key, or nil. Version is like command.View.Version.
-	Record(k txn.Key) *record.Record
+	// TimeOf returns the time of the tablet with a slot, after List has read its keys.
+	TimeOf(slot uint16) int64
+	// Record returns the live record of a key, or nil. Unless its value is needed, it may lack that: then short is set.
+	Record(k txn.Key, needsValue bool) (r *record.Record, short bool)
+	// Version is like command.View.Version.
 	Version(k txn.Key) uint64
 	// Element and Scan read the elements of a key's collection.
 	Element(k txn.Key, name string) (value []byte, ok bool)
@@ -115,9 +118,23 @@ type Circumstances struct {
 
 // Evaluate evaluates a command after all earlier ones. The reply counts only if the guesses of the Source were right and complete is set.
 // It may be that of command.AppendMissing.
+//
+// The times of tablets differ a little. If a key is live in its tablet and has expired at the command's time, the command begins again at
+// the time of that tablet. Otherwise PTTL would be negative, and INCR would delete the key.
 func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, complete bool) {
 	m := &d.context
-	m.Time, m.Seed, m.Full, m.writer = at.Time, at.Seed, at.Full, at.Writer
+	m.Time, m.Seed, m.Full, m.writer, d.work = at.Time, at.Seed, at.Full, at.Writer, 0
+	for {
+		begun := m.Time
+		if reply, complete = d.evaluate(c); m.Time == begun {
+			return reply, complete
+		}
+	}
+}
+
+// evaluate is like Evaluate at the time of the context. If it lowers this time, the command has no effect and no reply.
+func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
+	m := &d.context
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
 	v.start, v.maxRead = m.savepoint(), MaxDraftBytes
@@ -127,7 +144,7 @@ func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, co
 	intact := m.Tx.err == nil
 	defer func() {
 		m.Tx.endCommand()
-		d.work = v.work
+		d.work, d.store.peeking = d.work+v.work, false
 		cause := recover()
 		if m.Tx.err != nil && intact && d.cfg.Source.Guesses() > 0 { // a page that is not fetched yet looks like damage
 			m.Tx.err, cause = nil, errGuessing
@@ -136,6 +153,10 @@ func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, co
 			return
 		}
 		v.undoCommand()
+		if t, ok := cause.(earlierTime); ok {
+			m.Time = int64(t)
+			return
+		}
 		complete = d.cfg.Source.Guesses() == 0
 		if cause == errLedger {
 			reply = resp.AppendError(nil, errLedger.Error())
@@ -230,6 +251,9 @@ type draftView struct {
 
 var errGuessing = errors.New("statemachine: a command goes on for too long after a guess")
 
+// earlierTime is the panic that makes a command begin again at this time.
+type earlierTime int64
+
 func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 	v.Spend(0)
 	k = txn.Key{Database: uint8(v.db), Name: string(key)}
@@ -256,10 +280,44 @@ func (v *draftView) Get(key []byte) (record.Record, bool) {
 	if !found || r.Version == draftVersion && r.Expired(min(now, v.now)) {
 		return record.Record{}, false
 	}
+	if r.Expired(v.now) && now < v.now {
+		panic(earlierTime(now))
+	}
 	if r.PartsExpireAt != 0 {
 		v.fieldsTime = now
 	}
 	return r, true
+}
+
+// Peek is like Get, but the record may lack its value.
+func (v *draftView) Peek(key []byte) (record.Record, bool) {
+	defer v.peek()()
+	return v.Get(key)
+}
+
+// peek lets the records that are looked up lack their values, until end is called.
+func (v *draftView) peek() (end func()) {
+	v.draft.store.peeking = true
+	return func() { v.draft.store.peeking, v.latest.valid = false, false }
+}
+
+// Scan implements command.View. As for Get, a key expires by the time of its own tablet.
+func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
+	v.writeView.Scan(from, hash, func(s uint16, hash uint64, key []byte, r record.Record) bool {
+		if r.ExpireAt == 0 {
+			return fn(s, hash, key, r)
+		}
+		now := v.draft.cfg.Source.TimeOf(s)
+		if r.Version == draftVersion {
+			now = min(now, v.now)
+		}
+		if r.Expired(now) {
+			r.ExpireAt = 1
+		} else {
+			r.ExpireAt = max(r.ExpireAt, v.Now()+1, v.now+1)
+		}
+		return fn(s, hash, key, r)
+	})
 }
 
 // Now implements command.View.
@@ -282,12 +340,14 @@ func (v *draftView) Version(key []byte) uint64 {
 // Put implements command.View.
 func (v *draftView) Put(key []byte, r record.Record) {
 	v.use(key)
+	defer v.peek()()
 	v.writeView.Put(key, r)
 }
 
 // Delete implements command.View.
 func (v *draftView) Delete(key []byte) {
 	v.use(key)
+	defer v.peek()()
 	v.writeView.Delete(key)
 }
 

@@ -20,6 +20,8 @@ type draftStore struct {
 	records map[string][]byte
 	// owners holds the keys of the large collections among them. That at index i has the number firstSourceNumber+i.
 	owners []txn.Key
+	// peeking is set while the values of records are not needed.
+	peeking bool
 }
 
 // firstSourceNumber is above the numbers of all collections that a batch creates.
@@ -73,9 +75,12 @@ func (s *draftStore) record(stored []byte) ([]byte, error) {
 		return b, nil
 	}
 	k := keyOf(stored)
-	found := s.source.Record(k)
+	found, short := s.source.Record(k, !s.peeking)
 	if found == nil {
 		return nil, kv.ErrNotFound
+	}
+	if short {
+		return found.Append(nil, stored), nil
 	}
 	r := *found
 	if r.Elements.Number != 0 {

@@ -65,6 +65,9 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 	switch {
 	case w.Kind == txn.Record || w.Kind == txn.Version:
 		f.Record = r
+		if r != nil && w.Bytes > 0 && len(r.Value) > int(w.Bytes) && r.Elements.Number == 0 {
+			r.Value, f.Short = nil, true
+		}
 	case r == nil || r.Elements.Number == 0: // the version tells the coordinator that the key has changed
 	case w.Range.IsPoint():
 		f.Range = w.Range

@@ -29,6 +29,8 @@ type LongValues struct {
 	Scripts SlowScripts
 	// Running holds the settings for scripts.
 	Running RunningScripts
+	// Result holds the latest result that is too long for the store.
+	Result LongResult
 	// Collections remembers the largest collections.
 	Collections LargeCollections
 }

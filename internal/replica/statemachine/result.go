@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"sync"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -21,6 +24,79 @@ import (
 // A version identifies one value of a key, because each entry writes records with its own index as the version. If
 // the key has been written since, the retry is told that its outcome is unknown. It is never applied again, and never
 // answered with a later value.
+//
+// A result of more than maxResult bytes is stored without replies, because a snapshot could not carry it. See LongResult.
+
+const maxResult = 60 << 20
+
+// LongResult holds the replies of a node's latest write whose result is stored without them, as long as its request may be repeated. Other
+// retries of such writes are told that their outcome is unknown. Several goroutines may use it. The zero value holds none.
+type LongResult struct {
+	mu      sync.Mutex
+	tablet  uint32
+	id      RequestID // without Low
+	encoded []byte
+	until   time.Duration // 0 until the next Tick
+}
+
+// Keep keeps a copy of the replies of a write.
+func (l *LongResult) Keep(tablet uint32, id RequestID, replies [][]byte) {
+	l.keep(tablet, id, encodeReplies(replies))
+}
+
+func (l *LongResult) keep(tablet uint32, id RequestID, encoded []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	id.Low = 0
+	l.tablet, l.id, l.encoded, l.until = tablet, id, encoded, 0
+}
+
+// find returns the encoded result of a write, or nil.
+func (l *LongResult) find(tablet uint32, id RequestID) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if id.Low = 0; l.tablet != tablet || l.id != id {
+		return nil
+	}
+	return l.encoded
+}
+
+// Tick drops the replies when they are older than the timeout of a request.
+func (l *LongResult) Tick(now, timeout time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.until == 0 {
+		l.until = now + timeout
+	} else if now >= l.until {
+		l.encoded = nil
+	}
+}
+
+// storedResult returns the bytes to store for the replies of a write that was just applied.
+func (a *Applier) storedResult(e *Entry, replies [][]byte) []byte {
+	encoded := a.encodeResult(e.Commands, replies)
+	if len(encoded) <= maxResult || !a.state.Format().Has(format.LongReplies) {
+		return encoded
+	}
+	if a.long != nil {
+		a.long.Result.keep(a.tablet, e.ID, encoded)
+	}
+	return encodeReplies(nil)
+}
+
+// repeatedReplies returns the replies in the stored result of a write. The error wraps errOverwritten if they are not known any more.
+func (a *Applier) repeatedReplies(id RequestID, stored []byte) ([][]byte, error) {
+	replies, err := a.decodeResult(stored)
+	if err != nil || len(replies) > 0 {
+		return replies, err
+	}
+	if a.long != nil {
+		if encoded := a.long.Result.find(a.tablet, id); encoded != nil {
+			return a.decodeResult(encoded)
+		}
+	}
+	return nil, errOverwritten
+}
 
 // longReply is the minimum size of a reply that may be replaced by a reference.
 const longReply = 4 << 10

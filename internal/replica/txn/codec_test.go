@@ -45,8 +45,7 @@ func examples() [][]byte {
 	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
 	return [][]byte{
 		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}}}).Append(nil),
-		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, 6, within, elements}}, 0}).Append(nil),
-		(&Answer{Basis: basis, Format: 3}).Append(nil),
+		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15}).Append(nil),
 		Finish{id, true}.Append(nil),
@@ -65,6 +64,21 @@ func TestMessagesAreDecodedWholeOrRefused(t *testing.T) {
 			if _, err := again(uint8(kind), b[:n]); err == nil {
 				t.Errorf("kind %d: %d of %d bytes are decoded", kind, n, len(b))
 			}
+		}
+	}
+}
+
+// A record without its value must not pass for one with an empty value.
+func TestAnAnswerNamesItsShortRecords(t *testing.T) {
+	r := &record.Record{Kind: record.String}
+	sent := Answer{Basis: Basis{End: 1}, Format: 3, Found: []Found{{Record: r}, {Record: r, Short: true}, {}}}
+	got, err := DecodeAnswer(sent.Append(nil))
+	if err != nil || got.Format != 3 || got.Found[0].Short || !got.Found[1].Short {
+		t.Errorf("%+v, %v", got, err)
+	}
+	for _, index := range []byte{2, 3} {
+		if _, err := DecodeAnswer(append(sent.Append(nil), index)); err == nil {
+			t.Errorf("there is no record %d, and it is short", index)
 		}
 	}
 }

@@ -32,7 +32,8 @@ type Want struct {
 	Kind WantKind
 	// Key has no name for a Listing.
 	Key Key
-	// Range, Descend and Bytes select elements: those at the beginning of the range, or at its end, with about this size.
+	// Range, Descend and Bytes select elements: those at the beginning of the range, or at its end, with about this size. For a Record or
+	// a Version, Bytes is 0, or the length of the longest value that is wanted with it.
 	Range   Range
 	Descend bool
 	Bytes   uint32
@@ -123,6 +124,8 @@ type Size struct{ Keys, Expiring uint64 }
 type Found struct {
 	// Record is nil if the tablet stores none, or if the want is for elements. It may have expired.
 	Record *record.Record
+	// Short is set if the Record lacks its value, which is longer than wanted. The indexes of these, if any, end the encoded Answer.
+	Short bool
 	// Version is that of the key. For an absent key it is 0, unless it was wanted.
 	Version uint64
 	// Elements are all elements in Range, in ascending order.
@@ -143,6 +146,11 @@ func (a *Answer) Append(dst []byte) []byte {
 	}
 	if a.Format != 0 {
 		dst = appendNumbers(dst, uint64(a.Format))
+		for i := range a.Found {
+			if a.Found[i].Short {
+				dst = appendNumbers(dst, uint64(i))
+			}
+		}
 	}
 	return dst
 }
@@ -152,9 +160,16 @@ func DecodeAnswer(b []byte) (Answer, error) {
 	r := codec.NewReader(b)
 	a := Answer{Basis: decodeBasis(&r), Time: int64(r.Uvarint()), Applied: r.Uvarint(), Finished: r.Uvarint(), Room: request.Outcome(below(&r, 256))}
 	a.Sizes = decodeList(&r, func() Size { return Size{r.Uvarint(), r.Uvarint()} })
-	a.Found = decodeList(&r, func() Found { return Found{decodeRecord(&r), r.Uvarint(), decodeRange(&r), decodeElements(&r)} })
+	a.Found = decodeList(&r, func() Found { return Found{decodeRecord(&r), false, r.Uvarint(), decodeRange(&r), decodeElements(&r)} })
 	if len(r.Rest()) > 0 {
 		if a.Format = format.Number(r.Uvarint32()); !a.Format.Has(format.BatchFormats) {
+			r.Fail()
+		}
+	}
+	for len(r.Rest()) > 0 && !r.Failed() {
+		if i := r.Uvarint(); i < uint64(len(a.Found)) && a.Found[i].Record != nil {
+			a.Found[i].Short = true
+		} else {
 			r.Fail()
 		}
 	}

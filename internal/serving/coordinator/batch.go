@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -16,8 +17,8 @@ import (
 const (
 	// After maxPasses passes, the commands before the first wrong guess go on alone.
 	maxPasses = 8
-	// maxEvaluation is how long one command may need further passes.
-	maxEvaluation = 2 * time.Second
+	// All passes of one command may take the work of so many scripts.
+	scriptsPerCommand = 4
 	// maxFetched bounds the data that is fetched for a batch, and then again for its first command alone.
 	maxFetched = statemachine.MaxDraftBytes + maxPage
 	// tabletBytes is what each tablet of a batch adds to the time for all, as if they had to take so many bytes.
@@ -46,11 +47,11 @@ type batch struct {
 	format   format.Number // of the evaluation; no tablet of the batch has an older one
 	evaluation
 
-	calls     []*call // that the phase waits for
-	asked     []*part // the tablets that may have a reservation or locks
-	passes    int
-	since     time.Duration // when the batch began, or was cut to its first command
-	renewedAt time.Duration
+	calls       []*call // that the phase waits for
+	asked       []*part // the tablets that may have a reservation or locks
+	passes      int
+	scriptLimit int // in milliseconds
+	renewedAt   time.Duration
 	// commit is the encoded statemachine.Commit, and committed holds its results.
 	commit    []byte
 	committed []statemachine.CommitResult
@@ -60,7 +61,7 @@ type batch struct {
 
 // begin begins a batch with the first requests of the queue.
 func (c *Coordinator) begin() {
-	b := &batch{c: c, reserve: txn.Keys, since: c.now, renewedAt: c.now}
+	b := &batch{c: c, reserve: txn.Keys, renewedAt: c.now}
 	limit := maxCommands
 	if c.retry.alone {
 		limit = 1
@@ -99,7 +100,8 @@ func (c *Coordinator) begin() {
 	for _, p := range b.requests { // a later command waits until all its tablets have followed the raise
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
-	cfg.Format = b.format
+	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
+	b.scriptLimit, b.maxReply = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit), maxReply
 	b.draft = statemachine.NewDraft(cfg)
 	b.wantDeclared()
 	b.fetch()
@@ -204,14 +206,14 @@ func (b *batch) fetched() {
 	if b.passes > 0 {
 		b.confirmed = b.data.firstWrong(b.incomplete)
 	}
-	tooLarge, tooSlow := b.data.bytes > maxFetched, b.passes >= maxPasses && b.c.now >= b.since+maxEvaluation
+	tooLarge, tooSlow := b.data.bytes > maxFetched, b.passes >= maxPasses && time.Duration(b.work) > scriptsPerCommand*time.Duration(b.scriptLimit)*time.Millisecond
 	switch {
 	case b.passes > 0 && b.confirmed == b.evaluated, (b.passes >= maxPasses || tooLarge) && b.executed() > 0:
 		b.decide()
 		return
 	case (b.passes >= maxPasses || tooLarge) && len(b.items) > b.confirmed+1:
 		b.cut(b.confirmed + 1)
-		b.since = b.c.now
+		b.work = 0
 		if tooLarge {
 			b.c.retry.alone = true // its declared keys may not be there
 			b.abort()
@@ -220,7 +222,8 @@ func (b *batch) fetched() {
 	case tooLarge:
 		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", statemachine.MaxDraftBytes>>20)
 	case tooSlow:
-		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it has needed further data for %v", maxEvaluation)
+		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it finds them one after the other: "+
+			"more than %d times the work of %d ms (CONFIG SET %s)", scriptsPerCommand, b.scriptLimit, command.ScriptTimeLimit)
 	}
 	b.phase = evaluating
 	b.passes++

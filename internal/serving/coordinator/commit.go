@@ -126,12 +126,23 @@ func (b *batch) preparePart(p *part, m txn.Prepare, changes []byte) {
 
 // prepared proposes the commit.
 func (b *batch) prepared() {
-	m := statemachine.Commit{Batch: b.id, Results: b.results(), Scripts: b.draft.Scripts()}
+	b.committed = b.results()
+	m := statemachine.Commit{Batch: b.id, Results: slices.Clone(b.committed), Scripts: b.draft.Scripts()}
+	for i := range m.Results {
+		if tooLong(m.Results[i].Replies) {
+			m.Results[i].Replies = nil
+		}
+	}
 	for _, p := range b.asked {
 		m.Tablets = append(m.Tablets, p.tablet())
 	}
-	b.phase, b.commit, b.committed = committing, m.Append(nil), m.Results
+	b.phase, b.commit = committing, m.Append(nil)
 	b.propose()
+}
+
+// tooLong reports whether the commit cannot store the replies to a request. A long reply is alone in its batch.
+func tooLong(replies [][]byte) bool {
+	return slices.ContainsFunc(replies, func(r []byte) bool { return len(r) > maxReply })
 }
 
 // results returns the replies to each request, with the positions of the tablets that it has used.
@@ -199,6 +210,9 @@ func (b *batch) decided(k *call) {
 	c.stats.Batches++
 	for i, p := range b.requests {
 		c.count(p.commands[:len(b.committed[i].Replies)-1])
+		if tooLong(b.committed[i].Replies) {
+			c.host.KeepResult(p.id, b.committed[i].Replies)
+		}
 		c.remove(p)
 		c.reply(p, b.committed[i].Replies)
 	}

@@ -49,6 +49,8 @@ type Host interface {
 	Draft() statemachine.DraftConfig
 	// Random returns a random number.
 	Random() uint64
+	// KeepResult keeps replies that the commit has not stored, see statemachine.LongResult.
+	KeepResult(id statemachine.RequestID, replies [][]byte)
 	// Committed publishes the keyspace notifications of a batch. failure is the cause of an internal error in a reply, or nil.
 	Committed(events statemachine.Events, failure error)
 }

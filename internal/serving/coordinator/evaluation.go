@@ -14,11 +14,13 @@ const (
 	// A batch ends before the command that takes its replies past maxReplies bytes, or its changes past statemachine.MaxDraftBytes.
 	// That command is the first of a later batch.
 	maxReplies = 8 << 20
-	// maxReply bounds the reply of one command. It has to fit into a log entry.
+	// maxReply bounds the replies to a request that the commit stores. They have to fit into a log entry.
 	maxReply = 48 << 20
 	// A batch ends with the command that takes its work past maxWork, about in nanoseconds. Otherwise a pipeline of slow scripts would
 	// get no reply before its timeout.
 	maxWork = 256 << 20
+	// passWork is what the round trip of a pass counts.
+	passWork = 2_000_000
 )
 
 // evaluation evaluates the commands of a batch in passes.
@@ -27,6 +29,10 @@ type evaluation struct {
 	data  *fetched
 	draft *statemachine.Draft
 	seed  uint64
+	// maxReply bounds the reply of one command.
+	maxReply int
+	// work is that of all passes since the batch began, or was cut to its first command.
+	work int
 
 	// The results of items[:confirmed] stand. Those up to evaluated depend on the guesses of the latest pass.
 	confirmed, evaluated int
@@ -61,7 +67,7 @@ func (e *evaluation) wantDeclared() {
 			kind = txn.Version
 		}
 		c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
-			e.data.wantKey(e.data.key(txn.Key{Database: database, Name: string(key)}), kind)
+			e.data.wantHead(e.data.key(txn.Key{Database: database, Name: string(key)}), kind)
 			return true
 		})
 	}
@@ -83,6 +89,7 @@ func (e *evaluation) pass() {
 	e.data.dropWants()
 	e.incomplete, e.needsAll = len(e.items), false
 	size, work := 0, 0
+	e.work += passWork
 	for i := range e.items {
 		it := &e.items[i]
 		if i >= e.confirmed {
@@ -90,6 +97,7 @@ func (e *evaluation) pass() {
 			if !e.evaluate(i) {
 				e.incomplete = min(e.incomplete, i)
 			}
+			e.work += it.work
 		}
 		size += len(it.reply)
 		if i >= e.confirmed && (e.needsAll || size > len(it.reply) && (size > maxReplies || e.draft.Bytes() > statemachine.MaxDraftBytes)) {
@@ -144,9 +152,9 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 	case u.refused || u.needsAll && !e.data.all:
 		e.draft.Undo(it.before)
 		return complete
-	case len(reply) > maxReply:
+	case len(reply) > e.maxReply:
 		e.draft.Undo(it.before)
-		reply = resp.AppendError(nil, fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", maxReply>>20))
+		reply = resp.AppendError(nil, fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", e.maxReply>>20))
 	}
 	_, it.last = command.ParseMissing(reply)
 	it.reply, it.parts = reply, u.parts

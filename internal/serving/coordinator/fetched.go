@@ -24,6 +24,9 @@ const (
 	maxNeighbourhoods = 4
 	// itemBytes is what a key or an element counts without its bytes.
 	itemBytes = 128
+	// A value that may not be needed is fetched with its record if it has at most shortValue bytes. For the first spareValues keys of a
+	// batch it may have spareValue bytes, because another round trip would cost more.
+	shortValue, spareValue, spareValues = 256, 4 << 10, 1024
 )
 
 // fetched is the data of a batch, as far as it has been fetched. It implements statemachine.Source.
@@ -35,6 +38,9 @@ type fetched struct {
 	// time and room are those of tablet 0, for commands without keys.
 	time int64
 	room request.Outcome
+	// sparing is set if records may lack their values. spared counts the wants that permit it.
+	sparing bool
+	spared  int
 
 	parts    []*part // in the order of their first use
 	byTablet map[uint32]*part
@@ -76,6 +82,7 @@ type keyData struct {
 	known bool
 	// record is nil if the key is absent, or has expired.
 	record  *record.Record
+	short   bool // the record lacks its value
 	expired bool
 	version uint64
 	// versioned is set if version is known.
@@ -179,6 +186,23 @@ func (f *fetched) wantKey(d *keyData, kind txn.WantKind) {
 	}
 }
 
+// wantHead is like wantKey for a record whose value may not be needed.
+func (f *fetched) wantHead(d *keyData, kind txn.WantKind) {
+	if !f.sparing {
+		f.wantKey(d, kind)
+		return
+	}
+	w := txn.Want{Kind: kind, Key: d.key, Bytes: shortValue}
+	if _, found := f.wanted[w]; found || !f.available(d) {
+		return
+	}
+	f.wanted[w] = struct{}{}
+	if f.spared++; f.spared <= spareValues {
+		w.Bytes = spareValue
+	}
+	d.part.wants = append(d.part.wants, w)
+}
+
 // dropWants forgets the wants that are not sent yet.
 func (f *fetched) dropWants() {
 	clear(f.wanted)
@@ -211,13 +235,29 @@ func (f *fetched) Use(k txn.Key) int64 {
 }
 
 // Record implements statemachine.Source.
-func (f *fetched) Record(k txn.Key) *record.Record {
+func (f *fetched) Record(k txn.Key, needsValue bool) (r *record.Record, short bool) {
 	d := f.key(k)
-	if !d.known && f.available(d) {
-		f.wantKey(d, txn.Record)
-		f.guess(guess{key: d})
+	if d.known && !(d.short && needsValue) {
+		return d.record, d.short
 	}
-	return d.record
+	if !f.available(d) {
+		return nil, false
+	}
+	if needsValue {
+		f.wantKey(d, txn.Record)
+	} else {
+		f.wantHead(d, txn.Record)
+	}
+	f.guess(guess{key: d})
+	return nil, false
+}
+
+// TimeOf implements statemachine.Source.
+func (f *fetched) TimeOf(slot uint16) int64 {
+	if p := f.byTablet[f.slots.Tablet(slot)]; p != nil && p.first != nil {
+		return p.first.Time
+	}
+	return f.time
 }
 
 // Version implements statemachine.Source.
@@ -228,7 +268,7 @@ func (f *fetched) Version(k txn.Key) uint64 {
 		return math.MaxUint64 // it has changed since every WATCH, which sees no expired key
 	}
 	if !d.versioned && f.available(d) {
-		f.wantKey(d, txn.Version)
+		f.wantHead(d, txn.Version)
 		f.guess(guess{key: d, version: true})
 	}
 	return d.version
@@ -375,8 +415,8 @@ func (f *fetched) learnRecord(d *keyData, w *txn.Want, found *txn.Found, cache *
 	if !d.versioned && (live || w.Kind == txn.Version) {
 		d.version, d.versioned, d.expired = found.Version, !expired, expired
 	}
-	if !d.known && live {
-		d.record = r
+	if live && (!d.known || d.short) {
+		d.record, d.short = r, found.Short
 		f.bytes += len(r.Value)
 		if r.Elements.Number != 0 {
 			d.pages = cache.pages(d.key, d.version)

@@ -1,0 +1,75 @@
+package statemachine
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// timedSource is a Source of strings, each in a tablet with a time of its own.
+type timedSource struct {
+	Source
+	keys map[string]timedKey
+}
+
+type timedKey struct{ tabletTime, expireAt int64 }
+
+func (s timedSource) record(name string) *record.Record {
+	return &record.Record{Kind: record.String, Version: 1, ExpireAt: s.keys[name].expireAt, Value: []byte("1")}
+}
+
+func (s timedSource) Use(k txn.Key) int64 { return s.keys[k.Name].tabletTime }
+func (timedSource) Guesses() int          { return 0 }
+
+func (s timedSource) TimeOf(at uint16) int64 {
+	for name, k := range s.keys {
+		if slot.Of([]byte(name)) == at {
+			return k.tabletTime
+		}
+	}
+	return 0
+}
+
+func (s timedSource) Record(k txn.Key, _ bool) (*record.Record, bool) {
+	if r := s.record(k.Name); !r.Expired(s.Use(k)) {
+		return r, false
+	}
+	return nil, false
+}
+
+func (s timedSource) List(_ uint8, _ txn.Range, fn func(name string, value []byte) bool) {
+	listing := map[string][]byte{}
+	for name := range s.keys {
+		listing[string(record.AppendKey(nil, 0, slot.Of([]byte(name)), []byte(name))[1:])] = s.record(name).Append(nil, nil)
+	}
+	for _, name := range slices.Sorted(maps.Keys(listing)) {
+		fn(name, listing[name])
+	}
+}
+
+// The times of tablets differ. All commands of a transaction must agree whether a key exists in its last milliseconds.
+func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
+	source := timedSource{keys: map[string]timedKey{"first": {1000, 0}, "behind": {997, 999}, "ahead": {1003, 1002}}}
+	for calls, want := range map[string]string{
+		"r('exists', 'behind'), r('pttl', 'behind')":                       ":1 :2",
+		"r('pttl', 'behind'), r('ttl', 'behind')":                          ":2 :0",
+		"r('incr', 'first'), r('incr', 'behind'), r('incr', 'behind')":     ":2 :2 :3",
+		"r('time')[2], r('exists', 'behind'), r('time')[2]":                "$6 997000 :1 $6 997000",
+		"r('exists', 'ahead'), r('pttl', 'ahead')":                         ":0 :-2",
+		"#r('keys', 'behind'), #r('keys', 'ahead')":                        ":1 :0",
+		"r('pexpire', 'ahead', 5), r('pexpire', 'first', 5), r('time')[1]": ":0 :1 $1 1",
+	} {
+		d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Format: format.Newest, MaxValue: 100})
+		c := words("EVAL", "local r = redis.call return {"+calls+"}", "0")
+		reply, _ := d.Evaluate(&c, Circumstances{Time: 1000})
+		if got := strings.Join(strings.Fields(string(reply))[1:], " "); got != want {
+			t.Errorf("%s: %q, want %q", calls, got, want)
+		}
+	}
+}
