@@ -14,3 +14,19 @@ func TestOfAgreesWithRedis(t *testing.T) {
 		}
 	}
 }
+
+// A key of any length must have the slot that the definition of the CRC gives it, bit by bit.
+func TestCRCOfEveryLength(t *testing.T) {
+	var key []byte
+	var want uint16
+	for i := range 2048 {
+		key = append(key, byte(i*i/7))
+		want ^= uint16(key[i]) << 8
+		for range 8 {
+			want = want<<1 ^ 0x1021*(want>>15)
+		}
+		if got := crc16(key); got != want {
+			t.Fatalf("%d bytes have the CRC %#x, want %#x", len(key), got, want)
+		}
+	}
+}
