@@ -47,6 +47,7 @@ var layout = map[string]struct {
 	"internal/base/duration": {pure, ""},
 	"internal/base/ident":    {pure, ""},
 	"internal/base/slot":     {pure, "codec"},
+	"internal/base/prefetch": {pure, ""},
 	"internal/base/admin":    {pure, ""},
 	"internal/base/eventlog": {pure, ""},
 	"internal/base/freeport": {support, ""},
@@ -54,7 +55,7 @@ var layout = map[string]struct {
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
-	"internal/storage/store":           {shell, "codec kv store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
+	"internal/storage/store":           {shell, "codec kv prefetch store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
 	"internal/storage/store/journal":   {shell, "codec"},
 	"internal/storage/store/storetest": {support, "kv"},
 	"internal/storage/store/hungdisk":  {support, ""},
@@ -65,7 +66,7 @@ var layout = map[string]struct {
 	"internal/redis/lua/elementary":  {pure, ""},
 	"internal/redis/lua":             {pure, "lua/elementary"},
 	"internal/redis/script":          {pure, "lua resp"},
-	"internal/redis/pages":           {pure, "codec"},
+	"internal/redis/pages":           {pure, "codec prefetch"},
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},

@@ -54,7 +54,7 @@ type Mark struct {
 	undo   int
 }
 
-// Mark returns the current point. It is valid until Reset, or a Rollback to an earlier point.
+// Mark returns the current point. It is valid until Settle, Reset, or a Rollback to an earlier point.
 func (j *Journal) Mark() Mark {
 	j.epoch++
 	return Mark{j.Totals, len(j.undo)}
@@ -107,10 +107,17 @@ func (j *Journal) BeginCommand() {
 	j.epoch++
 }
 
-// Reset makes all changes final, and sets the Totals to 0.
-func (j *Journal) Reset() {
+// Settle makes all changes final. The next ones reuse their memory, which is still in the processor's cache.
+func (j *Journal) Settle() {
 	clear(j.undo)
-	j.undo, j.saved, j.Totals = j.undo[:0], j.saved[:0], Totals{}
+	j.undo, j.saved = j.undo[:0], j.saved[:0]
+	j.epoch++
+}
+
+// Reset is like Settle, and sets the Totals to 0.
+func (j *Journal) Reset() {
+	j.Settle()
+	j.Totals = Totals{}
 	j.BeginCommand()
 }
 

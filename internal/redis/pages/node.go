@@ -2,7 +2,9 @@ package pages
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 )
 
@@ -75,9 +77,23 @@ func (n node) elements() (sum int) {
 
 // search returns the first cell from the index low on whose key is not less than key, and whether it has this key.
 func (n node) search(low int, key []byte) (i int, found bool) {
-	for high := n.len(); low < high; {
-		middle := (low + high) / 2
-		switch order := bytes.Compare(n.key(middle), key); {
+	high := n.len()
+	base, wanted := header+slotSize*high, beginning(key)
+	for low < high {
+		middle := int(uint(low+high) / 2)
+		at := base
+		if middle > 0 {
+			at += int(le.Uint32(n[header+slotSize*(middle-1):]))
+		}
+		// Most keys differ in their first 8 bytes, which are compared as numbers.
+		order := 0
+		if cell := n[at:]; len(cell) > 8 && cell[0] < 0x80 {
+			order = cmp.Compare(binary.BigEndian.Uint64(cell[1:])&^(math.MaxUint64>>(8*uint(cell[0]))), wanted)
+		}
+		if order == 0 {
+			order = bytes.Compare(n.key(middle), key)
+		}
+		switch {
 		case order < 0:
 			low = middle + 1
 		case order > 0:
@@ -89,6 +105,16 @@ func (n node) search(low int, key []byte) (i int, found bool) {
 	return low, false
 }
 
+// beginning returns the first 8 bytes of a key as a number. Missing bytes count as 0.
+func beginning(key []byte) uint64 {
+	if len(key) >= 8 {
+		return binary.BigEndian.Uint64(key)
+	}
+	var b [8]byte
+	copy(b[:], key)
+	return binary.BigEndian.Uint64(b[:])
+}
+
 // middle returns the index that divides the bytes of at least two cells most evenly.
 func (n node) middle() int {
 	half, i := (n.start(0)+len(n))/2, 1
@@ -96,6 +122,14 @@ func (n node) middle() int {
 		i++
 	}
 	return i
+}
+
+// clone returns a copy that can grow by room bytes. Its memory also has room for the key with which it is stored.
+func (n node) clone(room int) node {
+	const key, unit = 16, 64 // the allocator rounds up as well
+	own := make(node, (len(n)+room+spare+key+unit-1)&^(unit-1))
+	copy(own, n) // directly after make, so that only the rest is cleared
+	return own[:len(n)]
 }
 
 // open makes room for a cell of a size at an index, in place if possible. The caller fills cell.
@@ -124,7 +158,11 @@ func (n node) close(i int) node {
 
 // shift moves the ends of cells.
 func shift(slots []byte, by int) {
-	for ; len(slots) >= slotSize; slots = slots[slotSize:] {
+	// No end becomes negative or overflows, so one addition moves two of them.
+	for both := uint64(by) * (1<<32 + 1); len(slots) >= 2*slotSize; slots = slots[2*slotSize:] {
+		le.PutUint64(slots, le.Uint64(slots)+both)
+	}
+	if len(slots) >= slotSize {
 		le.PutUint32(slots, le.Uint32(slots)+uint32(by))
 	}
 }

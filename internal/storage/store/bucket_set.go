@@ -20,7 +20,9 @@ func (s *bucketSet) add(id uint32) {
 		words = new(bucketBits)
 		s[id>>16].Store(words)
 	}
-	words[uint16(id)/64].Or(1 << (id % 64))
+	if word, bit := &words[uint16(id)/64], uint64(1)<<(id%64); word.Load()&bit == 0 {
+		word.Or(bit)
+	}
 }
 
 // remove removes a bucket that the set has.

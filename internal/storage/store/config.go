@@ -18,7 +18,8 @@ type Config struct {
 	FS vfs.FS
 	// CacheBytes bounds Pebble's block cache (default 64 MiB). It may be part of the Go heap: see CacheInHeap.
 	CacheBytes int64
-	// ValueCacheBytes bounds the cache of values in front of Pebble (default 64 MiB; a negative value disables it).
+	// ValueCacheBytes bounds the cache of values in front of Pebble, and the filter of its keys (default 64 MiB; a negative value
+	// disables both).
 	ValueCacheBytes int64
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
 	// each changed key stays in memory until then. If these take ChangesBytes, they trigger one too (default three times

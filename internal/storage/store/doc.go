@@ -4,7 +4,7 @@
 // It owns one directory, which only one process may use at a time. It implements kv.Store. Each Write is one record of
 // the journal, without its derived parts, which follow from the log entries there (derived.go). The changes of a Write
 // stay in memory until a checkpoint moves them to Pebble in one batch. Pebble has no write-ahead log of its own: after a
-// crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few map updates. A key
+// crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few updates of hash tables. A key
 // that is overwritten often reaches the disk once per checkpoint, and most log entries never reach the tables. Reclaim
 // frees the space of deleted data (space.go).
 //
@@ -31,7 +31,8 @@
 //
 // A read looks for a key first in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes
 // that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go), and then in Pebble
-// (lookup.go). A checkpoint first commits to Pebble, then updates the cache, and then removes the memtables.
+// (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go).
+// A checkpoint first commits to Pebble, then updates the cache, and then removes the memtables.
 //
 // # Concurrency
 //

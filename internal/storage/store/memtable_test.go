@@ -3,6 +3,9 @@ package store
 import (
 	"errors"
 	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,4 +134,73 @@ func TestMemoryTriggersCheckpoints(t *testing.T) {
 	for s.checkpointDue(1) {
 		k.ended.Wait()
 	}
+}
+
+// A new key waits outside its bucket. Scans and deleted ranges must find it all the same, and must not have to sort many at once.
+func TestKeysThatWaitForTheirBucketAreFound(t *testing.T) {
+	const keys = 2*maxUnsorted + 100
+	s, write := openForDeletions(t)
+	fill := func(prefix string) {
+		var ops []kv.Op
+		for i := range keys {
+			ops = append(ops, setOp(fmt.Sprint(prefix, keys-i), "v"))
+		}
+		write(ops...)
+		if n := len((*s.memtables.Load())[0].shard(bucketOf(prefix)).unsorted); n != 100 {
+			t.Fatalf("%d keys wait for their bucket, want 100", n)
+		}
+	}
+	fill("aaa")
+	found := 0
+	if err := s.Scan(nil, nil, func(_, _ []byte) bool { found++; return true }); err != nil || found != keys {
+		t.Errorf("a scan finds %d of %d keys: %v", found, keys, err)
+	}
+	fill("bbb")
+	write(kv.Op{Kind: kv.DeleteRange, Key: []byte("b"), Value: []byte("c")})
+	for i := range keys {
+		if _, err := s.Get(fmt.Append(nil, "bbb", keys-i)); !errors.Is(err, kv.ErrNotFound) {
+			t.Fatalf("a key has survived the deletion of its range: %v", err)
+		}
+	}
+}
+
+// Sessions prefetch and scan while the worker writes and checkpoints run. A scan sorts keys on the reader's goroutine, and must show each
+// key of its version.
+func TestReadersSortAndPrefetchBesideWrites(t *testing.T) {
+	s, write := openForDeletions(t)
+	const writes, each = 60, 200
+	key := func(n int) []byte { return fmt.Appendf(nil, "k%d", n*7919%(writes*each)) }
+	var done atomic.Bool
+	var readers sync.WaitGroup
+	for range 2 {
+		readers.Go(func() {
+			for n := 0; !done.Load(); n++ {
+				keys := make([][]byte, kv.MaxPrefetch+1)
+				for i := range keys {
+					keys[i] = key(n + i*each)
+				}
+				s.Prefetch(keys)
+				found := 0
+				if err := s.Scan(nil, nil, func(_, _ []byte) bool { found++; return true }); err != nil || found%each != 0 {
+					t.Errorf("a scan finds %d keys, although each Write adds %d: %v", found, each, err)
+					return
+				}
+			}
+		})
+	}
+	for w := range writes {
+		var ops []kv.Op
+		for i := range each {
+			ops = append(ops, kv.Op{Kind: kv.Set, Key: key(w*each + i)})
+		}
+		write(ops...)
+		if w%20 == 10 {
+			if err := s.Checkpoint(); err != nil {
+				t.Error(err)
+			}
+		}
+		runtime.Gosched()
+	}
+	done.Store(true)
+	readers.Wait()
 }

@@ -280,6 +280,11 @@ func (c *cursor) fill() {
 	c.read, c.inside, c.looked = c.buffer[:0], false, 0
 	s := c.table.shard(c.bucket)
 	s.mu.RLock()
+	if len(s.unsorted) > 0 { // keys that arrive from now on are newer than the cursor
+		s.mu.RUnlock()
+		s.sort()
+		s.mu.RLock()
+	}
 	defer s.mu.RUnlock()
 	b := s.buckets[c.bucket]
 	switch {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"hash/maphash"
 	"slices"
 	"sort"
 	"unsafe"
@@ -43,9 +42,6 @@ const (
 // defaultMinRun is the minimum number of pairs in a run.
 const defaultMinRun = 4096
 
-// runSeed is random, so that clients cannot choose keys that collide.
-var runSeed = maphash.MakeSeed()
-
 // newRun returns a run with the pairs that ops set. Their keys ascend.
 func newRun(ops []kv.Op, write uint64) *run {
 	size := 1
@@ -79,7 +75,7 @@ func newRun(ops []kv.Op, write uint64) *run {
 }
 
 func (r *run) start(key []byte) int {
-	return int(maphash.Bytes(runSeed, key) & uint64(len(r.slots)-1))
+	return int(hashOf(key) & uint64(len(r.slots)-1))
 }
 
 // at returns the pair at a position.
@@ -212,7 +208,9 @@ func (l *memtable) touches(first, last []byte) (found bool) {
 		return true
 	}
 	id := bucketOf(first)
-	if b := l.shard(id).buckets[id]; b != nil {
+	s := l.shard(id)
+	s.sort() // afterwards, no other goroutine changes the buckets
+	if b := s.buckets[id]; b != nil {
 		b.Ascend(string(first), func(key string, _ *item) bool {
 			found = key <= string(last)
 			return false

@@ -59,9 +59,9 @@ func (p *space) due(data, tables int64, quiet bool) bool {
 // roomToCompact reports whether a disk has room for the output of one slice. A compaction that fills the disk would end the node.
 func roomToCompact(data int64, free uint64) bool { return free >= uint64(min(data, 2*sliceBytes)) }
 
-// Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. data is about the size of
-// the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the tables, unless ctx ends. Only one
-// goroutine at a time may call it.
+// Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. It also renews the
+// filter of keys. data is about the size of the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the
+// tables, unless ctx ends. Only one goroutine at a time may call it.
 func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !s.reads.enter() {
 		return kv.ErrClosed
@@ -84,6 +84,7 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if err := s.compactWasted(ctx); err != nil {
 		return err
 	}
+	s.renewFilter(ctx)
 	if !quiet {
 		return nil
 	}

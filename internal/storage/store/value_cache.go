@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"hash/maphash"
 	"runtime"
 	"slices"
 	"sort"
@@ -11,6 +10,8 @@ import (
 	"sync/atomic"
 	"unsafe"
 	"weak"
+
+	"github.com/quorddb/quord/internal/base/prefetch"
 )
 
 // valueCache is a cache of state values in memory, in front of Pebble. A hit costs a hash and a short lock, and no
@@ -42,7 +43,6 @@ import (
 // others read. The cache does not keep a value longer than maxCachedValue alive. But while a reader holds such a value,
 // other readers get the same copy.
 type valueCache struct {
-	seed     maphash.Seed
 	shards   []shard
 	mask     uint64
 	maxValue int
@@ -62,14 +62,14 @@ const (
 	maxLocked    = 256
 	maxLongReads = 2
 	// entryCost is the estimated memory of an entry in addition to key and value, in bytes: the entry itself, and its
-	// places in the map and the clock.
+	// places in the hash table and the clock.
 	entryCost = 180
 )
 
 type shard struct {
 	mu sync.Mutex
 	// All below is guarded by mu.
-	entries map[string]*cacheEntry
+	entries hashTable[cacheEntry]
 	clock   []*cacheEntry
 	// buckets holds the first entry of each bucket (bucketOf), so that a DeleteRange looks only at the entries of its buckets.
 	buckets map[uint32]*cacheEntry
@@ -118,11 +118,11 @@ func newValueCache(bytes int64) *valueCache {
 	}
 	limit := bytes / int64(n)
 	c := &valueCache{
-		seed: maphash.MakeSeed(), shards: make([]shard, n), mask: uint64(n - 1),
+		shards: make([]shard, n), mask: uint64(n - 1),
 		maxValue: int(min(maxCachedValue, limit/8)),
 	}
 	for i := range c.shards {
-		c.shards[i].entries, c.shards[i].buckets = make(map[string]*cacheEntry), make(map[uint32]*cacheEntry)
+		c.shards[i].buckets = make(map[uint32]*cacheEntry)
 		c.shards[i].limit = limit
 	}
 	return c
@@ -130,18 +130,18 @@ func newValueCache(bytes int64) *valueCache {
 
 func (c *valueCache) shard(hash uint64) *shard { return &c.shards[hash&c.mask] }
 
-// stripe returns the stripe of a hash. It uses other bits than shard.
-func stripe(hash uint64) uint64 { return hash >> 32 % stripes }
+// stripe returns the stripe of a hash. It uses other bits than shard and hashTable.
+func stripe(hash uint64) uint64 { return hash >> 8 % stripes }
 
 // get returns the value of key, or a ticket for insert if the cache does not have it.
 func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
 	if c == nil {
 		return nil, ticket{}, false
 	}
-	hash := maphash.Bytes(c.seed, key)
+	hash := hashOf(key)
 	s := c.shard(hash)
 	s.mu.Lock()
-	if e, ok := s.entries[string(key)]; ok && !e.pending {
+	if e := s.find(key, hash); e != nil && !e.pending {
 		v := e.value
 		if e.size > 0 {
 			v = e.long()
@@ -178,7 +178,7 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 	if s.versions[stripe(t.hash)] != t.version || c.ranges.Load() != t.ranges {
 		return
 	}
-	if e, ok := s.entries[string(key)]; ok {
+	if e := s.find(key, t.hash); e != nil {
 		if long && e.size > 0 && e.long() == nil {
 			e.reader, e.size = weak.Make(&value[0]), len(value)
 		}
@@ -188,7 +188,7 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 	if long {
 		e.value, e.reader, e.size = nil, weak.Make(&value[0]), len(value)
 	}
-	s.add(e)
+	s.add(e, t.hash)
 	s.shrink(e)
 }
 
@@ -221,7 +221,7 @@ func (c *valueCache) hide(key string, value []byte) {
 	if c == nil {
 		return
 	}
-	hash := maphash.String(c.seed, key)
+	hash := hashOf(bytesOf(key))
 	keep := value != nil
 	if len(value) > c.maxValue {
 		c.noteLong(hash)
@@ -231,7 +231,7 @@ func (c *valueCache) hide(key string, value []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.versions[stripe(hash)] |= 1
-	e := s.entries[key]
+	e := s.find(bytesOf(key), hash)
 	short := keep && len(key)+len(value) <= maxPair
 	switch {
 	case e != nil:
@@ -245,7 +245,7 @@ func (c *valueCache) hide(key string, value []byte) {
 			key, value = strings.Clone(key), bytes.Clone(value)
 		}
 		e = &cacheEntry{key: key, value: value}
-		s.add(e)
+		s.add(e, hash)
 	default:
 		return
 	}
@@ -343,10 +343,18 @@ func (s *shard) show() bool {
 	return true
 }
 
-func (s *shard) add(e *cacheEntry) {
+// find returns the entry of a key with its hash, or nil.
+func (s *shard) find(key []byte, hash uint64) *cacheEntry {
+	return s.entries.find(hash, func(e *cacheEntry) bool {
+		prefetch.Bytes(e.value) // the caller is about to read it
+		return e.key == string(key)
+	})
+}
+
+func (s *shard) add(e *cacheEntry, hash uint64) {
 	e.clockIndex = len(s.clock)
 	s.clock = append(s.clock, e)
-	s.entries[e.key] = e
+	s.entries.add(hash, e)
 	id := bucketOf(e.key)
 	if e.next = s.buckets[id]; e.next != nil {
 		e.next.previous = e
@@ -362,7 +370,7 @@ func (s *shard) remove(e *cacheEntry) {
 	s.clock[last] = nil
 	s.clock = s.clock[:last]
 	e.clockIndex = -1
-	delete(s.entries, e.key)
+	s.entries.remove(hashOf(bytesOf(e.key)), e)
 	if e.next != nil {
 		e.next.previous = e.previous
 	}

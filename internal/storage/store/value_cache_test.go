@@ -180,11 +180,11 @@ func TestCacheIsBounded(t *testing.T) {
 					}
 				}
 			}
-			if len(s.entries) != len(s.clock) || listed != len(s.clock) {
-				t.Errorf("a shard has %d entries, %d in its clock, %d in buckets", len(s.entries), len(s.clock), listed)
+			if s.entries.len != len(s.clock) || listed != len(s.clock) {
+				t.Errorf("a shard has %d entries, %d in its clock, %d in buckets", s.entries.len, len(s.clock), listed)
 			}
 			for place, e := range s.clock {
-				if e.clockIndex != place || s.entries[e.key] != e || e.pending {
+				if e.clockIndex != place || s.find([]byte(e.key), hashOf([]byte(e.key))) != e || e.pending {
 					t.Errorf("entry %q does not know its place", e.key)
 				}
 				sum += e.cost()
@@ -272,7 +272,7 @@ func TestAFullCacheKeepsWhatWasReadLast(t *testing.T) {
 	for i := range 5000 {
 		c.insert(miss(t, c, key(i)), []byte(key(i)), make([]byte, i%300))
 		for back := range min(i, 3) {
-			if c.shards[0].entries[key(i-back)] == nil {
+			if k := []byte(key(i - back)); c.shards[0].find(k, hashOf(k)) == nil {
 				t.Fatalf("key %d was evicted for key %d", i-back, i)
 			}
 		}
