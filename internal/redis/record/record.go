@@ -178,6 +178,14 @@ func Decode(stored, b []byte) (Record, error) {
 	if !ok {
 		return Record{}, ErrChecksum
 	}
+	return decodeBody(body)
+}
+
+// DecodeOwn is like Decode for a result of Append that has never left the memory. It does not verify the checksum.
+func DecodeOwn(b []byte) (Record, error) { return decodeBody(b[:len(b)-4]) }
+
+// decodeBody decodes a record without its checksum.
+func decodeBody(body []byte) (Record, error) {
 	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
 	if r.Kind > Stream || body[1]&^knownFlags != 0 {
 		return Record{}, format.Unknown(fmt.Sprintf("a record of the kind %d with the flags %#x", body[0], body[1]))

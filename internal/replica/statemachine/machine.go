@@ -132,8 +132,19 @@ type savepoint struct {
 	events      int
 }
 
-func (m *ApplyContext) savepoint() savepoint {
-	return savepoint{m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), m.Databases, m.Sizes, m.upper, len(m.keptChanges), m.Removed, m.Swaps, m.Collections, len(m.Events)}
+func (m *ApplyContext) savepoint() (p savepoint) {
+	m.save(&p)
+	return p
+}
+
+// save sets p to the current point. It precedes each command, and copies a savepoint only once.
+func (m *ApplyContext) save(p *savepoint) {
+	p.changes, p.pages, p.size, p.kept = m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), len(m.keptChanges)
+	p.databases, p.removed, p.swaps, p.collections, p.events = m.Databases, m.Removed, m.Swaps, m.Collections, len(m.Events)
+	p.sizes = m.Sizes
+	if m.upper.begun > 0 || p.upper.begun > 0 { // otherwise both are zero
+		p.upper = m.upper
+	}
 }
 
 func (m *ApplyContext) rollback(p savepoint) {

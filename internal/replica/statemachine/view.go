@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // view is the common part of readView and writeView, which implement command.View.
@@ -22,6 +24,7 @@ type view struct {
 	resp3    bool
 	key      []byte // scratch
 	spare    spareElements
+	ahead    *lookahead
 	slots    usedSlots
 	touches  touches
 	random   rand.PCG
@@ -38,6 +41,54 @@ type view struct {
 	missing  *command.Missing
 	compiled []script.Digest // see command.View.CountCompilation
 	emitted  []byte          // effects of the command, see command.AppendEffect
+}
+
+// lookahead is the memory for the stored keys that a view prefetches.
+type lookahead struct {
+	keys  [kv.MaxPrefetch][]byte
+	bytes []byte
+}
+
+// maxPrefetchedKey is the maximum length of a key that is prefetched.
+const maxPrefetchedKey = 256
+
+// prefetch tells the store the keys of the first commands, and returns the number of these commands.
+func (v *view) prefetch(store kv.Reader, databases DatabaseOrder, commands []request.Command) (n int) {
+	p, ok := store.(kv.Prefetcher)
+	if !ok || len(commands) == 1 && len(commands[0].Args) <= 2 {
+		return len(commands)
+	}
+	if v.ahead == nil {
+		v.ahead = new(lookahead)
+	}
+	keys, stored := v.ahead.keys[:0], v.ahead.bytes[:0]
+	var last []byte
+	for ; n < len(commands) && n < kv.MaxPrefetch; n++ {
+		c := &commands[n]
+		if c.Spec == nil || c.Spec.Flags&command.Nested != 0 || !c.Spec.CheckArity(len(c.Args)) {
+			continue
+		}
+		i, end, step := c.Spec.KeyRange(c.Args)
+		if len(keys) > 0 && i <= end && len(keys)+(end-i)/step >= kv.MaxPrefetch {
+			break
+		}
+		for ; i <= end && len(keys) < kv.MaxPrefetch; i += step {
+			if key := c.Args[i]; len(key) <= maxPrefetchedKey && !bytes.Equal(key, last) {
+				start := len(stored)
+				stored = record.AppendKey(stored, databases.Stored(c.Database), v.data.layout.Slot(c.Database, key), key)
+				keys, last = append(keys, stored[start:]), key
+			}
+		}
+	}
+	if v.ahead.bytes = stored; len(keys) > 1 {
+		p.Prefetch(keys)
+	}
+	return n
+}
+
+// released returns the memory of the view for another one, without references to data.
+func (v *view) released() view {
+	return view{key: v.key[:0], compiled: v.compiled[:0], spare: v.spare.released(), ahead: v.ahead}
 }
 
 // usedSlots tells whether a command uses keys of several slots.
