@@ -155,6 +155,14 @@ func Evaluate(v View, s *Spec, args [][]byte, out []byte) []byte {
 	return s.Eval(v, args, out)
 }
 
+// Execute is like Evaluate for a Command, whose transaction it does not decode again.
+func Execute(v View, c *Command, out []byte) []byte {
+	if c.Spec != nil && c.Spec.Flags&Nested != 0 && c.Spec.CheckArity(len(c.Args)) {
+		return execute(v, c, out)
+	}
+	return Evaluate(v, c.Spec, c.Args, out)
+}
+
 // Maximum lengths of client input that is repeated in an error.
 const (
 	shownName = 128

@@ -76,7 +76,7 @@ func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
 	switch {
 	case s == nil:
 	case s.Flags&Nested != 0:
-		t, _ := decodeTransaction(args)
+		t, _ := (&Command{Args: args, Spec: s}).Transaction()
 		for i, c := range t.Commands {
 			t.Commands[i].Args = WithText(c.Args, d, text)
 		}

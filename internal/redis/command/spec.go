@@ -69,6 +69,8 @@ type Spec struct {
 	CopiesOption int
 	// AnswersOption is the position of the option "R replicas", or 0 if the command has none. See WantedAnswers.
 	AnswersOption int
+	// Resolve finds the commands of a transaction in the table. It is set if and only if the flag Nested is.
+	Resolve func(args [][]byte) *Spec
 	// Blocking is set for commands that may wait for data.
 	Blocking    *Blocking
 	Subcommands []*Spec
@@ -91,6 +93,14 @@ func (s *Spec) IsScript() bool { return s.Count > 0 && s.Categories&ScriptingCat
 
 // IsWrite reports whether the command must go through the log of its tablet.
 func (s *Spec) IsWrite() bool { return s.Flags&(Write|MayWrite) != 0 }
+
+// evaluation returns the function that evaluates the command in a transaction, or nil.
+func (s *Spec) evaluation() Eval {
+	if s.Eval == nil {
+		return s.Inside
+	}
+	return s.Eval
+}
 
 // CheckArity reports whether n arguments, including the name, are a valid number for the command. It also checks that
 // keys and values come in pairs, so a command that passed can be split.
@@ -284,6 +294,8 @@ const (
 	Nested
 	// Step: carries a message of a transaction over several tablets (package txn).
 	Step
+	// Merges: applies hints, which may need more memory.
+	Merges
 )
 
 // flagNames holds the names for COMMAND INFO, in the order of the bits.

@@ -18,13 +18,11 @@ var rejectedCommands = []Spec{{
 
 // hintCommands carry the messages about the hints of always-writable keyspaces, which package hint describes.
 var hintCommands = []Spec{
-	aboutHints(mergeName, Write, "Merges hints of one stream, and returns its mark."),
+	aboutHints("_merge", Write|Merges, "Merges hints of one stream, and returns its mark."),
 	aboutHints("_preview", ReadOnly, "Returns the reply that a command would have after some hints."),
 	aboutHints("_rejected", ReadOnly, "Returns the next hints that the tablet has rejected."),
 	aboutHints("_droprejected", Write, "Removes the hints that the tablet has rejected, up to one of them."),
 }
-
-const mergeName = "_merge"
 
 func aboutHints(name string, flags Flags, summary string) Spec {
 	return Spec{

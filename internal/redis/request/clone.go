@@ -20,6 +20,7 @@ func Clone(commands []Command) (copies []Command, size int) {
 			args = append(args, text[len(text)-len(arg):len(text):len(text)])
 		}
 		copies[i].Args = args[first:len(args):len(args)]
+		copies[i].Decode()
 	}
 	const sliceBytes = 24
 	return copies, size + count*sliceBytes

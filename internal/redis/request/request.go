@@ -18,20 +18,14 @@ import (
 )
 
 // Command is one command for a tablet.
-type Command struct {
-	// Args are the name and the arguments.
-	Args [][]byte
-	// Spec is the command's entry in the command table, or nil if the table has no such name. A node looks it up once,
-	// when it receives the command or decodes a log entry.
-	Spec *command.Spec
-	// Database is the number of the database, as in SELECT.
-	Database uint8
-	// RESP3 is set if the client uses version 3 of the protocol. Few replies depend on it; see command.View.
-	RESP3 bool
-}
+type Command = command.Command
 
 // NewCommand returns the command with this name and these arguments.
-func NewCommand(args ...[]byte) Command { return Command{Args: args, Spec: command.Resolve(args)} }
+func NewCommand(args ...[]byte) Command {
+	c := Command{Args: args, Spec: command.Resolve(args)}
+	c.Decode()
+	return c
+}
 
 // Request is one sequence of commands. The front end sets the first group of fields. Until Owner is notified, it must
 // not modify them or the bytes that Commands refers to.

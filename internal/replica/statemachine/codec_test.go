@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -25,7 +26,7 @@ func nodeID(i int) (id ident.NodeID) {
 	return id
 }
 
-var sameSpec = cmp.Comparer(func(a, b *command.Spec) bool { return a == b })
+var sameSpec = cmp.Options{cmp.Comparer(func(a, b *command.Spec) bool { return a == b }), cmpopts.IgnoreUnexported(request.Command{})}
 
 func words(args ...string) request.Command {
 	c := make([][]byte, len(args))

@@ -222,6 +222,7 @@ func (r *Run) repeatWithText() {
 	s, cmd := r.supply, &r.commands[r.supply.at]
 	cmd.Args = command.WithText(cmd.Args, s.digest, s.text)
 	cmd.Spec = command.Resolve(cmd.Args)
+	cmd.Decode()
 	r.supply = nil
 }
 
