@@ -130,7 +130,7 @@ func waits(i int, check func(args [][]byte) (problem string), eval Eval, without
 	}
 }
 
-// elementsOf returns the condition of a command that removes an element of one of its keys. kind is the type of value.
+// elementsOf returns the condition of a command that removes an element of one of its keys. kind is the name of a Type.
 func elementsOf(kind string, keys func(args [][]byte) [][]byte) func(args [][]byte) (name string, rest [][]byte) {
 	return func(args [][]byte) (string, [][]byte) {
 		return "_elements", slices.Concat([][]byte{[]byte(kind)}, keys(args))
@@ -140,18 +140,13 @@ func elementsOf(kind string, keys func(args [][]byte) [][]byte) func(args [][]by
 // evalElements returns how many elements the lists or sorted sets at the keys have. A key with another type of value counts
 // only before the client has waited: then it is an error.
 func evalElements(v View, args [][]byte, out []byte) []byte {
+	t := findType(func(t *Type) bool { return t.Len != nil && t.Name == string(args[3]) })
+	if t == nil {
+		return resp.AppendError(out, errSyntax)
+	}
 	n, first := 0, string(args[2]) == "0"
 	for _, key := range args[4:] {
-		length, ok := 0, false
-		if string(args[3]) == "list" {
-			var l collection.List
-			l, ok = collection.OpenList(v, key)
-			length = l.Len()
-		} else {
-			var z collection.SortedSet
-			z, ok = collection.OpenSortedSet(v, key)
-			length = z.Len()
-		}
+		length, ok := t.Len(v, key)
 		switch {
 		case ok || !first:
 		case n == 0: // the command has to report the error, whatever was promised to other clients

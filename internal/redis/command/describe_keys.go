@@ -36,7 +36,7 @@ func keysUpTo(last, step, limit int) search {
 }
 
 // keySpecs returns the key specifications of a command.
-func (s *Spec) keySpecs() (specs []keySpec) {
+func keySpecs(s *Spec) (specs []keySpec) {
 	if t := s.Target; t != nil && t.Position > 0 {
 		specs = append(specs, keySpec{s.OtherKeyFlags, atIndex(t.Position), keysUpTo(0, 1, 0)})
 	}
@@ -99,7 +99,7 @@ func (s *Spec) keyFlags(args [][]byte, at int) string {
 }
 
 func appendKeySpecs(out []byte, s *Spec) []byte {
-	specs := s.keySpecs()
+	specs := keySpecs(s)
 	out = resp.AppendSet(out, len(specs))
 	for i := range specs {
 		out = resp.AppendMap(out, 3)

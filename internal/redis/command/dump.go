@@ -6,10 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/collection"
-	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/rdb"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -29,37 +26,12 @@ func evalDump(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendNull(out)
 	}
 	start := len(out)
-	out = appendPayload(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
+	out = typeOf[r.Kind].Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
 	if len(out)-start > MaxReply {
 		return resp.AppendError(out[:start], fmt.Sprintf("ERR the value takes more than %d bytes", MaxReply))
 	}
 	out = slices.Insert(out, start, resp.AppendBulkHeader(nil, len(out)-start)...)
 	return append(out, '\r', '\n')
-}
-
-// appendPayload appends the payload of the record of key.
-func appendPayload(v View, key []byte, r *record.Record, out []byte) []byte {
-	switch r.Kind {
-	case record.List:
-		l, _ := collection.OpenList(v, key)
-		return rdb.AppendList(out, func(yield func([]byte) bool) { l.Each(0, yield) })
-	case record.Set:
-		s, _ := openSet(v, key)
-		return rdb.AppendSet(out, func(yield func([]byte) bool) { s.Each(func(member, _ []byte) bool { return yield(member) }) })
-	case record.SortedSet:
-		z, _ := collection.OpenSortedSet(v, key)
-		return rdb.AppendSortedSet(out, func(yield func([]byte, float64) bool) { z.Ascend(collection.First, collection.Last, yield) })
-	case record.Stream:
-		return appendStreamPayload(v, key, out)
-	case record.Hash:
-		h, _ := collection.OpenHash(v, key)
-		return rdb.AppendHash(out, r.PartsExpireAt != 0, func(yield func(rdb.Field) bool) {
-			h.Each(func(field, value []byte, expiry int64) bool {
-				return yield(rdb.Field{Name: field, Value: value, ExpireAt: expiry})
-			})
-		})
-	}
-	return rdb.AppendString(out, wholeString(v, key, r))
 }
 
 // restoreOptions holds the options of RESTORE.
@@ -133,7 +105,7 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 		notifyStored(v, GenericEvent, "restore", args[1], 0, existed)
 		return resp.AppendOK(out)
 	}
-	storeValue(v, args[1], value)
+	findType(func(t *Type) bool { return t.Payload == value.Kind }).Restore(v, args[1], value)
 	if at != 0 {
 		r, _ := v.Get(args[1])
 		r.ExpireAt = at
@@ -141,42 +113,6 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 	}
 	v.Notify(GenericEvent, "restore", args[1])
 	return resp.AppendOK(out)
-}
-
-// storeValue stores a value, which is not empty, under a key that does not exist.
-func storeValue(v View, key []byte, value *rdb.Value) {
-	switch value.Kind {
-	case rdb.String:
-		longstring.Put(v, key, record.Record{Kind: record.String, Value: value.Text()})
-	case rdb.List:
-		l, _ := collection.OpenList(v, key)
-		l.Fill(copiesOf(value))
-		l.Save()
-	case rdb.Set:
-		members := copiesOf(value)
-		s, _ := openSet(v, key)
-		s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
-		s.Save()
-	case rdb.SortedSet:
-		var all scoredMembers
-		for member, score := range value.Members() {
-			all.add(member, score)
-		}
-		z, _ := collection.OpenSortedSet(v, key)
-		z.Fill(all.list)
-		z.Save()
-	case rdb.Stream:
-		storeStream(v, key, value)
-	case rdb.Hash:
-		h, _ := collection.OpenHash(v, key)
-		var c copies
-		fields := make([]collection.Field, 0, value.Len)
-		for f := range value.Fields() {
-			fields = append(fields, collection.Field{Name: c.add(f.Name), Value: c.add(f.Value), ExpireAt: f.ExpireAt})
-		}
-		h.Fill(fields)
-		h.Save()
-	}
 }
 
 // copiesOf returns copies of the elements of a list or a set.

@@ -3,10 +3,11 @@ package command
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
 )
 
 // appendStreamPayload appends the payload of a stream with its consumer groups.
-func appendStreamPayload(v View, key, out []byte) []byte {
+func appendStreamPayload(v View, key []byte, _ *record.Record, out []byte) []byte {
 	x, _, _ := collection.OpenStream(v, key)
 	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added}
 	x.Groups(func(g collection.Group) { info.Groups = append(info.Groups, dumpedGroup(&g)) })

@@ -64,8 +64,8 @@ func fieldExpiryAt(command string, number []byte, unit, base int64) (at int64, p
 	return max(1, n*unit+base), ""
 }
 
-// fieldExpiry is like expiry, but for fields of a hash.
-func (o *setOptions) fieldExpiry(now int64, command string) (at int64, problem string) {
+// expiryOfFields is like setOptions.expiry, but for fields of a hash.
+func expiryOfFields(o *setOptions, now int64, command string) (at int64, problem string) {
 	switch o.unit {
 	case ex:
 		return fieldExpiryAt(command, o.expire, 1000, now)
@@ -222,7 +222,7 @@ func evalHGetEX(v View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, errSyntax)
 	}
-	at, problem := o.fieldExpiry(v.Now(), "hgetex")
+	at, problem := expiryOfFields(&o, v.Now(), "hgetex")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -317,7 +317,7 @@ func evalHSetEX(v View, args [][]byte, out []byte) []byte {
 	if !ok || o.ifeq || o.get || allExist && noneExists {
 		return resp.AppendError(out, errSyntax)
 	}
-	at, problem := o.fieldExpiry(v.Now(), "hsetex")
+	at, problem := expiryOfFields(&o, v.Now(), "hsetex")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}

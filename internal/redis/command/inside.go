@@ -66,7 +66,7 @@ func evalKeys(v View, args [][]byte, out []byte) []byte {
 	var keys []byte
 	found, start, now := 0, v.Spend(0), v.Now()
 	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
-		accepted, work := o.accept(key, &r, now)
+		accepted, work := accept(&o, key, &r, now)
 		if accepted {
 			keys = resp.AppendBulk(keys, key)
 			found++

@@ -49,5 +49,5 @@ func evalType(v View, args [][]byte, out []byte) []byte {
 	if !found {
 		return resp.AppendSimple(out, "none")
 	}
-	return resp.AppendSimple(out, r.Kind.String())
+	return resp.AppendSimple(out, typeOf[r.Kind].Name)
 }

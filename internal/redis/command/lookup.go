@@ -33,26 +33,26 @@ func (t *hashTable) find(name []byte) (place **Spec) {
 	}
 }
 
-func index(groups []group) *hashTable {
+func index(groups []Section) *hashTable {
 	t := &hashTable{}
 	for _, g := range groups {
-		for i := range g.specs {
-			s := &g.specs[i]
+		for i := range g.Specs {
+			s := &g.Specs[i]
 			place := t.find([]byte(s.Name))
 			if len(s.Name) > longestName || *place != nil {
 				panic("command: the name " + s.Name + " is too long or appears twice")
 			}
 			*place = s
-			s.Group = g.name
+			s.Group = g.Group
 			if s.Eval != nil {
 				s.Where = Tablet
 			}
 			if s.Subcommands == nil { // the categories of a container apply to its subcommands only
-				s.Categories |= g.categories
+				s.Categories |= g.Categories
 			}
 			for _, sub := range s.Subcommands {
-				sub.Group, sub.container = g.name, s
-				sub.Categories |= g.categories
+				sub.Group, sub.container = g.Group, s
+				sub.Categories |= g.Categories
 				sub.Format = max(sub.Format, s.Format)
 				if sub.Eval != nil {
 					sub.Where = Tablet
@@ -63,12 +63,12 @@ func index(groups []group) *hashTable {
 	return t
 }
 
-func listPublic(groups []group) []*Spec {
+func listPublic(groups []Section) []*Spec {
 	var list []*Spec
 	for _, g := range groups {
-		for i := range g.specs {
-			if g.specs[i].Flags&Internal == 0 {
-				list = append(list, &g.specs[i])
+		for i := range g.Specs {
+			if g.Specs[i].Flags&Internal == 0 {
+				list = append(list, &g.Specs[i])
 			}
 		}
 	}

@@ -89,7 +89,7 @@ func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
 		if text == nil {
 			args[1] = []byte("unknown")
 		} else {
-			args[0], args[1] = []byte(s.WithName(textCommands[s.Public().Name]).Name), text
+			args[0], args[1] = []byte(WithName(s, textCommands[s.Public().Name]).Name), text
 		}
 	}
 	return args

@@ -2,7 +2,6 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
-	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -75,7 +74,9 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 		if r.Expired(p.view.Now()) || len(p.pattern) > 0 && !Match(p.pattern, key) {
 			return true
 		}
-		last := p.buildPart(key, r)
+		t := typeOf[r.Kind]
+		p.part.Begin(t.Part, p.at.Part, r.ExpireAt)
+		last := t.NextPart(p.view, key, r, &p.part, &p.at.Within)
 		if p.part.Weight() > 0 { // all fields of a hash may have expired
 			p.items = parts.Key{Database: p.at.Section, Name: key, Part: p.part.End(last)}.AppendItem(p.items)
 			p.weight += p.part.Weight()
@@ -88,73 +89,10 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 	return false
 }
 
-// buildPart builds the part at the cursor, moves the cursor to the next element, and reports whether there is none.
-func (p *page) buildPart(key []byte, r *record.Record) (last bool) {
-	b, at := &p.part, &p.at.Within[0]
-	begin := func(t parts.Type) { b.Begin(t, p.at.Part, r.ExpireAt) }
-	last = true
-	// The cursor of a map is a position, so the entries with the same one stay in one part.
-	takes := func(position uint64, size int) bool {
-		last, *at = position == *at || b.Fits(size), position
-		return last
-	}
-	switch r.Kind {
-	case record.List:
-		begin(parts.List)
-		l, _ := collection.OpenList(p.view, key)
-		l.Each(int(min(*at, uint64(l.Len()))), func(value []byte) bool {
-			if last = b.Fits(len(value)); last {
-				b.Text(value)
-				*at++
-			}
-			return last
-		})
-	case record.Set:
-		begin(parts.Set)
-		s, _ := openSet(p.view, key)
-		s.From(*at, func(position uint64, member, _ []byte) bool {
-			if takes(position, len(member)) {
-				b.Text(member)
-			}
-			return last
-		})
-	case record.SortedSet:
-		begin(parts.SortedSet)
-		z, _ := collection.OpenSortedSet(p.view, key)
-		z.Ascend(z.Index(int(min(*at, uint64(z.Len())))), collection.Last, func(member []byte, score float64) bool {
-			if last = b.Fits(len(member)); last {
-				b.Member(member, score)
-				*at++
-			}
-			return last
-		})
-	case record.Hash:
-		begin(parts.Hash)
-		h, _ := collection.OpenHash(p.view, key)
-		h.From(*at, func(position uint64, field, value []byte, expiry int64) bool {
-			if takes(position, len(field)+len(value)) {
-				b.Field(field, value, expiry)
-			}
-			return last
-		})
-	case record.Stream:
-		begin(parts.Stream)
-		x, _, _ := collection.OpenStream(p.view, key)
-		return buildStreamPart(b, &x, &p.at.Within)
-	default:
-		begin(parts.String)
-		s := longstring.Of(p.view, key, *r)
-		from := int(min(*at, uint64(s.Len())))
-		b.Value(s.Bytes(from, from+parts.StringSize))
-		*at += parts.StringSize
-		return from+parts.StringSize >= s.Len()
-	}
-	return last
-}
-
-// buildStreamPart is buildPart for a stream. within holds the number of the group from 1 on, or 0 for the entries; the number of its
+// buildStreamPart is the NextPart of streams. within holds the number of the group from 1 on, or 0 for the entries; the number of its
 // consumers in earlier parts; and the ID of the next entry or pending entry.
-func buildStreamPart(b *parts.Builder, x *collection.Stream, within *[4]uint64) (last bool) {
+func buildStreamPart(v View, key []byte, _ *record.Record, b *parts.Builder, within *[4]uint64) (last bool) {
+	x, _, _ := collection.OpenStream(v, key)
 	last = true
 	if within[0] == 0 {
 		x.Range(collection.StreamID{Time: within[2], Seq: within[3]}, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {

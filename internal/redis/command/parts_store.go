@@ -5,9 +5,7 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/redis/collection"
-	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -89,19 +87,12 @@ func shiftExpiries(p *parts.Part, by int64) {
 // storePart stores the first part of a key, or adds the next one. problem is the text of an error, after which the caller undoes
 // the changes.
 func storePart(v View, key []byte, p *parts.Part) (problem string) {
-	switch {
-	case p.Number > 0:
-		problem = addElements(v, key, p)
-	case p.Type == parts.String:
-		longstring.Put(v, key, record.Record{Kind: record.String, ExpireAt: p.ExpireAt, Value: p.Texts[0]})
-		if p.Last {
-			return ""
-		}
-	default:
+	replaces := p.Type == parts.String && p.Number == 0 // and sets the expiry
+	if p.Number == 0 && !replaces {
 		v.Delete(key)
-		problem = fillElements(v, key, p)
 	}
-	if problem != "" {
+	problem = findType(func(t *Type) bool { return t.Part == p.Type }).AddPart(v, key, p)
+	if problem != "" || replaces && p.Last {
 		return problem
 	}
 	r, _ := v.Get(key)
@@ -114,86 +105,6 @@ func storePart(v View, key []byte, p *parts.Part) (problem string) {
 		r.ExpireAt = p.ExpireAt
 	}
 	v.Put(key, r)
-	return ""
-}
-
-// fillElements is like addElements for a key that does not exist, and faster.
-func fillElements(v View, key []byte, p *parts.Part) (problem string) {
-	switch p.Type {
-	case parts.List:
-		l, _ := collection.OpenList(v, key)
-		l.Fill(p.Texts)
-		l.Save()
-	case parts.Set:
-		s, _ := openSet(v, key)
-		s.Fill(len(p.Texts), func(i int) []byte { return p.Texts[i] }, noValue)
-		s.Save()
-	case parts.SortedSet:
-		z, _ := collection.OpenSortedSet(v, key)
-		z.Fill(p.Members)
-		z.Save()
-	case parts.Hash:
-		h, _ := collection.OpenHash(v, key)
-		h.Fill(p.Fields)
-		h.Save()
-	default:
-		return addToStream(v, key, p)
-	}
-	return ""
-}
-
-// addElements adds the elements of a part to a collection, or its bytes to a string.
-func addElements(v View, key []byte, p *parts.Part) (problem string) {
-	switch p.Type {
-	case parts.String:
-		s, _, ok := longstring.Open(v, key)
-		switch {
-		case !ok:
-			return errWrongType
-		case s.Len() > redisMaxValue-len(p.Texts[0]):
-			return errTooLong
-		}
-		s.Write(s.Len(), p.Texts[0])
-		s.Save()
-	case parts.List:
-		l, ok := collection.OpenList(v, key)
-		if !ok {
-			return errWrongType
-		}
-		for _, text := range p.Texts {
-			l.Insert(l.Len(), text)
-		}
-		l.Save()
-	case parts.Set:
-		s, ok := openSet(v, key)
-		if !ok {
-			return errWrongType
-		}
-		for _, member := range p.Texts {
-			s.Put(member, nil)
-		}
-		s.Save()
-	case parts.SortedSet:
-		z, ok := collection.OpenSortedSet(v, key)
-		if !ok {
-			return errWrongType
-		}
-		for _, m := range p.Members {
-			z.Add(m.Member, m.Score)
-		}
-		z.Save()
-	case parts.Hash:
-		h, ok := collection.OpenHash(v, key)
-		if !ok {
-			return errWrongType
-		}
-		for _, f := range p.Fields {
-			h.Set(f.Name, f.Value, f.ExpireAt)
-		}
-		h.Save()
-	default:
-		return addToStream(v, key, p)
-	}
 	return ""
 }
 

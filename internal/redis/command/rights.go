@@ -24,7 +24,7 @@ const absent = `failover psync replconf replicaof slaveof sync restore-asking mi
 
 // specRights holds the facts about a command that each check of rights needs.
 type specRights struct {
-	number int // in ruleTable
+	number int // in the acl.Table
 	// plain is set if the command needs access to the keys of KeyRange, and nothing else.
 	plain bool
 	// oneKey is set if the command uses one key, its first argument, and never needs more than access to it.
@@ -36,10 +36,7 @@ func init() {
 	var all []acl.Command
 	for _, container := range public {
 		for _, s := range append([]*Spec{container}, container.Subcommands...) {
-			s.rights = specRights{number: len(all), access: accessOf(s.KeyFlags)}
-			s.rights.plain = s.First > 0 && s.Flags&PubSub == 0 && s.OtherKeyFlags == "" && s.Keyword == "" && !s.Derived &&
-				!strings.Contains(s.KeyFlags, "variable_flags")
-			s.rights.oneKey = s.First == 1 && !s.HasSeveralKeys() && (s.rights.plain || s.Name == "set")
+			s.PrepareRights(len(all))
 			all = append(all, acl.Command{Name: s.FullName(), Categories: s.ACL().Names()})
 		}
 	}
@@ -49,6 +46,14 @@ func init() {
 		}
 	}
 	ruleTable = acl.NewTable(all, Match)
+}
+
+// PrepareRights is called once for each command of clients, with its number in the acl.Table.
+func (s *Spec) PrepareRights(number int) {
+	s.rights = specRights{number: number, access: accessOf(s.KeyFlags)}
+	s.rights.plain = s.First > 0 && s.Flags&PubSub == 0 && s.OtherKeyFlags == "" && s.Keyword == "" && !s.Derived &&
+		!strings.Contains(s.KeyFlags, "variable_flags")
+	s.rights.oneKey = s.First == 1 && !s.HasSeveralKeys() && (s.rights.plain || s.Name == "set")
 }
 
 // accessOf returns the rights for a key with some flags of COMMAND INFO.
@@ -133,8 +138,8 @@ func (s *Spec) appendNeededKeys(keys []acl.Key, args [][]byte) []acl.Key {
 	case s.Name == "tracking" && slices.ContainsFunc(args, func(a []byte) bool { return equalFold(a, "bcast") }):
 		return append(keys, acl.Key{Name: []byte("BCAST"), Access: acl.ReadAll})
 	case s.Keyword != "":
-		if read, problem := parseStreamRead(args); problem == "" {
-			for _, key := range read.keys {
+		if names, ok := s.ParseKeys(args); ok {
+			for _, key := range names {
 				keys = append(keys, acl.Key{Name: key, Access: s.rights.access})
 			}
 			return keys

@@ -122,9 +122,9 @@ func (o *ScanOptions) Command() [][]byte {
 }
 
 // accept reports whether the scan returns the key, and the work of checking it.
-func (o *ScanOptions) accept(key []byte, r *record.Record, now int64) (accepted bool, work int) {
+func accept(o *ScanOptions, key []byte, r *record.Record, now int64) (accepted bool, work int) {
 	work = len(r.Value) / 4 // the store has read the value and verified its checksum
-	if r.Expired(now) || o.Type != nil && !equalFold(o.Type, r.Kind.String()) {
+	if r.Expired(now) || o.Type != nil && !equalFold(o.Type, typeOf[r.Kind].Name) {
 		return false, work
 	}
 	if o.Match == nil {
@@ -154,7 +154,7 @@ func evalScan(v View, args [][]byte, out []byte) []byte {
 		}
 		last = here
 		seen++
-		accepted, n := o.accept(key, &r, now)
+		accepted, n := accept(&o, key, &r, now)
 		work += n
 		if accepted {
 			out = resp.AppendBulk(out, key)

@@ -18,7 +18,8 @@ import (
 // The caller is the name of the user, a space, and the text of acl.Rights. EVAL itself has all rights.
 
 // restrictedScripts returns the entries for the restricted forms of the commands that execute scripts.
-func restrictedScripts(commands []Spec) (restricted []Spec) {
+func restrictedScripts(commands []Spec) []Spec {
+	restricted := make([]Spec, 0, len(commands)) // the entries must not move
 	for i := range commands {
 		s := commands[i]
 		if s.Eval == nil {
@@ -27,6 +28,7 @@ func restrictedScripts(commands []Spec) (restricted []Spec) {
 		s.Name, s.Flags, s.Format, s.unrestricted = "_"+s.Name, s.Flags|Internal, format.Users.Since, &commands[i]
 		s.Arity, s.Count, s.First, s.Eval = s.Arity-1, s.Count+1, s.First+1, withCaller(s.Eval)
 		restricted = append(restricted, s)
+		commands[i].restrictedForm = &restricted[len(restricted)-1]
 	}
 	return restricted
 }
@@ -40,7 +42,7 @@ func (s *Spec) Public() *Spec {
 }
 
 // WithName returns the command with another name, and in its restricted form if s has that. It changes EVAL into EVALSHA, and back.
-func (s *Spec) WithName(name string) *Spec {
+func WithName(s *Spec, name string) *Spec {
 	if s.unrestricted != nil {
 		name = "_" + name
 	}
@@ -52,8 +54,7 @@ func Caller(user string, rights *acl.Rights) []byte { return []byte(user + " " +
 
 // Restricted returns the form of a script's command that has only the rights of a caller.
 func (s *Spec) Restricted(args [][]byte, caller []byte) (*Spec, [][]byte) {
-	name := []byte("_" + s.Name)
-	return Find(name), slices.Concat([][]byte{name, args[1], caller}, args[2:])
+	return s.restrictedForm, slices.Concat([][]byte{[]byte(s.restrictedForm.Name), args[1], caller}, args[2:])
 }
 
 // caller is a user with the rights that a script carries.

@@ -158,7 +158,7 @@ func (s *sorting) load(key []byte) (problem string) {
 		if s.unsorted && s.stores { // a list with the members needs an order, and gets that of their bytes
 			s.unsorted, s.alphabetical, s.by = false, true, nil
 		}
-		m, _ := openSet(s.view, key)
+		m, _ := collection.OpenMap(s.view, key, record.Set)
 		m.Each(func(member, _ []byte) bool { return s.add(member) })
 		if s.unsorted {
 			s.cut()

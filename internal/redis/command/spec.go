@@ -33,8 +33,9 @@ type Spec struct {
 	// from First on, which may be 0.
 	First, Last, Step, Count int
 	// Keyword is set if the keys follow a word, which is searched from the position First on. They are the first half of the
-	// arguments after it.
-	Keyword string
+	// arguments after it. ParseKeys then finds them as the evaluation does, and returns false if the arguments are invalid.
+	Keyword   string
+	ParseKeys func(args [][]byte) (keys [][]byte, ok bool)
 	// Target is set if a key that receives the result stands outside of the others.
 	Target *Target
 	// Destination is set if the command may write a key of another database. It returns false if it does not.
@@ -75,9 +76,10 @@ type Spec struct {
 	Blocking    *Blocking
 	Subcommands []*Spec
 
-	container    *Spec
-	unrestricted *Spec // see Public
-	rights       specRights
+	// The table sets these: the command of a subcommand, and the other form of a command that executes scripts. See Restricted.
+	container, unrestricted, restrictedForm *Spec
+
+	rights specRights
 }
 
 // FullName returns the name for error messages and COMMAND, such as "get" or "client|list".

@@ -302,3 +302,8 @@ func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *coll
 		g.SavePending(&p, &read[i])
 	}
 }
+
+func keysOfStreamRead(args [][]byte) ([][]byte, bool) {
+	read, problem := parseStreamRead(args)
+	return read.keys, problem == ""
+}

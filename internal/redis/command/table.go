@@ -1,52 +1,32 @@
 package command
 
-// group is a section of the command table; all its commands share the name and the categories.
-type group struct {
-	name       string
-	categories Categories
-	specs      []Spec
-}
-
 // table lists all commands.
-var table = []group{
-	{name: "string", categories: StringCategory, specs: stringCommands},
-	{name: "hash", categories: HashCategory, specs: hashCommands},
-	{name: "hash", categories: HashCategory, specs: hashExpiryCommands},
-	{name: "list", categories: ListCategory, specs: listCommands},
-	{name: "list", categories: ListCategory, specs: blockingListCommands},
-	{name: "set", categories: SetCategory, specs: setCommands},
-	{name: "sorted-set", categories: SortedSetCategory, specs: sortedSetCommands},
-	{name: "sorted-set", categories: SortedSetCategory, specs: sortedCombinations},
-	{name: "sorted-set", categories: SortedSetCategory, specs: blockingSortedSetCommands},
-	{name: "stream", categories: StreamCategory, specs: streamCommands},
-	{name: "geo", categories: GeoCategory, specs: geoCommands},
-	{name: "hyperloglog", categories: HyperLogLogCategory, specs: hyperLogLogCommands},
-	{name: "bitmap", categories: BitmapCategory, specs: bitmapCommands},
-	{name: "generic", categories: KeyspaceCategory, specs: genericCommands},
-	{name: "connection", categories: ConnectionCategory, specs: connectionCommands},
-	{name: "pubsub", specs: pubsubCommands},
-	{name: "server", specs: serverCommands},
-	{name: "server", specs: saveCommands},
-	{name: "server", specs: aclCommands},
-	{name: "server", specs: moduleCommands},
-	{name: "generic", specs: replicationCommands},
-	{name: "generic", categories: ListCategory | SetCategory | SortedSetCategory | DangerousCategory, specs: sortCommands},
-	{name: "scripting", specs: scriptingCommands},
-	{name: "transactions", categories: TransactionCategory, specs: transactionCommands},
-	{name: "cluster", specs: clusterCommands},
-	{name: "module", specs: ownCommands},
-	{name: "module", specs: backupCommands},
-	{name: "module", specs: ledgerCommands},
-	{name: "module", specs: rejectedCommands},
-	{name: "module", specs: userCommands},
-	{name: "internal", specs: internalCommands},
-	{name: "internal", specs: stepCommands},
-	{name: "internal", specs: hintCommands},
-	{name: "internal", specs: internalLedgerCommands},
-	{name: "internal", specs: internalBackupCommands},
-	{name: "internal", specs: valueCommands},
-	{name: "internal", specs: restrictedScripts(scriptingCommands)},
-}
+var table = append(sectionsOf(types), []Section{
+	{Group: "generic", Categories: KeyspaceCategory, Specs: genericCommands},
+	{Group: "connection", Categories: ConnectionCategory, Specs: connectionCommands},
+	{Group: "pubsub", Specs: pubsubCommands},
+	{Group: "server", Specs: serverCommands},
+	{Group: "server", Specs: saveCommands},
+	{Group: "server", Specs: aclCommands},
+	{Group: "server", Specs: moduleCommands},
+	{Group: "generic", Specs: replicationCommands},
+	{Group: "generic", Categories: ListCategory | SetCategory | SortedSetCategory | DangerousCategory, Specs: sortCommands},
+	{Group: "scripting", Specs: scriptingCommands},
+	{Group: "transactions", Categories: TransactionCategory, Specs: transactionCommands},
+	{Group: "cluster", Specs: clusterCommands},
+	{Group: "module", Specs: ownCommands},
+	{Group: "module", Specs: backupCommands},
+	{Group: "module", Specs: ledgerCommands},
+	{Group: "module", Specs: rejectedCommands},
+	{Group: "module", Specs: userCommands},
+	{Group: "internal", Specs: internalCommands},
+	{Group: "internal", Specs: stepCommands},
+	{Group: "internal", Specs: hintCommands},
+	{Group: "internal", Specs: internalLedgerCommands},
+	{Group: "internal", Specs: internalBackupCommands},
+	{Group: "internal", Specs: valueCommands},
+	{Group: "internal", Specs: restrictedScripts(scriptingCommands)},
+}...)
 
 // Arguments shared by several commands.
 var (

@@ -195,14 +195,6 @@ var internalCommands = []Spec{
 		Flags: ReadOnly | Internal | Condition, First: 4, Last: -1, Step: 1, KeyFlags: "RO", Scope: SeveralRecords, Eval: evalElements,
 	},
 	{
-		Name: "_entries", Summary: "Tells whether streams have new entries.", Since: "0.1.0", Complexity: perKey, Arity: -6,
-		Flags: ReadOnly | Internal | MovableKeys | Condition, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: SeveralRecords, Eval: evalEntries,
-	},
-	{
-		Name: "_lastids", Summary: "Returns the last IDs of streams.", Since: "0.1.0", Complexity: perKey, Arity: -4,
-		Flags: ReadOnly | Internal | MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO", Scope: SeveralRecords, Eval: evalLastIDs,
-	},
-	{
 		// The leader sets the time and adds the number of milliseconds by which it was ahead (package tablet).
 		Name: "_settime", Summary: "Sets the tablet's time to that of its replicas' clocks.", Since: "0.1.0",
 		Complexity: constant, Arity: -1, Flags: Write | Internal, Scope: OneRecord, Eval: evalSetTime,

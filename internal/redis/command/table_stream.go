@@ -76,14 +76,14 @@ var streamCommands = []Spec{
 		optional(after("MAXDELETEDID", Argument{Name: "max-deleted-id", Type: "string"}))),
 	{
 		Name: "xread", Summary: "Returns the entries of streams after given IDs.", Since: "5.0.0", Complexity: perEntry,
-		Arity: -4, Flags: ReadOnly | WaitsForData | MovableKeys, First: 1, Step: 1, Keyword: "streams", KeyFlags: "RO access",
+		Arity: -4, Flags: ReadOnly | WaitsForData | MovableKeys, First: 1, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
 		Arguments: []Argument{readCountArg, blockArg, streamsArg}, Scope: SeveralRecords, Eval: evalXRead,
 		OptionFormat: optionOf(format.Commands2, readsLastEntry),
 		Blocking:     &Blocking{Timeout: streamTimeout, condition: entriesOf},
 	},
 	{
 		Name: "xreadgroup", Summary: "Returns entries of streams that no other consumer of the group gets.", Since: "5.0.0", Complexity: perEntry,
-		Arity: -7, Flags: Write | WaitsForData | MovableKeys, First: 4, Step: 1, Keyword: "streams", KeyFlags: "RO access",
+		Arity: -7, Flags: Write | WaitsForData | MovableKeys, First: 4, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
 		Arguments: []Argument{
 			{Name: "group-block", Type: "block", Token: "GROUP", Arguments: []Argument{groupArg, consumerArg}},
 			readCountArg, blockArg, optional(word("NOACK")), streamsArg,
@@ -129,5 +129,17 @@ var streamCommands = []Spec{
 				evalXInfoConsumers, groupArg),
 			helpFor("5.0.0"),
 		},
+	},
+}
+
+// waitCommands are requests from the front end, for a client that waits for entries.
+var waitCommands = []Spec{
+	{
+		Name: "_entries", Summary: "Tells whether streams have new entries.", Since: "0.1.0", Complexity: perKey, Arity: -6,
+		Flags: ReadOnly | Internal | MovableKeys | Condition, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: SeveralRecords, Eval: evalEntries,
+	},
+	{
+		Name: "_lastids", Summary: "Returns the last IDs of streams.", Since: "0.1.0", Complexity: perKey, Arity: -4,
+		Flags: ReadOnly | Internal | MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO", Scope: SeveralRecords, Eval: evalLastIDs,
 	},
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -23,7 +24,7 @@ func openScoredSet(v View, key []byte) (s scoredSet, ok bool) {
 	if ok {
 		return scoredSet{members: sorted.Members(), weight: 1}, true
 	}
-	plain, ok := openSet(v, key)
+	plain, ok := collection.OpenMap(v, key, record.Set)
 	return scoredSet{members: plain, plain: true, weight: 1}, ok
 }
 

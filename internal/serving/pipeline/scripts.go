@@ -92,7 +92,7 @@ func (p *Plan) shorten(tablet uint32, cmd request.Command, o Options) request.Co
 	}
 	p.texts[d] = text
 	cmd.Args = slices.Clone(cmd.Args)
-	cmd.Spec = cmd.Spec.WithName("evalsha")
+	cmd.Spec = command.WithName(cmd.Spec, "evalsha")
 	cmd.Args[0], cmd.Args[1] = []byte(cmd.Spec.Name), []byte(d.String())
 	return cmd
 }

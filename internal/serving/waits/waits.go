@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -201,7 +200,7 @@ func (w *Waits) Note(list []Change, t uint32, change statemachine.Change) []Chan
 	switch {
 	case change.Key == nil:
 		return append(list, Change{waitKey: waitKey{t, change.Database, ""}, all: true})
-	case change.Kind == record.Stream, change.Grown && (change.Kind == record.List || change.Kind == record.SortedSet):
+	case command.EndsWaits(change.Kind, change.Grown):
 		if k := (waitKey{t, change.Database, string(change.Key)}); w.keys[k] != nil {
 			return append(list, Change{waitKey: k})
 		}

@@ -1,0 +1,75 @@
+package command
+
+import (
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// setType describes sets.
+var setType = Type{
+	Name: "set", Kind: record.Set, Payload: rdb.Set, Part: parts.Set,
+	Sections: []Section{{Group: "set", Categories: SetCategory, Specs: setCommands}},
+	Encoding: setEncoding, Dump: dumpSet, Restore: restoreSet, NextPart: nextSetPart, AddPart: addSetPart,
+}
+
+// compactSet is the most members of a compact encoding in the default configuration of Redis.
+const compactSet = 512
+
+func setEncoding(v View, key []byte, _ *record.Record) string {
+	s, _ := openSet(v, key)
+	compact := s.Len() <= compactSet
+	if compact {
+		s.Each(func(member, _ []byte) bool {
+			_, compact = resp.ParseInt(member)
+			return compact
+		})
+	}
+	if compact {
+		return "intset"
+	}
+	return "hashtable"
+}
+
+func dumpSet(v View, key []byte, _ *record.Record, out []byte) []byte {
+	s, _ := openSet(v, key)
+	return rdb.AppendSet(out, func(yield func([]byte) bool) { s.Each(func(member, _ []byte) bool { return yield(member) }) })
+}
+
+func restoreSet(v View, key []byte, value *rdb.Value) {
+	members := copiesOf(value)
+	s, _ := openSet(v, key)
+	s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
+	s.Save()
+}
+
+// nextSetPart keeps the members with the same position in one part.
+func nextSetPart(v View, key []byte, _ *record.Record, b *parts.Builder, at *[4]uint64) (last bool) {
+	s, _ := openSet(v, key)
+	last = true
+	s.From(at[0], func(position uint64, member, _ []byte) bool {
+		last, at[0] = position == at[0] || b.Fits(len(member)), position
+		if last {
+			b.Text(member)
+		}
+		return last
+	})
+	return last
+}
+
+func addSetPart(v View, key []byte, p *parts.Part) (problem string) {
+	s, ok := openSet(v, key)
+	switch {
+	case !ok:
+		return errWrongType
+	case p.Number == 0:
+		s.Fill(len(p.Texts), func(i int) []byte { return p.Texts[i] }, noValue)
+	default:
+		for _, member := range p.Texts {
+			s.Put(member, nil)
+		}
+	}
+	s.Save()
+	return ""
+}

@@ -1,0 +1,46 @@
+package command
+
+import (
+	"math"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// types lists the types of values.
+var types = []*Type{&stringType, &hashType, &listType, &setType, &sortedSetType, &streamType}
+
+// typeOf finds a type by its kind.
+var typeOf = indexTypes(types)
+
+func indexTypes(list []*Type) (byKind [math.MaxUint8 + 1]*Type) {
+	for _, t := range list {
+		if byKind[t.Kind] != nil {
+			panic("command: the types " + t.Name + " and " + byKind[t.Kind].Name + " have the same kind")
+		}
+		byKind[t.Kind] = t
+	}
+	return byKind
+}
+
+// findType returns the first type that passes a test, or nil.
+func findType(test func(t *Type) bool) *Type {
+	if i := slices.IndexFunc(types, test); i >= 0 {
+		return types[i]
+	}
+	return nil
+}
+
+func sectionsOf(list []*Type) (sections []Section) {
+	for _, t := range list {
+		sections = append(sections, t.Sections...)
+	}
+	return sections
+}
+
+// EndsWaits reports whether a change of a key of some kind may end the wait of a blocking command. grown is set if the key is new or has
+// more elements.
+func EndsWaits(kind record.Kind, grown bool) bool {
+	t := typeOf[kind]
+	return t != nil && (t.Wakes == OnChange || t.Wakes == OnGrowth && grown)
+}
