@@ -70,6 +70,8 @@ type Spec struct {
 	CopiesOption int
 	// AnswersOption is the position of the option "R replicas", or 0 if the command has none. See WantedAnswers.
 	AnswersOption int
+	// Hint is set if the command can become a hint, in an always-writable keyspace without a leader.
+	Hint HintKind
 	// Resolve finds the commands of a transaction in the table. It is set if and only if the flag Nested is.
 	Resolve func(args [][]byte) *Spec
 	// Blocking is set for commands that may wait for data.
@@ -298,6 +300,14 @@ const (
 	Step
 	// Merges: applies hints, which may need more memory.
 	Merges
+	// PlainStore: in a pipeline it waits only for the earlier commands on its own tablet (package pipeline).
+	PlainStore
+	// Serial: in a pipeline it also waits for a predecessor with the same name.
+	Serial
+	// NeedsReplica: a copy of the value cannot answer it, because it concerns the accesses of the key or its ledger (package hot).
+	NeedsReplica
+	// StaysAtTablet: the coordinator cannot execute it, so a pipeline keeps its order by waves.
+	StaysAtTablet
 )
 
 // flagNames holds the names for COMMAND INFO, in the order of the bits.

@@ -16,7 +16,7 @@ var backupCommands = []Spec{
 	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
-		Arity: -4, Flags: Write | DenyOOM | NoScript | NoMulti, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: KeyspaceCategory | DangerousCategory,
+		Arity: -4, Flags: Write | DenyOOM | NoScript | NoMulti | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: KeyspaceCategory | DangerousCategory,
 		Arguments: []Argument{keyArg, {Name: "time", Type: "integer"}, {Name: "piece", Type: "string", Multiple: true}},
 		Scope:     OneRecord, Eval: evalQuordStore,
 	},

@@ -8,12 +8,12 @@ var (
 var genericCommands = []Spec{
 	{
 		Name: "del", Summary: "Removes keys.", Since: "1.0.0", Complexity: perKey,
-		Arity: -2, Flags: Write, First: 1, Last: -1, Step: 1, KeyFlags: "RM delete",
+		Arity: -2, Flags: Write | Serial, Hint: DeleteHint, First: 1, Last: -1, Step: 1, KeyFlags: "RM delete",
 		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: evalDel,
 	},
 	{
 		Name: "unlink", Summary: "Removes keys; the same as DEL.", Since: "4.0.0", Complexity: perKey,
-		Arity: -2, Flags: Write | Fast, First: 1, Last: -1, Step: 1, KeyFlags: "RM delete",
+		Arity: -2, Flags: Write | Fast | Serial, Hint: DeleteHint, First: 1, Last: -1, Step: 1, KeyFlags: "RM delete",
 		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: evalDel,
 	},
 	{
@@ -24,7 +24,7 @@ var genericCommands = []Spec{
 	{
 		Name: "touch", Summary: "Counts how many of the named keys exist, as an access of each.",
 		Since: "3.2.1", Complexity: perKey,
-		Arity: -2, Flags: ReadOnly | Fast, First: 1, Last: -1, Step: 1, KeyFlags: "RO",
+		Arity: -2, Flags: ReadOnly | Fast | NeedsReplica, First: 1, Last: -1, Step: 1, KeyFlags: "RO",
 		Arguments: []Argument{keysArg}, Tips: tipSum, Split: Sum, Scope: SeveralRecords, Eval: evalExists,
 	},
 	{
@@ -34,22 +34,22 @@ var genericCommands = []Spec{
 	},
 	{
 		Name: "expire", Summary: "Lets a key expire after some seconds.", Since: "1.0.0", Complexity: constant,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -3, Flags: Write | Fast | PlainStore, Hint: ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, secondsArg, ttlChangeArg}, Scope: OneRecord, Eval: evalExpire,
 	},
 	{
 		Name: "pexpire", Summary: "Lets a key expire after some milliseconds.", Since: "2.6.0", Complexity: constant,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -3, Flags: Write | Fast | PlainStore, Hint: ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, millisArg, ttlChangeArg}, Scope: OneRecord, Eval: evalPExpire,
 	},
 	{
 		Name: "expireat", Summary: "Lets a key expire at a Unix time.", Since: "1.2.0", Complexity: constant,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -3, Flags: Write | Fast | PlainStore, Hint: ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, unixArg, ttlChangeArg}, Scope: OneRecord, Eval: evalExpireAt,
 	},
 	{
 		Name: "pexpireat", Summary: "Lets a key expire at a Unix time in milliseconds.", Since: "2.6.0", Complexity: constant,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -3, Flags: Write | Fast | PlainStore, Hint: ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, unixMillisArg, ttlChangeArg}, Scope: OneRecord, Eval: evalPExpireAt,
 	},
 	{
@@ -130,10 +130,10 @@ var genericCommands = []Spec{
 		Name: "object", Summary: "Commands about the representation of a value.", Since: "2.2.3",
 		Complexity: "Depends on the subcommand.", Arity: -2,
 		Subcommands: []*Spec{
-			objectCommand("encoding", "Returns the encoding that Redis gives to such a value.", "2.2.3", evalObjectEncoding),
-			objectCommand("freq", "Returns the logarithmic count of a key's accesses, under an LFU policy.", "4.0.0", evalObjectFreq),
-			objectCommand("idletime", "Returns the seconds since a key's latest access, under an LRU policy.", "2.2.3", evalObjectIdleTime),
-			objectCommand("refcount", "Returns the number of references that Redis has to such a value.", "2.2.3", evalObjectRefCount),
+			objectCommand("encoding", "Returns the encoding that Redis gives to such a value.", "2.2.3", 0, evalObjectEncoding),
+			objectCommand("freq", "Returns the logarithmic count of a key's accesses, under an LFU policy.", "4.0.0", NeedsReplica, evalObjectFreq),
+			objectCommand("idletime", "Returns the seconds since a key's latest access, under an LRU policy.", "2.2.3", NeedsReplica, evalObjectIdleTime),
+			objectCommand("refcount", "Returns the number of references that Redis has to such a value.", "2.2.3", 0, evalObjectRefCount),
 			helpFor("6.2.0"),
 		},
 	},
@@ -167,10 +167,10 @@ var genericCommands = []Spec{
 var newKeyArg = Argument{Name: "newkey", Type: "key", KeySpec: 1}
 
 // objectCommand returns a subcommand of OBJECT.
-func objectCommand(name, summary, since string, eval Eval) *Spec {
+func objectCommand(name, summary, since string, flags Flags, eval Eval) *Spec {
 	return &Spec{
 		Name: name, Summary: summary, Since: since, Complexity: constant,
-		Arity: 3, Flags: ReadOnly, First: 2, Last: 2, Step: 1, KeyFlags: "RO",
+		Arity: 3, Flags: ReadOnly | flags, First: 2, Last: 2, Step: 1, KeyFlags: "RO",
 		Arguments: []Argument{keyArg}, Tips: tipUnordered, Scope: OneRecord, Eval: untouched(eval),
 	}
 }

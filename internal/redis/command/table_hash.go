@@ -21,18 +21,18 @@ var (
 var hashCommands = []Spec{
 	{
 		Name: "hset", Summary: "Sets fields of a hash.", Since: "2.0.0", Complexity: perField,
-		Arity: -4, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -4, Flags: Write | DenyOOM | Fast | PlainStore, Hint: SetFieldsHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, fieldPairArg}, Scope: OneRecord, Eval: evalHSet,
 	},
 	{
 		Name: "hmset", Summary: "Sets fields of a hash.", Since: "2.0.0", Complexity: perField,
 		ReplacedBy: "`HSET` with multiple field-value pairs", DeprecatedSince: "4.0.0",
-		Arity: -4, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -4, Flags: Write | DenyOOM | Fast | PlainStore, Hint: SetFieldsHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, fieldPairArg}, Scope: OneRecord, Eval: evalHMSet,
 	},
 	{
 		Name: "hsetnx", Summary: "Sets a field of a hash that does not exist yet.", Since: "2.0.0", Complexity: constant,
-		Arity: 4, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
+		Arity: 4, Flags: Write | DenyOOM | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
 		Arguments: []Argument{keyArg, fieldArg, valueArg}, Scope: OneRecord, Eval: evalHSetNX,
 	},
 	{
@@ -62,7 +62,7 @@ var hashCommands = []Spec{
 	},
 	{
 		Name: "hdel", Summary: "Deletes fields of a hash.", Since: "2.0.0", Complexity: perField,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete",
+		Arity: -3, Flags: Write | Fast, Hint: EditMembersHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete",
 		Arguments: []Argument{keyArg, fieldsArg}, Scope: OneRecord, Eval: evalHDel,
 	},
 	{
@@ -82,12 +82,12 @@ var hashCommands = []Spec{
 	},
 	{
 		Name: "hincrby", Summary: "Adds to the integer in a field of a hash.", Since: "2.0.0", Complexity: constant,
-		Arity: 4, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 4, Flags: Write | DenyOOM | Fast | PlainStore, Hint: IncrementFieldHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, fieldArg, {Name: "increment", Type: "integer"}}, Scope: OneRecord, Eval: evalHIncrBy,
 	},
 	{
 		Name: "hincrbyfloat", Summary: "Adds to the number in a field of a hash.", Since: "2.6.0", Complexity: constant,
-		Arity: 4, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 4, Flags: Write | DenyOOM | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, fieldArg, {Name: "increment", Type: "double"}}, Scope: OneRecord, Eval: evalHIncrByFloat,
 	},
 	{

@@ -15,7 +15,7 @@ var (
 func fieldExpiry(name, summary string, when Argument, eval Eval) Spec {
 	return Spec{
 		Name: name, Summary: summary, Since: "7.4.0", Complexity: perField,
-		Arity: -6, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -6, Flags: Write | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, when, ttlChangeArg, fieldListArg}, Scope: OneRecord, Eval: eval,
 	}
 }
@@ -56,7 +56,7 @@ var hashExpiryCommands = []Spec{
 	},
 	{
 		Name: "hsetex", Summary: "Sets fields of a hash with an expiry.", Since: "8.0.0", Complexity: perField,
-		Arity: -6, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: -6, Flags: Write | DenyOOM | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{keyArg, keyConditionArg, fieldConditionArg, lifetime("KEEPTTL"), fieldPairsArg}, Scope: OneRecord, Eval: evalHSetEX,
 	},
 }

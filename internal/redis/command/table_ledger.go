@@ -12,14 +12,14 @@ var ledgerCommands = []Spec{
 	{
 		Name: "quord.append", Summary: "Appends a signed version of a key to its ledger, and returns the number of its leaf.",
 		Since: "0.1.0", Complexity: "O(log N) where N is the number of leaves.", Format: format.Ledgers.Since,
-		Arity: 6, Flags: Write | DenyOOM | NoScript | NoMulti, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
+		Arity: 6, Flags: Write | DenyOOM | NoScript | NoMulti | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
 		Arguments: []Argument{keyArg, valueArg, writerArg, {Name: "previous", Type: "string"}, {Name: "signature", Type: "string"}},
 		Scope:     OneRecord, Eval: onLedger(evalAppendVersion),
 	},
 	{
 		Name: "quord.history", Summary: "Returns the id of a key's ledger, and the leaves of its versions, the latest one first.",
 		Since: "0.1.0", Complexity: "O(COUNT)", Format: format.Ledgers.Since,
-		Arity: -2, Flags: ReadOnly | NoScript | NoMulti, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
+		Arity: -2, Flags: ReadOnly | NoScript | NoMulti | NeedsReplica | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []Argument{
 			keyArg, optional(after("FROM", Argument{Name: "leaf", Type: "integer"})), optional(after("COUNT", Argument{Name: "count", Type: "integer"})),
 			optional(word("WITHVALUES")),
@@ -44,14 +44,14 @@ var ledgerCommands = []Spec{
 	{
 		Name: "quord.writer", Summary: "Allows or revokes a writer of a ledger, and returns 1 if that is a change.",
 		Since: "0.1.0", Complexity: "O(log N) where N is the number of leaves.", Format: format.Ledgers.Since,
-		Arity: 4, Flags: Write | Admin | NoScript | NoMulti, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
+		Arity: 4, Flags: Write | Admin | NoScript | NoMulti | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
 		Arguments: []Argument{prefixArg, {Name: "operation", Type: "oneof", Arguments: []Argument{word("ALLOW"), word("REVOKE")}}, writerArg},
 		Scope:     OneRecord, Eval: onLedger(evalWriter),
 	},
 	{
 		Name: "quord.leaf", Summary: "Appends a leaf from a backup to its ledger.",
 		Since: "0.1.0", Complexity: "O(log N) where N is the number of leaves.", Format: format.Ledgers.Since,
-		Arity: 4, Flags: Write | DenyOOM | Admin | NoScript | NoMulti, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
+		Arity: 4, Flags: Write | DenyOOM | Admin | NoScript | NoMulti | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
 		Arguments: []Argument{prefixArg, {Name: "leaf", Type: "string"}, valueArg},
 		Scope:     OneRecord, Eval: onLedger(evalLoadLeaf),
 	},

@@ -14,14 +14,14 @@ var ownCommands = []Spec{
 	{
 		Name: "quord.put", Summary: "Stores a value at a key, on W replicas if that is given.",
 		Since: "0.1.0", Complexity: constant,
-		Arity: -3, Flags: Write | DenyOOM | NoScript, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", CopiesOption: 3,
+		Arity: -3, Flags: Write | DenyOOM | NoScript, Hint: SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", CopiesOption: 3,
 		Arguments: []Argument{keyArg, valueArg, optional(after("W", Argument{Name: "replicas", Type: "integer"}))},
 		Scope:     OneRecord, Eval: evalQuordPut,
 	},
 	{
 		Name: "quord.del", Summary: "Removes a key, on W replicas if that is given.",
 		Since: "0.1.0", Complexity: constant,
-		Arity: -2, Flags: Write | NoScript, First: 1, Last: 1, Step: 1, KeyFlags: "RM delete", CopiesOption: 2,
+		Arity: -2, Flags: Write | NoScript, Hint: DeleteHint, First: 1, Last: 1, Step: 1, KeyFlags: "RM delete", CopiesOption: 2,
 		Arguments: []Argument{keyArg, optional(after("W", Argument{Name: "replicas", Type: "integer"}))},
 		Scope:     OneRecord, Eval: evalQuordDel,
 	},
@@ -147,7 +147,7 @@ var internalCommands = []Spec{
 	},
 	{
 		Name: "_exec", Summary: "Executes a transaction.", Since: "0.1.0", Complexity: "Depends on its commands.",
-		Arity: -2, Flags: Write | Internal | Nested, Where: Tablet, Scope: SeveralRecords, Copies: true,
+		Arity: -2, Flags: Write | Internal | Nested | Serial, Where: Tablet, Scope: SeveralRecords, Copies: true,
 	},
 	{
 		Name: "_execread", Summary: "Executes a transaction that only reads.", Since: "0.1.0", Complexity: "Depends on its commands.",
@@ -159,7 +159,7 @@ var internalCommands = []Spec{
 	},
 	{
 		Name: "_loadscript", Summary: "Stores the text of a script.", Since: "0.1.0", Complexity: constant,
-		Arity: -2, Flags: Write | Internal, Scope: OneRecord, Eval: evalLoadScript,
+		Arity: -2, Flags: Write | Internal | StaysAtTablet, Scope: OneRecord, Eval: evalLoadScript,
 	},
 	{
 		Name: "_script", Summary: "Returns the text of a script by its SHA1, or null.", Since: "0.1.0", Complexity: constant,

@@ -21,7 +21,7 @@ const perCommand = "O(N) where N is the number of commands asked for."
 func helpFor(since string) *Spec {
 	return &Spec{
 		Name: "help", Summary: "Lists the subcommands.", Since: since, Complexity: constant,
-		Arity: 2, Flags: always,
+		Arity: 2, Flags: Loading | Stale,
 	}
 }
 

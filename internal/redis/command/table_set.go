@@ -39,12 +39,12 @@ var setCommands = []Spec{
 	},
 	{
 		Name: "sadd", Summary: "Adds members to a set.", Since: "1.0.0", Complexity: perMember,
-		Arity: -3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
+		Arity: -3, Flags: Write | DenyOOM | Fast, Hint: EditMembersHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
 		Arguments: []Argument{keyArg, membersArg}, Scope: OneRecord, Eval: evalSAdd,
 	},
 	{
 		Name: "srem", Summary: "Removes members from a set.", Since: "1.0.0", Complexity: perMember,
-		Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete",
+		Arity: -3, Flags: Write | Fast, Hint: EditMembersHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete",
 		Arguments: []Argument{keyArg, membersArg}, Scope: OneRecord, Eval: evalSRem,
 	},
 	{

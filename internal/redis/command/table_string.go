@@ -27,26 +27,26 @@ var stringCommands = []Spec{
 	{
 		Name: "set", Summary: "Stores a string at a key, with conditions and an expiry if wanted.",
 		Since: "1.0.0", Complexity: constant,
-		Arity: -3, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update variable_flags",
+		Arity: -3, Flags: Write | DenyOOM | PlainStore, Hint: SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update variable_flags",
 		Arguments: []Argument{keyArg, valueArg, conditionArg, optional(word("GET")), lifetime("KEEPTTL")},
 		Scope:     OneRecord, Eval: evalSet,
 	},
 	{
 		Name: "setnx", Summary: "Stores a string at a key that does not exist yet.", Since: "1.0.0", Complexity: constant,
 		ReplacedBy: "`SET` with the `NX` argument", DeprecatedSince: "2.6.12",
-		Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "OW insert",
+		Arity: 3, Flags: Write | DenyOOM | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "OW insert",
 		Arguments: []Argument{keyArg, valueArg}, Scope: OneRecord, Eval: evalSetNX,
 	},
 	{
 		Name: "setex", Summary: "Stores a string at a key for some seconds.", Since: "2.0.0", Complexity: constant,
 		ReplacedBy: "`SET` with the `EX` argument", DeprecatedSince: "2.6.12",
-		Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
+		Arity: 4, Flags: Write | DenyOOM | PlainStore, Hint: SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
 		Arguments: []Argument{keyArg, secondsArg, valueArg}, Scope: OneRecord, Eval: evalSetEX,
 	},
 	{
 		Name: "psetex", Summary: "Stores a string at a key for some milliseconds.", Since: "2.6.0", Complexity: constant,
 		ReplacedBy: "`SET` with the `PX` argument", DeprecatedSince: "2.6.12",
-		Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
+		Arity: 4, Flags: Write | DenyOOM | PlainStore, Hint: SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
 		Arguments: []Argument{keyArg, millisArg, valueArg}, Scope: OneRecord, Eval: evalPSetEX,
 	},
 	{
@@ -78,7 +78,7 @@ var stringCommands = []Spec{
 	},
 	{
 		Name: "mset", Summary: "Stores strings at several keys.", Since: "1.0.1", Complexity: perKey,
-		Arity: -3, Flags: Write | DenyOOM, First: 1, Last: -1, Step: 2, KeyFlags: "OW update",
+		Arity: -3, Flags: Write | DenyOOM | PlainStore, First: 1, Last: -1, Step: 2, KeyFlags: "OW update",
 		Arguments: []Argument{pairsArg}, Tips: tipAll, Split: All, Scope: SeveralRecords, Eval: evalMSet,
 	},
 	{
@@ -125,27 +125,27 @@ var stringCommands = []Spec{
 	},
 	{
 		Name: "incr", Summary: "Adds one to the integer at a key.", Since: "1.0.0", Complexity: constant,
-		Arity: 2, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 2, Flags: Write | DenyOOM | Fast | PlainStore, Hint: IncrementHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalIncr,
 	},
 	{
 		Name: "decr", Summary: "Subtracts one from the integer at a key.", Since: "1.0.0", Complexity: constant,
-		Arity: 2, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 2, Flags: Write | DenyOOM | Fast | PlainStore, Hint: IncrementHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg}, Scope: OneRecord, Eval: evalDecr,
 	},
 	{
 		Name: "incrby", Summary: "Adds to the integer at a key.", Since: "1.0.0", Complexity: constant,
-		Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 3, Flags: Write | DenyOOM | Fast | PlainStore, Hint: IncrementHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, {Name: "increment", Type: "integer"}}, Scope: OneRecord, Eval: evalIncrBy,
 	},
 	{
 		Name: "decrby", Summary: "Subtracts from the integer at a key.", Since: "1.0.0", Complexity: constant,
-		Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 3, Flags: Write | DenyOOM | Fast | PlainStore, Hint: IncrementHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, {Name: "decrement", Type: "integer"}}, Scope: OneRecord, Eval: evalDecrBy,
 	},
 	{
 		Name: "incrbyfloat", Summary: "Adds to the number at a key.", Since: "2.6.0", Complexity: constant,
-		Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arity: 3, Flags: Write | DenyOOM | Fast | PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []Argument{keyArg, {Name: "increment", Type: "double"}}, Scope: OneRecord, Eval: evalIncrByFloat,
 	},
 	{

@@ -8,58 +8,37 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// Kind is a class of commands with the same rule for merging.
-type Kind uint8
+// Kind is a class of commands with the same rule for merging; see command.HintKind.
+type Kind command.HintKind
 
 // The kinds. Only None cannot be a hint.
 const (
-	None Kind = iota
-	// Set stores a string.
-	Set
-	// Delete deletes a key.
-	Delete
-	// Increment adds an integer to a string.
-	Increment
-	// Expire sets the TTL of a key.
-	Expire
-	// IncrementField adds an integer to a field of a hash.
-	IncrementField
-	// SetFields stores pairs of fields and values.
-	SetFields
-	// EditMembers adds members to a set, or removes members or fields.
-	EditMembers
+	None           = Kind(0)
+	Set            = Kind(command.SetHint)
+	Delete         = Kind(command.DeleteHint)
+	Increment      = Kind(command.IncrementHint)
+	Expire         = Kind(command.ExpireHint)
+	IncrementField = Kind(command.IncrementFieldHint)
+	SetFields      = Kind(command.SetFieldsHint)
+	EditMembers    = Kind(command.EditMembersHint)
 )
-
-// form is the Kind of a command, if it has at most some arguments; 0 means any number. Further arguments are conditions, other keys,
-// or a number of replicas.
-type form struct {
-	kind    Kind
-	maxArgs int
-}
-
-var forms = map[string]form{
-	"set": {Set, 0}, "setex": {Set, 0}, "psetex": {Set, 0}, "quord.put": {Set, 3},
-	"del": {Delete, 2}, "unlink": {Delete, 2}, "quord.del": {Delete, 2},
-	"incr": {Increment, 0}, "decr": {Increment, 0}, "incrby": {Increment, 0}, "decrby": {Increment, 0},
-	"expire": {Expire, 3}, "pexpire": {Expire, 3}, "expireat": {Expire, 3}, "pexpireat": {Expire, 3},
-	"hincrby": {IncrementField, 0}, "hset": {SetFields, 0}, "hmset": {SetFields, 0},
-	"hdel": {EditMembers, 0}, "sadd": {EditMembers, 0}, "srem": {EditMembers, 0},
-}
 
 // KindOf returns the kind of a command, or None if it cannot be a hint. The key of a hint is its first argument after the name. The
 // values of the arguments may still be invalid.
 func KindOf(c *request.Command) Kind {
-	if c.Spec == nil || c.Spec.Where != command.Tablet || c.Spec.First != 1 || !c.Spec.CheckArity(len(c.Args)) {
+	if c.Spec == nil || !c.Spec.CheckArity(len(c.Args)) {
 		return None
 	}
-	f := forms[c.Spec.Name]
+	kind, n := Kind(c.Spec.Hint), len(c.Args)
 	switch {
-	case f.maxArgs > 0 && len(c.Args) > f.maxArgs,
-		f.kind == SetFields && len(c.Args)%2 != 0,
+	case kind == Delete && n > 2, // other keys
+		kind == Expire && n > 3, // a condition
+		c.Spec.CopiesOption > 0 && n > c.Spec.CopiesOption,
+		kind == SetFields && n%2 != 0,
 		c.Spec.Name == "set" && !isLifetime(c.Args[3:]):
 		return None
 	}
-	return f.kind
+	return kind
 }
 
 // isLifetime reports whether the options of a SET concern only its TTL.

@@ -224,7 +224,7 @@ func (p *Plan) willWrite() bool {
 		if cmd.Spec == nil || cmd.Spec.Where != command.Tablet || !cmd.Spec.IsWrite() {
 			continue
 		}
-		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || !plainStores[cmd.Spec]) {
+		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || cmd.Spec.Flags&command.PlainStore == 0) {
 			continue
 		}
 		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true) == nil {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -94,12 +95,9 @@ func (p *Plan) gather() (found bool) {
 // costly reports whether a command is still to be executed, and needs the coordinator or a wave of its own.
 func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched() }
 
-// onlyAtTablets are the commands that the coordinator cannot execute. They keep their order by waves.
-var onlyAtTablets = specs("_loadscript quord.append quord.history quord.writer quord.leaf quord.store")
-
 // staysAtTablet reports whether a command on one tablet must not join a request to the coordinator.
 func (p *Plan) staysAtTablet(cmd request.Command) bool {
-	return onlyAtTablets[cmd.Spec] || p.alwaysWritable(&cmd)
+	return cmd.Spec.Flags&command.StaysAtTablet != 0 || p.alwaysWritable(&cmd)
 }
 
 // alwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.

@@ -1,8 +1,6 @@
 package pipeline
 
 import (
-	"strings"
-
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -24,26 +22,6 @@ const (
 	writing              // for all others
 	anywhere             // for all others; the command may use keys that it does not name
 )
-
-var (
-	plainStores = specs(`set setex psetex setnx mset hset hmset hsetnx hsetex
-		incr incrby incrbyfloat decr decrby hincrby hincrbyfloat
-		expire pexpire expireat pexpireat hexpire hpexpire hexpireat hpexpireat`)
-	// neverParallel are the writes that also wait for a predecessor with the same name.
-	neverParallel = specs("_exec del unlink")
-)
-
-func specs(names string) map[*command.Spec]bool {
-	set := map[*command.Spec]bool{}
-	for name := range strings.FieldsSeq(names) {
-		spec := command.Find([]byte(name))
-		if spec == nil {
-			panic("pipeline: the command table lacks " + name)
-		}
-		set[spec] = true
-	}
-	return set
-}
 
 // frontier knows how many waves some commands take on all tablets but one.
 type frontier struct {
@@ -84,7 +62,7 @@ type order struct {
 // next makes cmd the current command. strict is Rules.Ordered.
 func (o *order) next(cmd *request.Command, strict bool) {
 	spec := cmd.Spec
-	if spec == o.spec && (o.rank <= storing && spec.Flags&command.Nested == 0 || o.rank == writing && !strict && !neverParallel[spec]) {
+	if spec == o.spec && (o.rank <= storing && spec.Flags&command.Nested == 0 || o.rank == writing && !strict && spec.Flags&command.Serial == 0) {
 		return
 	}
 	o.spec, o.awaited = spec, o.all
@@ -93,7 +71,7 @@ func (o *order) next(cmd *request.Command, strict bool) {
 		o.rank = anywhere
 	case !spec.IsWrite():
 		o.rank = reading
-	case !strict && plainStores[spec]:
+	case !strict && spec.Flags&command.PlainStore != 0:
 		o.rank = storing
 	default:
 		o.rank = writing
