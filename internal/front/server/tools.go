@@ -52,7 +52,7 @@ func (c *session) aclCat(args [][]byte, out []byte) []byte {
 		if category == 0 {
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown category '%.128s'", args[2]))
 		}
-		return appendNames(out, category.Members())
+		return appendNames(out, command.CommandsIn(category))
 	}
 	return resp.AppendError(out, "ERR unknown subcommand or wrong number of arguments for 'cat'. Try ACL HELP.")
 }

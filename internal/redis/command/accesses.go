@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -18,17 +19,17 @@ type Observer interface {
 }
 
 // untouched returns an evaluation that counts as no access of its keys, like those of Redis that only ask about a key.
-func untouched(eval Eval) Eval {
-	return func(v View, args [][]byte, out []byte) []byte {
+func untouched(evaluate eval.Func) eval.Func {
+	return func(v eval.View, args [][]byte, out []byte) []byte {
 		if t, ok := v.(Toucher); ok {
 			t.SetTouching(false)
 			defer t.SetTouching(true)
 		}
-		return eval(v, args, out)
+		return evaluate(v, args, out)
 	}
 }
 
-func useOf(v View, key []byte) (eviction.Use, eviction.Order) {
+func useOf(v eval.View, key []byte) (eviction.Use, eviction.Order) {
 	if o, ok := v.(Observer); ok {
 		return o.Use(key)
 	}
@@ -42,7 +43,7 @@ const (
 )
 
 // evalObjectIdleTime returns 0, the time after an access, if no accesses are noted.
-func evalObjectIdleTime(v View, args [][]byte, out []byte) []byte {
+func evalObjectIdleTime(v eval.View, args [][]byte, out []byte) []byte {
 	if _, found := v.Get(args[2]); !found {
 		return resp.AppendNull(out)
 	}
@@ -53,7 +54,7 @@ func evalObjectIdleTime(v View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, use.Idle/1000)
 }
 
-func evalObjectFreq(v View, args [][]byte, out []byte) []byte {
+func evalObjectFreq(v eval.View, args [][]byte, out []byte) []byte {
 	if _, found := v.Get(args[2]); !found {
 		return resp.AppendNull(out)
 	}

@@ -3,12 +3,13 @@ package command
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // evalMove moves a key to another database, unless that has the key already.
-func evalMove(v View, args [][]byte, out []byte) []byte {
+func evalMove(v eval.View, args [][]byte, out []byte) []byte {
 	to, problem := ParseDatabase(args[2])
 	if problem != "" {
 		return resp.AppendError(out, problem)
@@ -27,9 +28,9 @@ func evalMove(v View, args [][]byte, out []byte) []byte {
 	v.Select(from)
 	copyRecord(v, r, to, args[1])
 	v.Delete(args[1])
-	v.Notify(GenericEvent, "move_from", args[1])
+	v.Notify(eval.GenericEvent, "move_from", args[1])
 	v.Select(to)
-	v.Notify(GenericEvent, "move_to", args[1])
+	v.Notify(eval.GenericEvent, "move_to", args[1])
 	return resp.AppendInt(out, 1)
 }
 
@@ -46,7 +47,7 @@ func moveDestination(args [][]byte) (database uint8, key []byte, ok bool) {
 func ParseDatabase(b []byte) (db uint8, problem string) {
 	n, ok := resp.ParseInt(b)
 	if !ok {
-		return 0, errNotInteger
+		return 0, eval.ErrNotInteger
 	}
 	if n < 0 || n >= record.Databases {
 		return 0, errDatabase
@@ -55,20 +56,20 @@ func ParseDatabase(b []byte) (db uint8, problem string) {
 }
 
 // evalLen returns an array with two numbers for each database: the tablet's keys, and those of them with an expiry.
-func evalLen(v View, _ [][]byte, out []byte) []byte {
+func evalLen(v eval.View, _ [][]byte, out []byte) []byte {
 	out = resp.AppendArray(out, 2*record.Databases)
 	eachDatabase(v, func() { out = resp.AppendInt(resp.AppendInt(out, v.Len()), v.Expiring()) })
 	return out
 }
 
 // evalClear removes the keys of the selected database.
-func evalClear(v View, _ [][]byte, out []byte) []byte {
+func evalClear(v eval.View, _ [][]byte, out []byte) []byte {
 	v.Clear()
 	return resp.AppendOK(out)
 }
 
 // evalClearAll removes the keys of all databases.
-func evalClearAll(v View, _ [][]byte, out []byte) []byte {
+func evalClearAll(v eval.View, _ [][]byte, out []byte) []byte {
 	eachDatabase(v, func() {
 		if v.Len() > 0 {
 			v.Clear()
@@ -80,7 +81,7 @@ func evalClearAll(v View, _ [][]byte, out []byte) []byte {
 }
 
 // eachDatabase calls fn with each database selected.
-func eachDatabase(v View, fn func()) {
+func eachDatabase(v eval.View, fn func()) {
 	defer v.Select(v.Selected())
 	for db := range uint8(record.Databases) {
 		v.Select(db)
@@ -89,7 +90,7 @@ func eachDatabase(v View, fn func()) {
 }
 
 // swap exchanges two databases.
-func swap(v View, a, b uint8, out []byte) []byte {
+func swap(v eval.View, a, b uint8, out []byte) []byte {
 	for _, db := range []uint8{a, b} {
 		if a != b && v.KeepsTogether(db) {
 			return resp.AppendError(out, fmt.Sprintf("ERR the keys of database %d are kept together in one slot, so it cannot be exchanged with another one", db))
@@ -100,7 +101,7 @@ func swap(v View, a, b uint8, out []byte) []byte {
 }
 
 // evalSwap exchanges two databases.
-func evalSwap(v View, args [][]byte, out []byte) []byte {
+func evalSwap(v eval.View, args [][]byte, out []byte) []byte {
 	a, problem := ParseDatabase(args[1])
 	if problem != "" {
 		return resp.AppendError(out, problem)

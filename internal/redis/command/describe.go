@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -22,28 +23,28 @@ func AppendCommand(out []byte, args [][]byte) []byte {
 		return out
 	}
 	switch {
-	case equalFold(args[1], "count"):
+	case eval.EqualFold(args[1], "count"):
 		return resp.AppendInt(out, int64(len(public)))
-	case len(args)-2 > maxNames && (equalFold(args[1], "docs") || equalFold(args[1], "info")):
+	case len(args)-2 > maxNames && (eval.EqualFold(args[1], "docs") || eval.EqualFold(args[1], "info")):
 		return resp.AppendError(out, "ERR at most "+strconv.Itoa(maxNames)+" commands are described at a time")
-	case equalFold(args[1], "docs"):
+	case eval.EqualFold(args[1], "docs"):
 		return appendCommandDocs(out, args[2:])
-	case equalFold(args[1], "info"):
+	case eval.EqualFold(args[1], "info"):
 		return appendCommandInfo(out, args[2:])
-	case equalFold(args[1], "list"):
+	case eval.EqualFold(args[1], "list"):
 		return appendCommandList(out, args[2:])
-	case equalFold(args[1], "getkeys"):
+	case eval.EqualFold(args[1], "getkeys"):
 		return appendCommandGetKeys(out, args[2:], false)
-	case equalFold(args[1], "getkeysandflags"):
+	case eval.EqualFold(args[1], "getkeysandflags"):
 		return appendCommandGetKeys(out, args[2:], true)
-	case equalFold(args[1], "help"):
+	case eval.EqualFold(args[1], "help"):
 		return AppendHelp(out, Lookup(args[0]))
 	}
 	return appendUnknownSubcommand(out, Lookup(args[0]), args[1])
 }
 
 // named returns the command or subcommand with this full name ("get", "client|list"), or nil.
-func named(full []byte) *Spec {
+func named(full []byte) *eval.Spec {
 	name, sub, hasSub := strings.Cut(string(full), "|")
 	s := Lookup([]byte(name))
 	if s != nil && hasSub {
@@ -70,7 +71,7 @@ func appendCommandInfo(out []byte, names [][]byte) []byte {
 func appendCommandDocs(out []byte, names [][]byte) []byte {
 	specs := public
 	if len(names) > 0 {
-		specs = make([]*Spec, 0, min(len(names), len(public)))
+		specs = make([]*eval.Spec, 0, min(len(names), len(public)))
 		for _, name := range names {
 			if s := named(name); s != nil {
 				specs = append(specs, s)
@@ -87,21 +88,21 @@ func appendCommandDocs(out []byte, names [][]byte) []byte {
 
 // appendCommandList appends the reply to COMMAND LIST: the names of all commands and subcommands that match the filter.
 func appendCommandList(out []byte, filter [][]byte) []byte {
-	accept := func(*Spec) bool { return true }
+	accept := func(*eval.Spec) bool { return true }
 	if len(filter) > 0 {
-		if len(filter) != 3 || !equalFold(filter[0], "filterby") {
-			return resp.AppendError(out, errSyntax)
+		if len(filter) != 3 || !eval.EqualFold(filter[0], "filterby") {
+			return resp.AppendError(out, eval.ErrSyntax)
 		}
 		switch what := filter[2]; {
-		case equalFold(filter[1], "module"):
-			accept = func(s *Spec) bool { return equalFold(what, "quord") && s.Group == "module" }
-		case equalFold(filter[1], "aclcat"):
-			c := CategoryOf(what)
-			accept = func(s *Spec) bool { return s.ACL()&c != 0 }
-		case equalFold(filter[1], "pattern"):
-			accept = func(s *Spec) bool { return MatchFold(what, []byte(s.FullName())) }
+		case eval.EqualFold(filter[1], "module"):
+			accept = func(s *eval.Spec) bool { return eval.EqualFold(what, "quord") && s.Group == "module" }
+		case eval.EqualFold(filter[1], "aclcat"):
+			c := eval.CategoryOf(what)
+			accept = func(s *eval.Spec) bool { return s.ACL()&c != 0 }
+		case eval.EqualFold(filter[1], "pattern"):
+			accept = func(s *eval.Spec) bool { return eval.MatchFold(what, []byte(s.FullName())) }
 		default:
-			return resp.AppendError(out, errSyntax)
+			return resp.AppendError(out, eval.ErrSyntax)
 		}
 	}
 	var names []string
@@ -136,7 +137,7 @@ func appendCommandGetKeys(out []byte, args [][]byte, withFlags bool) []byte {
 	case !s.CheckArity(len(args)):
 		return resp.AppendError(out, "ERR Invalid number of arguments specified for command")
 	}
-	positions := s.keyPositions(args)
+	positions := s.KeyPositions(args)
 	out = resp.AppendArray(out, len(positions))
 	for _, at := range positions {
 		if !withFlags {
@@ -144,14 +145,14 @@ func appendCommandGetKeys(out []byte, args [][]byte, withFlags bool) []byte {
 			continue
 		}
 		out = resp.AppendBulk(resp.AppendArray(out, 2), args[at])
-		out = appendSimpleSet(out, strings.Fields(s.keyFlags(args, at)), "")
+		out = appendSimpleSet(out, strings.Fields(s.FlagsOfKey(args, at)), "")
 	}
 	return out
 }
 
 // AppendInfo appends the ten elements of COMMAND INFO for a command: name, arity, flags, first key, last key, step, ACL
 // categories, tips, key specifications, subcommands.
-func AppendInfo(out []byte, s *Spec) []byte {
+func AppendInfo(out []byte, s *eval.Spec) []byte {
 	out = resp.AppendArray(out, 10)
 	out = resp.AppendBulk(out, s.FullName())
 	out = resp.AppendInt(out, int64(s.Arity))
@@ -160,7 +161,7 @@ func AppendInfo(out []byte, s *Spec) []byte {
 	switch {
 	case s.Target != nil, s.Derived:
 		first, last, step = 1, 1, 1
-	case s.Flags&MovableKeys != 0:
+	case s.Flags&eval.MovableKeys != 0:
 		first, last, step = 0, 0, 0
 	}
 	for _, n := range [...]int{first, last, step} {
@@ -180,7 +181,7 @@ func AppendInfo(out []byte, s *Spec) []byte {
 }
 
 // AppendDocs appends the map of COMMAND DOCS for a command.
-func AppendDocs(out []byte, s *Spec) []byte {
+func AppendDocs(out []byte, s *eval.Spec) []byte {
 	n := 4
 	deprecated := s.ReplacedBy != ""
 	if deprecated {
@@ -218,7 +219,7 @@ func AppendDocs(out []byte, s *Spec) []byte {
 	return out
 }
 
-func appendArguments(out []byte, list []Argument) []byte {
+func appendArguments(out []byte, list []eval.Argument) []byte {
 	out = resp.AppendArray(out, len(list))
 	for i := range list {
 		out = appendArgument(out, &list[i])
@@ -226,7 +227,7 @@ func appendArguments(out []byte, list []Argument) []byte {
 	return out
 }
 
-func appendArgument(out []byte, a *Argument) []byte {
+func appendArgument(out []byte, a *eval.Argument) []byte {
 	// Only leaf arguments have a display text.
 	leaf := len(a.Arguments) == 0 && a.Type != "pure-token"
 	n := 2
@@ -244,7 +245,7 @@ func appendArgument(out []byte, a *Argument) []byte {
 		out = appendField(out, "display_text", a.Name)
 	}
 	if a.Type == "key" || a.KeySpec > 0 {
-		out = appendIntField(out, "key_spec_index", a.KeySpec)
+		out = eval.AppendIntField(out, "key_spec_index", a.KeySpec)
 	}
 	if a.Token != "" {
 		out = appendField(out, "token", a.Token)
@@ -271,14 +272,14 @@ func appendArgument(out []byte, a *Argument) []byte {
 }
 
 // AppendHelp appends the reply to a command's HELP: its subcommands with their arguments and summaries.
-func AppendHelp(out []byte, s *Spec) []byte {
+func AppendHelp(out []byte, s *eval.Spec) []byte {
 	out = resp.AppendArray(out, 1+2*len(s.Subcommands))
 	out = append(out, '+')
-	out = appendUpper(out, s.Name)
+	out = eval.AppendUpper(out, s.Name)
 	out = append(out, " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:\r\n"...)
 	for _, sub := range s.Subcommands {
 		out = append(out, '+')
-		out = appendUpper(out, sub.Name)
+		out = eval.AppendUpper(out, sub.Name)
 		for i := range sub.Arguments {
 			out = append(out, ' ')
 			out = appendUsage(out, &sub.Arguments[i])
@@ -291,7 +292,7 @@ func AppendHelp(out []byte, s *Spec) []byte {
 }
 
 // appendUsage appends the usual notation of an argument: TOKEN <name>, <a|b>, [optional], several ...
-func appendUsage(out []byte, a *Argument) []byte {
+func appendUsage(out []byte, a *eval.Argument) []byte {
 	if a.Optional {
 		out = append(out, '[')
 	}
@@ -338,8 +339,4 @@ func appendSimpleSet(out []byte, words []string, prefix string) []byte {
 
 func appendField(out []byte, name, value string) []byte {
 	return resp.AppendBulk(resp.AppendBulk(out, name), value)
-}
-
-func appendIntField(out []byte, name string, value int) []byte {
-	return resp.AppendInt(resp.AppendBulk(out, name), int64(value))
 }

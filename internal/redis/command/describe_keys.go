@@ -1,9 +1,9 @@
 package command
 
 import (
-	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -36,7 +36,7 @@ func keysUpTo(last, step, limit int) search {
 }
 
 // keySpecs returns the key specifications of a command.
-func keySpecs(s *Spec) (specs []keySpec) {
+func keySpecs(s *eval.Spec) (specs []keySpec) {
 	if t := s.Target; t != nil && t.Position > 0 {
 		specs = append(specs, keySpec{s.OtherKeyFlags, atIndex(t.Position), keysUpTo(0, 1, 0)})
 	}
@@ -76,29 +76,7 @@ func keySpecs(s *Spec) (specs []keySpec) {
 	return specs
 }
 
-// keyFlags returns the flags of the key at a position in args.
-func (s *Spec) keyFlags(args [][]byte, at int) string {
-	other := at != s.First
-	if s.Target != nil {
-		other = at == s.TargetOf(args)
-	}
-	has := func(from int, words ...string) bool {
-		return slices.ContainsFunc(args[min(from, len(args)):], func(arg []byte) bool {
-			return slices.ContainsFunc(words, func(w string) bool { return equalFold(arg, w) })
-		})
-	}
-	switch {
-	case other && s.OtherKeyFlags != "":
-		return s.OtherKeyFlags
-	case s.Name == "set" && !has(3, "get"):
-		return "OW update"
-	case s.Name == "bitfield" && !has(2, "set", "incrby"):
-		return "RO access"
-	}
-	return strings.TrimSuffix(s.KeyFlags, " variable_flags") // that means the cases above
-}
-
-func appendKeySpecs(out []byte, s *Spec) []byte {
+func appendKeySpecs(out []byte, s *eval.Spec) []byte {
 	specs := keySpecs(s)
 	out = resp.AppendSet(out, len(specs))
 	for i := range specs {
@@ -120,7 +98,7 @@ func appendSearch(out []byte, s *search) []byte {
 		out = appendField(resp.AppendMap(out, 1+len(s.fields)), "keyword", s.word)
 	}
 	for _, f := range s.fields {
-		out = appendIntField(out, f.name, f.value)
+		out = eval.AppendIntField(out, f.name, f.value)
 	}
 	return out
 }

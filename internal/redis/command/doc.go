@@ -1,33 +1,15 @@
-// Package command contains the command table and the evaluation of the data commands.
+// Package command contains the command table, and the evaluation of the commands that concern no single type of value: those on
+// any key, on databases, transactions and scripts. Package eval has the frame and the invariants of all evaluation.
 //
-// It has three parts:
+// The table is a declarative list of eval.Spec. Dispatch, arity, keys, flags, ACL categories, the replies of COMMAND and the
+// documentation all follow from it. It is immutable after initialisation.
 //
-//   - The table: a declarative list of Spec. Dispatch, arity, keys, flags, ACL categories, the replies of COMMAND
-//     and the documentation all follow from it.
-//   - Evaluation: a command with Where set to Tablet is a pure function of its arguments and a View, the data of
-//     one tablet at the tablet's time. It appends its reply to a buffer.
-//   - Calculations on the keyspace: SCAN cursors, glob patterns, and Redis' number formats.
+// Each type of value is a package below redis/types, and one entry of the list in types.go. See eval.Type.
 //
 // The package knows nothing about connections, the placement of tablets or the log. The table contains only the
 // metadata of Session and Cluster commands; the front end executes them. To execute a Cluster command, the front end
 // sends internal commands to every tablet. Their names begin with an underscore, and a client that uses one gets the
 // error for an unknown command.
-//
-// # Invariants
-//
-//   - Evaluation is deterministic: the same arguments, data and tablet time give the same changes and the same
-//     reply bytes. Every replica evaluates every write, and the replicas must not diverge. So this package never
-//     reads a clock, draws a random number or depends on map order.
-//   - A command with the flag ReadOnly never changes its View.
-//   - Evaluation never modifies arguments or data returned by a View. It keeps no references to them after it ends,
-//     except those passed to View.Put.
-//   - The table is immutable after initialisation. All functions are safe for concurrent use if the View is.
-//
-// # Replies
-//
-// Replies are encoded in RESP3. For RESP2 clients the front end converts them by type ('_' to "$-1", '%' to a flat
-// array, and so on), so the two versions of a reply differ only in syntax. Error texts are identical to those of Redis,
-// because programs compare them.
 //
 // # Differences from Redis 7.2
 //

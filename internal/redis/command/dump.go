@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -20,15 +21,15 @@ const (
 )
 
 // evalDump returns a value in the format of Redis, without its expiry.
-func evalDump(v View, args [][]byte, out []byte) []byte {
+func evalDump(v eval.View, args [][]byte, out []byte) []byte {
 	r, found := v.Get(args[1])
 	if !found {
 		return resp.AppendNull(out)
 	}
 	start := len(out)
 	out = typeOf[r.Kind].Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
-	if len(out)-start > MaxReply {
-		return resp.AppendError(out[:start], fmt.Sprintf("ERR the value takes more than %d bytes", MaxReply))
+	if len(out)-start > eval.MaxReply {
+		return resp.AppendError(out[:start], fmt.Sprintf("ERR the value takes more than %d bytes", eval.MaxReply))
 	}
 	out = slices.Insert(out, start, resp.AppendBulkHeader(nil, len(out)-start)...)
 	return append(out, '\r', '\n')
@@ -42,39 +43,39 @@ func parseRestore(words [][]byte) (o restoreOptions, problem string) {
 	idle, freq := false, false
 	for i := 0; i < len(words); i++ {
 		switch {
-		case equalFold(words[i], "replace"):
+		case eval.EqualFold(words[i], "replace"):
 			o.replace = true
-		case equalFold(words[i], "absttl"):
+		case eval.EqualFold(words[i], "absttl"):
 			o.absolute = true
-		case equalFold(words[i], "idletime") && i+1 < len(words) && !freq:
+		case eval.EqualFold(words[i], "idletime") && i+1 < len(words) && !freq:
 			i++
 			n, ok := resp.ParseInt(words[i])
 			if !ok {
-				return o, errNotInteger
+				return o, eval.ErrNotInteger
 			}
 			if n < 0 {
 				return o, errIdleTime
 			}
 			idle = true
-		case equalFold(words[i], "freq") && i+1 < len(words) && !idle:
+		case eval.EqualFold(words[i], "freq") && i+1 < len(words) && !idle:
 			i++
 			n, ok := resp.ParseInt(words[i])
 			if !ok {
-				return o, errNotInteger
+				return o, eval.ErrNotInteger
 			}
 			if n < 0 || n > 255 {
 				return o, errFreq
 			}
 			freq = true
 		default:
-			return o, errSyntax
+			return o, eval.ErrSyntax
 		}
 	}
 	return o, ""
 }
 
 // evalRestore stores a value that DUMP of any Redis has returned.
-func evalRestore(v View, args [][]byte, out []byte) []byte {
+func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	o, problem := parseRestore(args[4:])
 	if problem != "" {
 		return resp.AppendError(out, problem)
@@ -85,7 +86,7 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 	at, ok := resp.ParseInt(args[2])
 	switch {
 	case !ok:
-		return resp.AppendError(out, errNotInteger)
+		return resp.AppendError(out, eval.ErrNotInteger)
 	case at < 0:
 		return resp.AppendError(out, errTTL)
 	case at > 0 && !o.absolute:
@@ -96,33 +97,23 @@ func evalRestore(v View, args [][]byte, out []byte) []byte {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)
 	case errors.Is(err, rdb.ErrTooLarge):
-		return resp.AppendError(out, withMaxValue(v, errTooLong))
+		return resp.AppendError(out, eval.WithMaxValue(v, eval.ErrTooLong))
 	case err != nil:
 		return resp.AppendError(out, errFormat)
 	}
-	existed := remove(v, args[1])
+	existed := eval.Remove(v, args[1])
 	if at != 0 && at <= v.Now() {
-		notifyStored(v, GenericEvent, "restore", args[1], 0, existed)
+		eval.NotifyStored(v, eval.GenericEvent, "restore", args[1], 0, existed)
 		return resp.AppendOK(out)
 	}
-	findType(func(t *Type) bool { return t.Payload == value.Kind }).Restore(v, args[1], value)
+	findType(func(t *eval.Type) bool { return t.Payload == value.Kind }).Restore(v, args[1], value)
 	if at != 0 {
 		r, _ := v.Get(args[1])
 		r.ExpireAt = at
 		v.Put(args[1], r)
 	}
-	v.Notify(GenericEvent, "restore", args[1])
+	v.Notify(eval.GenericEvent, "restore", args[1])
 	return resp.AppendOK(out)
-}
-
-// copiesOf returns copies of the elements of a list or a set.
-func copiesOf(value *rdb.Value) [][]byte {
-	var c copies
-	all := make([][]byte, 0, value.Len)
-	for e := range value.Elements() {
-		all = append(all, c.add(e))
-	}
-	return all
 }
 
 // reachOfRestore is the Reach of RESTORE, because a payload may be compressed.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -41,8 +42,8 @@ const effectWork = 2000
 const FlushedEffect = "flushed"
 
 // reportFlush emits a FlushedEffect if a command of a script has changed all keys.
-func reportFlush(v View, s *Spec, args [][]byte, reply []byte) {
-	if s.Where == Cluster && s.IsWrite() && v.Format().Has(format.ScriptFlushes) && len(reply) > 0 && reply[0] != '-' {
+func reportFlush(v eval.View, s *eval.Spec, args [][]byte, reply []byte) {
+	if s.Where == eval.Cluster && s.IsWrite() && v.Format().Has(format.ScriptFlushes) && len(reply) > 0 && reply[0] != '-' {
 		v.Spend(effectWork)
 		v.Emit(append([][]byte{[]byte(FlushedEffect), []byte(s.Name), strconv.AppendInt(nil, int64(v.Selected()), 10)}, args[1:]...)...)
 	}
@@ -50,7 +51,7 @@ func reportFlush(v View, s *Spec, args [][]byte, reply []byte) {
 
 // evalPublish publishes a message after the script is committed. The number of its subscribers is unknown until then, so the
 // reply is 0.
-func evalPublish(v View, args [][]byte, out []byte) []byte {
+func evalPublish(v eval.View, args [][]byte, out []byte) []byte {
 	v.Spend(effectWork + 4*len(args[1]) + 4*len(args[2]))
 	v.Emit(args...)
 	return resp.AppendInt(out, 0)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -32,7 +33,7 @@ const (
 )
 
 // catalog is the set of libraries while a command uses it.
-type catalog struct{ v View }
+type catalog struct{ v eval.View }
 
 func under(kind byte, name string) []byte { return append([]byte{kind}, name...) }
 
@@ -128,7 +129,7 @@ func (c catalog) remove(name string) bool {
 }
 
 // change makes a change of the libraries, which counts if it succeeds and is undone otherwise.
-func change(v View, out []byte, fn func(c catalog, out []byte) (reply []byte, problem string)) []byte {
+func change(v eval.View, out []byte, fn func(c catalog, out []byte) (reply []byte, problem string)) []byte {
 	undo, c := v.Savepoint(), catalog{v}
 	reply, problem := fn(c, out)
 	if problem == "" {
@@ -149,10 +150,10 @@ func change(v View, out []byte, fn func(c catalog, out []byte) (reply []byte, pr
 }
 
 // evalFunctionLoad implements FUNCTION LOAD [REPLACE] text.
-func evalFunctionLoad(v View, args [][]byte, out []byte) []byte {
+func evalFunctionLoad(v eval.View, args [][]byte, out []byte) []byte {
 	replace := false
 	for _, option := range args[2 : len(args)-1] {
-		if !equalFold(option, "replace") {
+		if !eval.EqualFold(option, "replace") {
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown option given: %s", cut(option, shownName)))
 		}
 		replace = true
@@ -167,7 +168,7 @@ func evalFunctionLoad(v View, args [][]byte, out []byte) []byte {
 }
 
 // evalFunctionDelete implements FUNCTION DELETE name.
-func evalFunctionDelete(v View, args [][]byte, out []byte) []byte {
+func evalFunctionDelete(v eval.View, args [][]byte, out []byte) []byte {
 	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
 		if !c.remove(string(args[2])) {
 			return nil, errNoLibrary
@@ -177,11 +178,11 @@ func evalFunctionDelete(v View, args [][]byte, out []byte) []byte {
 }
 
 // evalFunctionFlush implements FUNCTION FLUSH [ASYNC|SYNC].
-func evalFunctionFlush(v View, args [][]byte, out []byte) []byte {
+func evalFunctionFlush(v eval.View, args [][]byte, out []byte) []byte {
 	switch {
 	case len(args) > 3:
 		return resp.AppendError(out, "ERR unknown subcommand or wrong number of arguments for 'flush'. Try FUNCTION HELP.")
-	case len(args) == 3 && !equalFold(args[2], "sync") && !equalFold(args[2], "async"):
+	case len(args) == 3 && !eval.EqualFold(args[2], "sync") && !eval.EqualFold(args[2], "async"):
 		return resp.AppendError(out, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
 	return change(v, out, func(c catalog, out []byte) ([]byte, string) {
@@ -191,15 +192,15 @@ func evalFunctionFlush(v View, args [][]byte, out []byte) []byte {
 }
 
 // evalFunctionRestore implements FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE].
-func evalFunctionRestore(v View, args [][]byte, out []byte) []byte {
+func evalFunctionRestore(v eval.View, args [][]byte, out []byte) []byte {
 	replace, flush := false, false
 	switch {
 	case len(args) > 4:
 		return resp.AppendError(out, "ERR unknown subcommand or wrong number of arguments for 'restore'. Try FUNCTION HELP.")
-	case len(args) == 3 || equalFold(args[3], "append"):
-	case equalFold(args[3], "replace"):
+	case len(args) == 3 || eval.EqualFold(args[3], "append"):
+	case eval.EqualFold(args[3], "replace"):
 		replace = true
-	case equalFold(args[3], "flush"):
+	case eval.EqualFold(args[3], "flush"):
 		flush = true
 	default:
 		return resp.AppendError(out, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
@@ -229,35 +230,35 @@ func (c catalog) restore(payload []byte, replace bool) (problem string) {
 }
 
 // evalFunctionDump implements FUNCTION DUMP.
-func evalFunctionDump(v View, _ [][]byte, out []byte) []byte {
+func evalFunctionDump(v eval.View, _ [][]byte, out []byte) []byte {
 	return resp.AppendBulk(out, rdb.AppendLibraries(nil, catalog{v}.texts()))
 }
 
 // evalFunctionList implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
-func evalFunctionList(v View, args [][]byte, out []byte) []byte {
+func evalFunctionList(v eval.View, args [][]byte, out []byte) []byte {
 	var pattern []byte
 	code := false
 	for i := 2; i < len(args); i++ {
 		switch {
-		case !code && equalFold(args[i], "withcode"):
+		case !code && eval.EqualFold(args[i], "withcode"):
 			code = true
-		case pattern == nil && equalFold(args[i], "libraryname") && i+1 == len(args):
+		case pattern == nil && eval.EqualFold(args[i], "libraryname") && i+1 == len(args):
 			return resp.AppendError(out, "ERR library name argument was not given")
-		case pattern == nil && equalFold(args[i], "libraryname"):
+		case pattern == nil && eval.EqualFold(args[i], "libraryname"):
 			i++
 			pattern = args[i]
 		default:
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown argument %s", cut(args[i], shownName)))
 		}
 	}
-	if len(pattern) > MaxPattern {
-		return resp.AppendError(out, PatternTooLong(pattern))
+	if len(pattern) > eval.MaxPattern {
+		return resp.AppendError(out, eval.PatternTooLong(pattern))
 	}
 	n := 0
 	var list []byte
 	for _, text := range (catalog{v}).texts() {
 		l, err := script.CompileLibrary(text)
-		if err != nil || pattern != nil && !Match(bytes.ToLower(pattern), bytes.ToLower([]byte(l.Name))) {
+		if err != nil || pattern != nil && !eval.Match(bytes.ToLower(pattern), bytes.ToLower([]byte(l.Name))) {
 			continue
 		}
 		n++
@@ -303,7 +304,7 @@ func appendLibrary(out []byte, l *script.Library, text []byte) []byte {
 const engine = "LUA"
 
 // evalFunctionStats implements FUNCTION STATS. While it is evaluated, no function is.
-func evalFunctionStats(v View, _ [][]byte, out []byte) []byte {
+func evalFunctionStats(v eval.View, _ [][]byte, out []byte) []byte {
 	texts, functions := catalog{v}.texts(), 0
 	for _, text := range texts {
 		if l, err := script.CompileLibrary(text); err == nil {
@@ -319,7 +320,7 @@ func evalFunctionStats(v View, _ [][]byte, out []byte) []byte {
 }
 
 // evalFunction evaluates a subcommand of FUNCTION in the tablet that decides about it.
-func evalFunction(v View, args [][]byte, out []byte) []byte {
+func evalFunction(v eval.View, args [][]byte, out []byte) []byte {
 	s := Lookup([]byte("function")).Subcommand(args[1])
 	if s == nil || s.Inside == nil || !s.CheckArity(len(args)) {
 		return appendUnknown(out, args)
@@ -327,25 +328,18 @@ func evalFunction(v View, args [][]byte, out []byte) []byte {
 	return s.Inside(v, args, out)
 }
 
-// The table refers to evalFunction, which refers to the table.
-func init() {
-	for _, name := range []string{"_function", "_functionread"} {
-		Find([]byte(name)).Eval = evalFunction
-	}
-}
-
 // evalLibraries returns the number of changes of the libraries, and their payload.
-func evalLibraries(v View, args [][]byte, out []byte) []byte {
+func evalLibraries(v eval.View, args [][]byte, out []byte) []byte {
 	out = resp.AppendInt(resp.AppendArray(out, 2), int64(catalog{v}.count()))
 	return evalFunctionDump(v, args, out)
 }
 
 // evalSetLibraries adopts the result of evalLibraries from another tablet, unless it is older than what the tablet has.
-func evalSetLibraries(v View, args [][]byte, out []byte) []byte {
+func evalSetLibraries(v eval.View, args [][]byte, out []byte) []byte {
 	c := catalog{v}
 	n, ok := resp.ParseInt(args[1])
 	if !ok {
-		return resp.AppendError(out, errNotInteger)
+		return resp.AppendError(out, eval.ErrNotInteger)
 	}
 	if uint64(n) > c.count() {
 		c.clear()
@@ -357,12 +351,16 @@ func evalSetLibraries(v View, args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-func evalFCall(v View, args [][]byte, out []byte) []byte { return callFunction(v, args, false, out) }
+func evalFCall(v eval.View, args [][]byte, out []byte) []byte {
+	return callFunction(v, args, false, out)
+}
 
-func evalFCallRO(v View, args [][]byte, out []byte) []byte { return callFunction(v, args, true, out) }
+func evalFCallRO(v eval.View, args [][]byte, out []byte) []byte {
+	return callFunction(v, args, true, out)
+}
 
 // callFunction executes a function.
-func callFunction(v View, args [][]byte, readOnly bool, out []byte) []byte {
+func callFunction(v eval.View, args [][]byte, readOnly bool, out []byte) []byte {
 	l, f := catalog{v}.find(args[1])
 	if f == nil {
 		return resp.AppendError(out, errNoFunction)

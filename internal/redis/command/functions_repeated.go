@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -16,13 +17,13 @@ func RepeatedFunction(args [][]byte, problem []byte, dump func() []byte) []byte 
 	var reply []byte
 	var texts [][]byte
 	switch exists := bytes.HasSuffix(problem, []byte("' already exists\r\n")); {
-	case equalFold(args[1], "delete") && string(problem) == "-"+errNoLibrary+"\r\n":
+	case eval.EqualFold(args[1], "delete") && string(problem) == "-"+errNoLibrary+"\r\n":
 		return resp.AppendOK(nil)
-	case exists && equalFold(args[1], "load"):
+	case exists && eval.EqualFold(args[1], "load"):
 		texts = args[len(args)-1:]
 		name, _, _ := script.ParseLibrary(string(texts[0])) // the command has parsed it
 		reply = resp.AppendBulk(nil, name)
-	case exists && equalFold(args[1], "restore"):
+	case exists && eval.EqualFold(args[1], "restore"):
 		texts, _ = rdb.ParseLibraries(args[2], maxLibraries) // the command has parsed it
 		reply = resp.AppendOK(nil)
 	default:

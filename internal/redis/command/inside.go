@@ -3,34 +3,35 @@ package command
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // These functions evaluate commands on the whole keyspace inside a tablet that holds all keys (Spec.Inside).
 
-func evalDBSize(v View, _ [][]byte, out []byte) []byte { return resp.AppendInt(out, v.Len()) }
+func evalDBSize(v eval.View, _ [][]byte, out []byte) []byte { return resp.AppendInt(out, v.Len()) }
 
-func evalFlushAll(v View, args [][]byte, out []byte) []byte {
+func evalFlushAll(v eval.View, args [][]byte, out []byte) []byte {
 	if !ValidFlush(args) {
-		return resp.AppendError(out, errSyntax)
+		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	return evalClearAll(v, args, out)
 }
 
-func evalFlushDB(v View, args [][]byte, out []byte) []byte {
+func evalFlushDB(v eval.View, args [][]byte, out []byte) []byte {
 	if !ValidFlush(args) {
-		return resp.AppendError(out, errSyntax)
+		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	return evalClear(v, args, out)
 }
 
 // ValidFlush reports whether the options of FLUSHALL or FLUSHDB are valid.
 func ValidFlush(args [][]byte) bool {
-	return len(args) == 1 || len(args) == 2 && (equalFold(args[1], "sync") || equalFold(args[1], "async"))
+	return len(args) == 1 || len(args) == 2 && (eval.EqualFold(args[1], "sync") || eval.EqualFold(args[1], "async"))
 }
 
-func evalSwapDB(v View, args [][]byte, out []byte) []byte {
+func evalSwapDB(v eval.View, args [][]byte, out []byte) []byte {
 	a, b, problem := ParseSwap(args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
@@ -53,15 +54,15 @@ func ParseSwap(args [][]byte) (a, b uint8, problem string) {
 	return uint8(first), uint8(second), ""
 }
 
-func evalRandomKey(v View, _ [][]byte, out []byte) []byte {
+func evalRandomKey(v eval.View, _ [][]byte, out []byte) []byte {
 	return evalRandom(v, RandomKey(v.Random(), int(v.Random()%RandomSpread)), out)
 }
 
 // evalKeys returns all keys that match a pattern. It stops when the transaction has reached its limits.
-func evalKeys(v View, args [][]byte, out []byte) []byte {
-	o := ScanOptions{Match: args[1]}
-	if len(o.Match) > MaxPattern {
-		return resp.AppendError(out, PatternTooLong(o.Match))
+func evalKeys(v eval.View, args [][]byte, out []byte) []byte {
+	o := eval.ScanOptions{Match: args[1]}
+	if len(o.Match) > eval.MaxPattern {
+		return resp.AppendError(out, eval.PatternTooLong(o.Match))
 	}
 	var keys []byte
 	found, start, now := 0, v.Spend(0), v.Now()
@@ -71,14 +72,14 @@ func evalKeys(v View, args [][]byte, out []byte) []byte {
 			keys = resp.AppendBulk(keys, key)
 			found++
 		}
-		return len(keys) <= MaxReply && v.Spend(work)-start <= maxTransactionWork
+		return len(keys) <= eval.MaxReply && v.Spend(work)-start <= maxTransactionWork
 	})
 	return append(resp.AppendArray(out, found), keys...)
 }
 
 // The following functions are for scripts only. In a transaction, the session executes these commands.
 
-func evalPing(_ View, args [][]byte, out []byte) []byte {
+func evalPing(_ eval.View, args [][]byte, out []byte) []byte {
 	if len(args) > 2 {
 		return resp.AppendError(out, "ERR wrong number of arguments for 'ping' command")
 	}
@@ -88,10 +89,10 @@ func evalPing(_ View, args [][]byte, out []byte) []byte {
 	return resp.AppendSimple(out, "PONG")
 }
 
-func evalEcho(_ View, args [][]byte, out []byte) []byte { return resp.AppendBulk(out, args[1]) }
+func evalEcho(_ eval.View, args [][]byte, out []byte) []byte { return resp.AppendBulk(out, args[1]) }
 
 // evalSelect selects a database for the rest of the script.
-func evalSelect(v View, args [][]byte, out []byte) []byte {
+func evalSelect(v eval.View, args [][]byte, out []byte) []byte {
 	db, problem := ParseDatabase(args[1])
 	if problem != "" {
 		return resp.AppendError(out, problem)
@@ -101,7 +102,7 @@ func evalSelect(v View, args [][]byte, out []byte) []byte {
 }
 
 // evalTime returns the time of the tablet, which does not pass during a script.
-func evalTime(v View, _ [][]byte, out []byte) []byte {
+func evalTime(v eval.View, _ [][]byte, out []byte) []byte {
 	now := v.Now()
 	out = resp.AppendArray(out, 2)
 	out = resp.AppendBulk(out, strconv.FormatInt(now/1000, 10))

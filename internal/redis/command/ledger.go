@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/ledger"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -21,10 +22,10 @@ type LedgerKeeper interface {
 const NoLedger = "ERR the key belongs to no ledger: `quord ledger add PREFIX` makes one"
 
 // ledgerEval is an Eval for a command whose first key is in a ledger.
-type ledgerEval func(v View, l *ledger.Ledger, args [][]byte, out []byte) []byte
+type ledgerEval func(v eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte
 
-func onLedger(eval ledgerEval) Eval {
-	return func(v View, args [][]byte, out []byte) []byte {
+func onLedger(evaluate ledgerEval) eval.Func {
+	return func(v eval.View, args [][]byte, out []byte) []byte {
 		keeper, ok := v.(LedgerKeeper)
 		if !ok {
 			return resp.AppendError(out, NoLedger)
@@ -33,7 +34,7 @@ func onLedger(eval ledgerEval) Eval {
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}
-		return eval(v, l, args, out)
+		return evaluate(v, l, args, out)
 	}
 }
 
@@ -51,7 +52,7 @@ func appendLedgerError(out []byte, err error) []byte {
 	return resp.AppendError(out, word+" "+err.Error())
 }
 
-func evalAppendVersion(v View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalAppendVersion(v eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	leaf := ledger.Leaf{Key: args[1]}
 	value, writer, previous, signature := args[2], args[3], args[4], args[5]
 	switch {
@@ -75,17 +76,17 @@ func evalAppendVersion(v View, l *ledger.Ledger, args [][]byte, out []byte) []by
 	return resp.AppendInt(out, n)
 }
 
-func evalWriter(v View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalWriter(v eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	kind := ledger.Allow
 	switch {
 	case string(args[1]) != l.Prefix:
 		return resp.AppendError(out, fmt.Sprintf("ERR a writer is allowed for a whole ledger: want its prefix %q", l.Prefix))
 	case len(args[3]) != len(ledger.Writer{}):
 		return resp.AppendError(out, "ERR want a writer of 32 bytes")
-	case equalFold(args[2], "revoke"):
+	case eval.EqualFold(args[2], "revoke"):
 		kind = ledger.Revoke
-	case !equalFold(args[2], "allow"):
-		return resp.AppendError(out, errSyntax)
+	case !eval.EqualFold(args[2], "allow"):
+		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	changed, err := l.SetWriter(ledger.Writer(args[3]), kind, v.Now())
 	switch {
@@ -97,7 +98,7 @@ func evalWriter(v View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, 0)
 }
 
-func evalLoadLeaf(v View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalLoadLeaf(v eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	v.Spend(signatureWork + 4*len(args[3]))
 	undo, size := v.Savepoint(), l.Size()
 	if err := l.Load(args[2], args[3]); err != nil {
@@ -128,23 +129,23 @@ const (
 	historyBytes = 4 << 20
 )
 
-func evalHistory(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalHistory(_ eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	from, count, values := int64(0), int64(historyCount), false
 	for words := args[2:]; len(words) > 0; words = words[1:] {
 		number := &from
 		switch {
-		case equalFold(words[0], "withvalues"):
+		case eval.EqualFold(words[0], "withvalues"):
 			values = true
 			continue
-		case len(words) > 1 && equalFold(words[0], "count"):
+		case len(words) > 1 && eval.EqualFold(words[0], "count"):
 			number = &count
-		case len(words) == 1 || !equalFold(words[0], "from"):
-			return resp.AppendError(out, errSyntax)
+		case len(words) == 1 || !eval.EqualFold(words[0], "from"):
+			return resp.AppendError(out, eval.ErrSyntax)
 		}
 		words = words[1:]
 		var ok bool
 		if *number, ok = resp.ParseInt(words[0]); !ok || *number < 1 {
-			return resp.AppendError(out, errNotInteger)
+			return resp.AppendError(out, eval.ErrNotInteger)
 		}
 	}
 	leaf := versionOf(l, args[1], from)
@@ -166,7 +167,7 @@ func evalHistory(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 }
 
 // evalProof implements _proof key leaf since. Both numbers may be 0.
-func evalProof(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalProof(_ eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	n, _ := resp.ParseInt(args[2])
 	since, _ := resp.ParseInt(args[3])
 	leaf := versionOf(l, args[1], n)
@@ -185,7 +186,7 @@ func evalProof(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 }
 
 // evalRoot implements _root prefix size.
-func evalRoot(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
+func evalRoot(_ eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 	size, _ := resp.ParseInt(args[2])
 	root, err := l.Root(size)
 	if err != nil {
@@ -198,7 +199,7 @@ func evalRoot(_ View, l *ledger.Ledger, args [][]byte, out []byte) []byte {
 const maxListedWriters = 1 << 16
 
 // evalWriters returns the number of leaves, and the keys of the writers in one string.
-func evalWriters(_ View, l *ledger.Ledger, _ [][]byte, out []byte) []byte {
+func evalWriters(_ eval.View, l *ledger.Ledger, _ [][]byte, out []byte) []byte {
 	var keys []byte
 	l.Writers(func(w ledger.Writer) bool {
 		keys = append(keys, w[:]...)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -18,22 +19,22 @@ var (
 )
 
 // hashTable is a hash table of commands by name, ignoring case. A command stands at its hash or in the next free place.
-type hashTable [1024]*Spec
+type hashTable [1024]*eval.Spec
 
-func (t *hashTable) find(name []byte) (place **Spec) {
+func (t *hashTable) find(name []byte) (place **eval.Spec) {
 	h := uint32(len(name))
 	for _, c := range name {
 		h = h*31 + uint32(c|0x20) // the same for upper and lower case
 	}
 	for ; ; h++ {
 		place = &t[h%uint32(len(t))]
-		if *place == nil || equalFold(name, (*place).Name) {
+		if *place == nil || eval.EqualFold(name, (*place).Name) {
 			return place
 		}
 	}
 }
 
-func index(groups []Section) *hashTable {
+func index(groups []eval.Section) *hashTable {
 	t := &hashTable{}
 	for _, g := range groups {
 		for i := range g.Specs {
@@ -45,17 +46,17 @@ func index(groups []Section) *hashTable {
 			*place = s
 			s.Group = g.Group
 			if s.Eval != nil {
-				s.Where = Tablet
+				s.Where = eval.Tablet
 			}
 			if s.Subcommands == nil { // the categories of a container apply to its subcommands only
 				s.Categories |= g.Categories
 			}
 			for _, sub := range s.Subcommands {
-				sub.Group, sub.container = g.Group, s
+				sub.Group, sub.Container = g.Group, s
 				sub.Categories |= g.Categories
 				sub.Format = max(sub.Format, s.Format)
 				if sub.Eval != nil {
-					sub.Where = Tablet
+					sub.Where = eval.Tablet
 				}
 			}
 		}
@@ -63,16 +64,16 @@ func index(groups []Section) *hashTable {
 	return t
 }
 
-func listPublic(groups []Section) []*Spec {
-	var list []*Spec
+func listPublic(groups []eval.Section) []*eval.Spec {
+	var list []*eval.Spec
 	for _, g := range groups {
 		for i := range g.Specs {
-			if g.Specs[i].Flags&Internal == 0 {
+			if g.Specs[i].Flags&eval.Internal == 0 {
 				list = append(list, &g.Specs[i])
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b *Spec) int {
+	slices.SortFunc(list, func(a, b *eval.Spec) int {
 		if a.Name < b.Name {
 			return -1
 		}
@@ -83,9 +84,9 @@ func listPublic(groups []Section) []*Spec {
 
 // Lookup returns the command with this name, ignoring case, or nil if clients have no such command. It does not resolve
 // subcommands and does not allocate.
-func Lookup(name []byte) *Spec {
+func Lookup(name []byte) *eval.Spec {
 	s := Find(name)
-	if s == nil || s.Flags&Internal != 0 {
+	if s == nil || s.Flags&eval.Internal != 0 {
 		return nil
 	}
 	return s
@@ -93,7 +94,7 @@ func Lookup(name []byte) *Spec {
 
 // Find is like Lookup but includes internal commands, which are only for requests to a tablet. Names from clients must
 // go through Lookup or Check.
-func Find(name []byte) *Spec {
+func Find(name []byte) *eval.Spec {
 	if len(name) > longestName {
 		return nil
 	}
@@ -102,7 +103,7 @@ func Find(name []byte) *Spec {
 
 // Resolve returns the command for these arguments, including internal commands: that of the first argument, or its
 // subcommand that the second argument names. It returns nil if there is none.
-func Resolve(args [][]byte) *Spec {
+func Resolve(args [][]byte) *eval.Spec {
 	s := Find(args[0])
 	if s != nil && len(s.Subcommands) > 0 && len(args) > 1 {
 		return s.Subcommand(args[1])
@@ -111,11 +112,11 @@ func Resolve(args [][]byte) *Spec {
 }
 
 // List returns the commands for clients, sorted by name. The slice must not be modified.
-func List() []*Spec { return public }
+func List() []*eval.Spec { return public }
 
 // Check returns the command or subcommand for args, which must hold at least the name, and checks the number of
 // arguments. If the command is invalid, it returns nil and appends the error to out.
-func Check(args [][]byte, out []byte) (*Spec, []byte) {
+func Check(args [][]byte, out []byte) (*eval.Spec, []byte) {
 	s, out := CheckQueued(args, out)
 	if s != nil && !s.CheckArity(len(args)) {
 		return nil, AppendWrongArity(out, s)
@@ -125,7 +126,7 @@ func Check(args [][]byte, out []byte) (*Spec, []byte) {
 
 // CheckQueued is like Check for a command after MULTI. A key without a value is an error only when EXEC executes the
 // command, as in Redis.
-func CheckQueued(args [][]byte, out []byte) (*Spec, []byte) {
+func CheckQueued(args [][]byte, out []byte) (*eval.Spec, []byte) {
 	s := Lookup(args[0])
 	if s == nil {
 		return nil, appendUnknown(out, args)
@@ -137,7 +138,7 @@ func CheckQueued(args [][]byte, out []byte) (*Spec, []byte) {
 		}
 		s = sub
 	}
-	if !s.takes(len(args)) {
+	if !s.Takes(len(args)) {
 		return nil, AppendWrongArity(out, s)
 	}
 	return s, out
@@ -145,7 +146,7 @@ func CheckQueued(args [][]byte, out []byte) (*Spec, []byte) {
 
 // Evaluate executes a Tablet command, internal or not, and appends the reply to out. s is the result of Resolve for
 // args. Any other command, or a wrong number of arguments, gives an error reply and changes nothing.
-func Evaluate(v View, s *Spec, args [][]byte, out []byte) []byte {
+func Evaluate(v eval.View, s *eval.Spec, args [][]byte, out []byte) []byte {
 	if s.In(v.Format()) == nil || s.Eval == nil {
 		return appendUnknown(out, args)
 	}
@@ -156,8 +157,8 @@ func Evaluate(v View, s *Spec, args [][]byte, out []byte) []byte {
 }
 
 // Execute is like Evaluate for a Command, whose transaction it does not decode again.
-func Execute(v View, c *Command, out []byte) []byte {
-	if c.Spec != nil && c.Spec.Flags&Nested != 0 && c.Spec.CheckArity(len(c.Args)) {
+func Execute(v eval.View, c *eval.Command, out []byte) []byte {
+	if c.Spec != nil && c.Spec.Flags&eval.Nested != 0 && c.Spec.CheckArity(len(c.Args)) {
 		return execute(v, c, out)
 	}
 	return Evaluate(v, c.Spec, c.Args, out)
@@ -185,34 +186,20 @@ func appendUnknown(out []byte, args [][]byte) []byte {
 	return resp.AppendError(out, string(text))
 }
 
-func appendUnknownSubcommand(out []byte, s *Spec, name []byte) []byte {
+func appendUnknownSubcommand(out []byte, s *eval.Spec, name []byte) []byte {
 	text := append([]byte("ERR unknown subcommand '"), cut(name, shownName)...)
 	text = append(text, "'. Try "...)
-	text = appendUpper(text, s.Name)
+	text = eval.AppendUpper(text, s.Name)
 	return resp.AppendError(out, string(append(text, " HELP."...)))
 }
 
 // AppendWrongArity appends the error for a wrong number of arguments.
-func AppendWrongArity(out []byte, s *Spec) []byte {
-	return resp.AppendError(out, wrongArity(s.FullName()))
-}
-
-func wrongArity(name string) string {
-	return "ERR wrong number of arguments for '" + name + "' command"
+func AppendWrongArity(out []byte, s *eval.Spec) []byte {
+	return resp.AppendError(out, eval.WrongArity(s.FullName()))
 }
 
 // cut returns the beginning of b that an error shows: at most n bytes and, as in Redis, nothing after a NUL byte.
 func cut(b []byte, n int) []byte {
 	b, _, _ = bytes.Cut(b[:min(len(b), n)], []byte{0})
 	return b
-}
-
-func appendUpper(out []byte, s string) []byte {
-	for _, c := range []byte(s) {
-		if 'a' <= c && c <= 'z' {
-			c -= 'a' - 'A'
-		}
-		out = append(out, c)
-	}
-	return out
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -19,7 +20,7 @@ func PastAllKeys() []byte { return binary.BigEndian.AppendUint64([]byte{record.D
 // evalMisplaced counts the tablet's keys whose slot would be wrong if the given keyspaces were kept together (slot.AppendKept). If the
 // prefix of a new ledger follows them, all its keys count. It begins at a cursor, which is empty or has the number of a database (1 byte) and a cursor of SCAN (8 bytes). It returns the number
 // of live keys, that of expired ones, the number of all keys that it has examined, and the next cursor, which is empty at the end.
-func evalMisplaced(v View, args [][]byte, out []byte) []byte {
+func evalMisplaced(v eval.View, args [][]byte, out []byte) []byte {
 	r := codec.NewReader(args[1])
 	kept := slot.DecodeKept(&r)
 	ledger := r.Bytes(uint64(len(r.Rest())))
@@ -27,11 +28,11 @@ func evalMisplaced(v View, args [][]byte, out []byte) []byte {
 	if c := codec.NewReader(args[2]); len(args[2]) > 0 {
 		first, cursor = uint64(c.Byte()), c.Uint64()
 		if !c.Done() {
-			return resp.AppendError(out, errCursor)
+			return resp.AppendError(out, eval.ErrCursor)
 		}
 	}
 	if !r.Done() {
-		return resp.AppendError(out, errSyntax)
+		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	var live, expired int64
 	var next []byte
@@ -43,7 +44,7 @@ func evalMisplaced(v View, args [][]byte, out []byte) []byte {
 		last := cursor
 		v.Scan(s, hash, func(at uint16, hash uint64, key []byte, r record.Record) bool {
 			cursor := Cursor(at, hash)
-			if cursor != last && (looked >= ScanBound || v.Spend(0)-start > misplacedWork) {
+			if cursor != last && (looked >= eval.ScanBound || v.Spend(0)-start > misplacedWork) {
 				next = binary.BigEndian.AppendUint64([]byte{byte(db)}, cursor)
 				return false
 			}

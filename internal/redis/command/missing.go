@@ -5,22 +5,16 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 )
-
-// Missing is the part that a tablet lacks to execute a command: the text of a script, or else a key. An empty Key
-// may stand for all keys.
-type Missing struct {
-	Script script.Digest
-	Key    []byte
-}
 
 // The reply of a tablet that lacks something is an error with a length, which no command and no script can return.
 const missingScript, missingKey = 's', 'k'
 
 // AppendMissing appends the reply of a tablet that refuses a command.
-func AppendMissing(out []byte, m Missing) []byte {
+func AppendMissing(out []byte, m eval.Missing) []byte {
 	kind, value := byte(missingKey), m.Key
 	if m.Key == nil {
 		kind, value = missingScript, m.Script[:]
@@ -31,9 +25,9 @@ func AppendMissing(out []byte, m Missing) []byte {
 }
 
 // ParseMissing returns what the tablet lacks if reply is the output of AppendMissing.
-func ParseMissing(reply []byte) (m Missing, refused bool) {
+func ParseMissing(reply []byte) (m eval.Missing, refused bool) {
 	if len(reply) == 0 || reply[0] != '!' {
-		return Missing{}, false
+		return eval.Missing{}, false
 	}
 	_, value, _ := bytes.Cut(reply, []byte("\r\n"))
 	value = bytes.TrimSuffix(value, []byte("\r\n"))
@@ -52,7 +46,7 @@ func AppendElsewhere(out, key []byte) []byte {
 }
 
 // AppendRefusal appends the error for a command that a tablet has refused for a key, in a cluster without a coordinator.
-func AppendRefusal(out []byte, s *Spec, key []byte) []byte {
+func AppendRefusal(out []byte, s *eval.Spec, key []byte) []byte {
 	switch {
 	case s.Derived:
 		return resp.AppendError(out, sortElsewhere(key))
@@ -75,8 +69,8 @@ func WithText(args [][]byte, d script.Digest, text []byte) [][]byte {
 	s := Resolve(args)
 	switch {
 	case s == nil:
-	case s.Flags&Nested != 0:
-		t, _ := (&Command{Args: args, Spec: s}).Transaction()
+	case s.Flags&eval.Nested != 0:
+		t, _ := (&eval.Command{Args: args, Spec: s}).Transaction()
 		for i, c := range t.Commands {
 			t.Commands[i].Args = WithText(c.Args, d, text)
 		}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -13,7 +14,7 @@ const (
 	sharedCount    = 1<<31 - 1
 )
 
-func evalObjectEncoding(v View, args [][]byte, out []byte) []byte {
+func evalObjectEncoding(v eval.View, args [][]byte, out []byte) []byte {
 	r, found := v.Get(args[2])
 	if !found {
 		return resp.AppendNull(out)
@@ -21,7 +22,7 @@ func evalObjectEncoding(v View, args [][]byte, out []byte) []byte {
 	return resp.AppendBulk(out, typeOf[r.Kind].Encoding(v, args[2], &r))
 }
 
-func evalObjectRefCount(v View, args [][]byte, out []byte) []byte {
+func evalObjectRefCount(v eval.View, args [][]byte, out []byte) []byte {
 	r, found := v.Get(args[2])
 	if !found {
 		return resp.AppendNull(out)
@@ -33,15 +34,15 @@ func evalObjectRefCount(v View, args [][]byte, out []byte) []byte {
 }
 
 // evalMemoryUsage returns the bytes that each replica stores for a key.
-func evalMemoryUsage(v View, args [][]byte, out []byte) []byte {
+func evalMemoryUsage(v eval.View, args [][]byte, out []byte) []byte {
 	for words := args[3:]; len(words) > 0; words = words[2:] {
-		if len(words) < 2 || !equalFold(words[0], "samples") {
-			return resp.AppendError(out, errSyntax)
+		if len(words) < 2 || !eval.EqualFold(words[0], "samples") {
+			return resp.AppendError(out, eval.ErrSyntax)
 		}
 		if n, ok := resp.ParseInt(words[1]); !ok {
-			return resp.AppendError(out, errNotInteger)
+			return resp.AppendError(out, eval.ErrNotInteger)
 		} else if n < 0 {
-			return resp.AppendError(out, errSyntax)
+			return resp.AppendError(out, eval.ErrSyntax)
 		}
 	}
 	r, found := v.Get(args[2])

@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -12,13 +12,13 @@ const pageWeight = 1 << 20
 
 // evalParts implements _parts cursor pattern. It returns the next cursor, and a page of items for a backup: keys that match the
 // pattern, or the libraries. The empty pattern matches all keys.
-func evalParts(v View, args [][]byte, out []byte) []byte {
+func evalParts(v eval.View, args [][]byte, out []byte) []byte {
 	at, err := parts.DecodeCursor(args[1])
 	switch {
 	case err != nil:
 		return resp.AppendError(out, "ERR "+err.Error())
-	case len(args[2]) > MaxPattern:
-		return resp.AppendError(out, PatternTooLong(args[2]))
+	case len(args[2]) > eval.MaxPattern:
+		return resp.AppendError(out, eval.PatternTooLong(args[2]))
 	}
 	p := page{view: v, at: at, pattern: args[2]}
 	if at.Section == parts.Libraries {
@@ -36,7 +36,7 @@ func evalParts(v View, args [][]byte, out []byte) []byte {
 
 // page collects the parts of keys.
 type page struct {
-	view    View
+	view    eval.View
 	pattern []byte
 	at      parts.Cursor // of the next part
 	part    parts.Builder
@@ -71,7 +71,7 @@ func (p *page) addDatabase() (ended bool) {
 func (p *page) addKey(key []byte, r *record.Record) bool {
 	for p.weight < pageWeight {
 		p.weight += parts.Overhead + len(key)
-		if r.Expired(p.view.Now()) || len(p.pattern) > 0 && !Match(p.pattern, key) {
+		if r.Expired(p.view.Now()) || len(p.pattern) > 0 && !eval.Match(p.pattern, key) {
 			return true
 		}
 		t := typeOf[r.Kind]
@@ -89,66 +89,5 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 	return false
 }
 
-// buildStreamPart is the NextPart of streams. within holds the number of the group from 1 on, or 0 for the entries; the number of its
-// consumers in earlier parts; and the ID of the next entry or pending entry.
-func buildStreamPart(v View, key []byte, _ *record.Record, b *parts.Builder, within *[4]uint64) (last bool) {
-	x, _, _ := collection.OpenStream(v, key)
-	last = true
-	if within[0] == 0 {
-		x.Range(collection.StreamID{Time: within[2], Seq: within[3]}, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
-			within[2], within[3] = id.Time, id.Seq
-			if last = b.Fits(len(f)); last {
-				b.Entry(id, f)
-			}
-			return last
-		})
-	}
-	number := uint64(0)
-	x.Groups(func(g collection.Group) {
-		number++
-		if !last || number < within[0] {
-			return
-		}
-		if number > within[0] {
-			*within = [4]uint64{number}
-		}
-		last = b.Fits(len(g.Name)) && addGroup(b, &g, within)
-	})
-	if last {
-		b.Counters(parts.Counters{Last: x.Last, MaxDeleted: x.MaxDeleted, Added: x.Added})
-	}
-	return last
-}
-
-// addGroup adds a group from the cursor on, and reports whether all of it has fitted. Its first consumer or pending entry always does.
-func addGroup(b *parts.Builder, g *collection.Group, within *[4]uint64) (whole bool) {
-	b.Group(g)
-	whole = true
-	begun := b.Weight()
-	takes := func(size int) bool {
-		whole = whole && (b.Weight() == begun || b.Fits(size))
-		return whole
-	}
-	number := uint64(0)
-	g.Consumers(func(c collection.Consumer) {
-		number++
-		if number > within[1] && takes(len(c.Name)) {
-			b.Consumer(&c)
-			within[1]++
-		}
-	})
-	if !whole {
-		return false
-	}
-	g.Entries(collection.StreamID{Time: within[2], Seq: within[3]}, collection.LastStreamID, func(e collection.PendingEntry) bool {
-		within[2], within[3] = e.ID.Time, e.ID.Seq
-		if takes(len(e.Consumer)) {
-			b.Pending(&e)
-		}
-		return whole
-	})
-	return whole
-}
-
 // evalCut is evaluated to confirm the leader, which replaces the reply (package cut).
-func evalCut(_ View, _ [][]byte, out []byte) []byte { return resp.AppendNull(out) }
+func evalCut(_ eval.View, _ [][]byte, out []byte) []byte { return resp.AppendNull(out) }

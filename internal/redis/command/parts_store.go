@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -19,17 +19,14 @@ type Revealer interface {
 // unfinishedFor is the time after its latest part at which an unfinished key is deleted, in milliseconds.
 const unfinishedFor = 24 * 60 * 60 * 1000
 
-const (
-	errNoEarlierPart = "NOPART the earlier parts of this key are not stored: begin it again"
-	errStreamOrder   = "ERR the entries or the counters of the stream are out of order"
-)
+const errNoEarlierPart = "NOPART the earlier parts of this key are not stored: begin it again"
 
 // evalQuordStore implements QUORD.STORE key time piece [piece ...]. The pieces together are a part of the key (package parts). The
 // first part replaces the key, and the last one makes it visible. A part that an unfinished key has already is ignored.
 // View.MaxValue does not apply, because the key may have been stored under a higher limit.
 //
 // If time is not 0, the expiries are later by as much as the tablet's time is. The reply is 1, or 0 if the key has expired.
-func evalQuordStore(v View, args [][]byte, out []byte) []byte {
+func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 	key, encoded := args[1], args[3]
 	if len(args) > 4 {
 		encoded = bytes.Join(args[3:], nil)
@@ -38,7 +35,7 @@ func evalQuordStore(v View, args [][]byte, out []byte) []byte {
 	p, err := parts.Parse(encoded)
 	switch {
 	case !ok || since < 0:
-		return resp.AppendError(out, errNotInteger)
+		return resp.AppendError(out, eval.ErrNotInteger)
 	case err != nil:
 		return resp.AppendError(out, "ERR "+err.Error())
 	case since != 0:
@@ -66,7 +63,7 @@ func evalQuordStore(v View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	if p.Last {
-		v.Notify(GenericEvent, "restore", key)
+		v.Notify(eval.GenericEvent, "restore", key)
 	}
 	return resp.AppendInt(out, 1)
 }
@@ -86,12 +83,12 @@ func shiftExpiries(p *parts.Part, by int64) {
 
 // storePart stores the first part of a key, or adds the next one. problem is the text of an error, after which the caller undoes
 // the changes.
-func storePart(v View, key []byte, p *parts.Part) (problem string) {
+func storePart(v eval.View, key []byte, p *parts.Part) (problem string) {
 	replaces := p.Type == parts.String && p.Number == 0 // and sets the expiry
 	if p.Number == 0 && !replaces {
 		v.Delete(key)
 	}
-	problem = findType(func(t *Type) bool { return t.Part == p.Type }).AddPart(v, key, p)
+	problem = findType(func(t *eval.Type) bool { return t.Part == p.Type }).AddPart(v, key, p)
 	if problem != "" || replaces && p.Last {
 		return problem
 	}
@@ -106,59 +103,4 @@ func storePart(v View, key []byte, p *parts.Part) (problem string) {
 	}
 	v.Put(key, r)
 	return ""
-}
-
-func addToStream(v View, key []byte, p *parts.Part) (problem string) {
-	x, _, ok := collection.OpenStream(v, key)
-	if !ok {
-		return errWrongType
-	}
-	x.Create()
-	for _, e := range p.Entries {
-		if e.ID.Compare(x.Last) <= 0 {
-			return errStreamOrder
-		}
-		x.Add(e.ID, e.Fields)
-	}
-	for i := range p.Groups {
-		if !addToGroup(&x, &p.Groups[i]) {
-			return errStreamOrder
-		}
-	}
-	if c := p.Counters; c != nil {
-		if c.Last.Compare(x.Last) < 0 {
-			return errStreamOrder
-		}
-		x.SetLast(c.Last, &c.Added, &c.MaxDeleted)
-	}
-	x.Save()
-	return ""
-}
-
-// addToGroup adds consumers and pending entries to a group, which it creates if necessary. It returns false if an entry is pending
-// already.
-func addToGroup(x *collection.Stream, d *parts.Group) bool {
-	g, exists := x.Group(d.Name)
-	if !exists {
-		x.CreateGroup(d.Name, d.Last, d.Read)
-		g, _ = x.Group(d.Name)
-	}
-	for _, given := range d.Consumers {
-		c, _ := g.Consumer(given.Name)
-		c.SeenAt, c.ActiveAt = given.SeenAt, given.ActiveAt
-		g.SaveConsumer(&c)
-	}
-	for i := range d.Pending {
-		e := &d.Pending[i]
-		if _, pending := g.Entry(e.ID); pending {
-			return false
-		}
-		c, _ := g.Consumer(e.Consumer)
-		c.Pending++
-		g.SaveConsumer(&c)
-		g.SavePending(e, nil)
-		g.Pending++
-	}
-	g.Save()
-	return true
 }

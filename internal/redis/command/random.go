@@ -3,6 +3,7 @@ package command
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -18,18 +19,18 @@ func RandomKey(cursor uint64, skip int) [][]byte {
 }
 
 // evalRandom returns null if the tablet has no live key, or none among the ScanBound next keys.
-func evalRandom(v View, args [][]byte, out []byte) []byte {
-	cursor, ok := parseUint(args[1])
-	skip, ok2 := parseUint(args[2])
+func evalRandom(v eval.View, args [][]byte, out []byte) []byte {
+	cursor, ok := eval.ParseUint(args[1])
+	skip, ok2 := eval.ParseUint(args[2])
 	if !ok || !ok2 || skip >= RandomSpread {
-		return resp.AppendError(out, errNotInteger)
+		return resp.AppendError(out, eval.ErrNotInteger)
 	}
 	var live [][]byte
 	seen, work, now := 0, 0, v.Now()
 	look := func(from, to uint64) {
 		slot, hash := ParseCursor(from)
 		v.Scan(slot, hash, func(s uint16, h uint64, key []byte, r record.Record) bool {
-			if Cursor(s, h) >= to && to != 0 || seen >= ScanBound || work >= scanWork {
+			if Cursor(s, h) >= to && to != 0 || seen >= eval.ScanBound || work >= eval.ScanWork {
 				return false
 			}
 			seen++

@@ -4,19 +4,20 @@ import (
 	"bytes"
 
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-func evalRename(v View, args [][]byte, out []byte) []byte {
+func evalRename(v eval.View, args [][]byte, out []byte) []byte {
 	if problem := rename(v, args[1], args[2]); problem != "" {
 		return resp.AppendError(out, problem)
 	}
 	return resp.AppendOK(out)
 }
 
-func evalRenameNX(v View, args [][]byte, out []byte) []byte {
+func evalRenameNX(v eval.View, args [][]byte, out []byte) []byte {
 	_, found := v.Get(args[2])
 	if _, there := v.Get(args[1]); there && found {
 		return resp.AppendInt(out, 0)
@@ -28,15 +29,15 @@ func evalRenameNX(v View, args [][]byte, out []byte) []byte {
 }
 
 // rename moves the value and the expiry of a key to another key. problem is the error text, or empty.
-func rename(v View, from, to []byte) (problem string) {
+func rename(v eval.View, from, to []byte) (problem string) {
 	if _, found := v.Get(from); !found {
-		return errNoKey
+		return eval.ErrNoKey
 	}
 	if !bytes.Equal(from, to) {
 		r, _ := v.Take(from)
 		longstring.Put(v, to, r)
-		v.Notify(GenericEvent, "rename_from", from)
-		v.Notify(GenericEvent, "rename_to", to)
+		v.Notify(eval.GenericEvent, "rename_from", from)
+		v.Notify(eval.GenericEvent, "rename_to", to)
 	}
 	return ""
 }
@@ -47,16 +48,16 @@ func copyOptions(words [][]byte, from uint8) (to uint8, replace bool, problem st
 	to = from
 	for ; len(words) > 0; words = words[1:] {
 		switch {
-		case equalFold(words[0], "replace"):
+		case eval.EqualFold(words[0], "replace"):
 			replace = true
-		case equalFold(words[0], "db") && len(words) > 1:
+		case eval.EqualFold(words[0], "db") && len(words) > 1:
 			words = words[1:]
 			to, problem = ParseDatabase(words[0])
 			if problem != "" {
 				return 0, false, problem
 			}
 		default:
-			return 0, false, errSyntax
+			return 0, false, eval.ErrSyntax
 		}
 	}
 	return to, replace, ""
@@ -72,7 +73,7 @@ func copyDestination(args [][]byte) (database uint8, key []byte, ok bool) {
 	return to, args[2], problem == "" && to != none
 }
 
-func evalCopy(v View, args [][]byte, out []byte) []byte {
+func evalCopy(v eval.View, args [][]byte, out []byte) []byte {
 	from := v.Selected()
 	to, replace, problem := copyOptions(args[3:], from)
 	if problem != "" {
@@ -90,13 +91,13 @@ func evalCopy(v View, args [][]byte, out []byte) []byte {
 	}
 	copyRecord(v, r, to, args[2])
 	v.Select(to)
-	v.Notify(GenericEvent, "copy_to", args[2])
+	v.Notify(eval.GenericEvent, "copy_to", args[2])
 	v.Select(from)
 	return resp.AppendInt(out, 1)
 }
 
 // copyRecord stores a copy of a record of the selected database, with its elements, under a key of the database to.
-func copyRecord(v View, r record.Record, to uint8, key []byte) {
+func copyRecord(v eval.View, r record.Record, to uint8, key []byte) {
 	defer v.Select(v.Selected())
 	if r.Elements.Number == 0 {
 		v.Select(to)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/lua"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -20,14 +21,6 @@ const (
 	MaxScriptTimeLimit     = 60_000
 )
 
-// ScriptLimits bounds the scripts of a View.
-type ScriptLimits struct {
-	// Milliseconds is the value of ScriptTimeLimit.
-	Milliseconds int
-	// Interrupt is lua.Limits.Interrupt. For a write it must return false.
-	Interrupt func() bool
-}
-
 // Costs in steps of a script.
 const (
 	stepsPerMillisecond = 100_000
@@ -42,7 +35,7 @@ const (
 const scriptBytes, maxScriptBytes = 256 << 20, 1 << 30
 
 // limitsOfScripts returns the limits of one script.
-func limitsOfScripts(v View) lua.Limits {
+func limitsOfScripts(v eval.View) lua.Limits {
 	set := v.ScriptLimits()
 	l := script.DefaultLimits
 	if v.Format().Has(format.ScriptTimeLimit) {
@@ -55,7 +48,7 @@ func limitsOfScripts(v View) lua.Limits {
 }
 
 // callSteps returns the cost of a command of a script that has keys, and for which the View has counted work.
-func callSteps(v View, s *Spec, keys, work int) int64 {
+func callSteps(v eval.View, s *eval.Spec, keys, work int) int64 {
 	steps := work / workPerStep
 	if v.Format().Has(format.ScriptTimeLimit) {
 		steps += keys * keySteps
@@ -67,7 +60,7 @@ func callSteps(v View, s *Spec, keys, work int) int64 {
 }
 
 // countScript counts the steps of a script as work of the View. spent is the work that its commands have counted already.
-func countScript(v View, name string, steps int64, spent int) {
+func countScript(v eval.View, name string, steps int64, spent int) {
 	if !v.Format().Has(format.ScriptTimeLimit) {
 		v.NoteScript(name, int(steps)*stepWork)
 		v.Spend(int(steps) * stepWork)
@@ -78,7 +71,7 @@ func countScript(v View, name string, steps int64, spent int) {
 }
 
 // withScriptLimit adds the limit to the error of a script that has exceeded it.
-func withScriptLimit(v View, err error, l lua.Limits) error {
+func withScriptLimit(v eval.View, err error, l lua.Limits) error {
 	switch {
 	case !v.Format().Has(format.ScriptTimeLimit):
 		return err
@@ -92,14 +85,14 @@ func withScriptLimit(v View, err error, l lua.Limits) error {
 
 // transactionWork bounds the work of a transaction. Its scripts together may take as long as one, besides its other commands.
 type transactionWork struct {
-	view    View
+	view    eval.View
 	spent   int // the View's sum after the latest command
 	scripts int
 	others  int
 }
 
 // add counts a command that has just been evaluated. problem is empty, or the reason to discard the transaction.
-func (w *transactionWork) add(s *Spec) (problem string) {
+func (w *transactionWork) add(s *eval.Spec) (problem string) {
 	work := w.view.Spend(0) - w.spent
 	w.spent += work
 	if s == nil || !s.IsScript() || !w.view.Format().Has(format.ScriptTimeLimit) {

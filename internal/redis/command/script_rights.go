@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -18,32 +19,24 @@ import (
 // The caller is the name of the user, a space, and the text of acl.Rights. EVAL itself has all rights.
 
 // restrictedScripts returns the entries for the restricted forms of the commands that execute scripts.
-func restrictedScripts(commands []Spec) []Spec {
-	restricted := make([]Spec, 0, len(commands)) // the entries must not move
+func restrictedScripts(commands []eval.Spec) []eval.Spec {
+	restricted := make([]eval.Spec, 0, len(commands)) // the entries must not move
 	for i := range commands {
 		s := commands[i]
 		if s.Eval == nil {
 			continue
 		}
-		s.Name, s.Flags, s.Format, s.unrestricted = "_"+s.Name, s.Flags|Internal, format.Users.Since, &commands[i]
+		s.Name, s.Flags, s.Format, s.Unrestricted = "_"+s.Name, s.Flags|eval.Internal, format.Users.Since, &commands[i]
 		s.Arity, s.Count, s.First, s.Eval = s.Arity-1, s.Count+1, s.First+1, withCaller(s.Eval)
 		restricted = append(restricted, s)
-		commands[i].restrictedForm = &restricted[len(restricted)-1]
+		commands[i].RestrictedForm = &restricted[len(restricted)-1]
 	}
 	return restricted
 }
 
-// Public returns the command that the client has sent: EVAL for the restricted form of EVAL, and otherwise s.
-func (s *Spec) Public() *Spec {
-	if s.unrestricted != nil {
-		return s.unrestricted
-	}
-	return s
-}
-
 // WithName returns the command with another name, and in its restricted form if s has that. It changes EVAL into EVALSHA, and back.
-func WithName(s *Spec, name string) *Spec {
-	if s.unrestricted != nil {
+func WithName(s *eval.Spec, name string) *eval.Spec {
+	if s.Unrestricted != nil {
 		name = "_" + name
 	}
 	return Find([]byte(name))
@@ -51,11 +44,6 @@ func WithName(s *Spec, name string) *Spec {
 
 // Caller returns the argument of Restricted for a user.
 func Caller(user string, rights *acl.Rights) []byte { return []byte(user + " " + rights.String()) }
-
-// Restricted returns the form of a script's command that has only the rights of a caller.
-func (s *Spec) Restricted(args [][]byte, caller []byte) (*Spec, [][]byte) {
-	return s.restrictedForm, slices.Concat([][]byte{[]byte(s.restrictedForm.Name), args[1], caller}, args[2:])
-}
 
 // caller is a user with the rights that a script carries.
 type caller struct {
@@ -65,24 +53,24 @@ type caller struct {
 
 // callerView passes a caller through the evaluation of a script's command, up to its scriptHost.
 type callerView struct {
-	View
+	eval.View
 	caller *caller
 }
 
 // withCaller returns the evaluation of the restricted form of a command.
-func withCaller(eval Eval) Eval {
-	return func(v View, args [][]byte, out []byte) []byte {
+func withCaller(evaluate eval.Func) eval.Func {
+	return func(v eval.View, args [][]byte, out []byte) []byte {
 		v.Spend(len(args[2]))
 		c := callers.parse(args[2])
 		if c == nil {
 			return resp.AppendError(out, "NOPERM the rights of the script are damaged")
 		}
-		return eval(callerView{v, c}, slices.Concat(args[:2], args[3:]), out)
+		return evaluate(callerView{v, c}, slices.Concat(args[:2], args[3:]), out)
 	}
 }
 
 // callerOf returns the View in a callerView and its caller, or v and nil for a script with all rights.
-func callerOf(v View) (View, *caller) {
+func callerOf(v eval.View) (eval.View, *caller) {
 	if restricted, ok := v.(callerView); ok {
 		return restricted.View, restricted.caller
 	}
@@ -90,9 +78,9 @@ func callerOf(v View) (View, *caller) {
 }
 
 // refusal returns the right that the caller lacks for a command of the script. A nil caller has all rights.
-func (c *caller) refusal(s *Spec, args [][]byte) Refusal {
+func (c *caller) refusal(s *eval.Spec, args [][]byte) eval.Refusal {
 	if c == nil {
-		return Refusal{}
+		return eval.Refusal{}
 	}
 	return s.CheckRights(c.rights, args)
 }
@@ -105,7 +93,7 @@ const RefusedEffect = "refused"
 const maxObject = 1024
 
 // report tells the front end of a refusal, and returns the error for the script.
-func (c *caller) report(v View, r Refusal) (problem string) {
+func (c *caller) report(v eval.View, r eval.Refusal) (problem string) {
 	object := r.Object[:min(len(r.Object), maxObject)]
 	v.Spend(effectWork + 4*len(object))
 	v.Emit([]byte(RefusedEffect), []byte(r.Reason.String()), object, []byte(c.user))

@@ -8,13 +8,15 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
 // sorting holds the options of SORT, and its progress.
 type sorting struct {
-	view         View
+	view         eval.View
 	by           []byte // pattern of the keys with the weights; nil: the elements are their own weights
 	unsorted     bool   // BY has a word that is no pattern: the elements keep their order
 	get          [][]byte
@@ -25,7 +27,7 @@ type sorting struct {
 	target       []byte
 
 	elements  []sortedElement
-	copies    copies
+	copies    eval.Copies
 	size      int    // bytes of the elements and weights
 	mostWork  int    // bound for View.Spend
 	tooMuch   bool   // the size or the work is over its bound
@@ -48,12 +50,14 @@ const (
 // part of the log format.
 const maxSortWork = maxTransactionWork
 
-func evalSort(v View, args [][]byte, out []byte) []byte { return sortElements(v, args, true, out) }
+func evalSort(v eval.View, args [][]byte, out []byte) []byte { return sortElements(v, args, true, out) }
 
-func evalSortRO(v View, args [][]byte, out []byte) []byte { return sortElements(v, args, false, out) }
+func evalSortRO(v eval.View, args [][]byte, out []byte) []byte {
+	return sortElements(v, args, false, out)
+}
 
 // sortElements implements SORT. If a pattern names a key of another tablet, the tablet refuses the command.
-func sortElements(v View, args [][]byte, mayStore bool, out []byte) []byte {
+func sortElements(v eval.View, args [][]byte, mayStore bool, out []byte) []byte {
 	s := sorting{view: v, count: -1, mostWork: v.Spend(0) + maxSortWork}
 	for words := args[2:]; len(words) > 0; {
 		used, problem := s.parseOption(words, mayStore)
@@ -72,51 +76,51 @@ func sortElements(v View, args [][]byte, mayStore bool, out []byte) []byte {
 	if s.stores {
 		return s.store(out)
 	}
-	c := collect(out)
+	c := eval.Collect(out)
 	s.result(func(value []byte, found bool) bool {
 		if !found {
-			c.out, c.n = resp.AppendNull(c.out), c.n+1
+			c.Out, c.N = resp.AppendNull(c.Out), c.N+1
 			return true
 		}
-		return c.bulk(value)
+		return c.Bulk(value)
 	})
 	if problem = s.problem(); problem != "" {
-		return resp.AppendError(c.out[:c.start], problem)
+		return resp.AppendError(c.Out[:c.Start], problem)
 	}
-	return c.end(resp.AppendArray)
+	return c.End(resp.AppendArray)
 }
 
 // parseOption parses the option at the beginning of words, and returns how many words it has.
 func (s *sorting) parseOption(words [][]byte, mayStore bool) (used int, problem string) {
 	switch {
-	case equalFold(words[0], "asc"):
+	case eval.EqualFold(words[0], "asc"):
 		s.descending = false
 		return 1, ""
-	case equalFold(words[0], "desc"):
+	case eval.EqualFold(words[0], "desc"):
 		s.descending = true
 		return 1, ""
-	case equalFold(words[0], "alpha"):
+	case eval.EqualFold(words[0], "alpha"):
 		s.alphabetical = true
 		return 1, ""
-	case equalFold(words[0], "limit") && len(words) > 2:
+	case eval.EqualFold(words[0], "limit") && len(words) > 2:
 		var okFrom, okCount bool
 		s.from, okFrom = resp.ParseInt(words[1])
 		s.count, okCount = resp.ParseInt(words[2])
 		if !okFrom || !okCount {
-			return 0, errNotInteger
+			return 0, eval.ErrNotInteger
 		}
 		return 3, ""
-	case equalFold(words[0], "store") && mayStore && len(words) > 1:
+	case eval.EqualFold(words[0], "store") && mayStore && len(words) > 1:
 		s.stores, s.target = true, words[1]
 		return 2, ""
-	case equalFold(words[0], "by") && len(words) > 1:
+	case eval.EqualFold(words[0], "by") && len(words) > 1:
 		s.by, s.unsorted = words[1], bytes.IndexByte(words[1], '*') < 0
 		return 2, ""
-	case equalFold(words[0], "get") && len(words) > 1:
+	case eval.EqualFold(words[0], "get") && len(words) > 1:
 		s.get = append(s.get, words[1])
 		return 2, ""
 	}
-	return 0, errSyntax
+	return 0, eval.ErrSyntax
 }
 
 // load reads the elements. Without sorting, it reads only those within the limit.
@@ -164,7 +168,7 @@ func (s *sorting) load(key []byte) (problem string) {
 			s.cut()
 		}
 	default:
-		return errWrongType
+		return eval.ErrWrongType
 	}
 	return s.problem()
 }
@@ -187,14 +191,14 @@ func (s *sorting) cut() {
 
 // add adds an element. It returns false if there are too many.
 func (s *sorting) add(value []byte) bool {
-	s.elements = appendDoubling(s.elements, sortedElement{value: s.copies.add(value)})
-	s.size += len(value) + elementCost
+	s.elements = eval.AppendDoubling(s.elements, sortedElement{value: s.copies.Add(value)})
+	s.size += len(value) + eval.ElementCost
 	return s.affordable()
 }
 
 // affordable reports whether SORT may go on.
 func (s *sorting) affordable() bool {
-	s.tooMuch = s.tooMuch || s.size > MaxReply || s.view.Spend(0) > s.mostWork
+	s.tooMuch = s.tooMuch || s.size > eval.MaxReply || s.view.Spend(0) > s.mostWork
 	return !s.tooMuch
 }
 
@@ -203,7 +207,7 @@ func (s *sorting) problem() string {
 	switch {
 	case s.elsewhere != nil:
 		if s.view.Format().Has(format.Transactions) {
-			s.view.Refuse(Missing{Key: s.elsewhere})
+			s.view.Refuse(eval.Missing{Key: s.elsewhere})
 		}
 		return sortElsewhere(s.elsewhere)
 	case s.tooMuch:
@@ -227,7 +231,7 @@ func (s *sorting) sort() (problem string) {
 		}
 		if !s.alphabetical {
 			var exact, ok bool
-			if e.number, exact, ok = parseNumber(e.text); !exact || !ok {
+			if e.number, exact, ok = eval.ParseNumber(e.text); !exact || !ok {
 				problem = errSortNumber
 			}
 		}
@@ -290,7 +294,7 @@ func (s *sorting) lookup(pattern, element []byte) (value []byte, found bool) {
 		value, _, found = h.Get(field)
 		return value, found
 	}
-	r, found, ok := stringAt(s.view, key)
+	r, found, ok := str.At(s.view, key)
 	return r.Value, found && ok
 }
 
@@ -312,23 +316,23 @@ func (s *sorting) result(fn func(value []byte, found bool) bool) {
 // store stores the result as a list, and replies with its length.
 func (s *sorting) store(out []byte) []byte {
 	var values [][]byte // the target may be one of the keys that SORT reads
-	var c copies
+	var c eval.Copies
 	size := 0
 	s.result(func(value []byte, _ bool) bool {
-		values = appendDoubling(values, c.add(value))
-		size += len(value) + elementCost
-		return size <= MaxReply
+		values = eval.AppendDoubling(values, c.Add(value))
+		size += len(value) + eval.ElementCost
+		return size <= eval.MaxReply
 	})
 	if problem := s.problem(); problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	if size > MaxReply {
-		return resp.AppendError(out, errResult())
+	if size > eval.MaxReply {
+		return resp.AppendError(out, eval.ResultTooLarge())
 	}
-	existed := remove(s.view, s.target)
+	existed := eval.Remove(s.view, s.target)
 	l, _ := collection.OpenList(s.view, s.target)
 	l.Fill(values)
 	l.Save()
-	notifyStored(s.view, ListEvent, "sortstore", s.target, len(values), existed)
+	eval.NotifyStored(s.view, eval.ListEvent, "sortstore", s.target, len(values), existed)
 	return resp.AppendInt(out, int64(len(values)))
 }

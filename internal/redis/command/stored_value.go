@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -10,15 +11,15 @@ import (
 const MaxFetched = 1 << 20
 
 // valueCommands serve the copies of hot values (package hot).
-var valueCommands = []Spec{{
+var valueCommands = []eval.Spec{{
 	Name: "_value", Summary: "Returns the tablet's time, and a value as it is stored.", Since: "0.1.0", Format: format.HotCopies.Since,
 	Complexity: "O(N) where N is the size of the value.",
-	Arity:      2, Flags: ReadOnly | Internal, First: 1, Last: 1, Step: 1, KeyFlags: "RO access", Scope: OneRecord, Eval: evalValue,
+	Arity:      2, Flags: eval.ReadOnly | eval.Internal, First: 1, Last: 1, Step: 1, KeyFlags: "RO access", Scope: eval.OneRecord, Eval: evalValue,
 }}
 
 // evalValue implements _value key. The reply is an array. It has the tablet's time; the key's record, unless the key is absent; and
 // the key and the value of each element, in any order. The reply is null if the value is larger than MaxFetched.
-func evalValue(v View, args [][]byte, out []byte) []byte {
+func evalValue(v eval.View, args [][]byte, out []byte) []byte {
 	r, found := v.Get(args[1])
 	if !found {
 		return resp.AppendInt(resp.AppendArray(out, 1), v.Now())

@@ -2,17 +2,18 @@ package command
 
 import (
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
-const aboutUsers = NoScript | Loading | Stale
+const aboutUsers = eval.NoScript | eval.Loading | eval.Stale
 
-var userArg = Argument{Name: "username", Type: "string"}
+var userArg = eval.Argument{Name: "username", Type: "string"}
 
 // aclSubcommand returns the entry of a subcommand of ACL for administrators.
-func aclSubcommand(name, summary, since, complexity string, arity int, arguments ...Argument) *Spec {
-	return &Spec{
+func aclSubcommand(name, summary, since, complexity string, arity int, arguments ...eval.Argument) *eval.Spec {
+	return &eval.Spec{
 		Name: name, Summary: summary, Since: since, Complexity: complexity, Format: format.Users.Since,
-		Arity: arity, Flags: aboutUsers | Admin, Arguments: arguments,
+		Arity: arity, Flags: aboutUsers | eval.Admin, Arguments: arguments,
 	}
 }
 
@@ -21,83 +22,83 @@ const (
 	perUser = "O(N) where N is the number of users."
 )
 
-var userCommands = []Spec{{
+var userCommands = []eval.Spec{{
 	Name: "quord.users", Summary: "Returns the users as a file, or stores the users of a file.", Since: "0.1.0", Complexity: perUser,
-	Format: format.Users.Since, Arity: -2, Flags: operator | NoMulti, Where: Cluster,
-	Arguments: []Argument{
-		{Name: "operation", Type: "oneof", Arguments: []Argument{word("DUMP"), after("LOAD", Argument{Name: "text", Type: "string"})}},
-		optional(word("REPLACE")), dryRunArg,
+	Format: format.Users.Since, Arity: -2, Flags: operator | eval.NoMulti, Where: eval.Cluster,
+	Arguments: []eval.Argument{
+		{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("DUMP"), eval.After("LOAD", eval.Argument{Name: "text", Type: "string"})}},
+		eval.Optional(eval.Word("REPLACE")), dryRunArg,
 	},
 }}
 
-var aclCommands = []Spec{{
+var aclCommands = []eval.Spec{{
 	Name: "acl", Summary: "Commands about users and their permissions.", Since: "6.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
-	Subcommands: []*Spec{
-		{Name: "whoami", Summary: "Returns the user of this connection.", Since: "6.0.0", Complexity: constant, Arity: 2, Flags: aboutUsers},
-		{Name: "users", Summary: "Lists the users.", Since: "6.0.0", Complexity: constant, Arity: 2, Flags: aboutUsers | Admin},
+	Subcommands: []*eval.Spec{
+		{Name: "whoami", Summary: "Returns the user of this connection.", Since: "6.0.0", Complexity: eval.Constant, Arity: 2, Flags: aboutUsers},
+		{Name: "users", Summary: "Lists the users.", Since: "6.0.0", Complexity: eval.Constant, Arity: 2, Flags: aboutUsers | eval.Admin},
 		{
-			Name: "cat", Summary: "Lists the categories of commands, or the commands of a category.", Since: "6.0.0", Complexity: constant,
-			Arity: -2, Flags: aboutUsers, Arguments: []Argument{{Name: "categoryname", Type: "string", Optional: true}},
+			Name: "cat", Summary: "Lists the categories of commands, or the commands of a category.", Since: "6.0.0", Complexity: eval.Constant,
+			Arity: -2, Flags: aboutUsers, Arguments: []eval.Argument{{Name: "categoryname", Type: "string", Optional: true}},
 		},
 		{
-			Name: "genpass", Summary: "Returns a random password.", Since: "6.0.0", Complexity: constant,
-			Arity: -2, Flags: aboutUsers, Arguments: []Argument{{Name: "bits", Type: "integer", Optional: true}},
+			Name: "genpass", Summary: "Returns a random password.", Since: "6.0.0", Complexity: eval.Constant,
+			Arity: -2, Flags: aboutUsers, Arguments: []eval.Argument{{Name: "bits", Type: "integer", Optional: true}},
 		},
 		aclSubcommand("setuser", "Creates or changes a user.", "6.0.0", perRule, -3,
-			userArg, Argument{Name: "rule", Type: "string", Optional: true, Multiple: true}),
+			userArg, eval.Argument{Name: "rule", Type: "string", Optional: true, Multiple: true}),
 		aclSubcommand("deluser", "Deletes users, and closes their connections.", "6.0.0", perUser, -3,
-			Argument{Name: "username", Type: "string", Multiple: true}),
+			eval.Argument{Name: "username", Type: "string", Multiple: true}),
 		aclSubcommand("getuser", "Returns the rules of a user.", "6.0.0", perRule, 3, userArg),
 		aclSubcommand("list", "Returns the rules of all users.", "6.0.0", perUser, 2),
 		aclSubcommand("dryrun", "Tells whether a user may execute a command.", "7.0.0", perRule, -4,
-			userArg, Argument{Name: "command", Type: "string"}, Argument{Name: "arg", Type: "string", Optional: true, Multiple: true}),
+			userArg, eval.Argument{Name: "command", Type: "string"}, eval.Argument{Name: "arg", Type: "string", Optional: true, Multiple: true}),
 		aclSubcommand("log", "Returns the latest refused commands and logins.", "6.0.0", "O(N) where N is the number of entries.", -2,
-			choice("operation", Argument{Name: "count", Type: "integer"}, word("RESET"))),
-		aclSubcommand("save", "Has nothing to do: the cluster stores each change of a user.", "6.0.0", constant, 2),
-		aclSubcommand("load", "Answers an error: the nodes have no file of users.", "6.0.0", constant, 2),
-		helpFor("6.0.0"),
+			eval.Choice("operation", eval.Argument{Name: "count", Type: "integer"}, eval.Word("RESET"))),
+		aclSubcommand("save", "Has nothing to do: the cluster stores each change of a user.", "6.0.0", eval.Constant, 2),
+		aclSubcommand("load", "Answers an error: the nodes have no file of users.", "6.0.0", eval.Constant, 2),
+		eval.HelpFor("6.0.0"),
 	},
 }}
 
 // moduleCommands answer the questions of tools that connect. There are no modules.
-var moduleCommands = []Spec{{
+var moduleCommands = []eval.Spec{{
 	Name: "module", Summary: "Commands about modules.", Since: "4.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
-	Subcommands: []*Spec{
+	Subcommands: []*eval.Spec{
 		{
-			Name: "list", Summary: "Lists the modules: there are none.", Since: "4.0.0", Complexity: constant, Arity: 2,
-			Flags: Admin | NoScript, Tips: []string{"nondeterministic_output_order"},
+			Name: "list", Summary: "Lists the modules: there are none.", Since: "4.0.0", Complexity: eval.Constant, Arity: 2,
+			Flags: eval.Admin | eval.NoScript, Tips: []string{"nondeterministic_output_order"},
 		},
-		helpFor("5.0.0"),
+		eval.HelpFor("5.0.0"),
 	},
 }}
 
 // saveCommands answer programs that make sure that the data is on disk. It always is.
-var saveCommands = []Spec{
-	{Name: "save", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: constant, Arity: 1, Flags: Admin | NoScript | NoAsyncLoading | NoMulti},
+var saveCommands = []eval.Spec{
+	{Name: "save", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading | eval.NoMulti},
 	{
-		Name: "bgsave", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: constant, Arity: -1,
-		Flags: Admin | NoScript | NoAsyncLoading, Arguments: []Argument{choice("operation", word("SCHEDULE"), word("CANCEL"))},
+		Name: "bgsave", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: eval.Constant, Arity: -1,
+		Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading, Arguments: []eval.Argument{eval.Choice("operation", eval.Word("SCHEDULE"), eval.Word("CANCEL"))},
 	},
-	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: constant, Arity: 1, Flags: Admin | NoScript | NoAsyncLoading},
+	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading},
 	{
-		Name: "lastsave", Summary: "Returns the Unix time of the latest backup.", Since: "1.0.0", Complexity: constant, Arity: 1,
-		Flags: Loading | Stale | Fast, Categories: AdminCategory | DangerousCategory, Tips: tipUnordered,
-	},
-	{
-		Name: "role", Summary: "Returns master: every node serves reads and writes.", Since: "2.8.12", Complexity: constant, Arity: 1,
-		Flags: NoScript | Loading | Stale | Fast, Categories: AdminCategory | DangerousCategory,
+		Name: "lastsave", Summary: "Returns the Unix time of the latest backup.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1,
+		Flags: eval.Loading | eval.Stale | eval.Fast, Categories: eval.AdminCategory | eval.DangerousCategory, Tips: eval.TipUnordered,
 	},
 	{
-		Name: "lolwut", Summary: "Draws the ring, and shows the version.", Since: "5.0.0", Complexity: constant, Arity: -1, Flags: ReadOnly | Fast,
-		Arguments: []Argument{optional(after("VERSION", Argument{Name: "version", Type: "integer"}))},
+		Name: "role", Summary: "Returns master: every node serves reads and writes.", Since: "2.8.12", Complexity: eval.Constant, Arity: 1,
+		Flags: eval.NoScript | eval.Loading | eval.Stale | eval.Fast, Categories: eval.AdminCategory | eval.DangerousCategory,
+	},
+	{
+		Name: "lolwut", Summary: "Draws the ring, and shows the version.", Since: "5.0.0", Complexity: eval.Constant, Arity: -1, Flags: eval.ReadOnly | eval.Fast,
+		Arguments: []eval.Argument{eval.Optional(eval.After("VERSION", eval.Argument{Name: "version", Type: "integer"}))},
 	},
 }
 
 // CategoryNames returns the names of all ACL categories.
-func CategoryNames() []string { return categoryNames[:] }
+func CategoryNames() []string { return eval.CategoryNames[:] }
 
-// Members returns the full names of the commands of an ACL category, without those for which subcommands stand.
-func (c Categories) Members() (names []string) {
+// CommandsIn returns the full names of the commands of an ACL category, without those for which subcommands stand.
+func CommandsIn(c eval.Categories) (names []string) {
 	for _, s := range public {
 		if len(s.Subcommands) == 0 && s.ACL()&c != 0 {
 			names = append(names, s.Name)

@@ -1,35 +1,38 @@
 package command
 
-import "github.com/quorddb/quord/internal/base/format"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 // backupCommands are those of `quord backup` and `quord restore`.
-var backupCommands = []Spec{
+var backupCommands = []eval.Spec{
 	{
 		Name: "quord.backup", Summary: "Makes a cut through all tablets, reads their content at the cut, or records a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets, or the size of a page.", Format: format.Backups.Since,
-		Arity: -3, Flags: operator | NoMulti, Where: Cluster,
-		Arguments: []Argument{
-			{Name: "operation", Type: "oneof", Arguments: []Argument{word("CUT"), word("READ"), word("KEEP"), word("CLOSE"), word("END"), word("RECORD")}},
+		Arity: -3, Flags: operator | eval.NoMulti, Where: eval.Cluster,
+		Arguments: []eval.Argument{
+			{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("CUT"), eval.Word("READ"), eval.Word("KEEP"), eval.Word("CLOSE"), eval.Word("END"), eval.Word("RECORD")}},
 			{Name: "argument", Type: "string", Multiple: true},
 		},
 	},
 	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
-		Arity: -4, Flags: Write | DenyOOM | NoScript | NoMulti | StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: KeyspaceCategory | DangerousCategory,
-		Arguments: []Argument{keyArg, {Name: "time", Type: "integer"}, {Name: "piece", Type: "string", Multiple: true}},
-		Scope:     OneRecord, Eval: evalQuordStore,
+		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.NoScript | eval.NoMulti | eval.StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: eval.KeyspaceCategory | eval.DangerousCategory,
+		Arguments: []eval.Argument{eval.KeyArg, {Name: "time", Type: "integer"}, {Name: "piece", Type: "string", Multiple: true}},
+		Scope:     eval.OneRecord, Eval: evalQuordStore,
 	},
 }
 
 // internalBackupCommands are the requests of a backup to tablets.
-var internalBackupCommands = []Spec{
+var internalBackupCommands = []eval.Spec{
 	{
-		Name: "_cut", Summary: "Takes a step of the cut for a backup.", Since: "0.1.0", Complexity: constant, Format: format.Backups.Since,
-		Arity: 2, Flags: ReadOnly | Internal, Scope: OneRecord, Eval: evalCut,
+		Name: "_cut", Summary: "Takes a step of the cut for a backup.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Backups.Since,
+		Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Eval: evalCut,
 	},
 	{
 		Name: "_parts", Summary: "Returns a cursor and the next parts of the tablet's keys.", Since: "0.1.0", Format: format.Backups.Since,
-		Complexity: "O(N) where N is the size of a page.", Arity: 3, Flags: ReadOnly | Internal, Scope: SeveralRecords, Eval: evalParts,
+		Complexity: "O(N) where N is the size of a page.", Arity: 3, Flags: eval.ReadOnly | eval.Internal, Scope: eval.SeveralRecords, Eval: evalParts,
 	},
 }

@@ -4,16 +4,23 @@ import (
 	"math"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/types/hash"
+	"github.com/quorddb/quord/internal/redis/types/list"
+	"github.com/quorddb/quord/internal/redis/types/set"
+	"github.com/quorddb/quord/internal/redis/types/str"
+	"github.com/quorddb/quord/internal/redis/types/stream"
+	"github.com/quorddb/quord/internal/redis/types/zset"
 )
 
 // types lists the types of values.
-var types = []*Type{&stringType, &hashType, &listType, &setType, &sortedSetType, &streamType}
+var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type}
 
 // typeOf finds a type by its kind.
 var typeOf = indexTypes(types)
 
-func indexTypes(list []*Type) (byKind [math.MaxUint8 + 1]*Type) {
+func indexTypes(list []*eval.Type) (byKind [math.MaxUint8 + 1]*eval.Type) {
 	for _, t := range list {
 		if byKind[t.Kind] != nil {
 			panic("command: the types " + t.Name + " and " + byKind[t.Kind].Name + " have the same kind")
@@ -24,14 +31,14 @@ func indexTypes(list []*Type) (byKind [math.MaxUint8 + 1]*Type) {
 }
 
 // findType returns the first type that passes a test, or nil.
-func findType(test func(t *Type) bool) *Type {
+func findType(test func(t *eval.Type) bool) *eval.Type {
 	if i := slices.IndexFunc(types, test); i >= 0 {
 		return types[i]
 	}
 	return nil
 }
 
-func sectionsOf(list []*Type) (sections []Section) {
+func sectionsOf(list []*eval.Type) (sections []eval.Section) {
 	for _, t := range list {
 		sections = append(sections, t.Sections...)
 	}
@@ -42,5 +49,5 @@ func sectionsOf(list []*Type) (sections []Section) {
 // more elements.
 func EndsWaits(kind record.Kind, grown bool) bool {
 	t := typeOf[kind]
-	return t != nil && (t.Wakes == OnChange || t.Wakes == OnGrowth && grown)
+	return t != nil && (t.Wakes == eval.OnChange || t.Wakes == eval.OnGrowth && grown)
 }

@@ -1,0 +1,106 @@
+package eval
+
+import "strings"
+
+// EventClasses is a set of classes of keyspace notifications, and of the channels on which they are published. A letter of CONFIG
+// SET notify-keyspace-events stands for each.
+type EventClasses uint16
+
+// The classes, and the two kinds of channels, in the order in which Redis shows their letters.
+const (
+	GenericEvent EventClasses = 1 << iota
+	StringEvent
+	ListEvent
+	SetEvent
+	HashEvent
+	SortedSetEvent
+	ExpiredEvent
+	EvictedEvent
+	StreamEvent
+	ModuleEvent // for modules, which Quord does not have
+	NewEvent    // a key was created
+	// KeyChannel: __keyspace@<db>__:<key>. The messages are the names of events.
+	KeyChannel
+	// EventChannel: __keyevent@<db>__:<event>. The messages are keys.
+	EventChannel
+	MissEvent // a read has not found its key; Quord does not report it
+)
+
+const (
+	eventLetters = "g$lshzxetdnKEm"
+	// allEvents are the classes for which the letter A stands.
+	allEvents = ModuleEvent<<1 - 1
+)
+
+// ParseEvents parses the value of notify-keyspace-events. ok is false if a letter is unknown.
+func ParseEvents(letters string) (c EventClasses, ok bool) {
+	for _, letter := range []byte(letters) {
+		i := strings.IndexByte(eventLetters, letter)
+		switch {
+		case letter == 'A':
+			c |= allEvents
+		case i < 0:
+			return 0, false
+		default:
+			c |= 1 << i
+		}
+	}
+	return c, true
+}
+
+// String returns the letters as CONFIG GET shows them.
+func (c EventClasses) String() string {
+	var out []byte
+	if c&allEvents == allEvents {
+		out = append(out, 'A')
+		c &^= allEvents
+	}
+	for i := range len(eventLetters) {
+		if c&(1<<i) != 0 {
+			out = append(out, eventLetters[i])
+		}
+	}
+	return string(out)
+}
+
+// Published returns the classes of published events: none without a kind of channel.
+func (c EventClasses) Published() EventClasses {
+	if c&(KeyChannel|EventChannel) == 0 {
+		return 0
+	}
+	return c &^ (KeyChannel | EventChannel | MissEvent)
+}
+
+// Event is a keyspace notification: a change of a key, with a name such as "set" or "expired".
+type Event struct {
+	Database uint8
+	Name     string
+	Key      []byte
+}
+
+// NotifyRemoval reports that elements were removed, and that the key was deleted with the last one. left is the number of elements
+// that remain.
+func NotifyRemoval(v View, class EventClasses, name string, key []byte, left int) {
+	v.Notify(class, name, key)
+	if left == 0 {
+		v.Notify(GenericEvent, "del", key)
+	}
+}
+
+// NotifyStored reports that a command has stored a result of n elements at a key. Without any, it has deleted the key, if that
+// existed.
+func NotifyStored(v View, class EventClasses, name string, key []byte, n int, existed bool) {
+	switch {
+	case n > 0:
+		v.Notify(class, name, key)
+	case existed:
+		v.Notify(GenericEvent, "del", key)
+	}
+}
+
+// Remove deletes a key and reports whether it existed.
+func Remove(v View, key []byte) (existed bool) {
+	_, existed = v.Get(key)
+	v.Delete(key)
+	return existed
+}

@@ -1,0 +1,100 @@
+package eval
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Collector builds a reply of several values whose number is known only at the end. It bounds the size of the reply.
+type Collector struct {
+	Out   []byte
+	Start int
+	N     int
+	Full  bool // the reply is too long
+}
+
+func Collect(out []byte) Collector { return Collector{Out: out, Start: len(out)} }
+
+// Bulk adds a string. It returns false when the reply is too long, and the command should stop.
+func (c *Collector) Bulk(b []byte) bool {
+	if len(c.Out)-c.Start+len(b) > MaxReply {
+		c.Full = true
+		return false
+	}
+	c.Out = resp.AppendBulk(c.Out, b)
+	c.N++
+	return true
+}
+
+// Reserve makes room for n strings of about a size, because a long reply would otherwise be copied several times while it grows.
+func (c *Collector) Reserve(n, size int) {
+	const framing, most = 10, 1 << 20
+	c.Out = slices.Grow(c.Out, min(min(n, most)*(size+framing), most))
+}
+
+// End returns the reply. header appends the header for a number of values, such as resp.AppendArray.
+func (c *Collector) End(header func(dst []byte, n int) []byte) []byte {
+	if c.Full {
+		return c.refuse(c.Start)
+	}
+	var space [32]byte
+	return slices.Insert(c.Out, c.Start, header(space[:0], c.N)...)
+}
+
+// EndRemoved returns the reply to a command that has removed what it returns. If the reply is too long, it undoes the removal,
+// and replaces the output from the position at by an error.
+func (c *Collector) EndRemoved(undo func(), at int) []byte {
+	if c.Full {
+		undo()
+		return c.refuse(at)
+	}
+	return c.End(resp.AppendArray)
+}
+
+// refuse replaces the output from the position at by the error for replies that are too long.
+func (c *Collector) refuse(at int) []byte {
+	return resp.AppendError(c.Out[:at], fmt.Sprintf(
+		"ERR the reply would take more than %d bytes; ask for fewer elements at a time", MaxReply))
+}
+
+// EndPairs is like end for a map: each pair consists of two values.
+func (c *Collector) EndPairs() []byte {
+	c.N /= 2
+	return c.End(resp.AppendMap)
+}
+
+func AppendIntField(out []byte, name string, value int) []byte {
+	return resp.AppendInt(resp.AppendBulk(out, name), int64(value))
+}
+
+func EndArray(c *Collector) []byte { return c.End(resp.AppendArray) }
+
+// AppendNone appends the null that stands for an array.
+func AppendNone(v View, out []byte) []byte {
+	if v.RESP3() {
+		return resp.AppendNull(out)
+	}
+	return resp.AppendNullArray(out)
+}
+
+// MaxReply is the maximum size in bytes of one tablet's part of an MGET reply. It is larger than the longest value, and
+// smaller than the largest message between nodes. The limit is needed because a short command may name a long value a
+// million times.
+const MaxReply = 51 << 20
+
+// Scored adds a member, with its score if withScore is set. If pair is set, the two are an array of their own.
+func (c *Collector) Scored(member []byte, score float64, withScore, pair bool) bool {
+	if pair {
+		c.Out = resp.AppendArray(c.Out, 2)
+	}
+	more := c.Bulk(member)
+	if more && withScore {
+		c.Out = resp.AppendDouble(c.Out, score)
+		if !pair {
+			c.N++
+		}
+	}
+	return more
+}

@@ -1,0 +1,290 @@
+package set
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+func openSet(v eval.View, key []byte) (collection.Map, bool) {
+	return collection.OpenMap(v, key, record.Set)
+}
+
+func endSet(c *eval.Collector) []byte { return c.End(resp.AppendSet) }
+
+func evalSAdd(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	added := int64(0)
+	for _, member := range args[2:] {
+		if _, has := s.Get(member); !has { // SADD of a present member changes nothing, also for WATCH
+			s.Add(member, nil)
+			added++
+		} else {
+			s.Stamp(member)
+		}
+	}
+	s.Save()
+	if added > 0 {
+		v.Notify(eval.SetEvent, "sadd", args[1])
+	}
+	return resp.AppendInt(out, added)
+}
+
+func evalSRem(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	removed := int64(0)
+	for _, member := range args[2:] {
+		if s.Delete(member) {
+			removed++
+		}
+	}
+	s.Save()
+	if removed > 0 {
+		eval.NotifyRemoval(v, eval.SetEvent, "srem", args[1], s.Len())
+	}
+	return resp.AppendInt(out, removed)
+}
+
+func evalSCard(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	return resp.AppendInt(out, int64(s.Len()))
+}
+
+func evalSIsMember(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	return appendMembership(&s, args[2], out)
+}
+
+func evalSMIsMember(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	out = resp.AppendArray(out, len(args)-2)
+	for _, member := range args[2:] {
+		out = appendMembership(&s, member, out)
+	}
+	return out
+}
+
+func appendMembership(s *collection.Map, member, out []byte) []byte {
+	if _, found := s.Get(member); found {
+		return resp.AppendInt(out, 1)
+	}
+	return resp.AppendInt(out, 0)
+}
+
+func evalSMembers(v eval.View, args [][]byte, out []byte) []byte {
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	c := eval.Collect(out)
+	s.Each(func(member, _ []byte) bool { return c.Bulk(member) })
+	return endSet(&c)
+}
+
+func evalSMove(v eval.View, args [][]byte, out []byte) []byte {
+	from, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	if from.Len() == 0 {
+		return resp.AppendInt(out, 0)
+	}
+	to, ok := openSet(v, args[2])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	if _, found := from.Get(args[3]); !found {
+		return resp.AppendInt(out, 0)
+	}
+	if string(args[1]) != string(args[2]) {
+		from.Delete(args[3])
+		from.Save()
+		eval.NotifyRemoval(v, eval.SetEvent, "srem", args[1], from.Len())
+		if to.Put(args[3], nil) {
+			to.Save()
+			v.Notify(eval.SetEvent, "sadd", args[2])
+		}
+	}
+	return resp.AppendInt(out, 1)
+}
+
+func evalSRandMember(v eval.View, args [][]byte, out []byte) []byte {
+	c, problem := eval.ParseSample(v, args, "")
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	s, ok := openSet(v, args[1])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	return c.Reply(v, out, eval.Population{Length: s.Len(), Random: func() (_, _ []byte) { return s.Random(v.Random) }, Each: s.Each})
+}
+
+func evalSScan(v eval.View, args [][]byte, out []byte) []byte {
+	m, ok := openSet(v, args[1])
+	s, problem := eval.BeginScan(v, args, ok, m.Len())
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	s.WithoutValues = true
+	m.From(s.From, s.Visit)
+	return s.Reply(out)
+}
+
+// operation is an operation on several sets. each calls fn for the members of the result until fn returns false. They are
+// valid during the call.
+type operation func(sets []collection.Map, fn func(member []byte) bool)
+
+func evalSUnion(v eval.View, args [][]byte, out []byte) []byte {
+	return combine(v, union, args[1:], out)
+}
+
+func evalSInter(v eval.View, args [][]byte, out []byte) []byte {
+	return combine(v, intersect, args[1:], out)
+}
+
+func evalSDiff(v eval.View, args [][]byte, out []byte) []byte {
+	return combine(v, subtract, args[1:], out)
+}
+
+func evalSUnionStore(v eval.View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sunionstore", union, args, out)
+}
+
+func evalSInterStore(v eval.View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sinterstore", intersect, args, out)
+}
+
+func evalSDiffStore(v eval.View, args [][]byte, out []byte) []byte {
+	return combineInto(v, "sdiffstore", subtract, args, out)
+}
+
+// openSets opens sets. ok is false if a key holds another kind of value.
+func openSets(v eval.View, keys [][]byte) (sets []collection.Map, ok bool) {
+	sets = make([]collection.Map, len(keys))
+	for i, key := range keys {
+		sets[i], ok = openSet(v, key)
+		if !ok {
+			return nil, false
+		}
+	}
+	return sets, true
+}
+
+// combine replies with the result of an operation.
+func combine(v eval.View, o operation, keys [][]byte, out []byte) []byte {
+	sets, ok := openSets(v, keys)
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	c := eval.Collect(out)
+	o(sets, c.Bulk)
+	return endSet(&c)
+}
+
+// combineInto stores the result of an operation at the first key, and replies with the number of its members.
+func combineInto(v eval.View, name string, o operation, args [][]byte, out []byte) []byte {
+	sets, ok := openSets(v, args[2:])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	// The first key may be one of the sets, so it is replaced at the end.
+	var members [][]byte
+	var c eval.Copies
+	size := 0
+	o(sets, func(member []byte) bool {
+		members = eval.AppendDoubling(members, c.Add(member))
+		size += len(member) + eval.ElementCost
+		return size <= eval.MaxReply
+	})
+	if size > eval.MaxReply {
+		return resp.AppendError(out, eval.ResultTooLarge())
+	}
+	existed := eval.Remove(v, args[1])
+	s, _ := openSet(v, args[1])
+	s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
+	s.Save()
+	eval.NotifyStored(v, eval.SetEvent, name, args[1], len(members), existed)
+	return resp.AppendInt(out, int64(len(members)))
+}
+
+func noValue(int) []byte { return nil }
+
+func union(sets []collection.Map, fn func(member []byte) bool) {
+	collection.Union(sets, func(member []byte, _ []collection.Value) bool { return fn(member) })
+}
+
+func intersect(sets []collection.Map, fn func(member []byte) bool) {
+	smallest := 0
+	for i := range sets {
+		if sets[i].Len() < sets[smallest].Len() {
+			smallest = i
+		}
+	}
+	set := &sets[smallest]
+	if set.Len() == 0 {
+		return
+	}
+	var others []*collection.Finder
+	for i := range sets {
+		if i != smallest {
+			others = append(others, set.Find(&sets[i], len(sets)-1))
+		}
+	}
+	set.Each(func(member, _ []byte) bool {
+		missing := slices.ContainsFunc(others, func(f *collection.Finder) bool { return !f.Has(member) })
+		return missing || fn(member)
+	})
+}
+
+func subtract(sets []collection.Map, fn func(member []byte) bool) {
+	collection.Difference(sets, func(member, _ []byte) bool { return fn(member) })
+}
+
+func evalSInterCard(v eval.View, args [][]byte, out []byte) []byte {
+	keys, ok := resp.ParseInt(args[1])
+	switch {
+	case !ok || keys < 1:
+		return resp.AppendError(out, eval.ErrKeyCount)
+	case keys > int64(len(args)-2):
+		return resp.AppendError(out, "ERR Number of keys can't be greater than number of args")
+	}
+	limit := int64(0)
+	for words := args[2+keys:]; len(words) > 0; words = words[2:] {
+		if len(words) == 1 || !eval.EqualFold(words[0], "limit") {
+			return resp.AppendError(out, eval.ErrSyntax)
+		}
+		limit, ok = resp.ParseInt(words[1])
+		if !ok || limit < 0 {
+			return resp.AppendError(out, eval.ErrLimitSign)
+		}
+	}
+	sets, ok := openSets(v, args[2:2+keys])
+	if !ok {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	n := int64(0)
+	intersect(sets, func([]byte) bool {
+		n++
+		return n != limit
+	})
+	return resp.AppendInt(out, n)
+}

@@ -1,0 +1,129 @@
+package str
+
+import (
+	"math"
+
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+func evalSet(v eval.View, args [][]byte, out []byte) []byte {
+	o, ok := eval.ParseSet(args[3:], false)
+	if !ok {
+		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	return Set(v, "set", args[1], args[2], &o, out)
+}
+
+func evalSetEX(v eval.View, args [][]byte, out []byte) []byte {
+	return Set(v, "setex", args[1], args[3], &eval.SetOptions{Unit: eval.EX, Expire: args[2]}, out)
+}
+
+func evalPSetEX(v eval.View, args [][]byte, out []byte) []byte {
+	return Set(v, "psetex", args[1], args[3], &eval.SetOptions{Unit: eval.PX, Expire: args[2]}, out)
+}
+
+// Set implements SET and its variants. A plain SET does not read the key.
+func Set(v eval.View, name string, key, value []byte, o *eval.SetOptions, out []byte) []byte {
+	at, problem := o.Expiry(v.Now(), name)
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	var old record.Record
+	var found bool
+	if o.NX || o.XX || o.IfEq || o.Get || o.KeepTTL {
+		old, found = v.Get(key)
+	}
+	if (o.Get || o.IfEq) && found && old.Kind != record.String {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	refused := o.NX && found || o.XX && !found || o.IfEq && !(found && stringEquals(v, key, &old, o.Equals))
+	switch {
+	case o.Get && found:
+		out = appendString(v, key, &old, out)
+	case o.Get || refused:
+		out = resp.AppendNull(out)
+	default:
+		out = resp.AppendOK(out)
+	}
+	if refused {
+		return out
+	}
+	if o.KeepTTL {
+		at = old.ExpireAt
+	}
+	put(v, key, record.Record{Kind: record.String, ExpireAt: at, Value: value})
+	v.Notify(eval.StringEvent, "set", key)
+	if o.Unit != eval.NoExpiry {
+		v.Notify(eval.GenericEvent, "expire", key)
+	}
+	if at != 0 && at <= v.Now() {
+		v.Notify(eval.ExpiredEvent, "expired", key)
+	}
+	return out
+}
+
+// evalMSetEX stores all values, or none if a key fails the condition.
+func evalMSetEX(v eval.View, args [][]byte, out []byte) []byte {
+	n, ok := resp.ParseInt(args[1])
+	if !ok || n < 1 || n > math.MaxInt32 {
+		return resp.AppendError(out, "ERR invalid numkeys value or out of range")
+	}
+	if 2*n > int64(len(args)-2) {
+		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	pairs := args[2 : 2+2*n]
+	o, ok := eval.ParseSet(args[2+2*n:], false)
+	if !ok || o.Get || o.IfEq {
+		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	if _, problem := o.Expiry(v.Now(), "msetex"); problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	for i := 0; i < len(pairs) && (o.NX || o.XX); i += 2 {
+		if _, found := v.Get(pairs[i]); found != o.XX {
+			return resp.AppendInt(out, 0)
+		}
+	}
+	o.NX, o.XX = false, false
+	for i := 0; i < len(pairs); i += 2 {
+		out = Set(v, "msetex", pairs[i], pairs[i+1], &o, out)[:len(out)]
+	}
+	return resp.AppendInt(out, 1)
+}
+
+func evalGetEX(v eval.View, args [][]byte, out []byte) []byte {
+	o, ok := eval.ParseSet(args[2:], true)
+	if !ok {
+		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	r, found := v.Get(args[1])
+	if found && r.Kind != record.String {
+		return resp.AppendError(out, eval.ErrWrongType)
+	}
+	if !found {
+		return resp.AppendNull(out)
+	}
+	at, problem := o.Expiry(v.Now(), "getex")
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	out = appendString(v, args[1], &r, out)
+	if o.Unit != eval.NoExpiry || (o.Persist && r.ExpireAt != 0) {
+		r.ExpireAt = at
+		if !r.Expired(v.Now()) {
+			v.Stamp(record.TTLSet, args[1], nil)
+		}
+		put(v, args[1], r)
+		switch {
+		case at == 0:
+			v.Notify(eval.GenericEvent, "persist", args[1])
+		case at <= v.Now():
+			v.Notify(eval.GenericEvent, "del", args[1])
+		default:
+			v.Notify(eval.GenericEvent, "expire", args[1])
+		}
+	}
+	return out
+}

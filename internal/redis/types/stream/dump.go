@@ -1,0 +1,91 @@
+package stream
+
+import (
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// appendStreamPayload appends the payload of a stream with its consumer groups.
+func appendStreamPayload(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
+	x, _, _ := collection.OpenStream(v, key)
+	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added}
+	x.Groups(func(g collection.Group) { info.Groups = append(info.Groups, dumpedGroup(&g)) })
+	var fields [][]byte
+	return rdb.AppendStream(out, &info, func(yield func(rdb.StreamEntry) bool) {
+		x.Range(collection.StreamID{}, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
+			fields = fields[:0]
+			f.Each(func(b []byte) { fields = append(fields, b) })
+			return yield(rdb.StreamEntry{ID: dumpedID(id), Fields: fields})
+		})
+	})
+}
+
+func dumpedID(id collection.StreamID) rdb.StreamID {
+	return rdb.StreamID{Time: id.Time, Number: id.Seq}
+}
+
+func restoredID(id rdb.StreamID) collection.StreamID {
+	return collection.StreamID{Time: id.Time, Seq: id.Number}
+}
+
+func dumpedGroup(g *collection.Group) rdb.Group {
+	d := rdb.Group{Name: g.Name, Last: dumpedID(g.Last), Read: g.Read}
+	index := map[string]int{}
+	g.Consumers(func(c collection.Consumer) {
+		index[string(c.Name)] = len(d.Consumers)
+		d.Consumers = append(d.Consumers, rdb.Consumer{Name: c.Name, Seen: c.SeenAt, Active: max(c.ActiveAt, 0)})
+	})
+	g.Entries(collection.StreamID{}, collection.LastStreamID, func(p collection.PendingEntry) bool {
+		d.Pending = append(d.Pending, rdb.Pending{
+			ID: dumpedID(p.ID), Consumer: index[string(p.Consumer)], Delivered: p.DeliveredAt, Deliveries: p.Deliveries,
+		})
+		return true
+	})
+	return d
+}
+
+// storeStream stores a stream under a key that does not exist.
+func storeStream(v eval.View, key []byte, value *rdb.Value) {
+	x, _, _ := collection.OpenStream(v, key)
+	x.Create()
+	for e := range value.Entries() {
+		x.Add(restoredID(e.ID), e.Fields)
+	}
+	info := value.Stream()
+	added, deleted := info.Added, restoredID(info.Deleted)
+	x.SetLast(restoredID(info.Last), &added, &deleted)
+	for i := range info.Groups {
+		restoreGroup(&x, &info.Groups[i])
+	}
+	x.Save()
+}
+
+// restoreGroup stores a consumer group. Pending entries without a consumer, which Redis 8 has, get one with an empty name, so
+// that XCLAIM finds them.
+func restoreGroup(x *collection.Stream, d *rdb.Group) {
+	x.CreateGroup(d.Name, restoredID(d.Last), d.Read)
+	g, _ := x.Group(d.Name)
+	for _, c := range d.Consumers {
+		active := c.Active
+		if active == 0 {
+			active = -1
+		}
+		g.SaveConsumer(&collection.Consumer{Name: c.Name, SeenAt: c.Seen, ActiveAt: active})
+	}
+	for _, p := range d.Pending {
+		var name []byte
+		if p.Consumer >= 0 {
+			name = d.Consumers[p.Consumer].Name
+		}
+		c, _ := g.Consumer(name)
+		c.Pending++
+		g.SaveConsumer(&c)
+		g.SavePending(&collection.PendingEntry{
+			ID: restoredID(p.ID), Consumer: name, DeliveredAt: p.Delivered, Deliveries: p.Deliveries,
+		}, nil)
+		g.Pending++
+	}
+	g.Save()
+}

@@ -1,0 +1,146 @@
+package stream
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
+
+const (
+	perEntry   = "O(N) where N is the number of entries."
+	perPending = "O(log(N)) where N is the number of pending entries, for each entry."
+)
+
+var (
+	idArg       = eval.Argument{Name: "id", Type: "string"}
+	idsArg      = eval.Argument{Name: "id", Type: "string", Multiple: true}
+	groupArg    = eval.Argument{Name: "group", Type: "string"}
+	consumerArg = eval.Argument{Name: "consumer", Type: "string"}
+	minIdleArg  = eval.Argument{Name: "min-idle-time", Type: "string"}
+	fromArg     = eval.Argument{Name: "start", Type: "string"}
+	toArg       = eval.Argument{Name: "end", Type: "string"}
+	justIDArg   = eval.Optional(eval.Word("JUSTID"))
+
+	entriesReadArg = eval.Optional(eval.After("ENTRIESREAD", eval.Argument{Name: "entries-read", Type: "integer"}))
+	readCountArg   = eval.Optional(eval.After("COUNT", eval.CountArg))
+	blockArg       = eval.Optional(eval.After("BLOCK", eval.MillisArg))
+	streamsArg     = eval.Argument{Name: "streams", Type: "block", Token: "STREAMS", Arguments: []eval.Argument{eval.KeysArg, idsArg}}
+	trimArg        = eval.Argument{Name: "trim", Type: "block", Arguments: []eval.Argument{
+		{Name: "strategy", Type: "oneof", Arguments: []eval.Argument{eval.Word("MAXLEN"), eval.Word("MINID")}},
+		eval.Choice("operator", eval.Argument{Name: "equal", Type: "pure-token", Token: "="}, eval.Argument{Name: "approximately", Type: "pure-token", Token: "~"}),
+		{Name: "threshold", Type: "string"},
+		eval.Optional(eval.After("LIMIT", eval.CountArg)),
+	}}
+	groupStartArg = eval.Argument{Name: "id-selector", Type: "oneof", Arguments: []eval.Argument{idArg, {Name: "new-id", Type: "pure-token", Token: "$"}}}
+	keepStreamArg = eval.Optional(eval.Word("NOMKSTREAM"))
+)
+
+// timedStreamCommands have replies that depend on the time at which they run.
+var timedStreamCommands = []string{"xadd", "xtrim", "xpending", "xclaim", "xautoclaim", "consumers"}
+
+// streamCommand returns the entry of a command on one stream.
+func streamCommand(name, summary, since, complexity string, arity int, flags eval.Flags, keyFlags string, evaluate eval.Func, arguments ...eval.Argument) eval.Spec {
+	s := eval.Spec{
+		Name: name, Summary: summary, Since: since, Complexity: complexity, Arity: arity, Flags: flags,
+		First: 1, Last: 1, Step: 1, KeyFlags: keyFlags, Arguments: append([]eval.Argument{eval.KeyArg}, arguments...), Scope: eval.OneRecord, Eval: evaluate,
+	}
+	if slices.Contains(timedStreamCommands, name) {
+		s.Tips = eval.TipUnordered
+	}
+	return s
+}
+
+// streamSubcommand is like streamCommand for a subcommand of XGROUP or XINFO.
+func streamSubcommand(name, summary, since, complexity string, arity int, flags eval.Flags, keyFlags string, evaluate eval.Func, arguments ...eval.Argument) *eval.Spec {
+	s := streamCommand(name, summary, since, complexity, arity, flags, keyFlags, evaluate, arguments...)
+	s.First, s.Last = 2, 2
+	return &s
+}
+
+var streamCommands = []eval.Spec{
+	streamCommand("xadd", "Adds an entry to a stream.", "5.0.0", "O(1), and O(N) to delete N entries.", -5, eval.Write|eval.DenyOOM|eval.Fast, "RW update",
+		evalXAdd, keepStreamArg, eval.Optional(trimArg), eval.Argument{Name: "id-selector", Type: "oneof", Arguments: []eval.Argument{
+			{Name: "auto-id", Type: "pure-token", Token: "*"}, idArg,
+		}}, eval.Argument{Name: "data", Type: "block", Multiple: true, Arguments: []eval.Argument{eval.FieldArg, eval.ValueArg}}),
+	streamCommand("xtrim", "Deletes the oldest entries of a stream.", "5.0.0", "O(N) where N is the number of deleted entries.", -4, eval.Write, "RW delete",
+		evalXTrim, trimArg),
+	streamCommand("xdel", "Deletes entries of a stream.", "5.0.0", perEntry, -3, eval.Write|eval.Fast, "RW delete", evalXDel, idsArg),
+	streamCommand("xlen", "Returns the number of entries of a stream.", "5.0.0", eval.Constant, 2, eval.ReadOnly|eval.Fast, "RO", evalXLen),
+	streamCommand("xrange", "Returns the entries in a range of IDs.", "5.0.0", perEntry, -4, eval.ReadOnly, "RO access",
+		evalXRange, fromArg, toArg, readCountArg),
+	streamCommand("xrevrange", "Returns the entries in a range of IDs, the highest first.", "5.0.0", perEntry, -4, eval.ReadOnly, "RO access",
+		evalXRevRange, toArg, fromArg, readCountArg),
+	streamCommand("xsetid", "Changes the last ID of a stream.", "5.0.0", eval.Constant, -3, eval.Write|eval.DenyOOM|eval.Fast, "RW update",
+		evalXSetID, eval.Argument{Name: "last-id", Type: "string"},
+		eval.Optional(eval.After("ENTRIESADDED", eval.Argument{Name: "entries-added", Type: "integer"})),
+		eval.Optional(eval.After("MAXDELETEDID", eval.Argument{Name: "max-deleted-id", Type: "string"}))),
+	{
+		Name: "xread", Summary: "Returns the entries of streams after given IDs.", Since: "5.0.0", Complexity: perEntry,
+		Arity: -4, Flags: eval.ReadOnly | eval.WaitsForData | eval.MovableKeys, First: 1, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
+		Arguments: []eval.Argument{readCountArg, blockArg, streamsArg}, Scope: eval.SeveralRecords, Eval: evalXRead,
+		OptionFormat: eval.OptionOf(format.Commands2, readsLastEntry),
+		Blocking:     &eval.Blocking{Timeout: streamTimeout, Question: entriesOf},
+	},
+	{
+		Name: "xreadgroup", Summary: "Returns entries of streams that no other consumer of the group gets.", Since: "5.0.0", Complexity: perEntry,
+		Arity: -7, Flags: eval.Write | eval.WaitsForData | eval.MovableKeys, First: 4, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
+		Arguments: []eval.Argument{
+			{Name: "group-block", Type: "block", Token: "GROUP", Arguments: []eval.Argument{groupArg, consumerArg}},
+			readCountArg, blockArg, eval.Optional(eval.Word("NOACK")), streamsArg,
+		},
+		Scope: eval.SeveralRecords, Eval: evalXReadGroup,
+		Blocking: &eval.Blocking{Timeout: streamTimeout, Question: entriesOf},
+	},
+	streamCommand("xack", "Acknowledges pending entries of a consumer group.", "5.0.0", perPending, -4, eval.Write|eval.Fast, "RW update",
+		evalXAck, groupArg, idsArg),
+	streamCommand("xpending", "Returns the pending entries of a consumer group, or a summary of them.", "5.0.0", perEntry, -3, eval.ReadOnly, "RO access",
+		evalXPending, groupArg, eval.Argument{Name: "filters", Type: "block", Optional: true, Arguments: []eval.Argument{
+			eval.Optional(eval.After("IDLE", eval.Argument{Name: "min-idle-time", Type: "integer"})), fromArg, toArg, eval.CountArg, eval.Optional(consumerArg),
+		}}),
+	streamCommand("xclaim", "Gives pending entries to another consumer of the group.", "5.0.0", perPending, -6, eval.Write|eval.Fast, "RW update",
+		evalXClaim, groupArg, consumerArg, minIdleArg, idsArg,
+		eval.Optional(eval.After("IDLE", eval.Argument{Name: "ms", Type: "integer"})), eval.Optional(eval.After("TIME", eval.UnixMillisArg)), eval.Optional(eval.After("RETRYCOUNT", eval.CountArg)),
+		eval.Optional(eval.Word("FORCE")), justIDArg, eval.Optional(eval.After("LASTID", eval.Argument{Name: "lastid", Type: "string"}))),
+	streamCommand("xautoclaim", "Gives entries that are pending for a long time to another consumer of the group.", "6.2.0", perPending, -6, eval.Write|eval.Fast, "RW delete",
+		evalXAutoClaim, groupArg, consumerArg, minIdleArg, fromArg, readCountArg, justIDArg),
+	{
+		Name: "xgroup", Summary: "Commands that change consumer groups.", Since: "5.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
+		Subcommands: []*eval.Spec{
+			streamSubcommand("create", "Creates a consumer group.", "5.0.0", eval.Constant, -5, eval.Write|eval.DenyOOM, "RW insert",
+				evalXGroupCreate, groupArg, groupStartArg, eval.Optional(eval.Word("MKSTREAM")), entriesReadArg),
+			streamSubcommand("createconsumer", "Creates a consumer.", "6.2.0", eval.Constant, 5, eval.Write|eval.DenyOOM, "RW insert",
+				evalXGroupCreateConsumer, groupArg, consumerArg),
+			streamSubcommand("delconsumer", "Deletes a consumer and its pending entries.", "5.0.0", perPending, 5, eval.Write, "RW delete",
+				evalXGroupDelConsumer, groupArg, consumerArg),
+			streamSubcommand("destroy", "Deletes a consumer group.", "5.0.0", "O(1)", 4, eval.Write, "RW delete", evalXGroupDestroy, groupArg),
+			streamSubcommand("setid", "Changes the last delivered ID of a consumer group.", "5.0.0", eval.Constant, -5, eval.Write, "RW update",
+				evalXGroupSetID, groupArg, groupStartArg, entriesReadArg).Gained(eval.OptionOf(format.Commands2, setsExtremeID)),
+			eval.HelpFor("5.0.0"),
+		},
+	},
+	{
+		Name: "xinfo", Summary: "Commands that describe streams.", Since: "5.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
+		Subcommands: []*eval.Spec{
+			streamSubcommand("stream", "Describes a stream.", "5.0.0", "O(1), and O(N) with FULL where N is the COUNT.", -3, eval.ReadOnly, "RO access",
+				evalXInfoStream, eval.Argument{Name: "full-block", Type: "block", Optional: true, Arguments: []eval.Argument{eval.Word("FULL"), readCountArg}}),
+			streamSubcommand("groups", "Describes the consumer groups of a stream.", "5.0.0", "O(N) where N is the number of consumers.", 3, eval.ReadOnly, "RO access",
+				evalXInfoGroups),
+			streamSubcommand("consumers", "Describes the consumers of a group.", "5.0.0", "O(N) where N is the number of consumers.", 4, eval.ReadOnly, "RO access",
+				evalXInfoConsumers, groupArg),
+			eval.HelpFor("5.0.0"),
+		},
+	},
+}
+
+// waitCommands are requests from the front end, for a client that waits for entries.
+var waitCommands = []eval.Spec{
+	{
+		Name: "_entries", Summary: "Tells whether streams have new entries.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -6,
+		Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.Condition, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalEntries,
+	},
+	{
+		Name: "_lastids", Summary: "Returns the last IDs of streams.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -4,
+		Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalLastIDs,
+	},
+}
