@@ -117,6 +117,9 @@ func (s *Selector) applyToCommands(rule string) error {
 		}
 		return nil
 	}
+	if s.table.isForeign(name) {
+		return nil
+	}
 	bar := strings.LastIndexByte(name, '|')
 	if !allow || bar < 0 {
 		return errUnknownName

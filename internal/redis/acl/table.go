@@ -1,6 +1,9 @@
 package acl
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Command is a command that rules can name.
 type Command struct {
@@ -17,12 +20,14 @@ type Table struct {
 	numbers map[string]int
 	// members has the commands that a name in a rule stands for: a command with its subcommands, or "@" and a category.
 	members map[string][]int
+	foreign []string // see NewTable
 	match   Match
 }
 
-// NewTable returns the table of some commands. A command must stand before its subcommands.
-func NewTable(commands []Command, match Match) *Table {
-	t := &Table{numbers: map[string]int{}, members: map[string][]int{}, match: match}
+// NewTable returns the table of some commands. A command must stand before its subcommands. foreign holds the
+// patterns of further commands and categories that rules may name, without any effect.
+func NewTable(commands []Command, match Match, foreign ...string) *Table {
+	t := &Table{numbers: map[string]int{}, members: map[string][]int{}, foreign: foreign, match: match}
 	for n, c := range commands {
 		t.numbers[c.Name], t.members[c.Name] = n, []int{n}
 		if container, _, isSubcommand := strings.Cut(c.Name, "|"); isSubcommand {
@@ -39,6 +44,10 @@ func NewTable(commands []Command, match Match) *Table {
 }
 
 const allCommands = "@all"
+
+func (t *Table) isForeign(name string) bool {
+	return slices.ContainsFunc(t.foreign, func(pattern string) bool { return t.match([]byte(pattern), []byte(name)) })
+}
 
 // hasSubcommands reports whether the table has subcommands of a command.
 func (t *Table) hasSubcommands(name string) bool { return len(t.members[name]) > 1 }

@@ -22,6 +22,14 @@ const absent = `failover psync replconf replicaof slaveof sync restore-asking mi
 	cluster|set-config-epoch cluster|setslot cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots
 	cluster|syncslots cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats`
 
+// ofRedis8 are the patterns of the further commands and categories of Redis 8, and of the modules that come with it.
+const ofRedis8 = `delex digest increx gcra sflush trimslots cluster|migration lmovem blmovem sunioncard sdiffcard
+	xackdel xdelex xnack xcfgset xidmprecord hotkeys hotkeys|* himport himport|* backup backup|*
+	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset
+	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
+	json.* ft.* _ft.* search.* ts.* timeseries.* bf.* cf.* cms.* topk.* tdigest.*
+	@json @search @timeseries @bloom @cuckoo @cms @topk @tdigest @array @vectorset`
+
 func init() {
 	var all []acl.Command
 	for _, container := range public {
@@ -35,7 +43,7 @@ func init() {
 			all = append(all, acl.Command{Name: name})
 		}
 	}
-	ruleTable = acl.NewTable(all, eval.Match)
+	ruleTable = acl.NewTable(all, eval.Match, strings.Fields(ofRedis8)...)
 }
 
 // The table refers to evalFunction, which refers to the table.

@@ -155,3 +155,23 @@ func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
 		}
 	}
 }
+
+// A file of users from Redis 8 loads, and gives the same rights to the commands that Quord has. A misspelt name stays an error.
+func TestRulesMayNameCommandsOfRedis8(t *testing.T) {
+	const rules = "+@read +delex -xackdel +vadd +json.get -ft.config|set -hotkeys|start -cluster|migration +@json -@search"
+	users, err := command.RuleTable().ParseFile("user a on ~* "+strings.ToUpper(rules), nil)
+	if err != nil || !strings.HasSuffix(users[0].Line(), rules) {
+		t.Fatalf("%v, %v", users, err)
+	}
+	for _, s := range command.List() {
+		args := words(s.Name + " k")
+		if got, want := s.CheckRights(&users[0].Rights, args), s.CheckRights(rightsOf(t, "~* +@read"), args); got.Reason != want.Reason {
+			t.Errorf("%s: %v, want %v", s.Name, got.Reason, want.Reason)
+		}
+	}
+	for _, rule := range []string{"-flushal", "-jsonget", "-@jsons", "-cluster|migrations"} {
+		if _, err := command.RuleTable().ParseFile("user a "+rule, nil); err == nil {
+			t.Errorf("%s is accepted", rule)
+		}
+	}
+}
