@@ -5,9 +5,11 @@ package format
 
 // The rules of format 3.
 var (
-	BatchFormats = define(three, "A command on keys of several tablets follows the oldest format among them.")
-	LongReplies  = define(three, "A reply of more than 60 MiB reaches its client through any node.")
-	NeededValues = define(three, "A command on keys of several tablets fetches only the long values that it reads.")
+	BatchFormats   = define(three, "A command on keys of several tablets follows the oldest format among them.")
+	LongReplies    = define(three, "A reply of more than 60 MiB reaches its client through any node.")
+	NeededValues   = define(three, "A command on keys of several tablets fetches only the long values that it reads.")
+	TrimsBySize    = define(three, "`MAXLEN ~` also trims a few large entries of a stream, and `MAXLEN ~ 0` all of them.")
+	SortedIntegers = define(three, "A small set of integers is returned in ascending order, also within transactions and scripts that write.")
 )
 
 // The rules of format 2.

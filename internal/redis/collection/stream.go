@@ -218,6 +218,9 @@ func (x *Stream) Trim(length uint64, below StreamID, limit uint64) (deleted uint
 	return c.deleted
 }
 
+// Bytes returns the size of all entries.
+func (x *Stream) Bytes() int64 { return x.bytes }
+
 // cut tells which entries Trim deletes.
 type cut struct {
 	deleted uint64

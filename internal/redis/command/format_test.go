@@ -3,6 +3,7 @@ package command_test
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +68,43 @@ func TestTheTopMemberAboveALongBinaryOneIsRemoved(t *testing.T) {
 		}
 		if got := run(view, split(t, "zrange z -1 -1")); !strings.Contains(got, string(long)) {
 			t.Errorf("the top member is %q, want %q", got, long)
+		}
+	}
+}
+
+// Replicas of an older version must get the same replies until the format is raised.
+func TestOlderFormatsKeepTrimmingAndTheOrderOfSets(t *testing.T) {
+	for _, c := range []struct {
+		rule          *format.Rule
+		line, old, is string
+	}{
+		{format.TrimsBySize, "xtrim s maxlen ~ 0", ":0", ":1"},
+		{format.SortedIntegers, "smembers k", "~3 $2 10 $1 9 $3 100", "~3 $1 9 $2 10 $3 100"},
+	} {
+		for f, want := range map[format.Number]string{c.rule.Since - 1: c.old, c.rule.Since: c.is} {
+			view := &memview.View{Rules: f, Max: 100}
+			run(view, words("xadd s 1-1 f v"))
+			run(view, words("sadd k 10 9 100"))
+			if got := strings.Join(strings.Fields(run(view, words(c.line))), " "); got != want {
+				t.Errorf("%s in format %d: %q, want %q", c.line, f, got, want)
+			}
+		}
+	}
+}
+
+// A set with other members besides integers, or with many, has no order, and is still returned whole.
+func TestSetsWithoutAnOrderAreWhole(t *testing.T) {
+	for _, n := range []int{3, 511, 512, 513, 700} {
+		for _, other := range []string{"-5", "x", "01"} {
+			view, want := &memview.View{}, []string{other}
+			for i := range n {
+				want = append(want, fmt.Sprint(i))
+			}
+			run(view, words("sadd k "+strings.Join(want, " ")))
+			got := slices.DeleteFunc(strings.Fields(run(view, words("smembers k")))[1:], func(w string) bool { return w[0] == '$' })
+			if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+				t.Errorf("%d integers and %s: %d members are returned", n, other, len(got))
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/set"
 	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
@@ -163,7 +164,7 @@ func (s *sorting) load(key []byte) (problem string) {
 			s.unsorted, s.alphabetical, s.by = false, true, nil
 		}
 		m, _ := collection.OpenMap(s.view, key, record.Set)
-		m.Each(func(member, _ []byte) bool { return s.add(member) })
+		set.Each(s.view, &m, s.add)
 		if s.unsorted {
 			s.cut()
 		}

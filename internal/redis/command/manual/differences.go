@@ -37,6 +37,7 @@ var differences = map[string]string{
 	"set":               "Has the option IFEQ of Valkey 9.",
 	"slowlog|get":       "Shows the commands of one node.",
 	"sort":              "An error for more than about a million elements. ALPHA compares bytes, in every locale.",
+	"xtrim":             "With MAXLEN ~, up to 99 entries or about 4 KB too many may remain, not always as many as in Redis. The same holds for XADD.",
 	"sort_ro":           "Like SORT.",
 	"wait":              "Counts replicas that have the writes on disk, and asks the leaders of all tablets for that. An acknowledged write is already on a majority.",
 	"cluster|nodes":     "Only on `--cluster-addr`. A node that leads no tablet is a replica of a master whose tablet it stores.",

@@ -37,7 +37,7 @@ func evalSPop(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	switch {
 	case count >= int64(s.Len()):
-		s.Each(func(member, _ []byte) bool {
+		Each(v, &s, func(member []byte) bool {
 			s.Stamp(member)
 			return c.Bulk(member)
 		})

@@ -3,6 +3,7 @@ package set
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -95,7 +96,7 @@ func evalSMembers(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	c := eval.Collect(out)
-	s.Each(func(member, _ []byte) bool { return c.Bulk(member) })
+	Each(v, &s, c.Bulk)
 	return endSet(&c)
 }
 
@@ -135,7 +136,11 @@ func evalSRandMember(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	return c.Reply(v, out, eval.Population{Length: s.Len(), Random: func() (_, _ []byte) { return s.Random(v.Random) }, Each: s.Each})
+	from := eval.Population{Length: s.Len(), Random: func() (_, _ []byte) { return s.Random(v.Random) }, Each: s.Each}
+	if c.Count >= int64(s.Len()) {
+		from.Each = func(fn func(member, _ []byte) bool) { Each(v, &s, func(member []byte) bool { return fn(member, nil) }) }
+	}
+	return c.Reply(v, out, from)
 }
 
 func evalSScan(v eval.View, args [][]byte, out []byte) []byte {
@@ -145,7 +150,11 @@ func evalSScan(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	s.WithoutValues = true
-	m.From(s.From, s.Visit)
+	if s.From == 0 && v.Format().Has(format.SortedIntegers) && isCompact(&m) {
+		Each(v, &m, func(member []byte) bool { return s.Visit(0, member, nil) }) // with one position, all are in one reply
+	} else {
+		m.From(s.From, s.Visit)
+	}
 	return s.Reply(out)
 }
 
@@ -196,7 +205,7 @@ func combine(v eval.View, o operation, keys [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	c := eval.Collect(out)
-	o(sets, c.Bulk)
+	inOrder(v, func(fn func(member []byte) bool) { o(sets, fn) }, c.Bulk)
 	return endSet(&c)
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/record"
-	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // Type describes sets.
@@ -21,15 +20,7 @@ var Type = eval.Type{
 const compactSet = 512
 
 func setEncoding(v eval.View, key []byte, _ *record.Record) string {
-	s, _ := openSet(v, key)
-	compact := s.Len() <= compactSet
-	if compact {
-		s.Each(func(member, _ []byte) bool {
-			_, compact = resp.ParseInt(member)
-			return compact
-		})
-	}
-	if compact {
+	if s, _ := openSet(v, key); isCompact(&s) {
 		return "intset"
 	}
 	return "hashtable"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -30,9 +31,9 @@ type trimming struct {
 	limited        bool
 }
 
-// approximateSlack is how many entries too many a stream may have with the option ~, so that not every XADD has to delete
-// an entry. Redis deletes nodes of 100 entries.
-const approximateSlack = 100
+// With the option ~, a stream may have entries too many as long as they fill no node of Redis, so that not every XADD has to delete
+// one. A node holds up to nodeEntries entries, and less than nodeBytes unless it has only one.
+const nodeEntries, nodeBytes = 100, 4096
 
 // approximateLimit is how many entries a command deletes at most with the option ~ and without LIMIT, as in Redis.
 const approximateLimit = 10_000
@@ -89,7 +90,7 @@ func (t *trimming) check() (problem string) {
 }
 
 // trim deletes entries and returns their number.
-func (t *trimming) trim(x *collection.Stream) uint64 {
+func (t *trimming) trim(f format.Number, x *collection.Stream) uint64 {
 	limit := uint64(math.MaxUint64)
 	switch {
 	case t.limited && t.limit > 0:
@@ -98,13 +99,25 @@ func (t *trimming) trim(x *collection.Stream) uint64 {
 		limit = approximateLimit
 	}
 	switch {
-	case t.byLength && t.approximate && x.Length < t.length+approximateSlack:
+	case t.byLength && t.approximate && t.tolerates(f, x):
 	case t.byLength:
 		return x.Trim(t.length, collection.LastStreamID, limit)
 	case t.byID:
 		return x.Trim(0, t.below, limit)
 	}
 	return 0
+}
+
+// tolerates reports whether MAXLEN ~ leaves the stream as it is. The entries too many count with the average size.
+func (t *trimming) tolerates(f format.Number, x *collection.Stream) bool {
+	if x.Length <= t.length {
+		return true
+	}
+	excess := x.Length - t.length
+	if excess >= nodeEntries || !f.Has(format.TrimsBySize) {
+		return excess < nodeEntries
+	}
+	return t.length > 0 && (excess+1)*(uint64(x.Bytes())/x.Length) < nodeBytes
 }
 
 func evalXAdd(v eval.View, args [][]byte, out []byte) []byte {
@@ -153,7 +166,7 @@ func evalXAdd(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	x.Add(id, fields)
-	trimmed := t.trim(&x)
+	trimmed := t.trim(v.Format(), &x)
 	x.Save()
 	v.Notify(eval.StreamEvent, "xadd", args[1])
 	if trimmed > 0 {
@@ -391,7 +404,7 @@ func evalXTrim(v eval.View, args [][]byte, out []byte) []byte {
 	if !found {
 		return resp.AppendInt(out, 0)
 	}
-	deleted := t.trim(&x)
+	deleted := t.trim(v.Format(), &x)
 	x.Save()
 	if deleted > 0 {
 		v.Notify(eval.StreamEvent, "xtrim", args[1])
