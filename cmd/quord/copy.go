@@ -137,7 +137,8 @@ func (a *app) importKeys() *cobra.Command {
 		Use:   "import FILE",
 		Short: "Store keys from a file of `quord export` or of Redis, or from a running Redis server",
 		Long: "Store the keys and functions from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
-			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out.\n\n" +
+			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out. The objects\n" +
+			"may also stand in one JSON array.\n\n" +
 			"FILE may also be an RDB file, an append-only file or its directory, of Redis or Valkey. Nothing is stored if it is\n" +
 			"damaged. Any file may be compressed with gzip.\n\n" +
 			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +

@@ -57,7 +57,7 @@ func TestImportFromARedisCluster(t *testing.T) {
 			c.set(t, fmt.Sprint("later", i))
 		}
 		untilReply(t, to, "KEYS later*", "*30\r")
-		run.interrupt(t, 0, "935 keys had the same value")
+		run.interrupt(t, 0, "imported 935 keys")
 
 		// The way back: the keys go to their masters.
 		file := filepath.Join(t.TempDir(), "keys")
@@ -111,7 +111,7 @@ func TestImportFromASentinel(t *testing.T) {
 		untilReply(t, sentinel.Redis, "SENTINEL GET-MASTER-ADDR-BY-NAME main", replica.port)
 		must(t, dialNode(t, replica.addr), "SET later 1")
 		untilReply(t, to, "EXISTS later", ":1")
-		run.interrupt(t, 0, "101 keys had the same value")
+		run.interrupt(t, 0, "imported 101 keys")
 
 		other := startProcess(t, program, "")
 		must(t, other.Redis, "SELECT 3")
@@ -218,7 +218,7 @@ func TestFollowingASourceThatRefusesCONFIG(t *testing.T) {
 	run := startFollowing(t, from.addr, addrOf(to))
 	must(t, from.Redis, "SET later 1")
 	untilReply(t, to, "EXISTS later", ":1")
-	run.interrupt(t, 0, "101 keys had the same value")
+	run.interrupt(t, 0, "imported 101 keys")
 
 	run = startFollowing(t, from.addr, addrOf(to))
 	defer keepWriting(t, from.addr)()

@@ -69,7 +69,7 @@ func TestVerbsAtTheClusterAddress(t *testing.T) {
 	run := startFollowing(t, c.Nodes[1].ClusterAddr+"/0", addrOf(back))
 	must(t, dialNode(t, c.Nodes[2].Addr), "SET later 1")
 	untilReply(t, back, "EXISTS later", ":1")
-	run.interrupt(t, 0, "510 keys had the same value")
+	run.interrupt(t, 0, "imported 510 keys")
 }
 
 // Files load as editors save them. A key that has expired since its export does not live again.
@@ -93,6 +93,15 @@ func TestImportOfFiles(t *testing.T) {
 	untilReply(t, to, "TTL a", ":-1")
 	untilReply(t, to, "EXPIRE old 4000 LT", ":1")
 	load(1, "UTF-16", "\xff\xfe{\x00")
+
+	load(0, "imported 2 keys", "\ufeff[\n"+`{"key":"a","value":42},`+"\n"+`{"key":"b","value":5.0}]`+"\n")
+	load(0, "imported 2 keys", "{\n"+` "key": "a", "value": "42"`+"\n}\n{\n"+` "key": "b", "value": "5.0"`+"\n}\n")
+	untilReply(t, to, "MGET a b", "42\r\n$3\r\n5.0")
+	load(1, "object 2: the array is cut off", `[{"key":"a","value":42}`)
+	load(1, "object 2: the file is cut off", `[{"key":"a","value":42},`)
+	load(1, "in the order of the export", `{"key":"a","value":1}`+"\n"+`{"key":"l","type":"list","value":[2],"more":true}`)
+	load(1, `"far" in database 20: `+addrOf(to)+" has no database 20", `{"db":20,"key":"far","value":1}`+"\n"+`{"key":"near","value":1}`)
+	untilReply(t, to, "EXISTS near", ":1")
 
 	load(1, "has those of 0 and 2", `{"key":"x","value":"1"}`+"\n"+`{"db":2,"key":"y","value":"1"}`, "--db", "3")
 	load(0, "imported 1 key", `{"db":2,"key":"y","value":"1"}`, "--db", "3")

@@ -54,6 +54,24 @@ func (c *Copied) change(ctx context.Context, command string, database int, names
 	return c.write(ctx, change, c.renew())
 }
 
+// Adopt adds keys that the target has already, for example from a file of the same source. It writes nothing if the set has them, or
+// c is nil.
+func (c *Copied) Adopt(ctx context.Context, database int, names []string) error {
+	if c == nil {
+		return nil
+	}
+	known, err := c.Contains(ctx, database, names)
+	if err != nil && !isRefusal(errors.Unwrap(err)) || len(known) == len(names) {
+		return err
+	}
+	return c.Add(ctx, database, names)
+}
+
+// Len returns the number of names in the set.
+func (c *Copied) Len(ctx context.Context) (int64, error) {
+	return (&Reader{Ask: c.Read}).length(ctx, &Key{Name: c.Name, Type: Set})
+}
+
 // renew returns the command that renews the expiry. Each change needs it, because a copy may follow changes for months.
 func (c *Copied) renew() []any { return []any{"PEXPIRE", c.Name, keepCopied} }
 

@@ -163,6 +163,27 @@ func TestOnlyDifferentKeysAreCopied(t *testing.T) {
 	}
 }
 
+// A field that expires between two commands must not be copied without its expiry, and one error does not end the copy of expiries.
+func TestNoFieldLosesItsExpiry(t *testing.T) {
+	read := func(times any) (got string, err error) {
+		s := script{
+			"TYPE h": {"hash"}, "PEXPIRETIME h": {int64(-1)}, "HSCAN h 0 COUNT 1000": {[]any{"0", []any{"a", "1", "b", "2", "c", "3"}}},
+			"HPEXPIRETIME h FIELDS 3 a b c": {times}, "HPEXPIRETIME h FIELDS 1 f": {[]any{int64(-2)}},
+		}
+		err = (&Reader{Ask: s.ask}).readAll(t.Context(), []string{"h"}, func(k *Key) error {
+			got = fmt.Sprint(k.Elements, k.FieldExpiresAt)
+			return nil
+		})
+		return got, err
+	}
+	if got, err := read([]any{int64(-1), int64(-2), int64(7)}); got != "[a 1 c 3] map[c:7]" || err != nil {
+		t.Errorf("%s, %v", got, err)
+	}
+	if got, err := read(errors.New("ERR the request is too large")); err == nil {
+		t.Errorf("after an error, the hash is %s", got)
+	}
+}
+
 // The expiry of a key is exact if the server has PEXPIRETIME. Otherwise it is the end of the TTL.
 func TestExpiriesAreAbsolute(t *testing.T) {
 	for want, s := range map[int64]script{

@@ -23,6 +23,9 @@ type Differ struct {
 	Same func()
 	// Written is called with the expiry of each small key that differed. It may be nil.
 	Written func(expiresAt int64)
+	// Unsure is called for each key that may come to differ without a notification of From: a stream, because consumers change it
+	// silently, and a large list of which Renew has compared only the ends. It may be nil.
+	Unsure func(*Key)
 
 	small []*Key // keys of a single part that wait for their comparison
 	bytes int    // the size of their elements
@@ -34,6 +37,7 @@ type Differ struct {
 // returns ErrSkip if it does not need the other parts.
 func (d *Differ) Add(ctx context.Context, k *Key) error {
 	if !k.More {
+		d.note(k)
 		if err := d.finish(ctx); err != nil {
 			return err
 		}
@@ -49,6 +53,12 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 		return d.compare(ctx)
 	}
 	return nil
+}
+
+func (d *Differ) note(k *Key) {
+	if d.Unsure != nil && (k.Type == Stream || k.Type == List && k.partial && d.quick) {
+		d.Unsure(k)
+	}
 }
 
 // Flush compares the keys that are left, and writes all differences.
@@ -76,6 +86,7 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 		if k.More || k.partial {
 			return d.Add(ctx, k)
 		}
+		d.note(k)
 		return d.Writer.Write(ctx, k) // without a comparison
 	})
 	if err != nil {
@@ -172,6 +183,7 @@ func (d *Differ) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var same []string
 	for _, k := range d.small {
 		switch {
 		case several[k.Name]: // the value may be equal, because servers divide it in different ways
@@ -179,6 +191,7 @@ func (d *Differ) compare(ctx context.Context) error {
 				err = d.finish(ctx)
 			}
 		case equal[k.Name]:
+			same = append(same, k.Name)
 			d.Same()
 		default:
 			if d.Written != nil {
@@ -192,7 +205,7 @@ func (d *Differ) compare(ctx context.Context) error {
 	}
 	clear(d.small)
 	d.small, d.bytes = d.small[:0], 0
-	return nil
+	return d.Copied.Adopt(ctx, d.From.Database, same)
 }
 
 // same reports whether two keys have equal values and expiries.

@@ -19,7 +19,8 @@
 // without expires_at_ms, they count from the import. field_expires_at_ms and field_ttl are the same for the fields of a
 // hash. In all four, -1 means never. A line with "library" has the code of a library of functions.
 //
-// Numbers of seconds have up to three decimals. Text that is not valid UTF-8 is encoded in base64, in fields with the suffix
+// A number in the place of a text stands for its digits as they are written. Numbers of seconds have up to three decimals.
+// Text that is not valid UTF-8 is encoded in base64, in fields with the suffix
 // _base64; value_base64 has the shape of value, and all its strings are encoded, also the names of fields and members, and those
 // in the expiries. A stream is a payload of DUMP, which includes its consumer groups. A large one has a value: the commands that build it,
 // without the key, such as ["XADD","1-1","name","Ada"].

@@ -13,6 +13,7 @@ type large struct {
 	key Key // without elements
 	// there is true while To has the key, and everything before this part is equal there or has been written.
 	there   bool
+	found   bool // To had the key at first
 	changed bool
 	next    int // the index of the next element of a list
 	// fieldsExpire is true if fields of a hash have an expiry. Its length may then include expired ones.
@@ -65,7 +66,8 @@ func (d *Differ) begin(ctx context.Context, k *Key) error {
 		return fmt.Errorf("key %q: answer to TYPE and PEXPIRETIME: %w", k.Name, err)
 	}
 	expiry, ok := replies[1].(int64)
-	if d.large.there = ok && replies[0] == string(k.Type); !d.large.there || d.sameExpiry(max(expiry, 0), k.ExpiresAt) {
+	d.large.found = ok && replies[0] == string(k.Type)
+	if d.large.there = d.large.found; !d.large.there || d.sameExpiry(max(expiry, 0), k.ExpiresAt) {
 		return nil
 	}
 	d.large.changed = true
@@ -97,7 +99,10 @@ func (d *Differ) finish(ctx context.Context) error {
 	if !l.changed {
 		d.Same()
 	}
-	return nil
+	if !l.found {
+		return nil // the Writer has told Copied
+	}
+	return d.Copied.Adopt(ctx, l.key.Database, []string{l.key.Name})
 }
 
 // removeOthers removes the elements that only To has. To has all others, so there are none if both keys have the same length.

@@ -17,17 +17,17 @@ import (
 
 // line is the JSON of a Key.
 type line struct {
-	Database       int                `json:"db,omitempty"`
-	Key            *string            `json:"key,omitempty"`
+	Database       whole              `json:"db,omitempty"`
+	Key            *word              `json:"key,omitempty"`
 	KeyB64         []byte             `json:"key_base64,omitempty"`
 	Type           Type               `json:"type,omitempty"`
 	Value          json.RawMessage    `json:"value,omitempty"`
 	ValueB64       json.RawMessage    `json:"value_base64,omitempty"`
 	Dump           []byte             `json:"dump,omitempty"`
-	TTL            float64            `json:"ttl,omitempty"`
-	FieldTTL       map[string]float64 `json:"field_ttl,omitempty"`
-	ExpiresAt      int64              `json:"expires_at_ms,omitempty"`
-	FieldExpiresAt map[string]int64   `json:"field_expires_at_ms,omitempty"`
+	TTL            seconds            `json:"ttl,omitempty"`
+	FieldTTL       map[string]seconds `json:"field_ttl,omitempty"`
+	ExpiresAt      whole              `json:"expires_at_ms,omitempty"`
+	FieldExpiresAt map[string]whole   `json:"field_expires_at_ms,omitempty"`
 	More           bool               `json:"more,omitempty"`
 }
 
@@ -36,12 +36,12 @@ func AppendLine(dst []byte, k *Key, now int64) ([]byte, error) {
 	if k.Refused != nil {
 		return dst, fmt.Errorf("key %q: %w", k.Name, k.Refused)
 	}
-	l := line{Database: k.Database, TTL: secondsUntil(k.ExpiresAt, now), ExpiresAt: k.ExpiresAt, More: k.More}
+	l := line{Database: whole(k.Database), TTL: secondsUntil(k.ExpiresAt, now), ExpiresAt: whole(k.ExpiresAt), More: k.More}
 	if k.Type != String {
 		l.Type = k.Type
 	}
 	if utf8.ValidString(k.Name) {
-		l.Key = &k.Name
+		l.Key = (*word)(&k.Name)
 	} else {
 		l.KeyB64 = []byte(k.Name)
 	}
@@ -60,9 +60,9 @@ func AppendLine(dst []byte, k *Key, now int64) ([]byte, error) {
 	*into = value
 	for field, at := range k.FieldExpiresAt {
 		if l.FieldTTL == nil {
-			l.FieldTTL, l.FieldExpiresAt = map[string]float64{}, map[string]int64{}
+			l.FieldTTL, l.FieldExpiresAt = map[string]seconds{}, map[string]whole{}
 		}
-		l.FieldTTL[text(field)], l.FieldExpiresAt[text(field)] = secondsUntil(at, now), at
+		l.FieldTTL[text(field)], l.FieldExpiresAt[text(field)] = secondsUntil(at, now), whole(at)
 	}
 	return appendJSON(dst, &l)
 }
@@ -131,6 +131,9 @@ func ParseLine(b []byte, now int64) (*Key, error) {
 	if !utf8.Valid(b) {
 		return nil, errors.New("the line is not valid UTF-8: want such data in key_base64 and value_base64")
 	}
+	if half := loneSurrogate(b); half != nil {
+		return nil, fmt.Errorf("%s is half of a character: want such data in key_base64 and value_base64", half)
+	}
 	var l line
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -140,12 +143,12 @@ func ParseLine(b []byte, now int64) (*Key, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("want one JSON object in a line")
 	}
-	k := &Key{Database: l.Database, Type: l.Type, More: l.More}
+	k := &Key{Database: int(l.Database), Type: Type(strings.ToLower(string(l.Type))), More: l.More}
 	switch {
 	case (l.Key == nil) == (l.KeyB64 == nil):
 		return nil, errors.New("want either key or key_base64")
 	case l.Key != nil:
-		k.Name = *l.Key
+		k.Name = string(*l.Key)
 	default:
 		k.Name = string(l.KeyB64)
 	}
@@ -237,43 +240,43 @@ func parseBuild(value []byte, text func(string) (string, error)) (out [][]string
 
 // elements returns the Elements of a Key.
 func elements(t Type, value []byte, text func(string) (string, error)) (out []string, err error) {
-	add := func(encoded string) {
-		s, problem := text(encoded)
+	add := func(encoded word) {
+		s, problem := text(string(encoded))
 		out, err = append(out, s), errors.Join(err, problem)
 	}
 	switch t {
 	case String:
-		var s *string
+		var s *word
 		if json.Unmarshal(value, &s) != nil || s == nil {
-			return nil, errors.New("want a string")
+			return nil, errors.New("want a string or a number")
 		}
 		add(*s)
 		return out, err
 	case List, Set:
-		var all []*string
+		var all []*word
 		if json.Unmarshal(value, &all) != nil {
-			return nil, errors.New("want an array of strings")
+			return nil, errors.New("want an array of strings or numbers")
 		}
 		for _, s := range all {
 			if s == nil {
-				return nil, errors.New("want an array of strings")
+				return nil, errors.New("want an array of strings or numbers")
 			}
 			add(*s)
 		}
 	case Hash:
-		var all map[string]*string
+		var all map[word]*word
 		if json.Unmarshal(value, &all) != nil {
-			return nil, errors.New("want an object of strings")
+			return nil, errors.New("want an object of strings or numbers")
 		}
 		for field, s := range all {
 			if s == nil {
-				return nil, errors.New("want an object of strings")
+				return nil, errors.New("want an object of strings or numbers")
 			}
 			add(field)
 			add(*s)
 		}
 	case SortedSet:
-		var all map[string]score
+		var all map[word]score
 		if json.Unmarshal(value, &all) != nil {
 			return nil, errors.New("want an object of numbers")
 		}
@@ -313,24 +316,24 @@ const maxTTL = 9.3e15
 const noExpiry = -1
 
 // expiry returns the Unix time in milliseconds that a line gives, or else the end of its TTL; 0 means never.
-func expiry(at int64, seconds float64, now int64) (int64, error) {
+func expiry(at whole, ttl seconds, now int64) (int64, error) {
 	switch {
 	case at < noExpiry:
 		return 0, fmt.Errorf("expires_at_ms: %d: want milliseconds since 1970, or -1 for never", at)
 	case at != 0:
-		return max(at, 0), nil
-	case seconds == 0 || seconds == noExpiry:
+		return max(int64(at), 0), nil
+	case ttl == 0 || ttl == noExpiry:
 		return 0, nil
-	case seconds < 0 || seconds > maxTTL/1000:
-		return 0, fmt.Errorf("ttl: %v: want seconds from 0 to %.0f, or -1 for never", seconds, maxTTL/1000)
+	case ttl < 0 || ttl > maxTTL/1000:
+		return 0, fmt.Errorf("ttl: %v: want seconds from 0 to %.0f, or -1 for never", ttl, maxTTL/1000)
 	}
-	return now + max(int64(math.Round(seconds*1000)), 1), nil
+	return now + max(int64(math.Round(float64(ttl)*1000)), 1), nil
 }
 
 // secondsUntil returns the TTL for an expiry. It is at least a millisecond, because 0 means never.
-func secondsUntil(at, now int64) float64 {
+func secondsUntil(at, now int64) seconds {
 	if at == 0 {
 		return 0
 	}
-	return float64(max(at-now, 1)) / 1000
+	return seconds(max(at-now, 1)) / 1000
 }

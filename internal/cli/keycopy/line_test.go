@@ -2,6 +2,7 @@ package keycopy
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -80,7 +81,10 @@ func TestAWrongLineIsExplained(t *testing.T) {
 		`hello`:                                                           "want a JSON object",
 		`{"key":"a"}`:                                                     "want either value or value_base64",
 		`{"value":"a"}`:                                                   "want either key or key_base64",
-		`{"key":"a","value":1}`:                                           "want a string",
+		`{"key":"a","value":"\udc80"}`:                                    "half of a character",
+		`{"key":"a","value":"\ud83d\n"}`:                                  "half of a character",
+		`{"key":"a","value":"b","db":1.5}`:                                "1.5 is no whole number",
+		`{"key":"a","value":true}`:                                        "want a string",
 		`{"key":"a","value":null}`:                                        "want",
 		`{"key":"a","value":"b"} {}`:                                      "one JSON object",
 		`{"key":"a","vale":"b"}`:                                          "vale",
@@ -92,7 +96,7 @@ func TestAWrongLineIsExplained(t *testing.T) {
 		`{"key":"a","value_base64":"?"}`:                                  "base64",
 		`{"key":"a","type":"list","value":[]}`:                            "at least one element",
 		`{"key":"a","type":"list","value":"b"}`:                           "array of strings",
-		`{"key":"a","type":"set","value":[1]}`:                            "array of strings",
+		`{"key":"a","type":"set","value":[[1]]}`:                          "array of strings",
 		`{"key":"a","type":"hash","value":{"f":null}}`:                    "object of strings",
 		`{"key":"a","type":"zset","value":{"m":"x"}}`:                     "object of numbers",
 		`{"key":"a","type":"zset","value":{"m":"nan"}}`:                   "object of numbers",
@@ -106,6 +110,22 @@ func TestAWrongLineIsExplained(t *testing.T) {
 	} {
 		if _, err := ParseLine([]byte(line), now); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want an error with %q", line, err, want)
+		}
+	}
+}
+
+// Other programs write numbers for texts, and whole numbers with a fraction.
+func TestNumbersInALine(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"key":7,"value":42}`: "0 7 [42] 0",
+		`{"key":"a","value":5.0,"db":2.0,"expires_at_ms":1.8e12}`:         "2 a [5.0] 1800000000000",
+		`{"key":"a","value":12345678901234567890,"ttl":"1.5","db":"3"}`:   "3 a [12345678901234567890] 1800000001500",
+		`{"key":"a","type":"LIST","value":[-1,"\ud83d\ude00","\\ud83d"]}`: "0 a [-1 \U0001F600 \\ud83d] 0",
+		`{"key":"a","type":"hash","value":{"n":0.5},"db":null}`:           "0 a [n 0.5] 0",
+	} {
+		k, err := ParseLine([]byte(line), now)
+		if err != nil || fmt.Sprintf("%d %s %v %d", k.Database, k.Name, k.Elements, k.ExpiresAt) != want {
+			t.Errorf("%s: %+v, %v, want %s", line, k, err, want)
 		}
 	}
 }

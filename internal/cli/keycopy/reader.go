@@ -355,22 +355,40 @@ func (r *Reader) readFieldExpiries(ctx context.Context, hashes []*Key) error {
 	}
 	for i, reply := range replies {
 		err := problem(reply)
-		if err != nil && isRefusal(err) { // an unknown command; proxies say so in other words
-			r.noFieldExpiry = true
-			return nil
+		if isRefusal(err) { // proxies have their own words for an unknown command, so a simpler one has to tell
+			again, err := r.Ask(ctx, [][]any{{"HPEXPIRETIME", hashes[i].Name, "FIELDS", 1, "f"}})
+			if err != nil {
+				return err
+			}
+			if r.noFieldExpiry = isRefusal(problem(again[0])); r.noFieldExpiry {
+				return nil
+			}
 		}
 		if err != nil && !isWrongType(err) { // the key may have another type by now
 			return fmt.Errorf("key %q: answer to HPEXPIRETIME: %w", hashes[i].Name, err)
 		}
 		times, _ := reply.([]any)
-		for f, at := range times {
-			if ms, ok := at.(int64); ok && ms >= 0 && 2*f < len(hashes[i].Elements) {
-				if hashes[i].FieldExpiresAt == nil {
-					hashes[i].FieldExpiresAt = map[string]int64{}
-				}
-				hashes[i].FieldExpiresAt[hashes[i].Elements[2*f]] = max(ms, 1)
-			}
-		}
+		hashes[i].setFieldExpiries(times)
 	}
 	return nil
+}
+
+// setFieldExpiries sets the expiries of fields from the reply to HPEXPIRETIME. It leaves out the fields that are gone by now. They may
+// have expired, and their copies would live for ever.
+func (k *Key) setFieldExpiries(times []any) {
+	var left []string
+	for f, reply := range times[:min(len(times), len(k.Elements)/2)] {
+		at, _ := reply.(int64)
+		if at < noExpiry {
+			continue
+		}
+		if left = append(left, k.element(f)...); at == noExpiry {
+			continue
+		}
+		if k.FieldExpiresAt == nil {
+			k.FieldExpiresAt = map[string]int64{}
+		}
+		k.FieldExpiresAt[k.Elements[2*f]] = max(at, 1)
+	}
+	k.Elements = left
 }

@@ -218,7 +218,9 @@ func (s *streamReader) group(ctx context.Context, g map[string]string) error {
 		return err
 	}
 	for _, c := range consumers {
-		build = append(build, []string{"XGROUP", "CREATECONSUMER", name, c["name"]})
+		if c["name"] != "" || c["pending"] == "0" { // a source with released entries lacks this one, and XCLAIM creates it
+			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, c["name"]})
+		}
 	}
 	if err := s.part(ctx, build); err != nil {
 		return err
@@ -226,6 +228,9 @@ func (s *streamReader) group(ctx context.Context, g map[string]string) error {
 	return s.pages(ctx, func(from string, count int) []any { return []any{"XPENDING", s.key.Name, name, from, "+", count} },
 		func(page [][]any) ([][]string, error) { return s.pending(ctx, name, page) })
 }
+
+// maxIdle is about 30 years, in milliseconds. A longer time since a delivery counts from 1970.
+const maxIdle = 1e12
 
 // pending returns the commands that build pending entries. It leaves out deleted entries, because XCLAIM ignores them.
 func (s *streamReader) pending(ctx context.Context, group string, page [][]any) (build [][]string, err error) {
@@ -248,8 +253,12 @@ func (s *streamReader) pending(ctx context.Context, group string, page [][]any) 
 			continue
 		}
 		id, consumer, idle, deliveries := entry[0], entry[1], entry[len(entry)-2], entry[len(entry)-1]
+		option := "IDLE"
+		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // XNACK has released the entry, and anybody may claim it at once
+			option, idle = "TIME", 0
+		}
 		build = append(build, []string{
-			"XCLAIM", group, fmt.Sprint(consumer), "0", fmt.Sprint(id), "IDLE", fmt.Sprint(idle),
+			"XCLAIM", group, fmt.Sprint(consumer), "0", fmt.Sprint(id), option, fmt.Sprint(idle),
 			"RETRYCOUNT", fmt.Sprint(deliveries), "FORCE", "JUSTID",
 		})
 	}

@@ -19,8 +19,8 @@ func samePayload(a, b string) bool {
 	if a == b {
 		return true
 	}
-	x, errX := rdb.Parse([]byte(a), maxPayload)
-	y, errY := rdb.Parse([]byte(b), maxPayload)
+	x, errX := rdb.ParseUpTo(rdb.Redis810, []byte(a), maxPayload)
+	y, errY := rdb.ParseUpTo(rdb.Redis810, []byte(b), maxPayload)
 	return errX == nil && errY == nil && x.Kind == rdb.Stream && y.Kind == rdb.Stream && slices.EqualFunc(buildOf(x), buildOf(y), sameWords)
 }
 
@@ -45,18 +45,15 @@ func BuildEntry(e rdb.StreamEntry) []string {
 func BuildState(s *rdb.StreamInfo) (build [][]string) {
 	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
 	for _, g := range s.Groups {
+		g = g.Owned()
 		name := string(g.Name)
 		build = append(build, []string{"XGROUP", "CREATE", name, formatID(g.Last), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)})
 		for _, c := range g.Consumers {
 			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, string(c.Name)})
 		}
 		for _, p := range g.Pending {
-			consumer := ""
-			if p.Consumer >= 0 {
-				consumer = string(g.Consumers[p.Consumer].Name)
-			}
 			build = append(build, []string{
-				"XCLAIM", name, consumer, "0", formatID(p.ID), "TIME", strconv.FormatInt(p.Delivered, 10),
+				"XCLAIM", name, string(g.Consumers[p.Consumer].Name), "0", formatID(p.ID), "TIME", strconv.FormatInt(p.Delivered, 10),
 				"RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",
 			})
 		}

@@ -3,7 +3,8 @@
 // Export and ExportRDB write those of a deployment to a file. Import stores those of a file in a Target.
 // A Migration copies them
 // from a running deployment: Run copies the keys that differ, and begins again after a temporary error. Follow also
-// copies the keys that change afterwards, which it learns from the keyspace notifications of each master. Package keycopy
+// copies the keys that change afterwards, which it learns from the keyspace notifications of each master. At its end it compares
+// only what these do not announce. Package keycopy
 // reads, compares and writes the keys. A Progress counts them.
 //
 // If these functions return nil and Progress.Missing does, too, everything is copied.

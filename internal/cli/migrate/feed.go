@@ -27,7 +27,32 @@ type feed struct {
 type watched struct {
 	deployment.Master
 	*watcher
-	publishes bool // notifySetting is known to include all changes
+	publishes bool   // notifySetting is known to include all changes
+	silent    string // see silentCalls
+}
+
+// silentCommands may change keys without a notification, or keep others from being sent or counted.
+var silentCommands = []string{"flushall", "flushdb", "swapdb", "debug", "replicaof", "slaveof", "config|set", "config|resetstat"}
+
+// silentCalls returns a text that changes when a server executes one of silentCommands. It is empty if the server does not count
+// them, or is a replica, whose master may replace all keys.
+func silentCalls(ctx context.Context, s *deployment.Server) (string, error) {
+	counts, err := s.Info(ctx, "commandstats")
+	if client.Code(err) != "" && !isTemporary(err) || err == nil && len(counts) == 0 {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	if replication, err := s.Info(ctx, "replication"); replication["role"] != "master" {
+		return "", err
+	}
+	var calls []string
+	for _, name := range silentCommands {
+		n, _, _ := strings.Cut(counts["cmdstat_"+name], ",")
+		calls = append(calls, n)
+	}
+	return fmt.Sprint(calls), nil
 }
 
 func newFeed(database int, log io.Writer) *feed {
@@ -53,6 +78,9 @@ func (f *feed) covers(ctx context.Context, masters []deployment.Master) (bool, e
 		if value, _, err := setting(ctx, w.Server, notifySetting); !publishesAll(value) {
 			return false, err
 		}
+		if calls, err := silentCalls(ctx, w.Server); calls != w.silent || err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }
@@ -72,7 +100,12 @@ func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
 		if err != nil {
 			return fmt.Errorf("subscribe to the changes of keys: %w", err)
 		}
-		f.watched = append(f.watched, watched{m, w, publishes})
+		silent, err := silentCalls(ctx, m.Server)
+		if err != nil {
+			w.close()
+			return err
+		}
+		f.watched = append(f.watched, watched{m, w, publishes, silent})
 		if !publishes && !f.warned {
 			f.warned = true
 			fmt.Fprintf(f.log, "%s refuses to tell or set %s, so all keys are compared again and again; "+
@@ -101,6 +134,11 @@ func (f *feed) enable(ctx context.Context, s *deployment.Server) (bool, error) {
 // leader that fails loses notifications while the subscription at another node goes on.
 func (f *feed) reliable() bool {
 	return !slices.ContainsFunc(f.watched, func(w watched) bool { return !w.publishes || w.Run == "" })
+}
+
+// exact reports whether the feed is reliable, and covers also notices the commands without a notification.
+func (f *feed) exact() bool {
+	return f.reliable() && !slices.ContainsFunc(f.watched, func(w watched) bool { return w.silent == "" })
 }
 
 // take returns the keys that have changed since the last call, by database. all is true if others may have changed, too.

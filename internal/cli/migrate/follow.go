@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/quorddb/quord/internal/cli/deployment"
 )
 
 const (
@@ -18,30 +16,32 @@ const (
 	checkEvery = time.Second
 	// pollPause is the ratio of the pause to the duration of a comparison, if a follower has to repeat them.
 	pollPause = 4
-	// quietFor is the shortest time at the end in which no program may write to the source.
-	quietFor = time.Second
 )
 
 // follower copies the changes of a source.
 type follower struct {
 	*Migration
-	feed     *feed
-	followed int64     // changed keys that were copied
-	checkAt  time.Time // of the feed
-	pollAt   time.Time // of the next comparison, if the feed is not reliable
+	feed      *feed
+	followed  int64     // changed keys that were copied
+	checkAt   time.Time // of the feed
+	pollAt    time.Time // of the next comparison, if the feed is not reliable
+	deleted   int64     // by the first comparison
+	finishing bool      // the last comparison has begun
 }
 
 // Follow copies all keys, and afterwards those that change, until ctx ends. It compares all keys again whenever it may
-// have missed a notification, and at the end, because servers have none for FLUSHALL, XACK or FUNCTION LOAD. The Progress
-// then holds the counts of this last comparison. Follow returns an error if programs still write to the source.
+// have missed a notification. At the end it compares what servers do not announce (cutover.go). Follow returns an error
+// if programs still write to the source.
 func (m *Migration) Follow(ctx context.Context) error {
 	f := follower{Migration: m, feed: newFeed(m.from.Database, m.p.log)}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	defer f.feed.close(rest)
+	m.unsure.keys = map[changedKey]struct{}{}
+	evictions := m.to.watchEvictions(ctx)
 	if err := m.retry(ctx, func() error { return f.compare(ctx) }); err != nil {
 		return err
 	}
-	m.reached = true
+	m.reached, f.deleted = true, m.p.Deleted
 	if err := m.p.Missing(); err != nil {
 		fmt.Fprintln(m.p.log, err)
 	}
@@ -60,6 +60,7 @@ func (m *Migration) Follow(ctx context.Context) error {
 		}
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
+	defer evictions(rest, m.p)
 	return m.retry(rest, func() error { return f.finish(rest) })
 }
 
@@ -112,6 +113,15 @@ func (f *follower) renewKnown(ctx context.Context) (done bool, err error) {
 		}
 	}
 	for database, names := range keys {
+		lacking := f.to.lacks(ctx, database) != nil
+		for _, name := range names {
+			if delete(f.unsure.keys, changedKey{database, name}); lacking {
+				f.unsure.add(database, name)
+			}
+		}
+		if lacking {
+			continue
+		}
 		d := f.differ(database)
 		for some := range slices.Chunk(names, renewAtOnce) {
 			if err := d.Renew(ctx, some); err != nil {
@@ -122,29 +132,4 @@ func (f *follower) renewKnown(ctx context.Context) (done bool, err error) {
 	}
 	f.p.show(fmt.Sprintf("following %s: %s copied", f.from.Name(), plural(f.followed, "change")))
 	return true, nil
-}
-
-// finish compares all keys for the last time. It returns an error unless the source has stayed the same meanwhile.
-func (f *follower) finish(ctx context.Context) error {
-	quiet := time.After(quietFor)
-	if err := f.compare(ctx); err != nil {
-		return err
-	}
-	<-quiet
-	if err := f.run(ctx); err != nil { // only a second comparison shows the writes without a notification
-		return err
-	}
-	// Keys go on expiring. A reliable feed tells these deletions from those of a program.
-	differs := f.p.Copied() > f.p.expiring || f.p.Libraries > 0 || f.p.Deleted > 0 && !f.feed.reliable()
-	f.feed.catchUp()
-	complete, err := f.complete(ctx)
-	switch {
-	case err != nil:
-		return err
-	case differs || f.feed.written():
-		return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", f.from.Name())
-	case !complete:
-		return fmt.Errorf("%w during the last comparison with %s", deployment.ErrChanged, f.from.Name())
-	}
-	return nil
 }

@@ -21,6 +21,7 @@ type File struct {
 
 // Import stores the keys and libraries of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
+	defer to.watchEvictions(ctx)(ctx, p)
 	in, again := from.Stdin, false // again: the file can be read another time
 	if from.Path != "-" {
 		f, err := os.Open(from.Path)
@@ -63,9 +64,9 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
 		if done == 0 {
-			return fmt.Errorf("line %d: %w\nrepeat the whole import", lines.number, err)
+			return fmt.Errorf("%s %d: %w\nrepeat the whole import", lines.unit(), lines.number, err)
 		}
-		return fmt.Errorf("line %d: %w\nlines 1 to %d are imported: continue with --skip %d", lines.number, err, done, done)
+		return fmt.Errorf("%s %d: %w\n%[1]ss 1 to %[4]d are imported: continue with --skip %[4]d", lines.unit(), lines.number, err, done)
 	}
 	for {
 		it, err := lines.next()
@@ -144,6 +145,7 @@ type importer struct {
 
 	one     oneDatabase
 	expired bool // the first part of the present key had expired
+	latest  *keycopy.Key
 }
 
 func (im *importer) store(ctx context.Context, it item) error {
@@ -158,6 +160,10 @@ func (im *importer) store(ctx context.Context, it item) error {
 			return err
 		}
 	}
+	if l := im.latest; k.More && l != nil && (l.Name != k.Name || l.Database != k.Database) {
+		return fmt.Errorf("more: a part of the key %.100q follows the key %.100q: want the lines in the order of the export", k.Name, l.Name)
+	}
+	im.latest = &keycopy.Key{Database: k.Database, Name: k.Name}
 	if !k.More {
 		if im.expired = k.ExpiresAt > 0 && k.ExpiresAt < now(); im.expired {
 			im.p.Expired++
@@ -167,5 +173,11 @@ func (im *importer) store(ctx context.Context, it item) error {
 		return nil
 	}
 	im.p.count(k)
+	if reason := im.to.lacks(ctx, k.Database); reason != nil {
+		if k.More {
+			return nil
+		}
+		return im.p.refuse(ctx, k.Database, k.Name, reason)
+	}
 	return im.w.Write(ctx, k)
 }

@@ -14,6 +14,10 @@ const libraryDatabase = -1
 // copyLibraries copies the libraries that differ, and deletes the copied ones that the source does not have any more.
 func (m *Migration) copyLibraries(ctx context.Context) error {
 	wanted, complete, err := m.from.libraries(ctx, m.p)
+	m.libraries = nil
+	for _, l := range wanted {
+		m.libraries = append(m.libraries, l.Name)
+	}
 	if err != nil || !complete && len(wanted) == 0 {
 		return err
 	}

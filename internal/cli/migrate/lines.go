@@ -3,6 +3,7 @@ package migrate
 import (
 	"bufio"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,31 +14,98 @@ import (
 // maxLine is the maximum length of a line. A value has at most 512 MiB, and takes a third more in base64.
 const maxLine = 1 << 30
 
+// byteOrderMark begins the files of some editors.
+var byteOrderMark = []byte("\ufeff")
+
 // item is a part of a file: a key, a part of a large one, or a library.
 type item struct {
 	key     *keycopy.Key // nil for a library
 	library keycopy.Library
 }
 
-// lineReader reads JSON Lines.
+// lineReader reads JSON Lines. It also reads a JSON array, and indented objects as jq prints them. Each object then counts as a line.
 type lineReader struct {
 	r      *bufio.Reader
 	skip   int // the number of lines that are left out
 	number int // of the latest line, from 1
+
+	begun   bool
+	objects *json.Decoder    // nil for lines
+	left    io.LimitedReader // of the decoder's input, for the present object
+	array   bool             // the objects are in an array
+}
+
+// unit returns the word for what number counts.
+func (l *lineReader) unit() string {
+	if l.objects != nil {
+		return "object"
+	}
+	return "line"
+}
+
+// begin finds out whether the file has lines.
+func (l *lineReader) begin() error {
+	l.begun = true
+	b, _ := l.r.Peek(4096) // the next read repeats an error
+	text := bytes.TrimSpace(bytes.TrimPrefix(b, byteOrderMark))
+	first, _, _ := bytes.Cut(text, []byte("\n"))
+	if l.array = bytes.HasPrefix(text, []byte("[")); !l.array && string(bytes.TrimSpace(first)) != "{" {
+		return nil
+	}
+	if bytes.HasPrefix(b, byteOrderMark) {
+		_, _ = l.r.Discard(len(byteOrderMark)) // they are in the buffer
+	}
+	l.left = io.LimitedReader{R: l.r, N: maxLine}
+	if l.objects = json.NewDecoder(&l.left); !l.array {
+		return nil
+	}
+	_, err := l.objects.Token()
+	return err
+}
+
+// read returns the next line or object. It returns io.EOF after the last one.
+func (l *lineReader) read() ([]byte, error) {
+	if !l.begun {
+		if err := l.begin(); err != nil {
+			return nil, err
+		}
+	}
+	if l.objects == nil {
+		return readLine(l.r)
+	}
+	l.left.N = maxLine
+	if l.array && !l.objects.More() {
+		if end, _ := l.objects.Token(); end != json.Delim(']') {
+			return nil, errors.New("the array is cut off: want ] at its end")
+		}
+		if _, err := l.objects.Token(); !errors.Is(err, io.EOF) {
+			return nil, errors.New("want nothing after the array")
+		}
+		return nil, io.EOF
+	}
+	var object json.RawMessage
+	switch err := l.objects.Decode(&object); {
+	case l.left.N == 0:
+		return nil, fmt.Errorf("longer than %d bytes", maxLine)
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && l.array:
+		return nil, errors.New("the file is cut off")
+	default:
+		return object, err
+	}
 }
 
 // next returns the item of the next line that is not blank. It returns io.EOF after the last one.
 func (l *lineReader) next() (item, error) {
 	for {
 		l.number++
-		b, err := readLine(l.r)
+		b, err := l.read()
 		if err != nil {
 			return item{}, err
 		}
 		if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
 			return item{}, errors.New("the file is in UTF-16: want UTF-8, as `quord export FILE` writes it")
 		}
-		b = bytes.TrimSpace(bytes.TrimPrefix(b, []byte("\ufeff"))) // some editors write a byte order mark
+		b = bytes.TrimSpace(bytes.TrimPrefix(b, byteOrderMark))
 		if l.number <= l.skip || len(b) == 0 {
 			continue
 		}

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,10 @@ type Migration struct {
 	sizes   map[string]size // of the source's masters at the latest look, by address
 	masters []string        // their addresses
 	total   int64           // their keys
+
+	unsure      unsure
+	libraries   []string // the names of those of the source, at the latest comparison
+	otherCopies int64    // the copied keys of databases that are not chosen
 }
 
 // size is the number of keys that one run of a server had.
@@ -53,6 +58,7 @@ func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration
 	}
 	m.writer.Before = m.copied.Add
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
+		m.unsure.add(database, name)
 		return errors.Join(p.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
 	}
 	return m, m.compareClocks(ctx)
@@ -91,6 +97,7 @@ const (
 // Run copies the keys that differ. After a temporary error it begins again, and then only compares the keys that it has
 // copied already.
 func (m *Migration) Run(ctx context.Context) error {
+	defer m.to.watchEvictions(ctx)(ctx, m.p)
 	return m.retry(ctx, func() error {
 		if _, err := m.look(ctx); err != nil {
 			return err
@@ -126,10 +133,11 @@ func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
 		if master.Run == "" {
 			continue
 		}
-		_, keys, err := keyspace(ctx, master)
-		if err != nil {
+		var c census
+		if err := c.add(ctx, master, AllDatabases); err != nil {
 			return nil, err
 		}
+		keys := c.all
 		if before := m.sizes[master.Addr]; before.run != master.Run && keys < before.keys/2 {
 			return nil, fmt.Errorf("%s has restarted with %d of its %s: the copies of the others stay; another import would delete them",
 				master.Addr, keys, plural(before.keys, "key"))
@@ -171,6 +179,8 @@ func isTemporary(err error) bool {
 // run copies the keys and libraries that differ, and deletes the copied ones that the source does not have any more.
 func (m *Migration) run(ctx context.Context) error {
 	m.p.reset()
+	m.unsure.take()
+	m.otherCopies = 0
 	if _, err := m.to.Refresh(ctx); err != nil {
 		return err
 	}
@@ -182,7 +192,7 @@ func (m *Migration) run(ctx context.Context) error {
 			}
 			d = m.differ(k.Database)
 		}
-		return d.Add(ctx, k)
+		return m.add(ctx, d, k)
 	})
 	if err == nil {
 		err = flush(ctx, d)
@@ -191,7 +201,11 @@ func (m *Migration) run(ctx context.Context) error {
 		return err
 	}
 	err = m.copied.Each(ctx, func(database int, names []string) error {
-		if database == libraryDatabase || m.from.Database != AllDatabases && database != m.from.Database {
+		if database == libraryDatabase {
+			return nil
+		}
+		if m.from.Database != AllDatabases && database != m.from.Database {
+			m.otherCopies += int64(len(names))
 			return nil
 		}
 		if m.p.Keys == 0 {
@@ -207,6 +221,16 @@ func (m *Migration) run(ctx context.Context) error {
 	return m.copyLibraries(ctx)
 }
 
+// add passes a key to the comparison of its database, unless the target lacks that.
+func (m *Migration) add(ctx context.Context, d *keycopy.Differ, k *keycopy.Key) error {
+	reason := m.to.lacks(ctx, k.Database)
+	if reason == nil {
+		return d.Add(ctx, k)
+	}
+	m.unsure.add(k.Database, k.Name)
+	return cmp.Or(m.p.refuse(ctx, k.Database, k.Name, reason), keycopy.ErrSkip)
+}
+
 // differ returns the comparison of a database.
 func (m *Migration) differ(database int) *keycopy.Differ {
 	return &keycopy.Differ{
@@ -216,6 +240,7 @@ func (m *Migration) differ(database int) *keycopy.Differ {
 		Copied:  m.copied,
 		Same:    func() { m.p.Same++ },
 		Written: m.p.noteWritten,
+		Unsure:  func(k *keycopy.Key) { m.unsure.add(k.Database, k.Name) },
 	}
 }
 

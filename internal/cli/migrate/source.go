@@ -36,19 +36,38 @@ func reader(ask keycopy.Ask, database int) *keycopy.Reader {
 // now returns the Unix time in milliseconds.
 func now() int64 { return time.Now().UnixMilli() }
 
-// keyspace returns about how many keys a master has in each database, and in all. The numbers of Quord may be some
-// seconds old, so a database without keys there may have some by now.
-func keyspace(ctx context.Context, m deployment.Master) (keys map[int]int64, total int64, err error) {
+// census counts keys.
+type census struct {
+	databases    map[int]int64
+	all, lasting int64 // lasting keys have no expiry
+}
+
+// add adds the keys that a master has in a database, or in AllDatabases. The numbers of Quord may be some seconds old, so a database
+// without keys there may have some by now.
+func (c *census) add(ctx context.Context, m deployment.Master, chosen int) error {
 	info, err := m.Info(ctx, "keyspace")
-	keys = map[int]int64{}
+	if c.databases == nil {
+		c.databases = map[int]int64{}
+	}
 	for name, value := range info {
 		var database int
-		var n int64
-		if _, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d,", &database, &n); err == nil {
-			keys[database], total = n, total+n
+		var keys, expiring int64
+		n, _ := fmt.Sscanf(name+":"+value, "db%d:keys=%d,expires=%d", &database, &keys, &expiring) // n tells of an error
+		if n >= 2 && (chosen == AllDatabases || chosen == database) {
+			c.databases[database] += keys
+			c.all, c.lasting = c.all+keys, c.lasting+keys-expiring
 		}
 	}
-	return keys, total, err
+	return err
+}
+
+// count counts the keys of the chosen databases.
+func (s *Source) count(ctx context.Context) (c census, err error) {
+	masters, err := s.Masters(ctx)
+	for i := 0; i < len(masters) && err == nil; i++ {
+		err = c.add(ctx, masters[i], s.Database)
+	}
+	return c, err
 }
 
 // countDatabases returns the number of databases, or 0 if it is unknown, because some providers refuse CONFIG.
@@ -78,28 +97,15 @@ func setting(ctx context.Context, s *deployment.Server, name string) (value stri
 
 // databases returns the chosen databases that may have keys, and about how many keys they have.
 func (s *Source) databases(ctx context.Context) (databases []int, total int64, err error) {
-	masters, err := s.Masters(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
-	all := map[int]int64{}
-	for _, m := range masters {
-		keys, _, err := keyspace(ctx, m)
-		if err != nil {
-			return nil, 0, err
-		}
-		for database, n := range keys {
-			all[database], total = all[database]+n, total+n
-		}
-	}
-	if s.Database != AllDatabases {
-		return []int{s.Database}, all[s.Database], nil
+	c, err := s.count(ctx)
+	if err != nil || s.Database != AllDatabases {
+		return []int{s.Database}, c.all, err
 	}
 	n, err := countDatabases(ctx, s.Deployment)
 	for database := range min(max(n, 1), maxDatabases) {
-		all[database] += 0
+		c.databases[database] += 0
 	}
-	return slices.Sorted(maps.Keys(all)), total, err
+	return slices.Sorted(maps.Keys(c.databases)), c.all, err
 }
 
 // each calls yield for all chosen keys.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
@@ -17,6 +18,8 @@ type Target struct {
 	Database int
 	// DryRun drops all writes.
 	DryRun bool
+
+	lacking map[int]error // by database of the target; nil for those that it has
 }
 
 // place returns the database that gets the keys of a database of the source.
@@ -25,6 +28,71 @@ func (t *Target) place(database int) int {
 		return database
 	}
 	return t.Database
+}
+
+// lacks returns the reason why the target cannot take the keys of a database of the source, or nil. The next command reports other errors.
+func (t *Target) lacks(ctx context.Context, database int) error {
+	place := t.place(database)
+	reason, known := t.lacking[place]
+	if known || place == 0 {
+		return reason
+	}
+	_, err := t.Ask(ctx, place, [][]any{{"PING"}})
+	switch {
+	case client.Code(err) == "ERR":
+		reason = fmt.Errorf("%s has no database %d (--db chooses another one, for one database at a time): %w", t.Name(), place, err)
+	case err != nil && !t.DryRun:
+		return nil
+	}
+	if t.lacking == nil {
+		t.lacking = map[int]error{}
+	}
+	t.lacking[place] = reason
+	return reason
+}
+
+// count returns the number of keys in the places of some databases.
+func (t *Target) count(ctx context.Context, databases map[int]int64) (keys int64, err error) {
+	masters, err := t.Masters(ctx)
+	for database := range databases {
+		for i := 0; i < len(masters) && err == nil && t.lacks(ctx, database) == nil; i++ {
+			var replies []any
+			if replies, err = masters[i].In(t.place(database))(ctx, [][]any{{"DBSIZE"}}); err == nil {
+				n, _ := replies[0].(int64)
+				keys += n
+			}
+		}
+	}
+	return keys, err
+}
+
+// watchEvictions returns the function that tells a Progress if the target has evicted keys meanwhile. An eviction is no error of a write.
+func (t *Target) watchEvictions(ctx context.Context) (report func(context.Context, *Progress)) {
+	before := t.evicted(ctx)
+	return func(ctx context.Context, p *Progress) {
+		for addr, n := range t.evicted(ctx) {
+			if earlier, known := before[addr]; known && n > earlier {
+				p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it",
+					addr, plural(n-earlier, "key")))
+			}
+		}
+	}
+}
+
+// evicted returns the numbers of evicted keys of the masters that tell them.
+func (t *Target) evicted(ctx context.Context) map[string]int64 {
+	if t.DryRun || ctx.Err() != nil {
+		return nil
+	}
+	masters, _ := t.Masters(ctx) // the import reports such an error
+	counts := map[string]int64{}
+	for _, m := range masters {
+		info, _ := m.Info(ctx, "stats")
+		if n, err := strconv.ParseInt(info["evicted_keys"], 10, 64); err == nil {
+			counts[m.Addr] = n
+		}
+	}
+	return counts
 }
 
 // write is like Ask, but sends nothing in a dry run.

@@ -64,17 +64,35 @@ func TestFiles(t *testing.T) {
 			"REDIS0009\xf7" + jsonType + "\x02\x02\x00\x07\x01j" + jsonType + "\x05\x02{}\x04........\x00" + oneString[9:],
 			"0 a 0 [1] <nil>|0 j 0 [] the type ReJSON-RL of a module cannot be copied",
 		},
-		"preamble":             {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
-		"bytes after the end":  {oneString + "0123abc", "0 a 0 [1] <nil>"},
-		"relative expiry":      {commands("SET a 1 EX 5000"), "0 a later [1] <nil>"},
-		"script":               {commands("SCRIPT LOAD return", "EVAL redis.call('SET',KEYS[1],7) 1 a"), "0 a 0 [7] <nil>"},
-		"flush":                {commands("SET a 1", "FLUSHALL ASYNC", "SET b 1"), "0 b 0 [1] <nil>"},
-		"command of a module":  {commands("JSON.SET j $ 1"), `0 j 0 [] "JSON.SET" in the append-only file fails: ERR unknown command "JSON.SET"`},
-		"deleted module's key": {commands("JSON.SET j $ 1", "DEL j", "SET j 1"), "0 j 0 [1] <nil>"},
+		"preamble":            {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
+		"bytes after the end": {oneString + "0123abc", "0 a 0 [1] <nil>"},
+		"relative expiry":     {commands("SET a 1 EX 5000"), "0 a later [1] <nil>"},
+		"script":              {commands("SCRIPT LOAD return", "EVAL redis.call('SET',KEYS[1],7) 1 a"), "0 a 0 [7] <nil>"},
+		"flush":               {commands("SET a 1", "FLUSHALL ASYNC", "SET b 1"), "0 b 0 [1] <nil>"},
+		"command of a module": {commands("JSON.SET j $ 1"), `0 j 0 [] "JSON.SET" in the append-only file fails: ERR unknown command "JSON.SET"`},
+		"refused value that moves": {
+			commands("SET a 1", "X.ADD a 1", "RENAME a b", "MOVE b 1", "DEL a b", "SWAPDB 1 2"),
+			`2 b 0 [] "X.ADD" in the append-only file fails: ERR unknown command "X.ADD"`,
+		},
+		"flushed module's key": {commands("JSON.SET j $ 1", "FLUSHDB", "SET j 1"), "0 j 0 [1] <nil>"},
+		"array": { // as Redis 8.8 writes it
+			"REDIS0014\x1c\x01r\x02\x00\x03\x03\x05hello\x04\x01\x0c\x00\x00\x00\x00\x00\x00\x00" + oneString[9:],
+			"0 a 0 [1] <nil>|0 r 0 [] the type array cannot be copied",
+		},
+		"templates": {
+			"REDIS0015\xf2\x07\x02\x01f\x01g" + "\x20\x01h\x07\x01v\xc0\x05" +
+				"\x1e\x01p\x0e\x0e\x00\x00\x00\x03\x00\x07\x01\x81w\x02\x09\x01\xff" + noChecksum,
+			"0 h 0 [f v g 5] <nil>|0 p 0 [f w g 9] <nil>",
+		},
+		"data of a module at a key": {"REDIS0015\xf3\x01name\x02\x05\x00" + oneString[9:], "0 a 0 [1] <nil>"},
+		"deleted module's key":      {commands("JSON.SET j $ 1", "DEL j", "SET j 1"), "0 j 0 [1] <nil>"},
 	} {
 		if got, err := content(t, c.file); strings.Join(got, "|") != c.want || err != nil {
 			t.Errorf("%s: %q, %v, want %q", name, got, err, c.want)
 		}
+	}
+	if _, err := content(t, "REDIS0015\x20\x01h\x07"+noChecksum); err == nil || !strings.Contains(err.Error(), "damaged") {
+		t.Errorf("a hash without its template: %v", err)
 	}
 	if _, err := content(t, commands("SET a 1", "MULTI", "SET b 1")); err == nil || !strings.Contains(err.Error(), "cut off") {
 		t.Errorf("a transaction without its end: %v", err)

@@ -40,7 +40,13 @@ func readRDB(in io.Reader, v Visitor, module func(name string)) (rest io.Reader,
 			return commandsAfter(f)
 		case err != nil:
 		case r.Kind != 0:
+			if r.ModuleData {
+				module("data that is attached to keys")
+			}
 			err = readValue(f, key, v.Key)
+		case r.Array:
+			key.Refused = errors.New("the type array cannot be copied")
+			err = v.Key(&key)
 		case r.Key != nil:
 			key.Refused = fmt.Errorf("the type %s of a module cannot be copied", r.Module)
 			err = v.Key(&key)

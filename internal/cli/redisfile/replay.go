@@ -2,10 +2,12 @@ package redisfile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -119,10 +121,10 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 				err = errors.New("want the number of a database")
 			}
 		case "del", "unlink": // also after an expiry
+			err = r.apply(ctx, database, c.Args)
 			for _, key := range c.Args[1:] {
 				delete(r.refused, name{database, string(key)})
 			}
-			fallthrough
 		default:
 			err = r.apply(ctx, database, c.Args)
 		}
@@ -133,32 +135,83 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 	}
 }
 
-// apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. The key of an unknown
-// command, such as that of a module, is taken to be its first argument.
+// apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. They are also refused if one of them
+// is, because the command may carry a wrong value to the others.
 func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
 	words := make([]any, len(args))
 	for i, arg := range args {
 		words[i] = arg
 	}
 	_, refusal, err := r.do(ctx, database, words...)
-	if refusal == nil {
+	if err != nil || refusal == nil && len(r.refused) == 0 {
 		return err
 	}
-	var keys [][]byte
-	if spec := command.Resolve(args); spec == nil {
-		keys = args[1:min(len(args), 2)]
-	} else if spec.CheckArity(len(args)) {
-		spec.EachKey(0, args, func(_ uint8, key []byte) bool { keys = append(keys, key); return true })
-	}
-	if len(keys) == 0 {
+	keys, reason := keysOf(database, args), error(nil)
+	switch {
+	case refusal != nil && len(keys) == 0:
 		return refusal
+	case refusal != nil:
+		reason = fmt.Errorf("%.64q in the append-only file fails: %w", args[0], refusal)
+	case !separate[strings.ToLower(string(args[0]))]:
+		for _, k := range keys {
+			reason = cmp.Or(reason, r.refused[k])
+		}
 	}
-	for _, key := range keys {
-		if err := r.refuse(ctx, database, string(key), fmt.Errorf("%.64q in the append-only file fails: %w", args[0], refusal)); err != nil {
+	if reason == nil {
+		r.followDatabases(database, args)
+		return nil
+	}
+	for _, k := range keys {
+		if err := r.refuse(ctx, k.database, k.key, reason); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// separate has the commands whose keys do not depend on each other.
+var separate = map[string]bool{"del": true, "unlink": true, "mset": true}
+
+// keysOf returns the keys of a command. That of an unknown one, such as that of a module, is taken to be its first argument.
+func keysOf(database int, args [][]byte) (keys []name) {
+	spec := command.Resolve(args)
+	switch {
+	case spec == nil && len(args) > 1:
+		return []name{{database, string(args[1])}}
+	case spec == nil || !spec.CheckArity(len(args)):
+		return nil
+	}
+	own := uint8(database % scratch.Databases)
+	spec.EachKey(own, args, func(in uint8, key []byte) bool {
+		k := name{int(in), string(key)}
+		if in == own {
+			k.database = database
+		}
+		keys = append(keys, k)
+		return true
+	})
+	return keys
+}
+
+// followDatabases applies a command on whole databases, which has succeeded, to the refused keys.
+func (r *replay) followDatabases(database int, args [][]byte) {
+	switch strings.ToLower(string(args[0])) {
+	case "flushall":
+		clear(r.refused)
+	case "flushdb":
+		maps.DeleteFunc(r.refused, func(k name, _ error) bool { return k.database == database })
+	case "swapdb":
+		a, _ := strconv.Atoi(string(args[1]))
+		b, _ := strconv.Atoi(string(args[2]))
+		swapped := make(map[name]error, len(r.refused))
+		for k, reason := range r.refused {
+			if k.database == a || k.database == b {
+				k.database = a + b - k.database
+			}
+			swapped[k] = reason
+		}
+		r.refused = swapped
+	}
 }
 
 // count returns the databases with keys, and the number of keys.

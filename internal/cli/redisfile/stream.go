@@ -54,7 +54,7 @@ func (s *stream) add(words []string, now int64) (err error) {
 		g.Pending = append(g.Pending, rdb.Pending{
 			ID:        streamID(words[4]),
 			Consumer:  slices.IndexFunc(g.Consumers, func(c rdb.Consumer) bool { return string(c.Name) == words[2] }),
-			Delivered: now - number("IDLE", 0), Deliveries: uint64(number("RETRYCOUNT", 1)),
+			Delivered: number("TIME", now-number("IDLE", 0)), Deliveries: uint64(number("RETRYCOUNT", 1)),
 		})
 	default:
 		return fmt.Errorf("key %q: unexpected command %s", s.key.Key, words[0])

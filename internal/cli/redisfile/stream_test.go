@@ -1,9 +1,12 @@
 package redisfile
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
@@ -20,5 +23,32 @@ func TestStreamRefusesAWrongID(t *testing.T) {
 		if err := s.add(words, 0); err == nil || !strings.Contains(err.Error(), `key "events": "7-x"`) {
 			t.Errorf("%v: got %v, want an error that names the key and the ID", words, err)
 		}
+	}
+}
+
+// A job that XNACK has released has no consumer. It must stay pending, or it is never delivered again.
+func TestAReleasedJobStaysPending(t *testing.T) {
+	id := func(ms byte) string {
+		return "\x00\x00\x00\x00\x00\x00\x00" + string(ms) + "\x00\x00\x00\x00\x00\x00\x00\x01"
+	}
+	const never, once = "\x00\x00\x00\x00\x00\x00\x00\x00", "\xfc\xd1\xec\xb1\xa2\x01\x00\x00"
+	// As Redis 8.8 writes a stream without entries, whose group g has 1-1 at the consumer w, and 2-1 released.
+	file := "REDIS0014\x1b\x04jobs\x00\x00\x02\x01\x00\x00\x02\x01\x02" + "\x01\x01g\x02\x01\x02" +
+		"\x02" + id(1) + once + "\x01" + id(2) + never + "\x03" + "\x01\x01w" + once + once + "\x01" + id(1) + "\x01" + id(2) +
+		"\x40\x64\x40\x64\x00\x00\x00" + "\xff" + never
+	var got []string
+	_, err := readRDB(strings.NewReader(file), Visitor{Key: func(k *keycopy.Key) error {
+		v, err := rdb.Parse([]byte(k.Elements[0]), len(file))
+		if err != nil {
+			return err
+		}
+		g := v.Stream().Groups[0]
+		for _, p := range g.Pending {
+			got = append(got, fmt.Sprintf("%d %q %d %d", p.ID.Time, g.Consumers[p.Consumer].Name, p.Delivered, p.Deliveries))
+		}
+		return nil
+	}}, nil)
+	if want := []string{`1 "w" 1798281417212 1`, `2 "" 0 3`}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("the pending entries are %q, want %q: %v", got, want, err)
 	}
 }

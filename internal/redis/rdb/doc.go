@@ -13,7 +13,7 @@
 // The package writes version 10, that of Redis 7.0, and every later version of Redis and Valkey reads it. Only hashes
 // with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect.
 //
-// It reads the payloads of Redis 2.6 to 8.8 and Valkey 7.2 to 9.0, except modules, arrays and hash templates.
+// It reads the payloads of Redis 2.6 to 8.10 and Valkey 7.2 to 9.0, except modules and arrays.
 //
 // # Format
 //
@@ -37,6 +37,7 @@
 //	24 hash                  earliest expiry (8 bytes), count; for each field: 0 or 1 + time after the earliest expiry, text, text
 //	25 hash                  earliest expiry (8 bytes), a listpack as text, with the expiry after each field and value
 //	15, 19, 21, 26, 27 stream   stream.go
+//	29 to 32 hash           template.go
 //
 // Ziplists, listpacks and intsets are compact sequences of texts and integers (ziplist.go, listpack.go, intset.go).
 //

@@ -15,6 +15,8 @@ import (
 //	records, each beginning with one of the bytes below, or with the type of a value: key as text, value as in a payload
 //	recordEnd, and from version 5 on the CRC-64/Jones of everything before (8 bytes, little endian; 0 if it is switched off)
 const (
+	recordTemplate  = 242 // template.go
+	recordKeyData   = 243 // of modules, for the next key: a count; for each a class (4 bytes) and data
 	recordSlot      = 244 // three numbers
 	recordModule    = 247 // data of a module that belongs to no key
 	recordIdle      = 248 // a number
@@ -29,9 +31,12 @@ const (
 	// These types occur only in files.
 	typeModule     = 7
 	typeHashZipmap = 9
+	typeArray      = 28
 
 	headerSize      = 9
 	checksumVersion = 5
+	// templateOverhead is about the memory of a template besides its names.
+	templateOverhead = 64
 )
 
 // ErrFileChecksum is returned at the end of a file that is damaged.
@@ -62,6 +67,7 @@ type File struct {
 	database int
 	encoding byte // of the value that comes next
 	preamble bool // the file says that it begins an append-only file
+	names    int  // bytes of all templates
 }
 
 // Record is a key, a library of functions, or data of a module.
@@ -73,13 +79,17 @@ type Record struct {
 	ExpireAt int64  // in milliseconds since 1970; 0 means never
 	// Module is the name of the type of a module's data, which File skips.
 	Module string
+	// Array is set for a key with an array of Redis 8.8, which File skips.
+	Array bool
+	// ModuleData is set if modules have attached data to the key, which File skips.
+	ModuleData bool
 	// Library is the code of a library.
 	Library []byte
 }
 
 // OpenFile reads the beginning of a file.
 func OpenFile(src io.Reader) (*File, error) {
-	f := &File{r: reader{source: &source{r: src}}}
+	f := &File{r: reader{source: &source{r: src}, templates: map[uint64]template{}}}
 	if f.version = fileVersion(f.r.take(headerSize)); f.version <= 0 {
 		return nil, errors.New("not an RDB file")
 	}
@@ -116,6 +126,20 @@ func (f *File) Next() (Record, error) {
 			r.number()
 		case recordFrequency:
 			r.take(1)
+		case recordTemplate:
+			id, names := r.number(), r.plainTemplate()
+			if r.templates[id], f.names = names, f.names+len(names)+templateOverhead; f.names > maxStreamed {
+				r.fail(ErrTooLarge)
+			}
+		case recordKeyData:
+			if f.version >= firstValkey { // it has another meaning there
+				return f.key(b[0], next)
+			}
+			for n := r.count(1); n > 0 && r.err == nil; n-- {
+				r.take(4)
+				r.skipModuleData()
+			}
+			next.ModuleData = true
 		case typeLibrary:
 			return Record{Library: r.name()}, f.failure()
 		case recordModule:
@@ -134,15 +158,20 @@ func (f *File) key(encoding byte, next Record) (Record, error) {
 		next.Kind = Hash
 	case encoding == typeHashValkey && f.version < firstValkey, encoding > typeHashValkey && f.version >= firstValkey:
 		// Redis and Valkey give these numbers different meanings.
+	case encoding == typeArray:
+		next.Array = true
 	case int(encoding) < len(kinds):
 		next.Kind = kinds[encoding]
 	}
-	if next.Kind == 0 && encoding != typeModule {
+	if next.Kind == 0 && encoding != typeModule && !next.Array {
 		return Record{}, fmt.Errorf("unknown type %d at byte %d of an RDB file of version %d", encoding, f.offset()-1, f.version)
 	}
 	next.Database, next.Key = f.database, append([]byte{}, f.r.name()...)
 	if encoding == typeModule {
 		next.Module = f.r.skipModule()
+	}
+	if next.Array {
+		f.r.skipArray()
 	}
 	return next, f.failure()
 }
@@ -233,19 +262,24 @@ func (r *reader) takeOrZeros(n int) []byte {
 	return make([]byte, n)
 }
 
-// skipModule skips the data of a module, and returns the name of its type. The data is a number with that name, and then
-// values that each begin with their kind.
+// skipModule skips the data of a module, and returns the name of its type. The data begins with a number that has this name.
 func (r *reader) skipModule() string {
 	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	id, name := r.number(), make([]byte, 9)
 	for i := range name {
 		name[i] = letters[id>>(58-6*i)&63]
 	}
+	r.skipModuleData()
+	return string(name)
+}
+
+// skipModuleData skips values that each begin with their kind.
+func (r *reader) skipModuleData() {
 	for r.err == nil {
 		r.left = maxStreamed
 		switch r.number() {
 		case 0: // the end
-			return string(name)
+			return
 		case 1, 2: // integers
 			r.number()
 		case 3: // a float
@@ -258,7 +292,26 @@ func (r *reader) skipModule() string {
 			r.fail(ErrFormat)
 		}
 	}
-	return ""
+}
+
+// skipArray skips an array: a count; 0, or 1 and an index; for each element its index, its kind and its value.
+func (r *reader) skipArray() {
+	n := r.count(3)
+	if r.number() == 1 {
+		r.number()
+	}
+	for ; n > 0 && r.err == nil; n-- {
+		r.left = maxStreamed
+		r.number()
+		switch r.number() {
+		case 0, 3: // texts
+			r.name()
+		case 1, 2: // an integer, a double
+			r.take(8)
+		default:
+			r.fail(ErrFormat)
+		}
+	}
 }
 
 // zipmap decodes a hash of Redis before 2.6. It is a text: a count (1 byte); for each field its length, the name, the

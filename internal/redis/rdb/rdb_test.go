@@ -139,13 +139,43 @@ func TestPayloadsOfServers(t *testing.T) {
 	}
 }
 
-// describeWritten describes what a payload of version 10, which this package writes, can express of a value: not the
-// pending entries without a consumer, and not when a consumer was active.
+// templateHashes are the forms in which Redis 8.10 dumps a hash with a template. Each has f = v and g = 5.
+var templateHashes = []string{
+	"\x1f\x01\x02\x01f\x01g\x01v\xc0\x05",
+	"\x1d\x00\x0d\x0d\x00\x00\x00\x02\x00\x81f\x02\x81g\x02\xff" + "\x0e\x0e\x00\x00\x00\x03\x00\x07\x01\x81v\x02\x05\x01\xff",
+}
+
+func TestPayloadsOfVersion15(t *testing.T) {
+	for _, body := range templateHashes {
+		sealed := rdb.Seal([]byte(body + "\x0f\x00"))
+		for _, payload := range [][]byte{sealed, append([]byte(body+"\x0f\x00"), make([]byte, 8)...)} {
+			v, err := rdb.ParseUpTo(rdb.Redis810, payload, limit)
+			if err != nil {
+				t.Fatalf("%q: %v", payload, err)
+			}
+			got := ""
+			for f := range v.Fields() {
+				got += fmt.Sprintf("%s=%s ", f.Name, f.Value)
+			}
+			if _, err := rdb.ParseUpTo(rdb.Redis88, payload, limit); got != "f=v g=5 " || !errors.Is(err, rdb.ErrChecksum) {
+				t.Errorf("%q has %s; up to version 14: %v", payload, got, err)
+			}
+		}
+		for _, wrong := range []string{body + "\x0e\x00", body[:len(body)-2] + "\x0f\x00"} {
+			if _, err := rdb.ParseUpTo(rdb.Redis810, rdb.Seal([]byte(wrong)), limit); !errors.Is(err, rdb.ErrFormat) {
+				t.Errorf("%q: %v", wrong, err)
+			}
+		}
+	}
+}
+
+// describeWritten describes what a payload of version 10, which this package writes, can express of a value: each pending entry has
+// a consumer, and it does not tell when a consumer was active.
 func describeWritten(v *rdb.Value) string {
 	if s := v.Stream(); s != nil {
 		for i := range s.Groups {
 			g := &s.Groups[i]
-			g.Pending = slices.DeleteFunc(g.Pending, func(p rdb.Pending) bool { return p.Consumer < 0 })
+			*g = g.Owned()
 			for j := range g.Consumers {
 				g.Consumers[j].Active = g.Consumers[j].Seen
 			}
@@ -335,9 +365,12 @@ func FuzzParse(f *testing.F) {
 	for _, p := range payloads(f) {
 		f.Add(p.bytes[:len(p.bytes)-10], p.bytes[len(p.bytes)-10])
 	}
+	for _, body := range templateHashes {
+		f.Add([]byte(body), byte(rdb.Redis810))
+	}
 	f.Fuzz(func(t *testing.T, body []byte, version byte) {
 		payload := rdb.Seal(append(bytes.Clone(body), version, 0))
-		v, err := rdb.Parse(payload, 1<<16)
+		v, err := rdb.ParseUpTo(rdb.Redis810, payload, 1<<16)
 		if err != nil {
 			return
 		}

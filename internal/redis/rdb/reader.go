@@ -31,6 +31,8 @@ type reader struct {
 	err  error
 	// source has the bytes after b, if they are those of a file.
 	source *source
+	// templates are those of a file, by id.
+	templates map[uint64]template
 }
 
 func (r *reader) fail(err error) {

@@ -59,6 +59,23 @@ type Group struct {
 	Pending []Pending
 }
 
+// Owned returns the group with a consumer for each pending entry. Those that XNACK has released belong to the one with an empty name,
+// from which any other can claim them.
+func (g Group) Owned() Group {
+	if !slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer < 0 }) {
+		return g
+	}
+	added := 0
+	if len(g.Consumers) == 0 || len(g.Consumers[0].Name) > 0 { // they are ordered by name
+		g.Consumers, added = append([]Consumer{{}}, g.Consumers...), 1
+	}
+	g.Pending = slices.Clone(g.Pending)
+	for i := range g.Pending {
+		g.Pending[i].Consumer = max(g.Pending[i].Consumer+added, 0)
+	}
+	return g
+}
+
 // Consumer is a member of a group.
 type Consumer struct {
 	Name []byte

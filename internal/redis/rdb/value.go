@@ -57,6 +57,11 @@ const (
 	typeHashPackExpiry = 25 // with expiries, in a listpack
 	typeStream4        = 26
 	typeStream5        = 27
+
+	typeHashTemplatePack = 29 // these four: template.go
+	typeHashSharedPack   = 30
+	typeHashTemplate     = 31
+	typeHashShared       = 32
 )
 
 // kinds maps the types to the kinds of values; 0 means an unknown type.
@@ -66,15 +71,16 @@ var kinds = [...]Kind{
 	typeSet: Set, typeSetIntset: Set, typeSetListpack: Set,
 	typeSortedSetText: SortedSet, typeSortedSet: SortedSet, typeSortedZiplist: SortedSet, typeSortedListpack: SortedSet,
 	typeHash: Hash, typeHashZiplist: Hash, typeHashListpack: Hash, typeHashValkey: Hash, typeHashExpiring: Hash,
-	typeHashPackExpiry: Hash,
-	typeStream1:        Stream, typeStream2: Stream, typeStream3: Stream, typeStream4: Stream, typeStream5: Stream,
+	typeHashPackExpiry: Hash, typeHashTemplatePack: Hash, typeHashSharedPack: Hash, typeHashTemplate: Hash, typeHashShared: Hash,
+	typeStream1: Stream, typeStream2: Stream, typeStream3: Stream, typeStream4: Stream, typeStream5: Stream,
 }
 
 // Versions of the format.
 const (
 	writtenVersion = 10 // Redis 7.0
 	expiryVersion  = 12 // Redis 7.4, for hashes with expiring fields
-	newestRedis    = 14 // Redis 8.8
+	Redis88        = 14
+	Redis810       = 15 // adds templates
 	firstValkey    = 80 // Valkey 9.0; earlier versions of Valkey use numbers of Redis
 	newestValkey   = 80
 )
@@ -102,12 +108,19 @@ type Value struct {
 
 // Parse checks a payload and returns its value. limit is the maximum size in bytes of all texts in it, uncompressed.
 // Elements may occur several times in a set, a sorted set or a hash; then the last one counts.
-func Parse(payload []byte, limit int) (*Value, error) {
+func Parse(payload []byte, limit int) (*Value, error) { return ParseUpTo(Redis88, payload, limit) }
+
+// ParseUpTo is like Parse, but takes the versions of Redis up to newestRedis.
+func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
 	n := len(payload) - footerSize
-	if n < 1 || checksum(payload[:n+2]) != binary.LittleEndian.Uint64(payload[n+2:]) {
+	if n < 1 {
 		return nil, ErrChecksum
 	}
-	version := binary.LittleEndian.Uint16(payload[n:])
+	version, sum := binary.LittleEndian.Uint16(payload[n:]), binary.LittleEndian.Uint64(payload[n+2:])
+	omitted := version == Redis810 && sum == 0 // in append-only files
+	if !omitted && sum != checksum(payload[:n+2]) {
+		return nil, ErrChecksum
+	}
 	valkey := version >= firstValkey
 	if version > newestRedis && !valkey || version > newestValkey {
 		return nil, ErrChecksum
@@ -116,7 +129,7 @@ func Parse(payload []byte, limit int) (*Value, error) {
 	if int(v.encoding) < len(kinds) {
 		v.Kind = kinds[v.encoding]
 	}
-	if v.Kind == 0 || v.encoding == typeHashValkey && !valkey {
+	if v.Kind == 0 || v.encoding == typeHashValkey && !valkey || v.encoding >= typeHashTemplatePack && version != Redis810 {
 		return nil, ErrFormat
 	}
 	r := v.reader()
@@ -317,6 +330,8 @@ func (r *reader) parseScore(b []byte) float64 {
 func (r *reader) fields(encoding byte, yield func(Field) bool) {
 	var node, name, value, t text
 	switch encoding {
+	case typeHashTemplatePack, typeHashSharedPack, typeHashTemplate, typeHashShared:
+		r.templateFields(encoding, yield)
 	case typeHash, typeHashValkey, typeHashExpiring:
 		var earliest int64
 		if encoding == typeHashExpiring {

@@ -43,7 +43,7 @@ func AppendStream(dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []by
 	dst = appendLength(dst, s.Added)
 	dst = appendLength(dst, uint64(len(s.Groups)))
 	for i := range s.Groups {
-		dst = s.Groups[i].appendTo(dst)
+		dst = s.Groups[i].Owned().appendTo(dst)
 	}
 	return seal(dst, start, writtenVersion)
 }
@@ -56,7 +56,7 @@ func appendRawID(dst []byte, id StreamID) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Time), id.Number)
 }
 
-func (g *Group) appendTo(dst []byte) []byte {
+func (g Group) appendTo(dst []byte) []byte {
 	dst = appendText(dst, g.Name)
 	dst = appendStreamID(dst, g.Last)
 	dst = appendLength(dst, uint64(g.Read))
@@ -64,9 +64,6 @@ func (g *Group) appendTo(dst []byte) []byte {
 	dst, pending := beginCount(dst)
 	for i := range g.Pending {
 		p := &g.Pending[i]
-		if p.Consumer < 0 {
-			continue
-		}
 		dst = binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered))
 		dst = appendLength(dst, p.Deliveries)
 		owned[p.Consumer] = append(owned[p.Consumer], p.ID)
