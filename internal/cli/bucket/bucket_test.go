@@ -2,9 +2,15 @@ package bucket
 
 import (
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -34,6 +40,34 @@ func TestOpenNamesWhatIsMissing(t *testing.T) {
 		case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden")):
 			t.Errorf("%s with %s=%q: got %v, want %s", c.place, c.variable, c.value, err, c.want)
 		}
+	}
+}
+
+// One connection that ends early must not end a restore of hours.
+func TestACutReplyIsReadAgain(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := "the content of a file"
+		if r.URL.Query().Has("list-type") {
+			body = "<ListBucketResult><Contents><Key>a</Key></Contents><Contents><Key>b</Key></Contents></ListBucketResult>"
+		}
+		w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")
+		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+		sent := [...]int{0, len(body) / 2, len(body)}[(requests.Add(1)-1)%3]
+		_, _ = io.WriteString(w, body[:sent]) // the server closes the connection after a short body
+	}))
+	defer server.Close()
+	b, err := Open("s3://backups", func(name string) string {
+		return map[string]string{"AWS_ENDPOINT_URL": server.URL, "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key", "AWS_REGION": "here"}[name]
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if data, err := b.Get(t.Context(), "a", 100); string(data) != "the content of a file" || err != nil {
+		t.Errorf("the file: %q, %v", data, err)
+	}
+	if names, err := b.List(t.Context(), ""); !slices.Equal(names, []string{"a", "b"}) || err != nil {
+		t.Errorf("the list: %q, %v", names, err)
 	}
 }
 

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/url"
 	"path"
 	"strings"
@@ -22,8 +25,13 @@ type s3 struct {
 	bucket, prefix string
 }
 
-// s3Timeout bounds the transfer of one file, with the client's own retries.
-const s3Timeout = 10 * time.Minute
+const (
+	// s3Timeout bounds the transfer of one file, with all retries.
+	s3Timeout = 10 * time.Minute
+	// maxReads bounds how often a reply that is cut off is requested. The pause between two requests begins with readPause, and doubles.
+	maxReads  = 10
+	readPause = 50 * time.Millisecond
+)
 
 // openS3 returns the bucket at bucket/prefix.
 func openS3(place string, variable func(string) string) (Bucket, error) {
@@ -66,10 +74,41 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
-// Get implements Bucket.
-func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
+// again repeats a read while its reply is cut off. The client repeats only the requests that fail before their reply begins.
+func again[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
+	for n := 1; ; n++ {
+		result, err := read(ctx)
+		switch {
+		case !isCut(err) || ctx.Err() != nil:
+			return result, err
+		case n == maxReads:
+			return result, fmt.Errorf("the storage has cut off its reply %d times: %w", n, err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(readPause << (n - 1)):
+		}
+	}
+}
+
+var errCut = errors.New("the file has arrived in part")
+
+// isCut reports whether an error may come from a connection that has ended in the middle of a reply.
+func isCut(err error) bool {
+	var op *net.OpError
+	var xmlErr *xml.SyntaxError
+	return errors.Is(err, errCut) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) ||
+		errors.As(err, &op) && op.Op == "read" || errors.As(err, &xmlErr)
+}
+
+// Get implements Bucket.
+func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
+	return again(ctx, func(ctx context.Context) ([]byte, error) { return s.get(ctx, name, limit) })
+}
+
+func (s *s3) get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return nil, ErrAbsent
@@ -78,13 +117,19 @@ func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) 
 		return nil, err
 	}
 	defer body.Close()
-	return readAtMost(body, info.Size, limit)
+	data, err := readAtMost(body, info.Size, limit)
+	if err != nil && info.Size >= 0 && info.Size <= limit { // HTTP/2 and TLS have errors of their own
+		err = fmt.Errorf("%w: %w", errCut, err)
+	}
+	return data, err
 }
 
 // List implements Bucket.
-func (s *s3) List(ctx context.Context, folder string) (names []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
+func (s *s3) List(ctx context.Context, folder string) ([]string, error) {
+	return again(ctx, func(ctx context.Context) ([]string, error) { return s.list(ctx, folder) })
+}
+
+func (s *s3) list(ctx context.Context, folder string) (names []string, err error) {
 	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
 		if object.Err != nil {
