@@ -320,6 +320,20 @@ func TestATabletWithoutAMajorityFailsTheCut(t *testing.T) {
 	}
 }
 
+// A node that was cut off at the end of a backup learns of it from the others.
+func TestAMissedEndRefusesNoBackup(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 2906, Tablets: 1}, 3)
+	leader, other := w.Leader(0), w.Follower(0)
+	w.mustCut(other, 1)
+	w.Disconnect(other, leader)
+	w.announce(other, 1, wire.BackupEnded)
+	w.run(5 * time.Second)
+	if w.Leader(0) != leader || leader.Core().Backups().Snapshots() != 1 {
+		t.Fatal("the leader of tablet 0 has not missed the end")
+	}
+	w.mustCut(other, 2)
+}
+
 // One backup runs at a time. Its snapshots stay as long as it gives signs of life, and the disk has room.
 func TestSnapshotsAreClosed(t *testing.T) {
 	w := newCluster(t, sim.Config{Seed: 2905, Tablets: 2, Adjust: func(_ *sim.Machine, c *core.Config) { c.MinFree = 1 << 20 }}, 3)

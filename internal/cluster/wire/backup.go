@@ -38,6 +38,8 @@ const (
 	BackupRuns BackupState = iota + 1
 	TabletCopied
 	BackupEnded
+	// BackupInDoubt asks the nodes that have seen the end of the backup to repeat it.
+	BackupInDoubt
 )
 
 func (*BackupRead) kind() Kind   { return KindBackupRead }

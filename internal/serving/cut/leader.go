@@ -81,6 +81,9 @@ func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waite
 // begin begins the cut of a backup unless it has begun, and returns the reply of Begin.
 func (n *Node) begin(g *tablet.Group, backup uint64) []byte {
 	if other, until := n.shelf.running, n.shelf.runningUntil; other != backup && n.now < until {
+		if n.inDoubt(other) {
+			return resp.AppendNull(nil)
+		}
 		return resp.AppendError(nil, fmt.Sprintf(
 			"ERR another backup is running, and only one can; if its command has died, it ends in %v", (until-n.now).Round(time.Second)))
 	}
@@ -92,6 +95,19 @@ func (n *Node) begin(g *tablet.Group, backup uint64) []byte {
 		return resp.AppendNull(nil)
 	}
 	return n.maker.result
+}
+
+// doubtFor is how long the other nodes have to tell that a backup has ended.
+const doubtFor = time.Second
+
+// inDoubt reports whether this node waits for word of the end of a backup, which it may have missed. It asks the others at most once
+// in three times doubtFor, so that each new backup gets its refusal.
+func (n *Node) inDoubt(backup uint64) bool {
+	if n.doubtUntil == 0 || n.now >= n.doubtUntil+2*doubtFor {
+		n.doubtUntil = n.now + doubtFor
+		n.Announce(&wire.BackupNotice{Backup: backup, State: wire.BackupInDoubt})
+	}
+	return n.now < n.doubtUntil
 }
 
 // holdFor returns the time after which a hold ends by itself. Later attempts take more, because a slow cluster must get a backup, too.

@@ -1,6 +1,7 @@
 package cut
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -39,10 +40,12 @@ type Node struct {
 	out  *wire.Outbox
 	now  time.Duration
 
-	maker   *maker // the latest cut that this node has begun, or nil
-	holds   holds
-	shelf   shelf
-	readers readers
+	maker *maker // the latest cut that this node has begun, or nil
+	// doubtUntil is the end of the wait for word that the running backup has ended.
+	doubtUntil time.Duration
+	holds      holds
+	shelf      shelf
+	readers    readers
 }
 
 // New returns the Node of a host. boot tells its processes apart.
@@ -102,6 +105,9 @@ func (n *Node) Receive(from ident.NodeID, m any) {
 	switch m := m.(type) {
 	case *wire.BackupNotice:
 		n.shelf.note(n.now, m)
+		if m.State == wire.BackupInDoubt && slices.Contains(n.shelf.ended, m.Backup) {
+			n.out.Add(from, false, &wire.BackupNotice{Backup: m.Backup, State: wire.BackupEnded})
+		}
 	case *wire.BackupRead:
 		n.readHere(m, func(page *wire.BackupPage) { n.out.Add(from, false, page) })
 	case *wire.BackupPage:

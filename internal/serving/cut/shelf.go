@@ -14,6 +14,8 @@ const (
 	Silence = time.Minute
 	// maxSnapshots bounds the snapshots of one tablet. Requests may be repeated, so the confirmed Cut need not be the latest one.
 	maxSnapshots = 2 * maxAttempts
+	// maxEnded bounds the ends of backups that a node remembers.
+	maxEnded = 64
 )
 
 // shelf holds the snapshots of this node's replicas at their Cuts.
@@ -23,7 +25,7 @@ type shelf struct {
 
 	running      uint64 // the backup that has given the latest sign of life
 	runningUntil time.Duration
-	ended        uint64        // the latest backup that has ended; a replica that lags opens no snapshot for it
+	ended        []uint64      // the latest backups that have ended; a replica that lags opens no snapshot for them
 	checkAt      time.Duration // when expire looks at the snapshots again
 }
 
@@ -55,7 +57,7 @@ func (s *shelf) open(now time.Duration, cuts []*tablet.Cut) {
 	v := &view{store, 1}
 	defer v.release()
 	for _, c := range cuts {
-		if c.Backup == s.ended {
+		if slices.Contains(s.ended, c.Backup) {
 			continue
 		}
 		if all := s.tablets[c.Tablet]; len(all) == maxSnapshots {
@@ -100,7 +102,7 @@ func (s *shelf) dropAll(unwanted func(*snapshot) bool) {
 func (s *shelf) note(now time.Duration, m *wire.BackupNotice) {
 	belongs := func(o *snapshot) bool { return o.Backup == m.Backup }
 	switch {
-	case m.State == wire.BackupRuns && m.Backup != s.ended:
+	case m.State == wire.BackupRuns && !slices.Contains(s.ended, m.Backup):
 		s.running, s.runningUntil = m.Backup, now+Silence
 		for _, all := range s.tablets {
 			for _, o := range all {
@@ -114,7 +116,10 @@ func (s *shelf) note(now time.Duration, m *wire.BackupNotice) {
 	case m.State == wire.BackupEnded:
 		s.dropAll(belongs)
 		if s.running == m.Backup {
-			s.runningUntil, s.ended = 0, m.Backup
+			s.runningUntil = 0
+		}
+		if !slices.Contains(s.ended, m.Backup) {
+			s.ended = append(s.ended[max(len(s.ended)+1-maxEnded, 0):], m.Backup)
 		}
 	}
 }
