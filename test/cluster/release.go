@@ -17,6 +17,7 @@ import (
 const (
 	Format0 = "6c19df5"
 	Format1 = "5870921"
+	Format2 = "c1f0669a"
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -58,8 +59,10 @@ func (j *job) loadAndUpgrade(today string) {
 		j.say("%s is upgraded from %s after %d of %d files", n.Name, cluster.Format1, stored, j.files.Len())
 	}
 	storeShare()
-	must(j.T, j.c.Raise(ctx, j.c.Nodes[0], 2))
-	j.say("all tablets have format 2")
+	for f := 2; f <= int(format.Newest); f++ { // package upgrade raises it in one step
+		must(j.T, j.c.Raise(ctx, j.c.Nodes[0], f))
+		j.say("all tablets have format %d", f)
+	}
 	storeShare()
 	j.kill(j.c.Nodes[2])
 	must(j.T, <-ended)

@@ -15,15 +15,17 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// load holds the clients that run through all restarts: counters, keys that never change, and generated commands.
+// load holds the clients that run through all restarts: counters, keys that never change, and generated commands. From
+// format 2 on, some commands are across tablets.
 type load struct {
 	nodes    *workload.Nodes
 	counters *workload.Counters
 	ledger   *workload.Ledger
+	twins    *twins // nil in format 1
 	stop     func() error
 }
 
-func startLoad(t *testing.T, c *cluster.Cluster) *load {
+func startLoad(t *testing.T, c *cluster.Cluster, from release) *load {
 	nodes := workload.NewNodes(c.Addresses()...)
 	l := &load{nodes: nodes, counters: workload.NewCounters(nodes, "count:", 24), ledger: workload.NewLedger(nodes, "ledger:")}
 	must(t, connect(t, c.Nodes[0], 0).FunctionLoad(t.Context(), gen.Library).Err())
@@ -34,9 +36,17 @@ func startLoad(t *testing.T, c *cluster.Cluster) *load {
 	wg.Go(func() { l.ledger.Run(ctx, 1, 20*time.Millisecond) })
 	wg.Go(func() {
 		for round := uint64(0); ctx.Err() == nil; round++ {
-			sendGenerated(ctx, nodes, "busy", *seed<<32+round)
+			tag := "busy"
+			if from.format >= 2 && round%2 == 1 {
+				tag = "" // the keys are in several tablets
+			}
+			sendGenerated(ctx, nodes, from, tag, *seed<<32+round)
 		}
 	})
+	if from.format >= 2 {
+		l.twins = &twins{}
+		wg.Go(func() { l.twins.run(ctx, nodes.Random) })
+	}
 	l.stop = func() error {
 		cancel()
 		wg.Wait()
@@ -54,6 +64,9 @@ func (l *load) stopAndVerify(t *testing.T, c *cluster.Cluster) {
 		ctx := step(t, "reading through "+n.Name)
 		must(t, l.counters.Verify(ctx, n.Addr))
 		must(t, l.ledger.Verify(ctx, n.Addr))
+		if l.twins != nil {
+			l.twins.verify(t, n)
+		}
 	}
 	if l.ledger.Count() == 0 || l.counters.Tally().Acked == 0 {
 		t.Fatal("no write was acknowledged")
@@ -66,10 +79,11 @@ const generatedKeys = 6
 
 // sendGenerated sends commands on each type to keys with a tag, through random nodes. A third goes alone, a third in
 // transactions, and a third from scripts, so that replicas evaluate reads too. Many are wrong on purpose.
-func sendGenerated(ctx context.Context, nodes *workload.Nodes, tag string, seed uint64) (sent, succeeded int) {
+func sendGenerated(ctx context.Context, nodes *workload.Nodes, from release, tag string, seed uint64) (sent, succeeded int) {
 	for _, group := range append(gen.Groups(), "") {
 		commands := gen.New(gen.Config{
 			Seed: seed, Keys: generatedKeys, Tag: tag, Group: group, Now: time.Now().UnixMilli(), MaxValue: 64 << 10, Valkey: true, Large: true,
+			Format2: from.format >= 2,
 		})
 		for batch := 0; batch < 30 && ctx.Err() == nil; batch++ {
 			client := nodes.Random()

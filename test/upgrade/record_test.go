@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -61,8 +60,12 @@ func TestRecordFormat0(t *testing.T) {
 	pack(t, c, format0Archive)
 }
 
-func TestRecordFormat1(t *testing.T) {
-	c := startRecording(t, cluster.Config{Tablets: 4, Release: cluster.Format1, Flags: []string{"--memory", "64MiB"}})
+func TestRecordFormat1(t *testing.T) { record(t, release1) }
+
+func TestRecordFormat2(t *testing.T) { record(t, release2) }
+
+func record(t *testing.T, r release) {
+	c := startRecording(t, cluster.Config{Tablets: 4, Release: r.commit, Flags: []string{"--memory", "64MiB"}})
 	n := c.Nodes[0]
 	quord(t, c, n, "keyspace", "set", "kept:", "--together")
 	quord(t, c, n, "keyspace", "set", "session:", "--read", "session", "--w", "2")
@@ -82,13 +85,10 @@ func TestRecordFormat1(t *testing.T) {
 	writer{t, n, 15}.allTypes("flushed:", 3, 150)
 	writer{t, n, 15}.do("flushdb")
 	w.do("swapdb", 1, 2)
-	eventually(t, "the split", func() error {
-		_, stderr, code, err := c.Quord(t.Context(), n, "split", "0")
-		if err == nil && code != 0 {
-			err = errors.New(string(stderr))
-		}
-		return err
-	})
+	splitFirstTablet(t, c)
+	if r.format >= 2 {
+		addGainsOfFormat2(t, c)
+	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.
 	w.do("setrange", "long", 2<<20, "x")
@@ -101,19 +101,28 @@ func TestRecordFormat1(t *testing.T) {
 	w.renameToOtherSlot(c, "hash:600")
 	_, err := c.WaitHealthy(step(t, "becoming healthy"), n, func(s admin.Status) bool { return s.Tablets.Moving == 0 })
 	must(t, err)
-	killWithUnappliedEntries(t, c)
-	pack(t, c, format1Archive)
+	if r.format >= 2 {
+		killWithLocksAndHints(t, c)
+	} else {
+		killWithUnappliedEntries(t, c)
+	}
+	pack(t, c, r.archive())
 
 	// The release itself says what the directories contain.
-	oracle := prepare(t, cluster.Config{Release: cluster.Format1})
-	unpack(t, oracle, format1Archive)
+	oracle := prepare(t, cluster.Config{Release: r.commit})
+	unpack(t, oracle, r.archive())
 	resume(t, oracle)
 	awaitExpiry(t, oracle.Nodes[0])
-	lines := everything(t, oracle, oracle.Nodes[0])
+	awaitMerges(t, oracle)
+	lines := r.everything(t, oracle, oracle.Nodes[0])
 	if !slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, "unapplied") }) {
 		t.Fatal("the entries that were not applied are lost")
 	}
-	must(t, os.WriteFile(format1Contents, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	must(t, os.WriteFile(r.listing(), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	if r.format >= 2 {
+		must(t, os.RemoveAll(r.backup()))
+		r.run(t, "backup", r.backup(), "--addr", oracle.Nodes[0].Addr)
+	}
 }
 
 // writer writes to one database.
@@ -234,10 +243,7 @@ func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster) {
 	c.Stop()
 
 	for _, n := range c.Nodes {
-		dir := filepath.Join(t.TempDir(), "store")
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Join(n.Dir, "store"))))
-		s, err := store.Open(store.Config{Dir: dir})
-		must(t, err)
+		s := openCopy(t, n)
 		must(t, s.Groups(func(g kv.Group) error {
 			if int(g.ID) == l.Tablet {
 				t.Logf("%s has %d entries that are not committed", n.Name, g.Last-g.Hard.Commit)
@@ -247,6 +253,15 @@ func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster) {
 			}
 			return nil
 		}))
-		must(t, s.Close())
 	}
+}
+
+// openCopy opens a copy of a stopped node's store, until the end of the test.
+func openCopy(t *testing.T, n *cluster.Node) *store.Store {
+	dir := filepath.Join(t.TempDir(), "store")
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(n.Dir, "store"))))
+	s, err := store.Open(store.Config{Dir: dir})
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	return s
 }

@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -17,9 +18,10 @@ import (
 
 var seed = flag.Uint64("seed", 1, "the seed of the generated commands")
 
-// rollout is a cluster whose nodes change between the release of format 1 and today's binary.
+// rollout is a cluster whose nodes change between a release and today's binary.
 type rollout struct {
 	*testing.T
+	from           release
 	c              *cluster.Cluster
 	release, today string
 	upgraded       map[string]bool // by the address for clients
@@ -27,20 +29,23 @@ type rollout struct {
 	// generated is the contents of the keys that generate has written.
 	generated []string
 	rounds    uint64
+	users     []string // each has the keys that begin with its name
 }
 
-// An operator upgrades a cluster of format 1 node by node, goes back, upgrades again and raises the format, all under load.
+// An operator upgrades a cluster of a release node by node, goes back, upgrades again and raises the format, all under load.
 // No acknowledged write is lost, and no replica differs from the others.
-func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
-	r := &rollout{T: t, c: prepare(t, cluster.Config{Tablets: 16, Release: cluster.Format1}), upgraded: map[string]bool{}}
+func TestRollingUpgradeRollbackAndRaise(t *testing.T) { eachRelease(t, rollOut) }
+
+func rollOut(t *testing.T, from release) {
+	r := &rollout{T: t, from: from, c: prepare(t, cluster.Config{Tablets: 16, Release: from.commit}), upgraded: map[string]bool{}}
 	var err error
-	r.release, err = cluster.Release(cluster.Format1)
+	r.release, err = cluster.Release(from.commit)
 	must(t, err)
 	r.today, err = cluster.Binary()
 	must(t, err)
 	c := r.c
 	must(t, c.StartAll(step(t, "starting the release")))
-	r.load = startLoad(t, c)
+	r.load = startLoad(t, c, from)
 
 	r.restart(c.Nodes[0], r.today)
 	r.generate(true) // the new leader is a minority, which the others would overwrite
@@ -55,17 +60,18 @@ func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
 	r.generate(true)
 	r.join(r.today) // its directory is written by today's code alone
 	r.operate(c.Nodes[3], "upgraded:")
-	r.awaitNextStep("quord set format 2")
-	quord(t, c, c.Nodes[0], "set", "format", "2", "--dry-run")
+	r.awaitNextStep("quord set format " + strconv.Itoa(newest))
+	quord(t, c, c.Nodes[0], "set", "format", strconv.Itoa(newest), "--dry-run")
 
 	t.Log("rollback")
 	for _, n := range slices.Backward(c.Nodes) {
 		r.restart(n, r.release)
 		if n == c.Nodes[1] {
-			r.wantNoRaise(c.Nodes[0]) // the members that went back no longer know format 2
+			r.wantNoRaise(c.Nodes[0]) // the members that went back no longer know the newest format
 		}
 	}
 	r.generate(false)
+	r.wantUsers()
 
 	t.Log("upgrade")
 	for _, n := range c.Nodes {
@@ -75,7 +81,7 @@ func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
 		}
 	}
 	r.restart(c.Nodes[4], r.today)
-	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], 2))
+	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
 	r.awaitNextStep("")
 	if ca := quord(t, c, c.Nodes[2], "ca"); !strings.Contains(ca, "BEGIN CERTIFICATE") {
 		t.Errorf("the upgraded cluster has no certificate authority: %s", ca)
@@ -88,11 +94,12 @@ func TestRollingUpgradeRollbackAndRaise(t *testing.T) {
 	r.check()
 	must(t, n.Terminate(step(t, "stopping "+n.Name)))
 	n.Use(r.release)
-	wantRefusal(t, n, "format", "2")
+	wantRefusal(t, n, "format", strconv.Itoa(newest))
 	n.Use(r.today)
 	must(t, n.Start())
 	r.awaitHealth(n)
 	r.load.stopAndVerify(t, c)
+	r.wantUsers()
 	r.check()
 }
 
@@ -144,7 +151,7 @@ func (r *rollout) generate(upgraded bool) {
 		if err := leads(tag); err != nil {
 			return err
 		}
-		sent, succeeded := sendGenerated(r.Context(), r.load.nodes, tag, *seed<<16+r.rounds)
+		sent, succeeded := sendGenerated(r.Context(), r.load.nodes, r.from, tag, *seed<<16+r.rounds)
 		if succeeded < sent/3 {
 			r.Fatalf("only %d of %d generated commands have succeeded", succeeded, sent)
 		}
@@ -165,7 +172,39 @@ func (r *rollout) operate(n *cluster.Node, prefix string) {
 	must(r.T, err)
 	quord(r.T, r.c, n, "split", strconv.Itoa(l.Tablet))
 	r.awaitHealth(n)
+	if r.from.format >= 2 {
+		r.operateInFormat2(n, prefix)
+	}
 	r.check()
+}
+
+// operateInFormat2 adds a user and a ledger, and makes a backup that the release must be able to read after a rollback.
+func (r *rollout) operateInFormat2(n *cluster.Node, prefix string) {
+	r.Helper()
+	must(r.T, connect(r.T, n, 0).ACLSetUser(r.Context(), prefix, "on", ">secret", "~"+prefix+"*", "+@all", "-@dangerous").Err())
+	r.users = append(r.users, prefix)
+	quord(r.T, r.c, n, "ledger", "add", "signed-"+prefix)
+	backups := r.TempDir()
+	quord(r.T, r.c, n, "backup", backups)
+	r.from.run(r.T, "verify-backup", backups)
+	r.wantUsers()
+}
+
+// wantUsers checks that each node lets the users run a script on their own keys, and on no others.
+func (r *rollout) wantUsers() {
+	r.Helper()
+	for _, user := range r.users {
+		for _, n := range r.c.Nodes {
+			conn := connect(r.T, n, 0).Conn()
+			eventually(r.T, "a script of "+user+" at "+n.Name, func() error {
+				return errors.Join(conn.AuthACL(r.Context(), user, "secret").Err(), conn.Eval(r.Context(), "return redis.call('incr', KEYS[1])", []string{user + "n"}).Err())
+			})
+			if err := conn.Eval(r.Context(), "return redis.call('incr', 'other')", []string{user + "n"}).Err(); err == nil || !strings.Contains(err.Error(), "ACL") {
+				r.Fatalf("a script of %s at %s uses another key: %v", user, n.Name, err)
+			}
+			must(r.T, conn.Close())
+		}
+	}
 }
 
 // check compares the generated keys through the newest node, and looks for replicas that differ.
@@ -192,12 +231,12 @@ func (r *rollout) wantNoDivergence() {
 func (r *rollout) wantNoRaise(via *cluster.Node) {
 	r.Helper()
 	ctx := step(r.T, "asking for the format")
-	stdout, stderr, code, err := r.c.Quord(ctx, via, "set", "format", "2")
+	stdout, stderr, code, err := r.c.Quord(ctx, via, "set", "format", strconv.Itoa(newest))
 	must(r.T, err)
 	s, err := r.c.Status(ctx, via)
 	must(r.T, err)
-	if code != 1 || s.Upgrade.Format != 1 || s.Upgrade.NewestFormat != 1 || s.Upgrade.NextStep == "" {
-		r.Fatalf("in a mixed cluster, `quord set format 2` has exit code %d: %s%s\nstatus: %+v", code, stdout, stderr, s.Upgrade)
+	if code != 1 || s.Upgrade.Format != r.from.format || s.Upgrade.NewestFormat != r.from.format || s.Upgrade.NextStep == "" {
+		r.Fatalf("in a mixed cluster, `quord set format` has exit code %d: %s%s\nstatus: %+v", code, stdout, stderr, s.Upgrade)
 	}
 	r.Logf("%s", stderr)
 }
