@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -77,6 +78,9 @@ func (a *app) report(cmd *cobra.Command, err error) int {
 	}
 	for line := range strings.Lines(err.Error()) {
 		fmt.Fprintf(a.err, "quord: %s\n", escaped(strings.TrimRight(line, "\n")))
+	}
+	if node.IsGone(err) { // it is wrong to start such a node, and a service manager must not repeat it
+		return exitUsage
 	}
 	if !isUsage(err) {
 		return exitFailed

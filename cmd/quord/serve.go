@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/lmittmann/tint"
@@ -34,7 +32,9 @@ func (a *app) serve() *cobra.Command {
 			"--config names; a flag goes before the environment, the environment before the file.\n\n" +
 			"An empty directory needs --init (a new cluster) or --join (a member's peer address). Without either, the node\n" +
 			"creates a cluster if all addresses are loopback. If the directory contains a node, that node continues.\n\n" +
-			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.",
+			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.\n\n" +
+			"Exit code 2 means that a restart is useless: the settings are wrong, or the node has left or was removed earlier.\n" +
+			"A crash ends the process with SIGABRT. SIGHUP has no effect.",
 		Example: "  quord serve --init --dir ./data\n  quord serve --config /etc/quord/quord.yaml",
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) == 1 && slices.Contains([]string{".conf", ".yaml", ".yml"}, filepath.Ext(given[0])) {
@@ -76,6 +76,8 @@ func serveFlagError(cmd *cobra.Command, err error) error {
 func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 	tuneCollector(ctx, cfg)
 	log := newLogger(a.err, cfg)
+	abortOnCrash(log)
+	surviveHangups(ctx, log)
 	if open := cfg.Exposed(); len(open) > 0 {
 		log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
 			"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)
@@ -95,7 +97,6 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 	banner := a.out
 	if cfg.Audit == "-" {
 		banner = a.err
-		signal.Ignore(syscall.SIGPIPE) // the node goes on if the reader of its audit log ends
 	}
 	fmt.Fprintln(banner, n.Banner())
 

@@ -68,9 +68,7 @@ func TestRemove(t *testing.T) {
 
 	// The removed node starts again. It learns that it was removed and serves no clients.
 	must(t, c.Nodes[3].Start())
-	until(ctx, t, func() bool { return strings.Contains(logged(c.Nodes[3]), "removed") }, func() string {
-		return "a removed node is not told that it is: " + c.Nodes[3].Tail(20)
-	})
+	staysDown(t, c.Nodes[3], "removed")
 	gone(t, c, c.Nodes[0], dead)
 }
 

@@ -20,10 +20,13 @@ type leave struct {
 // ErrLeft is the error with which a node stops after it has left its cluster.
 var ErrLeft = errors.New("this node has left the cluster")
 
+// ErrRemoved is wrapped by the error with which a node stops after an operator has removed it.
+var ErrRemoved = errors.New("this node was removed")
+
 var errStays = errors.New("this node stays: no other node is left to take over its replicas")
 
 func removedFrom(cluster ident.ClusterID) error {
-	return fmt.Errorf("this node was removed from cluster %s for good; start it with an empty data directory to join as a new node", cluster)
+	return fmt.Errorf("%w from cluster %s for good; start it with an empty data directory to join as a new node", ErrRemoved, cluster)
 }
 
 // Leave makes the node hand over all its replicas and leave the cluster. It calls done with nil once the node has left,
