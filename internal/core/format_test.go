@@ -6,7 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -87,4 +91,88 @@ func TestEveryReplicaFollowsTheRaise(t *testing.T) {
 	}
 	w.run(3 * time.Second)
 	w.mustNotHaveDiverged()
+}
+
+// A command of a later format must not run before the raise, on any way to a tablet.
+func TestLaterCommandsWaitForTheRaise(t *testing.T) {
+	tried := 0
+	for f := format.Oldest + 1; f <= format.Newest; f++ {
+		w := newCluster(t, sim.Config{Seed: 1, Format: uint32(f - 1)}, 1)
+		n, calls := w.nodes[0], map[string]*sim.Call{}
+		for _, s := range command.List() {
+			if s.Format != f || s.Eval == nil || !s.IsWrite() {
+				continue
+			}
+			tried++
+			args := [][]byte{[]byte(s.Name)}
+			for len(args) < max(s.Arity, -s.Arity) {
+				args = append(args, []byte("1"))
+			}
+			direct := request.NewCommand(args...)
+			exec := request.NewCommand((&command.Transaction{Commands: []command.TransactionCommand{{Args: args}}}).Encode(true)...)
+			for way, c := range map[string]request.Command{"directly": direct, "in MULTI": exec} {
+				calls[s.Name+" "+way] = n.Submit(&request.Request{Layout: request.AnyLayout, TabletEnd: tabletSlots, Write: true, Commands: []request.Command{c}})
+				calls[s.Name+" across tablets, "+way] = n.Coordinate(c)
+			}
+			const script = "return redis.pcall(ARGV[1])"
+			replies := []string{w.must(n, "EVAL", script, "1", key(0), s.Name)}
+			if (f - 1).Has(format.Transactions) {
+				replies = append(replies, w.coordinated(n, "EVAL", script, "2", key(0), key(tabletSlots), s.Name))
+			}
+			for _, got := range replies {
+				if !strings.Contains(got, "Unknown Redis command") && !strings.Contains(got, "not allowed from script") {
+					t.Errorf("a script of format %d calls %s: %q", f-1, s.Name, got)
+				}
+			}
+		}
+		for name, c := range calls {
+			if w.answered(20*time.Second, c); c.OK() {
+				t.Errorf("format %d has evaluated %s: %q", f-1, name, c.Reply())
+			}
+		}
+	}
+	if tried == 0 {
+		t.Error("no command needs a later format: the test checks nothing")
+	}
+}
+
+// A script across tablets has the results of the old format until all its tablets have the new one.
+func TestABatchFollowsTheOldestOfItsTablets(t *testing.T) {
+	rule, mixed := format.SortedIntegers, 0
+	for seed := range uint64(4) {
+		w := newCluster(t, sim.Config{Seed: seed + 1, Format: uint32(rule.Since - 1)}, 3)
+		var other uint32 // has another leader than tablet 0, so it follows the raise at another time
+		for w.Leader(other) == w.Leader(0) {
+			other += tabletSlots
+		}
+		n := w.Leader(0)
+		w.coordinated(n, "SADD", key(other), "10", "9")
+		has := func(t uint32) bool { return w.Leader(t).Core().Replica(t).Format().Has(rule) }
+		sorted := func() bool {
+			got := w.coordinated(n, "EVAL", "return redis.call('smembers', KEYS[2])[1]", "2", key(0), key(other))
+			if got != "$1\r\n9\r\n" && got != "$2\r\n10\r\n" {
+				t.Fatalf("the script answers %q", got)
+			}
+			return strings.Contains(got, "9")
+		}
+		if sorted() {
+			t.Fatalf("a batch in a cluster of format %d has a rule of the next one", rule.Since-1)
+		}
+		n.Do(func(c *core.Core) { c.Replica(0).RaiseFormat(n.Now().Mono, rule.Since) }) // as if its leader were the first to hear of the raise
+		w.must(n, "SET", key(0), "v")
+		if has(0) && !has(other) {
+			mixed++
+			if sorted() {
+				t.Fatal("a batch is evaluated in a format that one of its tablets lacks")
+			}
+		}
+		w.raiseFormat(n, uint32(rule.Since))
+		w.until(10*time.Second, "the tablets follow", func() bool { return has(0) && has(other) })
+		if !sorted() {
+			t.Fatal("after the raise, a batch has the old result")
+		}
+	}
+	if mixed == 0 {
+		t.Error("the tablets never had different formats: the test checks too little")
+	}
 }
