@@ -105,7 +105,7 @@ var layout = map[string]struct {
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command request resp script slot"},
-	"internal/serving/router":       {pure, "ident request slot statemachine tablet txn wire"},
+	"internal/serving/router":       {pure, "command ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},

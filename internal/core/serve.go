@@ -16,7 +16,8 @@ import (
 	"github.com/quorddb/quord/internal/serving/participant"
 )
 
-// Submit accepts requests from clients. Each request ends within the request timeout.
+// Submit accepts requests from clients. Each request ends within the request timeout. A write that waits for earlier ones has that time
+// from the latest write that its tablet has completed.
 func (c *Core) Submit(reqs []*request.Request) {
 	if len(reqs) > 0 {
 		c.usedAt = c.now.Mono
@@ -45,6 +46,8 @@ func (c *Core) submit(r *request.Request) {
 		r.End(nil, &request.Failure{Outcome: request.NoMajority, Message: c.wrongCluster.Error()})
 	case r.Tablet != System && c.hints.Concerns(r):
 		c.hints.Submit(r)
+	case r.Tablet != System && r.Write:
+		c.router.Enqueue(r)
 	default:
 		c.router.Submit(r)
 	}
@@ -128,6 +131,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		c.touch(p)
 		p.usage.requests++
 		if write {
+			p.usage.requests += uint64(len(commands) - 1) // it may be the writes of as many clients
 			p.usage.written += uint64(len(commands))
 		}
 	}

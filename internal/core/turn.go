@@ -32,7 +32,7 @@ func (t *Turn) add(w *kv.Write) {
 // HasWork reports whether another turn has anything to do.
 func (c *Core) HasWork() bool {
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 || c.transfers.waiting(c.now.Mono) || c.out.Pending() ||
-		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.hints.HasWork()
+		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.hints.HasWork() || c.router.HasWork()
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.
@@ -45,6 +45,7 @@ const maxTurnBytes = 64 << 20
 func (c *Core) Turn() *Turn {
 	c.handleMembership()
 	c.backups.Step()
+	c.router.Admit(true)
 	c.stepTransfers()
 	c.runDeferred()
 	c.hints.Step()
@@ -108,6 +109,7 @@ func (c *Core) BeforeSync(send func(to ident.NodeID, frame []byte)) {
 	if c.limit.bytes > 0 { // other nodes may have reported their data
 		c.limit.noteFull(c.stored(), c.cfg.OutOfMemory)
 	}
+	c.router.Admit(false)
 	c.out.BeforeSync(send)
 }
 

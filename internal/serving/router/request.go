@@ -44,6 +44,7 @@ type pendingRequest struct {
 	timeouts *timeouts     // those of its kind
 	patience time.Duration // how much longer an answer may take
 	state    state
+	admission
 
 	// The current attempt, in state remote.
 	asked         ident.NodeID
@@ -242,6 +243,10 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.finish(q, [][]byte{[]byte(request.NoData)}, nil) // the client has to wait
 		return
 	}
+	if m.Outcome == request.Busy && q.merged && !q.maybeExecuted {
+		r.finish(q, nil, refusedMerge)
+		return
+	}
 	switch m.Outcome {
 	case request.NotLeader, request.Busy, request.NoMajority:
 		q.renumber()
@@ -273,23 +278,31 @@ func (r *Router) deny(q *pendingRequest, f *request.Failure) {
 
 // timedOut ends a request at its deadline, with the most exact outcome known.
 func (r *Router) timedOut(q *pendingRequest) {
-	after, name := max(q.deadline-q.begun-q.patience, 0).Round(time.Millisecond), r.tablets.Name(q.route.tablet)
-	f := &request.Failure{}
+	after := max(q.deadline-q.begun-q.patience, 0)
+	if q.req.Write && (q.maybeExecuted || q.underWay()) {
+		r.finish(q, nil, uncertain(fmt.Sprintf("no answer within %v", after.Round(time.Millisecond))))
+	} else {
+		r.finish(q, nil, r.notApplied(q.route, q.req, q.refusal, after))
+	}
+}
+
+// notApplied returns the failure of a request that has timed out without being executed. refusal is the outcome of its last attempt.
+func (r *Router) notApplied(t *route, req *request.Request, refusal request.Outcome, after time.Duration) *request.Failure {
+	f, name := &request.Failure{}, r.tablets.Name(t.tablet)
+	after = after.Round(time.Millisecond)
 	switch {
-	case q.req.Write && (q.maybeExecuted || q.underWay()):
-		f = uncertain(fmt.Sprintf("no answer within %v", after))
-	case q.refusal == request.NoMajority || r.LacksMajority(q.route.tablet):
+	case refusal == request.NoMajority || r.LacksMajority(t.tablet):
 		f.Outcome, f.Message = request.NoMajority, fmt.Sprintf(
 			"a majority of the replicas of %s is out of reach; nothing was applied within %v. `quord status` names the nodes to start, or how to go on without them", name, after)
-	case q.refusal == request.Busy && q.req.Coordinated:
+	case refusal == request.Busy && req.Coordinated:
 		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
 			"the keys are in several tablets, and one of them does not answer, or the coordinator has too much to do; nothing was applied within %v", after)
-	case q.refusal == request.Busy:
+	case refusal == request.Busy:
 		f.Outcome, f.Message = request.Busy, fmt.Sprintf("the leader of %s has too much to do, a transaction has locked a key, or its keyspace is being changed; nothing was applied within %v", name, after)
 	default:
 		f.Outcome, f.Message = request.NotLeader, fmt.Sprintf("%s has no leader that answers; nothing was applied within %v", name, after)
 	}
-	r.finish(q, nil, f)
+	return f
 }
 
 // uncertain returns the failure of a write that may have been executed.
@@ -309,6 +322,10 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 	}
 	if q.req.Write {
 		q.route.sequence.done(q.number)
+		q.route.backlog.bytes -= q.weight
+		if f == nil {
+			q.route.backlog.progressAt = r.now
+		}
 	}
 	req := q.req
 	if req.Coordinated && f == nil {

@@ -30,6 +30,7 @@ type route struct {
 
 	// This node's writes.
 	sequence writeSequence
+	backlog  backlog
 }
 
 // update updates the hints. It ignores an older epoch, a zero leader, and replicas that are nil.

@@ -97,6 +97,10 @@ type Router struct {
 	patients  int                        // number of conditions in pending
 	lookups   wire.Lookups               // that other nodes have done for the requests of this one
 	forwarded forwardTable
+
+	backlogged  []*route // those with waiting writes
+	queued      int      // number of these writes
+	spareMerged []*merged
 }
 
 // bootShift is the number of bits for the request ids of one process.
@@ -125,14 +129,18 @@ func (r *Router) Split(from, t uint32) {
 func (r *Router) At(now time.Duration) { r.now = now }
 
 // Submit starts a request of a client, or ends it with an error if a limit is reached.
-func (r *Router) Submit(req *request.Request) {
+func (r *Router) Submit(req *request.Request) { r.submit(req, admission{}) }
+
+var tooMany = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d requests under way, its bound", MaxPending)}
+
+func (r *Router) submit(req *request.Request, admitted admission) {
 	t := r.routes[req.Tablet]
 	var refusal *request.Failure
 	step := statemachine.IsStep(req.Commands)
 	switch {
 	case step && len(r.pending) < MaxPending+maxSteps: // the requests of clients wait for it
 	case len(r.pending) >= MaxPending:
-		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d requests under way, its bound", MaxPending)}
+		refusal = tooMany
 	case req.Write && len(t.sequence.inFlight) >= maxInFlight:
 		refusal = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d writes to one tablet under way, its bound", maxInFlight)}
 	case req.Deadline > 0 && r.now >= req.Deadline:
@@ -145,7 +153,8 @@ func (r *Router) Submit(req *request.Request) {
 		return
 	}
 	r.nextID++
-	q := &pendingRequest{router: r, req: req, route: t, id: r.nextID, timeouts: &r.timeouts, begun: r.now}
+	q := &pendingRequest{router: r, req: req, route: t, id: r.nextID, timeouts: &r.timeouts, begun: r.now, admission: admitted}
+	t.backlog.bytes += admitted.weight
 	if _, _, ok := req.Commands[0].Spec.ConditionTimes(req.Commands[0].Args); ok {
 		q.timeouts, q.patience = &r.patient, MaxWait
 		r.patients++
@@ -170,6 +179,7 @@ func (r *Router) Submit(req *request.Request) {
 
 // Tick ends requests that have reached their deadline, gives up slow attempts, and starts the next ones.
 func (r *Router) Tick() {
+	r.endQueued(r.expired)
 	for _, t := range []*timeouts{&r.timeouts, &r.patient} {
 		t.deadlines.compact(len(r.pending))
 		t.attempts.compact(len(r.pending))
@@ -190,6 +200,7 @@ func (r *Router) Tick() {
 func (r *Router) Expire() {
 	r.expire(&r.timeouts)
 	r.expire(&r.patient)
+	r.endQueued(r.expired)
 }
 
 func (r *Router) expire(t *timeouts) {
@@ -244,17 +255,18 @@ func (r *Router) Stop(f *request.Failure) {
 			r.finish(q, nil, f)
 		}
 	}
+	r.endQueued(func(*route, *queuedWrite) *request.Failure { return f })
 }
 
 // Lookups returns the keys that other nodes have looked up for the requests of this one.
 func (r *Router) Lookups() wire.Lookups { return r.lookups }
 
 // Pending returns the number of requests of this node's clients that are under way.
-func (r *Router) Pending() int { return len(r.pending) }
+func (r *Router) Pending() int { return len(r.pending) + r.queued }
 
 // Idle reports whether Tick has nothing to do until the next event or the time Next.
 func (r *Router) Idle() bool {
-	return len(r.pending) == r.patients && len(r.waiting) == 0 && len(r.forwarded.order) == 0
+	return r.Pending() == r.patients && len(r.waiting) == 0 && len(r.forwarded.order) == 0
 }
 
 // Next returns the next timeout of a condition.
@@ -272,7 +284,7 @@ func (r *Router) Footprint() []tablet.Usage {
 		writes = max(writes, len(t.sequence.inFlight))
 	}
 	return []tablet.Usage{
-		{Name: "requests under way", Size: len(r.pending), Limit: MaxPending + maxSteps},
+		{Name: "requests under way", Size: r.Pending(), Limit: MaxPending + maxSteps},
 		{Name: "bytes of one request under way", Size: largest, Limit: maxRequest},
 		{Name: "writes to one tablet under way", Size: writes, Limit: maxInFlight},
 		{Name: "forwarded requests of other nodes", Size: len(r.forwarded.pending), Limit: maxForwarded},

@@ -1,0 +1,220 @@
+package router
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+)
+
+// enqueue enqueues a write with an INCR for each key.
+func (n *node) enqueue(change func(*request.Request), keys ...string) *client {
+	cl := &client{}
+	cl.Request = request.Request{Write: true, Owner: cl}
+	for _, k := range keys {
+		cl.Commands = append(cl.Commands, request.NewCommand([]byte("INCR"), []byte(k)))
+	}
+	if change != nil {
+		change(&cl.Request)
+	}
+	n.Enqueue(&cl.Request)
+	return cl
+}
+
+// newFollower returns a node that knows a as the leader.
+func newFollower(t *testing.T) *node {
+	n := newNode(t, 1)
+	n.replica = Replica{Leader: a, Descriptor: descriptor(1, self, a, b)}
+	return n
+}
+
+// admitted admits the backlog, and returns the requests for the leader with their keys, as in "a b|c".
+func (n *node) admitted() (requests []*wire.Request, keys string) {
+	n.Admit(true)
+	var all []string
+	for _, s := range n.take() {
+		m := s.m.(*wire.Request)
+		commands, err := statemachine.DecodeCommands(m.Commands)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		var some []string
+		for _, c := range commands {
+			some = append(some, string(c.Args[1][:1]))
+		}
+		requests, all = append(requests, m), append(all, strings.Join(some, " "))
+	}
+	return requests, strings.Join(all, "|")
+}
+
+func (n *node) reply(m *wire.Request, replies ...string) {
+	var list [][]byte
+	for _, r := range replies {
+		list = append(list, []byte(r))
+	}
+	n.HandleResponse(a, &wire.Response{ID: m.ID, Outcome: request.Done, Replies: statemachine.AppendReplies(nil, list)})
+}
+
+func (c *client) replies() string { return fmt.Sprintf("%d: %s", c.ends, c.Replies) }
+
+// Each client gets its own replies. If the tablet stops within the entry, no command is lost or executed twice.
+func TestMergedWritesKeepTheirReplies(t *testing.T) {
+	n := newFollower(t)
+	first, second, third := n.enqueue(nil, "a"), n.enqueue(nil, "b", "c"), n.enqueue(nil, "d")
+	sent, keys := n.admitted()
+	if keys != "a b c d" {
+		t.Fatalf("the requests are %q, want one", keys)
+	}
+	n.reply(sent[0], "A", "B")
+	again, keys := n.admitted()
+	if keys != "d" || again[0].Number == sent[0].Number {
+		t.Fatalf("after two replies, the requests are %q, want only the write that has none, with a new number", keys)
+	}
+	n.reply(again[0], "D")
+	if got := []string{first.replies(), second.replies(), third.replies()}; !slices.Equal(got, []string{"1: [A]", "1: [B]", "1: [D]"}) {
+		t.Errorf("the clients have the replies %q", got)
+	}
+}
+
+// A write with a property of the whole entry would pass it to other clients, or lose it.
+func TestSpecialWritesStayApart(t *testing.T) {
+	for name, change := range map[string]func(*request.Request){
+		"named":          func(r *request.Request) { r.Named = true },
+		"yielding":       func(r *request.Request) { r.Yields = true },
+		"W":              func(r *request.Request) { r.Copies = 3 },
+		"another layout": func(r *request.Request) { r.Layout = 7 },
+		"another end":    func(r *request.Request) { r.TabletEnd = 7 },
+		"coordinated":    func(r *request.Request) { r.Coordinated = true },
+		"a deadline":     func(r *request.Request) { r.Deadline = time.Second },
+		"long":           func(r *request.Request) { r.Commands[0].Args[1] = []byte(strings.Repeat("c", maxMergedBytes/2)) },
+		"blocking": func(r *request.Request) {
+			r.Commands[0] = request.NewCommand([]byte("BLPOP"), []byte("c"), []byte("0"))
+		},
+		"on all keys": func(r *request.Request) {
+			r.Commands[0] = request.NewCommand([]byte("SWAPDB"), []byte("c"), []byte("0"))
+		},
+	} {
+		n := newFollower(t)
+		n.enqueue(nil, "a")
+		n.enqueue(nil, "b")
+		n.enqueue(change, "c")
+		if _, keys := n.admitted(); keys != "a b|c" {
+			t.Errorf("a write that is %s is merged: the requests are %q", name, keys)
+		}
+	}
+}
+
+// One client's locked key or lack of memory must not fail the writes of others.
+func TestARefusedMergeIsTriedApart(t *testing.T) {
+	for _, o := range []request.Outcome{request.Busy, request.Invalid, request.OutOfMemory, request.DiskFull} {
+		n := newFollower(t)
+		innocent, guilty := n.enqueue(nil, "a"), n.enqueue(nil, "b")
+		sent, _ := n.admitted()
+		n.HandleResponse(a, &wire.Response{ID: sent[0].ID, Outcome: o})
+		sent, keys := n.admitted()
+		if keys != "a|b" {
+			t.Fatalf("after the outcome %v, the writes are not tried alone: %q", o, keys)
+		}
+		n.reply(sent[0], "A")
+		n.HandleResponse(a, &wire.Response{ID: sent[1].ID, Outcome: request.OutOfMemory})
+		if innocent.replies() != "1: [A]" || guilty.outcome() != request.OutOfMemory {
+			t.Errorf("after the outcome %v: %s, and %v", o, innocent.replies(), guilty.outcome())
+		}
+	}
+}
+
+// Under new numbers, the writes of an attempt without an answer could be applied twice.
+func TestAMergeThatMayBeExecutedIsRepeatedWhole(t *testing.T) {
+	for _, o := range []request.Outcome{request.Busy, request.OutOfMemory} {
+		n := newFollower(t)
+		clients := []*client{n.enqueue(nil, "a"), n.enqueue(nil, "b")}
+		first, _ := n.admitted()
+		for now := time.Duration(0); now <= timeoutOfRequests; now += 100 * time.Millisecond {
+			n.At(now)
+			n.Tick()
+			n.Admit(true)
+			for _, s := range n.take() {
+				if m, ok := s.m.(*wire.Request); ok {
+					if m.Number != first[0].Number || !slices.Equal(m.Commands, first[0].Commands) {
+						t.Fatalf("after the outcome %v, a retry is another request: %+v", o, m)
+					}
+					n.HandleResponse(s.to, &wire.Response{ID: m.ID, Outcome: o})
+				}
+			}
+		}
+		for _, c := range clients {
+			if c.ends != 1 || c.outcome() != request.Unknown {
+				t.Errorf("a write has ended %d times, with %v", c.ends, c.outcome())
+			}
+		}
+	}
+}
+
+// Beyond its capacity a node lets clients wait, for as long as the tablet makes progress, and takes on only a bounded amount.
+func TestAnOverloadedTabletFailsNoWrite(t *testing.T) {
+	for name, key := range map[string]string{"short": "k", "long": strings.Repeat("k", 100<<10)} {
+		n := newFollower(t)
+		var clients []*client
+		for range 3 * maxInFlight {
+			clients = append(clients, n.enqueue(func(r *request.Request) { r.Named = true }, key))
+		}
+		for now := time.Duration(0); n.Pending() > 0; now += timeoutOfRequests / 2 {
+			sent, _ := n.admitted()
+			if len(sent) == 0 || len(sent) > maxInFlight || len(sent)*len(key) > maxAdmittedBytes+len(key) {
+				t.Fatalf("%d %s writes are under way", len(sent), name)
+			}
+			n.At(now)
+			for _, m := range sent {
+				n.reply(m, "ok")
+			}
+			n.Tick()
+		}
+		if i := slices.IndexFunc(clients, func(c *client) bool { return c.replies() != "1: [ok]" }); i >= 0 {
+			t.Errorf("the %s write %d has failed: %+v", name, i, clients[i].Failure)
+		}
+	}
+}
+
+// Without progress, a write that waits in the backlog fails as early as the others, and its client may repeat it.
+func TestTheBacklogEndsWithoutProgress(t *testing.T) {
+	for name, end := range map[string]func(*node){
+		"tick":      func(n *node) { n.At(timeoutOfRequests); n.Tick() },
+		"hung disk": func(n *node) { n.At(timeoutOfRequests); n.Expire() },
+		"stop":      func(n *node) { n.Stop(&request.Failure{Outcome: request.Busy}) },
+	} {
+		n := newFollower(t)
+		var last *client
+		for range maxInFlight {
+			last = n.enqueue(func(r *request.Request) { r.Named = true }, "k")
+		}
+		n.Admit(true)
+		if end(n); last.ends != 1 || last.outcome().Uncertain() || n.Pending() > 0 {
+			t.Errorf("%s: the last write has ended %d times, with %v, and %d are left", name, last.ends, last.outcome(), n.Pending())
+		}
+	}
+}
+
+// During a sync, writes for other nodes leave at once, and those for this node's replica wait for the others of the next turn.
+func TestOwnWritesWaitForTheTurn(t *testing.T) {
+	n := newFollower(t)
+	n.enqueue(nil, "a")
+	if n.Admit(false); len(n.take()) != 1 {
+		t.Error("a write for another node waits")
+	}
+	n.replica.Leading = true
+	for range 3 {
+		n.enqueue(nil, "a")
+		n.Admit(false)
+	}
+	if !n.HasWork() {
+		t.Error("the writes need no turn")
+	}
+	if n.Admit(true); len(n.served) != 1 || n.HasWork() {
+		t.Errorf("the replica has %d requests, want one", len(n.served))
+	}
+}
