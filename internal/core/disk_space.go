@@ -134,7 +134,7 @@ func growthOf(commands []request.Command) (g command.Growth) {
 		if cmd.Spec == nil {
 			return command.DataGrowth
 		}
-		g = max(g, cmd.Spec.Growth(cmd.Args))
+		g = max(g, cmd.Growth())
 	}
 	return g
 }

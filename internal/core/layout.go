@@ -102,7 +102,7 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 // differ reports whether a key of the commands has different slots in two layouts.
 func differ(a, b *slot.Layout, commands []request.Command) bool {
 	for _, cmd := range commands {
-		if cmd.Spec != nil && !cmd.Spec.EachKey(cmd.Database, cmd.Args, func(db uint8, key []byte) bool {
+		if cmd.Spec != nil && !cmd.EachKey(func(db uint8, key []byte) bool {
 			return a.Slot(db, key) == b.Slot(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
 		}) {
 			return true

@@ -39,7 +39,7 @@ func multi(watched []command.WatchedKey, lines ...string) request.Command {
 // direct sends a command to the tablet of its first key.
 func direct(n *sim.Machine, level request.Level, c request.Command) *sim.Call {
 	slots, t := n.Core().Slots(), uint32(0)
-	c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool { t = slots.TabletOf(db, key); return false })
+	c.EachKey(func(db uint8, key []byte) bool { t = slots.TabletOf(db, key); return false })
 	return n.Submit(&request.Request{
 		Tablet: t, TabletEnd: slots.Range(t).End, Layout: slots.Layout().Number(), Write: c.Spec.IsWrite(), Level: level, Commands: []request.Command{c},
 	})

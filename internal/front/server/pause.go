@@ -71,7 +71,7 @@ func (s *Server) mayWrite(spec *command.Spec, args [][]byte) (writes bool) {
 	case !spec.IsWrite():
 		return spec.Name == "publish" || spec.Name == "spublish"
 	case spec.Flags&command.Nested != 0:
-		spec.EachNested(args, func(inner *command.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
+		(&request.Command{Args: args, Spec: spec}).Each(func(inner *command.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
 		return writes
 	case spec.Public().Name == "eval":
 		return !declaresNoWrites(args[1])

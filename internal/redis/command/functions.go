@@ -328,6 +328,13 @@ func evalFunction(v eval.View, args [][]byte, out []byte) []byte {
 	return s.Inside(v, args, out)
 }
 
+// The table refers to evalFunction, which refers to the table.
+func init() {
+	for _, name := range []string{"_function", "_functionread"} {
+		Find([]byte(name)).Eval = evalFunction
+	}
+}
+
 // evalLibraries returns the number of changes of the libraries, and their payload.
 func evalLibraries(v eval.View, args [][]byte, out []byte) []byte {
 	out = resp.AppendInt(resp.AppendArray(out, 2), int64(catalog{v}.count()))

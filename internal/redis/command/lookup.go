@@ -164,6 +164,17 @@ func Execute(v eval.View, c *eval.Command, out []byte) []byte {
 	return Evaluate(v, c.Spec, c.Args, out)
 }
 
+// The table refers to the evaluation of transactions, which refers to the table.
+func init() {
+	for _, name := range []string{"_exec", "_execread"} {
+		s := Find([]byte(name))
+		s.Resolve = Resolve
+		s.Eval = func(v eval.View, args [][]byte, out []byte) []byte {
+			return execute(v, &eval.Command{Args: args, Spec: s}, out)
+		}
+	}
+}
+
 // Maximum lengths of client input that is repeated in an error.
 const (
 	shownName = 128

@@ -3,7 +3,6 @@ package command
 import (
 	"strings"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -44,23 +43,4 @@ func init() {
 		}
 	}
 	ruleTable = acl.NewTable(all, eval.Match, strings.Fields(ofRedis8)...)
-}
-
-// The table refers to evalFunction, which refers to the table.
-func init() {
-	for _, name := range []string{"_function", "_functionread"} {
-		Find([]byte(name)).Eval = evalFunction
-	}
-}
-
-// The table refers to the evaluation of transactions, which refers to the table.
-func init() {
-	for _, name := range []string{"_exec", "_execread"} {
-		s := Find([]byte(name))
-		s.Resolve = Resolve
-		s.Eval = func(v eval.View, args [][]byte, out []byte) []byte {
-			return execute(v, &eval.Command{Args: args, Spec: s}, out)
-		}
-		s.Reach = func(args [][]byte, f format.Number) int { return (&eval.Command{Args: args, Spec: s}).Reach(f) }
-	}
 }

@@ -44,7 +44,7 @@ func Needs(commands []request.Command) format.Number {
 	needs := format.Oldest
 	for i := range commands {
 		if c := &commands[i]; c.Spec != nil {
-			needs = max(needs, c.Spec.Needs(c.Args))
+			needs = max(needs, c.Needs())
 		}
 	}
 	return needs
@@ -59,7 +59,7 @@ func CheckKnown(commands []request.Command) error {
 		if c.Spec == nil || c.Spec.Eval == nil {
 			return format.Unknown(fmt.Sprintf("the command %.64q", c.Args[0]))
 		}
-		if err := c.Spec.CheckNested(c.Args); err != nil {
+		if err := c.CheckNested(); err != nil {
 			return format.Unknown(fmt.Sprintf("a transaction (%v)", err))
 		}
 	}

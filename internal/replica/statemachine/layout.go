@@ -44,7 +44,7 @@ func (s *State) Moves(commands []request.Command) bool {
 		return false
 	}
 	for _, c := range commands {
-		if c.Spec != nil && !c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool { return !s.layout.Moves(db, key) }) {
+		if c.Spec != nil && !c.EachKey(func(db uint8, key []byte) bool { return !s.layout.Moves(db, key) }) {
 			return true
 		}
 	}

@@ -73,7 +73,7 @@ func (l *LongValues) noteWork(cmd *request.Command, work int) {
 	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&command.Fast != 0 || work < slowCommand && l.slots.Load() == nil {
 		return
 	}
-	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool {
+	cmd.EachKey(func(_ uint8, key []byte) bool {
 		l.remember(workHash(cmd.Spec, key), work, slowCommand)
 		return true
 	})
@@ -135,14 +135,12 @@ func (l *LongValues) Weight(commands []request.Command, f format.Number) int {
 		if len(cmd.Args) > manyArguments {
 			weight += argumentWeight(cmd)
 		}
-		if cmd.Spec != nil && cmd.Spec.Reach != nil {
-			weight += cmd.Spec.Reach(cmd.Args, f)
-		}
+		weight += cmd.Reach(f)
 		if l.slots.Load() != nil {
 			weight += l.sizes(cmd)
 		}
 		if l.Scripts.known.Load() && cmd.Spec != nil {
-			cmd.Spec.EachScript(cmd.Args, func(name []byte) { weight += l.Scripts.workOf(name) })
+			cmd.EachScript(func(name []byte) { weight += l.Scripts.workOf(name) })
 		}
 		if weight > maxWeight {
 			return maxWeight
@@ -156,7 +154,7 @@ func argumentWeight(cmd request.Command) int {
 	keys := len(cmd.Args)
 	if cmd.Spec != nil {
 		keys = 0
-		cmd.Spec.EachKey(cmd.Database, cmd.Args, func(uint8, []byte) bool { keys++; return true })
+		cmd.EachKey(func(uint8, []byte) bool { keys++; return true })
 	}
 	return keys*keyWeight + max(0, len(cmd.Args)-keys)*kv.OpCost
 }
@@ -167,7 +165,7 @@ func (l *LongValues) sizes(cmd request.Command) int {
 		return 0
 	}
 	size, work := 0, 0
-	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool {
+	cmd.EachKey(func(_ uint8, key []byte) bool {
 		size += l.SizeFor(cmd.Spec, key)
 		if cmd.Spec.Flags&command.Fast == 0 {
 			work = max(work, l.find(workHash(cmd.Spec, key)))

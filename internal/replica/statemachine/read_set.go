@@ -16,10 +16,10 @@ type ReadSet struct {
 // NewReadSet returns the keys that commands read. If these are not known beforehand, the set has all keys.
 func NewReadSet(commands []request.Command) (s ReadSet) {
 	for _, c := range commands {
-		if c.Spec == nil || c.Spec.UsesOtherKeys(c.Args) {
+		if c.Spec == nil || c.UsesOtherKeys() {
 			return ReadSet{all: true}
 		}
-		c.Spec.EachKey(c.Database, c.Args, func(_ uint8, key []byte) bool {
+		c.EachKey(func(_ uint8, key []byte) bool {
 			s.keys = append(s.keys, xxh3.Hash(key))
 			return true
 		})
@@ -51,7 +51,7 @@ func (s *ReadSet) MayChange(entry []byte, buffer *CommandBuffer) bool {
 		return false
 	case Write:
 		for _, c := range e.Commands {
-			if c.Spec == nil || c.Spec.UsesOtherKeys(c.Args) || !c.Spec.EachKey(c.Database, c.Args, func(_ uint8, key []byte) bool { return !s.has(key) }) {
+			if c.Spec == nil || c.UsesOtherKeys() || !c.EachKey(func(_ uint8, key []byte) bool { return !s.has(key) }) {
 				return true
 			}
 		}

@@ -52,7 +52,7 @@ func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 			reply = out
 		}
 	}()
-	return command.Evaluate(v, c.Spec, c.Args, out)
+	return command.Execute(v, c, out)
 }
 
 // fail ends the evaluation of the command. With missing data, it might not only be wrong, but go on for ever.

@@ -160,7 +160,7 @@ func checkCoverage(t *testing.T, of release, r *recording) {
 				}
 				succeeded[c.Spec.FullName()] = true
 				if c.Spec.Flags&command.Nested != 0 && bytes.HasPrefix(reply, []byte("*1\r\n")) && reply[len("*1\r\n")] != '-' {
-					c.Spec.EachNested(c.Args, func(s *command.Spec, _ uint8, _ [][]byte) { succeeded[s.FullName()] = true })
+					c.Each(func(s *command.Spec, _ uint8, _ [][]byte) { succeeded[s.FullName()] = true })
 				}
 			}
 		}

@@ -50,7 +50,7 @@ func (s *State) Excludes(commands []request.Command) bool {
 		if c.Spec == nil {
 			continue
 		}
-		if !c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool { return s.slots.Contains(s.layout.Slot(database, key)) }) {
+		if !c.EachKey(func(database uint8, key []byte) bool { return s.slots.Contains(s.layout.Slot(database, key)) }) {
 			return true
 		}
 	}
@@ -82,7 +82,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 // ConcernsAllSlots reports whether the reply to a command, or its effect, depends on the slots of the tablet.
 func ConcernsAllSlots(commands []request.Command) bool {
 	for _, c := range commands {
-		if c.Spec != nil && c.Spec.Flags&command.Step == 0 && c.Spec.ConcernsAllKeys(c.Args) {
+		if c.Spec != nil && c.Spec.Flags&command.Step == 0 && c.ConcernsAllKeys() {
 			return true
 		}
 	}

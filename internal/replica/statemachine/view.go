@@ -112,7 +112,7 @@ func (v *view) crossSlot(c *request.Command) bool {
 	case s == nil || s.First == 0 && s.Flags&command.Nested == 0 || s.Split != command.None:
 		return false
 	case !v.slots.several && s.HasSeveralKeys():
-		s.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+		c.EachKey(func(database uint8, key []byte) bool {
 			v.slots.note(v.data.layout.Slot(database, key))
 			return !v.slots.several
 		})

@@ -63,7 +63,7 @@ func (c *Coordinator) count(commands []request.Command) {
 	c.stats.Commands += uint64(len(commands))
 	w := &c.window
 	for i := range commands {
-		commands[i].Spec.EachKey(commands[i].Database, commands[i].Args, func(_ uint8, key []byte) bool {
+		commands[i].EachKey(func(_ uint8, key []byte) bool {
 			key = key[:min(len(key), maxPrefix)]
 			if colon := bytes.IndexByte(key, ':'); colon >= 0 {
 				key = key[:colon+1]

@@ -77,7 +77,7 @@ func (j *job) refuse(why string) {
 // slot returns the slot of the next command's first key.
 func (j *job) slot() (at uint16) {
 	c := j.command()
-	c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool {
+	c.EachKey(func(db uint8, key []byte) bool {
 		at = j.all.slots.Layout().Slot(db, key)
 		return false
 	})
@@ -87,7 +87,7 @@ func (j *job) slot() (at uint16) {
 // eachKey calls fn once for each key of the next command that has hints.
 func (j *job) eachKey(fn func(*keyHints)) {
 	c, seen := j.command(), map[*keyHints]bool{}
-	c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool {
+	c.EachKey(func(db uint8, key []byte) bool {
 		if k := j.all.keys[keyName{db, string(key)}]; k != nil && !seen[k] {
 			seen[k] = true
 			fn(k)

@@ -42,7 +42,7 @@ func (h *Hints) Hides(r *request.Request) bool {
 	}
 	l := h.host.Slots().Layout()
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
-		return waitsForAll(r, &c) || !c.Spec.EachKey(c.Database, c.Args, func(db uint8, key []byte) bool { return !l.Stamps(db, key) })
+		return waitsForAll(r, &c) || !c.EachKey(func(db uint8, key []byte) bool { return !l.Stamps(db, key) })
 	})
 }
 
@@ -61,7 +61,7 @@ func answerable(l *slot.Layout, r *request.Request, i int) bool {
 		return len(c.Args) > 1 && l.TakesHints(c.Database, c.Args[1]) && hint.KindOf(c) != hint.None && costOf(&hint.Hint{Command: *c}) <= maxHintBytes
 	}
 	// The other levels promise how old a reply may be.
-	return r.Level.Kind == request.Leader && c.Spec.EachKey(c.Database, c.Args, l.Stamps) && c.Spec.Blocking == nil && statemachine.CanPreview(c)
+	return r.Level.Kind == request.Leader && c.EachKey(l.Stamps) && c.Spec.Blocking == nil && statemachine.CanPreview(c)
 }
 
 // waitsForAll reports whether a client's command may use any key, and needs a leader. Other reads must go on in a partition.
@@ -70,7 +70,7 @@ func waitsForAll(r *request.Request, c *request.Command) bool {
 	if !r.Write && r.Level.Kind != request.Leader {
 		return false
 	}
-	return (s.Flags&command.Internal == 0 || s.IsScript() || s.Flags&command.Nested != 0) && s.UsesOtherKeys(c.Args)
+	return (s.Flags&command.Internal == 0 || s.IsScript() || s.Flags&command.Nested != 0) && c.UsesOtherKeys()
 }
 
 // blocks reports whether a request has to wait for the merge of a hint up to a position.
@@ -85,7 +85,7 @@ func (h *Hints) blocks(r *request.Request, position uint64) bool {
 		return own != 0 && own <= position && !q.noRoom && !h.atGap(q) && (!q.leaderless || q.slots.Tablet() == r.Tablet)
 	}
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
-		return c.Spec != nil && (!c.Spec.EachKey(c.Database, c.Args, merged) || waitsForAll(r, &c) && slices.ContainsFunc(h.queues, merging))
+		return c.Spec != nil && (!c.EachKey(merged) || waitsForAll(r, &c) && slices.ContainsFunc(h.queues, merging))
 	})
 }
 

@@ -101,7 +101,7 @@ func (k *Keys) Read(out []byte, cmd *request.Command, age time.Duration) (_ []by
 func onlyKey(cmd *request.Command) (key []byte, ok bool) {
 	s := cmd.Spec
 	first, last, _ := s.KeyRange(cmd.Args)
-	if first != last || s.Flags&(command.ReadOnly|command.NeedsReplica) != command.ReadOnly || s.Eval == nil || s.Blocking != nil || s.UsesOtherKeys(cmd.Args) {
+	if first != last || s.Flags&(command.ReadOnly|command.NeedsReplica) != command.ReadOnly || s.Eval == nil || s.Blocking != nil || cmd.UsesOtherKeys() {
 		return nil, false
 	}
 	return cmd.Args[first], true

@@ -22,7 +22,7 @@ func (l *Reads) mayTakeLong(g *tablet.Group, commands []request.Command, element
 			total += l.elementsRead(g, cmd.Spec, cmd.Database, cmd.Args, elements)
 			continue
 		}
-		cmd.Spec.EachNested(cmd.Args, func(s *command.Spec, database uint8, args [][]byte) {
+		cmd.Each(func(s *command.Spec, database uint8, args [][]byte) {
 			total += 1 + l.elementsRead(g, s, database, args, elements)
 		})
 	}

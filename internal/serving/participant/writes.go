@@ -68,10 +68,10 @@ func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain boo
 		if c.Spec == nil {
 			continue
 		}
-		if !c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool { return !r.has(database, key) && !locks.Has(database, key) }) {
+		if !c.EachKey(func(database uint8, key []byte) bool { return !r.has(database, key) && !locks.Has(database, key) }) {
 			return true, false
 		}
-		uncertain = uncertain || c.Spec.UsesOtherKeys(c.Args)
+		uncertain = uncertain || c.UsesOtherKeys()
 	}
 	return false, uncertain
 }

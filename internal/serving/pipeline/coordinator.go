@@ -103,7 +103,7 @@ func (p *Plan) staysAtTablet(cmd request.Command) bool {
 // alwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.
 func (p *Plan) alwaysWritable(cmd *request.Command) bool {
 	l := p.slots.Layout()
-	return len(l.AllWritable()) > 0 && !cmd.Spec.UsesOtherKeys(cmd.Args) && cmd.Spec.EachKey(cmd.Database, cmd.Args, l.TakesHints)
+	return len(l.AllWritable()) > 0 && !cmd.UsesOtherKeys() && cmd.EachKey(l.TakesHints)
 }
 
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds

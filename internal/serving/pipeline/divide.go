@@ -8,14 +8,14 @@ import (
 // TabletOf returns the tablet with all keys of a command. It returns false if there are several.
 func TabletOf(slots *slot.Map, cmd request.Command) (tablet uint32, ok bool) {
 	none := true
-	ok = cmd.Spec.EachKey(cmd.Database, cmd.Args, func(database uint8, key []byte) bool {
+	ok = cmd.EachKey(func(database uint8, key []byte) bool {
 		t := slots.TabletOf(database, key)
 		if none {
 			tablet, none = t, false
 		}
 		return t == tablet
 	})
-	return tablet, ok && (slots.Len() == 1 || !cmd.Spec.ConcernsAllKeys(cmd.Args))
+	return tablet, ok && (slots.Len() == 1 || !cmd.ConcernsAllKeys())
 }
 
 // TabletWithoutKeys returns the tablet for a script without declared keys. Many programs pass the names of the keys as

@@ -67,7 +67,7 @@ func (o *order) next(cmd *request.Command, strict bool) {
 	}
 	o.spec, o.awaited = spec, o.all
 	switch {
-	case spec.UsesOtherKeys(cmd.Args):
+	case cmd.UsesOtherKeys():
 		o.rank = anywhere
 	case !spec.IsWrite():
 		o.rank = reading

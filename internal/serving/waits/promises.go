@@ -34,7 +34,7 @@ type claim struct {
 // claimOf returns the claim of a condition.
 func claimOf(t uint32, condition *request.Command) claim {
 	cl := claim{rivals: command.Rivals(condition.Args), text: string(bytes.Join(condition.Args[command.ConditionStart:], []byte{0}))}
-	condition.Spec.EachKey(condition.Database, condition.Args, func(database uint8, key []byte) bool {
+	condition.EachKey(func(database uint8, key []byte) bool {
 		if k := (waitKey{t, database, string(key)}); !slices.Contains(cl.keys, k) {
 			cl.keys = append(cl.keys, k)
 		}
