@@ -1,6 +1,9 @@
 package keycopy
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // Key is a key with its value, or with a part of a large collection.
 type Key struct {
@@ -8,7 +11,7 @@ type Key struct {
 	Name     string
 	Type     Type
 	// Elements holds the value: that of a string, the elements of a list, the members of a set, fields and values of a hash in
-	// turn, members and scores of a sorted set in turn, or the payload of a stream.
+	// turn, members and scores of a sorted set in turn, or the payload of any other type.
 	Elements []string
 	// Build holds a part of a large stream instead: the words of the commands that build it, without the key.
 	Build [][]string
@@ -36,6 +39,17 @@ const (
 	SortedSet Type = "zset"
 	Stream    Type = "stream"
 )
+
+// isOther reports whether t is none of these types. Such a value is copied by DUMP and RESTORE.
+func (t Type) isOther() bool {
+	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream}, t)
+}
+
+// isOfModule reports whether t is the type of a module of Redis. Their names have nine characters.
+func (t Type) isOfModule() bool { return len(t) == 9 }
+
+// IsPayload reports whether the only element of the key is a payload of DUMP.
+func (k *Key) IsPayload() bool { return k.Type == Stream && k.Build == nil || k.Type.isOther() }
 
 // Ask sends commands in one pipeline, on one connection, and returns their replies as in RESP2: string, int64, nil, []any, or an
 // error for an error reply.

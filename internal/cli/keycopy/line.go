@@ -45,7 +45,7 @@ func AppendLine(dst []byte, k *Key, now int64) ([]byte, error) {
 	} else {
 		l.KeyB64 = []byte(k.Name)
 	}
-	if k.Type == Stream && k.Build == nil {
+	if k.IsPayload() {
 		l.Dump = []byte(k.Elements[0])
 		return appendJSON(dst, &l)
 	}
@@ -173,7 +173,7 @@ func ParseLine(b []byte, now int64) (*Key, error) {
 
 // parseValue parses the value, and the expiries of fields.
 func (l *line) parseValue(k *Key, now int64) error {
-	if k.Type == Stream && l.Dump != nil && l.Value == nil && l.ValueB64 == nil {
+	if k.IsPayload() && l.Dump != nil && l.Value == nil && l.ValueB64 == nil {
 		if len(l.Dump) == 0 {
 			return errors.New("dump is empty")
 		}

@@ -171,7 +171,7 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 		}
 		f := found{key: Key{Database: r.Database, Name: name, Type: Type(kind)}, cursor: "0", count: partElements}
 		f.key.setExpiry(expiry)
-		if f.read() == nil {
+		if f.key.Type.isOfModule() {
 			f.key.Refused = fmt.Errorf("the type %s cannot be copied", kind)
 		}
 		if f.bytes, ok = replies[3*i+2].(int64); !ok {
@@ -286,7 +286,7 @@ func (f *found) nextCount() int {
 	return min(max(batchBytes*len(f.key.Elements)/size, 1), partElements)
 }
 
-// read returns the command that reads the next part of a key. It returns nil for an unknown type.
+// read returns the command that reads the next part of a key.
 func (f *found) read() []any {
 	name, count := f.key.Name, f.count
 	switch f.key.Type {
@@ -300,10 +300,8 @@ func (f *found) read() []any {
 		return []any{"HSCAN", name, f.cursor, "COUNT", count}
 	case SortedSet:
 		return []any{"ZSCAN", name, f.cursor, "COUNT", count}
-	case Stream:
-		return []any{"DUMP", name}
 	}
-	return nil
+	return []any{"DUMP", name}
 }
 
 // take sets the elements from the reply to read.
@@ -312,8 +310,8 @@ func (f *found) take(reply any) error {
 	if f.key.Type == Stream && f.tooLong(reply) {
 		return nil
 	}
-	switch f.key.Type {
-	case String, Stream:
+	switch kind := f.key.Type; {
+	case kind == String, kind == Stream, kind.isOther():
 		switch reply := reply.(type) {
 		case string:
 			f.key.Elements = []string{reply}
@@ -323,7 +321,7 @@ func (f *found) take(reply any) error {
 			return orUnexpected(err)
 		}
 		return nil
-	case List:
+	case kind == List:
 		elements, err := texts(reply)
 		f.takeRange(elements)
 		return err

@@ -21,7 +21,7 @@ func (r *Reader) askFewer(ctx context.Context, f *found, reply any) (any, error)
 // fewer reduces the number of elements that are read next. It returns false if that is impossible.
 func (f *found) fewer() bool {
 	switch {
-	case f.key.Type == String || f.key.Type == Stream:
+	case f.key.Type == String || f.key.IsPayload():
 		return false
 	case f.count > 1:
 		f.count = tenth(f.count)

@@ -54,7 +54,7 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 	if w.skip {
 		return nil
 	}
-	if k.Type == String || k.Type == Stream {
+	if k.Type == String || k.Type == Stream || k.IsPayload() {
 		w.add(k)
 		return w.flushFull(ctx)
 	}
@@ -140,6 +140,9 @@ func (w *Writer) Flush(ctx context.Context) error {
 		if !isRefusal(err) {
 			return fmt.Errorf("store key %q: %w", name, err)
 		}
+		if strings.Contains(err.Error(), "Bad data format") {
+			err = fmt.Errorf("%w: the target may lack the type of the value", err)
+		}
 		if err := w.refuse(ctx, name, err); err != nil {
 			return err
 		}
@@ -191,6 +194,10 @@ func (w *Writer) send(k *Key, command ...any) {
 
 // add adds the commands that store a key. Clients see either the earlier value or the new one, if it has a single part.
 func (w *Writer) add(k *Key) {
+	if k.IsPayload() {
+		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
+		return
+	}
 	w.bytes += len(k.Name)
 	for _, e := range k.Elements {
 		w.bytes += len(e) + wordBytes
@@ -216,10 +223,6 @@ func (w *Writer) add(k *Key) {
 		}
 		return
 	case Stream:
-		if k.Build == nil {
-			w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
-			return
-		}
 		if !k.More {
 			w.send(k, "DEL", k.Name)
 		}

@@ -91,7 +91,7 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 	case k.Type == keycopy.String:
 		f.Payload(key, rdb.AppendString(nil, []byte(k.Elements[0])))
 		return nil
-	case k.Type == keycopy.Stream && k.Build == nil:
+	case k.IsPayload():
 		f.Payload(key, []byte(k.Elements[0]))
 		return nil
 	case k.Type == keycopy.Stream:

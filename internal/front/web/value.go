@@ -17,7 +17,8 @@ const (
 	maxElements = 100
 )
 
-// value is the beginning of a value, as a table. Length counts all its bytes or elements.
+// value is the beginning of a value, as a table. Length counts all its bytes or elements. A type without a reader has
+// only its bytes, and no columns.
 type value struct {
 	Type    string     `json:"type"`
 	Length  int64      `json:"length"`
@@ -55,9 +56,15 @@ func readValue(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, exists := readers[string(kind.Text)]
-	if !exists {
+	if string(kind.Text) == "none" {
 		return nil, &failure{http.StatusNotFound, "the key does not exist any more"}
+	}
+	r, known := readers[string(kind.Text)]
+	if !known {
+		v := value{Type: string(kind.Text), Columns: []string{}, Rows: [][]string{}}
+		size, err := q.do("MEMORY", "USAGE", name)
+		v.Length, _ = size.Int()
+		return v, err
 	}
 	length, err := q.do(r.length, name)
 	if err != nil {

@@ -24,9 +24,9 @@ export async function showValue(key, db) {
   try {
     /** @type {Value} */
     const { type, length, columns, rows } = await get("value", { id: key.id, db });
-    const isString = type === "string";
+    const inBytes = type === "string" || columns.length === 0;
     content = [
-      note(`${type}, ${plural(length, isString ? "byte" : "element")}`, !isString && rows.length < length && `, of which ${rows.length} are shown`),
+      note(`${type}, ${plural(length, inBytes ? "byte" : "element")}`, !inBytes && rows.length < length && `, of which ${rows.length} are shown`),
       html("div", { class: "scroll", tabindex: 0 }, table(columns, rows.map((row) => row.map(code)))),
     ];
   } catch (error) {
