@@ -51,3 +51,17 @@ func EndsWaits(kind record.Kind, grown bool) bool {
 	t := typeOf[kind]
 	return t != nil && (t.Wakes == eval.OnChange || t.Wakes == eval.OnGrowth && grown)
 }
+
+// Substitute puts a type in the place of that with the same kind, and adds its commands, until undo is called. It is for the test
+// that no other code knows how a type stores its values. No other goroutine may use the package meanwhile.
+func Substitute(t *eval.Type) (undo func()) {
+	oldTypes, oldCommands, oldPublic := types, commands, public
+	types = slices.Clone(types)
+	types[slices.Index(types, typeOf[t.Kind])] = t
+	sections := slices.Concat(table, t.Sections)
+	typeOf, commands, public = indexTypes(types), index(sections), listPublic(sections)
+	return func() { types, typeOf, commands, public = oldTypes, indexTypes(oldTypes), oldCommands, oldPublic }
+}
+
+// Types returns the types of values. The slice must not be modified.
+func Types() []*eval.Type { return types }
