@@ -202,6 +202,9 @@ func (a *app) restore() *cobra.Command {
 		if r.HasUsers() && !o.Users {
 			fmt.Fprintln(a.err, "quord: the backup has users, which only --users restores")
 		}
+		if o.Users {
+			warnOfOpenUsers(a.err, r.Users())
+		}
 		return errors.Join(err, a.restored(t, b, r))
 	}
 	return cmd

@@ -64,6 +64,7 @@ func (a *app) usersLoad() *cobra.Command {
 		if err := c.Ask(cmd.Context(), &done, load...); err != nil {
 			return err
 		}
+		warnOfOpenUsers(a.err, text)
 		if t.asJSON {
 			return printJSON(a.out, done)
 		}
@@ -75,6 +76,21 @@ func (a *app) usersLoad() *cobra.Command {
 		return nil
 	}
 	return cmd
+}
+
+// warnOfOpenUsers warns of the users in a file that need no password.
+func warnOfOpenUsers(w io.Writer, file string) {
+	users, _ := command.RuleTable().ParseFile(file, auth.HashLike) // a node has accepted the file
+	for _, u := range users {
+		switch {
+		case !u.Enabled || !u.NoPassword:
+		case u.Name == acl.Default:
+			fmt.Fprintln(w, "quord: warning: the user default has `nopass`, which takes the place of its password: "+
+				"anybody can then connect to the nodes that run without --password")
+		default:
+			fmt.Fprintf(w, "quord: warning: the user %s has `nopass`: anybody can then connect under this name\n", escaped(u.Name))
+		}
+	}
 }
 
 // hashedUsers returns the users of a file with slow hashes in the place of their passwords.

@@ -29,6 +29,9 @@ type Content struct {
 	timed    bool // the chunk has had a time
 }
 
+// Users returns the users of the backup as a users.acl.
+func (c *Content) Users() string { return c.users }
+
 // HasUsers reports whether the backup has users.
 func (c *Content) HasUsers() bool { return c.users != "" }
 
