@@ -125,8 +125,17 @@ func ask[T any](ctx context.Context, w *worker, fn func(c *core.Core, done func(
 	}
 }
 
-// change changes the registry. It waits for a second until this node's copy shows the change.
+// change changes the registry, and waits until the connected nodes know it: their clients may rely on the change at once.
 func (b *backend) change(ctx context.Context, change registry.Command, shown func(*registry.Registry) bool) error {
+	err := b.changeHere(ctx, change, shown)
+	if err == nil {
+		b.awaitMembers(ctx)
+	}
+	return err
+}
+
+// changeHere changes the registry. It waits for a second until this node's copy shows the change.
+func (b *backend) changeHere(ctx context.Context, change registry.Command, shown func(*registry.Registry) bool) error {
 	_, err := ask(ctx, b.node.worker, func(c *core.Core, done func(struct{}, error)) {
 		c.Change(change, func(err error) { done(struct{}{}, err) })
 	})
@@ -156,31 +165,12 @@ func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error
 	if s.Format != 0 {
 		change.Format = &s.Format
 	}
-	err := b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
+	return b.change(ctx, registry.Command{ChangeSettings: &change}, func(r *registry.Registry) bool {
 		now := r.Settings()
 		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter) &&
 			now.Format >= s.Format && has(now.SplitMultiKey, s.SplitMultiKey) && has(now.OrderedPipelines, s.OrderedPipelines) &&
 			has(now.NeverSplit, s.NeverSplit)
 	})
-	if err == nil && (s.Format != 0 || s.SplitMultiKey != nil || s.OrderedPipelines != nil) {
-		b.awaitMembers(ctx) // their clients may rely on the change at once
-	}
-	return err
-}
-
-// SetParameters implements server.Backend.
-func (b *backend) SetParameters(ctx context.Context, values map[string]string) error {
-	change := registry.Command{SetParameters: &registry.SetParameters{Values: values}}
-	err := b.change(ctx, change, func(r *registry.Registry) bool {
-		for name, value := range values {
-			if r.Parameters()[name] != value {
-				return false
-			}
-		}
-		return true
-	})
-	b.node.worker.do(ctx, func(c *core.Core) { b.node.worker.connectMembers(monotonic()) }) // calls Server.Configure
-	return err
 }
 
 // Lookup implements server.Backend.

@@ -155,7 +155,8 @@ const membersKnow = 5 * time.Second
 func (b *backend) awaitMembers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, membersKnow)
 	defer cancel()
-	for known := false; !known && ctx.Err() == nil; {
+	for ctx.Err() == nil {
+		known := false
 		b.node.worker.do(ctx, func(c *core.Core) {
 			known = true
 			for _, id := range c.Membership().Others() {
@@ -163,6 +164,9 @@ func (b *backend) awaitMembers(ctx context.Context) {
 				known = known && (!ok || !c.Membership().Live(id) || n.Status.Revision >= c.Membership().Registry().Revision())
 			}
 		})
+		if known {
+			return
+		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(tickEvery):

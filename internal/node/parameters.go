@@ -2,9 +2,43 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
 )
+
+// parametersKnown is how long SetParameters waits for nodes that do not answer. Programs send CONFIG SET, and their clients give up
+// after three seconds or more.
+const parametersKnown = 2 * time.Second
+
+// SetParameters implements server.Backend.
+func (b *backend) SetParameters(ctx context.Context, values map[string]string) error {
+	w := b.node.worker
+	progress := false // of a restore, which is recorded every second, and changes no node's behaviour
+	if len(values) == 1 && values[admin.RestoreParameter] != "" {
+		w.do(ctx, func(c *core.Core) { progress = c.Membership().Registry().Parameters()[admin.RestoreParameter] != "" })
+	}
+	err := b.changeHere(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}}, func(r *registry.Registry) bool {
+		for name, value := range values {
+			if r.Parameters()[name] != value {
+				return false
+			}
+		}
+		return true
+	})
+	w.do(ctx, func(*core.Core) { w.configureFront() })
+	if err == nil && !progress {
+		ctx, cancel := context.WithTimeout(ctx, parametersKnown)
+		defer cancel()
+		b.awaitMembers(ctx)
+	}
+	return err
+}
 
 // warnOfIgnored warns of each setting for a new cluster that differs from the parameter of the running one. Users of Redis
 // expect a restart to apply their file. But here one node's old file would then evict the keys of all.

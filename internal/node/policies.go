@@ -47,13 +47,9 @@ func (b *backend) checkPolicy(ctx context.Context, change operator.KeyspaceChang
 
 // changePolicy changes policies, and returns when the connected nodes know them.
 func (b *backend) changePolicy(ctx context.Context, change policy.Change) error {
-	err := b.change(ctx, registry.Command{ChangePolicy: &change}, func(r *registry.Registry) bool {
+	return b.change(ctx, registry.Command{ChangePolicy: &change}, func(r *registry.Registry) bool {
 		return r.Policies().With(change).Equal(r.Policies())
 	})
-	if err == nil {
-		b.awaitMembers(ctx)
-	}
-	return err
 }
 
 // SessionToken implements server.Backend.

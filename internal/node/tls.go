@@ -101,9 +101,7 @@ func (b *backend) Authorities(ctx context.Context, step operator.Rotation) (admi
 	}
 	now, err := rotated(reg, step)
 	if err == nil && step != operator.NoRotation {
-		if err = b.changeAuthorities(ctx, reg.Authorities(), now); err == nil {
-			b.awaitMembers(ctx) // `quord ca` shows the same at each of them
-		}
+		err = b.changeAuthorities(ctx, reg.Authorities(), now)
 	}
 	if err != nil {
 		return admin.Authorities{}, err

@@ -3,6 +3,7 @@ package membership
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -230,10 +231,13 @@ func (m *Membership) Adopt(reg *registry.Registry) {
 	}
 }
 
-// isUrgent reports whether this node tells of a new registry before its next heartbeat. All nodes confirm a change of users, because the
-// operator waits for that. The leader of the system group tells of new tablets, which nodes without their replicas would not know.
+// isUrgent reports whether this node tells of a new registry before its next heartbeat. All nodes confirm a change of users, parameters,
+// settings or join tokens, because a client waits for that. The leader of the system group tells of new tablets, which nodes without their
+// replicas would not know.
 func (m *Membership) isUrgent(old, reg *registry.Registry) bool {
-	return reg.Users().Revision != old.Users().Revision || m.leadsRegistry && reg.Slots().Len() != old.Slots().Len()
+	return reg.Users().Revision != old.Users().Revision || !maps.Equal(reg.Parameters(), old.Parameters()) ||
+		reg.Settings() != old.Settings() || len(reg.JoinTokens()) != len(old.JoinTokens()) ||
+		m.leadsRegistry && reg.Slots().Len() != old.Slots().Len()
 }
 
 // notifyRemovedNodes sends the registry to removed nodes that are still connected, so that they learn of their removal.
