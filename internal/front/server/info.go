@@ -102,16 +102,20 @@ func (p *infoText) writeClients() {
 	p.writePause()
 }
 
-// writeMemory shows the live objects of Go's heap as used_memory; the store's block cache may lie outside of it.
-// used_memory_rss and used_memory_peak are the process's resident set size and its peak. used_memory_dataset is the size
-// of the data of the cluster, to which maxmemory refers.
+// writeMemory shows the size of the data of the cluster as used_memory_dataset. With maxmemory, which limits that size, it is also
+// used_memory, because programs divide the two. Otherwise used_memory is the live objects of Go's heap, as allocator_allocated always
+// is; the store's block cache may lie outside of it. used_memory_rss and used_memory_peak are the process's resident set size and its peak.
 func (p *infoText) writeMemory() {
 	heap := goMemory("/memory/classes/heap/objects:bytes")
 	rss, peak := resident()
 	f := p.srv.backend.Metrics()
 	m := p.srv.Metrics()
 	p.lines("mem_clients_normal", m.InputBytes+m.ReplyBytes, "mem_clients_slaves", 0, "mem_replication_backlog", 0, "mem_aof_buffer", 0)
-	p.lines("used_memory", heap, "used_memory_human", human(heap), "used_memory_rss", rss,
+	limit, used := p.srv.params.Load(), heap
+	if limit.maxMemory > 0 {
+		used = f.DataBytes
+	}
+	p.lines("used_memory", used, "used_memory_human", human(used), "used_memory_rss", rss,
 		"used_memory_rss_human", human(rss))
 	if peak > 0 {
 		p.lines("used_memory_peak", peak, "used_memory_peak_human", human(peak))
@@ -120,7 +124,6 @@ func (p *infoText) writeMemory() {
 		p.lines("total_system_memory", total, "total_system_memory_human", human(total))
 	}
 	p.lines("allocator_allocated", heap, "allocator_active", heapMapped(), "allocator_resident", rss)
-	limit := p.srv.params.Load()
 	p.lines("used_memory_dataset", f.DataBytes, "cache_and_queue_limit", f.MaxMemory)
 	p.lines("maxmemory", limit.maxMemory, "maxmemory_human", human(limit.maxMemory), "maxmemory_policy", limit.policy,
 		"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(rss)/float64(max(1, heap))), "mem_allocator", "go",
