@@ -38,6 +38,10 @@ var settable = []struct {
 	},
 	{name: "split", value: "auto|never", does: "whether tablets are split as the cluster grows", check: either("auto", "never")},
 	{
+		name: "cluster-events", value: "all|own", does: "whether a subscriber at --cluster-addr gets all keyspace notifications, or those of its master",
+		check: either("all", "own"),
+	},
+	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {
 			if value != "now" {

@@ -153,7 +153,7 @@ func (p *publisher) deliver(from ident.NodeID) {
 	for work := takeWork(p, p.messages, from); work != nil; work = takeWork(p, p.messages, from) {
 		if s := p.server(); s != nil {
 			for i := range work {
-				work[i].Clients = s.Deliver(&work[i].Message)
+				work[i].Clients = s.Receive(&work[i].Message)
 			}
 		}
 		p.do(func(h *pubsub.Hub) { h.Delivered(work) })
@@ -332,7 +332,7 @@ func (b *backend) Unsubscribe(topics []pubsub.Topic) {
 func (b *backend) Publish(pub *pubsub.Publication) (waits bool) { return b.node.publisher.publish(pub) }
 
 // AskAll implements server.Backend.
-func (b *backend) AskAll(question []byte) [][]byte {
+func (b *backend) AskAll(question []byte) map[string][]byte {
 	answered := make(signal)
 	q := &pubsub.Question{Text: question, Owner: answered}
 	var sent bool
@@ -340,5 +340,9 @@ func (b *backend) AskAll(question []byte) [][]byte {
 	if sent {
 		<-answered
 	}
-	return q.Answers
+	answers := make(map[string][]byte, len(q.From))
+	for i, from := range q.From {
+		answers[from.String()] = q.Answers[i]
+	}
+	return answers
 }

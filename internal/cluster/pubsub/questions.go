@@ -18,8 +18,9 @@ type Question struct {
 	To ident.NodeID
 	// Owner is notified when all nodes have answered, except for those that are late or do not answer in time.
 	Owner Waiter
-	// Answers are the answers, in any order.
+	// Answers are the answers, in any order, and From their nodes.
 	Answers [][]byte
+	From    []ident.NodeID
 
 	at    time.Duration
 	nodes []ident.NodeID // that have not answered
@@ -58,7 +59,7 @@ func (h *Hub) Answer(a Asked, text []byte) {
 
 func (h *Hub) handleAnswer(from ident.NodeID, f *answer) {
 	if q := h.questions[f.ticket]; q != nil && slices.Contains(q.nodes, from) {
-		q.Answers = append(q.Answers, f.text)
+		q.Answers, q.From = append(q.Answers, f.text), append(q.From, from)
 		h.endAnswer(f.ticket, from)
 	}
 }

@@ -69,11 +69,12 @@ type Backend interface {
 	// Publish sends a message to the other nodes with subscribers, and sets its Patterns. It returns true if the owner
 	// will be notified when these nodes have answered, after pubsub.Patience at the latest.
 	Publish(p *pubsub.Publication) (waits bool)
-	// AskAll asks all other nodes a question, which their Server.Answer answers. It returns the answers that come in time.
-	AskAll(question []byte) (answers [][]byte)
+	// AskAll asks all other nodes a question, which their Server.Answer answers. It returns the answers that come in time, by
+	// the IDs that their nodes have in the Topology.
+	AskAll(question []byte) (answers map[string][]byte)
 
-	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node;
-	// the other nodes follow within a second.
+	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node,
+	// and on the connected nodes that answer in time.
 	SetParameters(ctx context.Context, values map[string]string) error
 
 	// Identity describes this node, for INFO and HELLO.

@@ -423,7 +423,7 @@ func (n *fakeNode) Publish(p *pubsub.Publication) bool {
 }
 
 // AskAll answers as another node with one subscriber of each channel.
-func (n *fakeNode) AskAll(question []byte) [][]byte {
+func (n *fakeNode) AskAll(question []byte) map[string][]byte {
 	if !n.async {
 		return nil
 	}
@@ -435,7 +435,7 @@ func (n *fakeNode) AskAll(question []byte) [][]byte {
 	for range v.Elems[2:] {
 		answer = resp.AppendInt(answer, 1)
 	}
-	return [][]byte{answer}
+	return map[string][]byte{"other": answer}
 }
 
 func (n *fakeNode) Lookup(_ context.Context, _ uint8, key []byte, mode string) (admin.Lookup, error) {

@@ -233,3 +233,48 @@ func TestOnlyPresentKnowledgeRedirects(t *testing.T) {
 	become(0, true)
 	first.want(`"OK"`, "SET", "foo", "1")
 }
+
+// Cluster-aware clients add up PUBSUB NUMSUB of all masters, or of all nodes, so each subscriber must count at exactly one master.
+func TestMastersShareTheSubscribers(t *testing.T) {
+	node := newFakeNode(t, 2)
+	node.async = true // the other node has one subscriber of each channel
+	s := newClusterServer(t, node)
+	for range 2 {
+		subscriber := s.dial()
+		subscriber.do("SUBSCRIBE", "b")
+		subscriber.do("SSUBSCRIBE", "b") // in the first tablet
+	}
+	c, anyone := s.dial(), newClient(t, impatient{mustDial(t, s.addr)})
+	self, other := topology.Node{ID: "self"}, topology.Node{ID: "other"}
+	for _, k := range []struct {
+		name          string
+		nodes         []topology.Node
+		owners        [2]int
+		plain, shards int
+	}{
+		{"two masters", []topology.Node{self, other}, [2]int{0, 1}, 2, 3},
+		{"the shard channel is the other master's", []topology.Node{self, other}, [2]int{1, 0}, 2, 0},
+		{"a master with a replica", []topology.Node{self, {ID: "other", Master: "self"}}, [2]int{0, 0}, 3, 3},
+		{"a replica", []topology.Node{{ID: "self", Master: "other"}, other}, [2]int{1, 1}, 0, 0},
+		{"the other node has no tablet", []topology.Node{self, other}, [2]int{0, 0}, 3, 3},
+		{"this node has no tablet", []topology.Node{self, other}, [2]int{1, 1}, 0, 0},
+		{"the other node has no address", []topology.Node{self}, [2]int{0, 0}, 3, 3},
+	} {
+		node.topology = &topology.Topology{Nodes: k.nodes}
+		for i, owner := range k.owners {
+			node.topology.Slots = append(node.topology.Slots, topology.OwnedSlots{Range: node.slots.At(i), Node: owner})
+		}
+		s.passed.Add(int64(2 * topologyAge))
+		for subcommand, n := range map[string]int{"NUMSUB": k.plain, "SHARDNUMSUB": k.shards} {
+			if got, want := c.do("PUBSUB", subcommand, "b"), fmt.Sprintf(`["b" (integer) %d]`, n); got != want {
+				t.Errorf("%s: %s answers %s, want %s", k.name, subcommand, got, want)
+			}
+			anyone.want(`["b" (integer) 3]`, "PUBSUB", subcommand, "b")
+		}
+		for subcommand, n := range map[string]int{"CHANNELS": k.plain, "SHARDCHANNELS": k.shards} {
+			if got := c.do("PUBSUB", subcommand); (got == `["b"]`) != (n > 0) {
+				t.Errorf("%s: %s answers %s", k.name, subcommand, got)
+			}
+		}
+	}
+}

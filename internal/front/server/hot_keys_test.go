@@ -97,10 +97,10 @@ func TestTheStatusIsNoSlowCommand(t *testing.T) {
 type others struct {
 	*fakeNode
 	signal  chan struct{}
-	reports [][]byte
+	reports map[string][]byte
 }
 
-func (o others) AskAll([]byte) [][]byte {
+func (o others) AskAll([]byte) map[string][]byte {
 	<-o.signal
 	return o.reports
 }
@@ -108,7 +108,7 @@ func (o others) AskAll([]byte) [][]byte {
 func TestTheStatusDoesNotWaitForASilentNode(t *testing.T) {
 	t.Parallel()
 	key := admin.HotKey{Key: "k", ReadsPerSecond: 100}
-	backend := others{signal: make(chan struct{}), reports: [][]byte{hot.AppendReport(nil, []admin.HotKey{key})}}
+	backend := others{signal: make(chan struct{}), reports: map[string][]byte{"other": hot.AppendReport(nil, []admin.HotKey{key})}}
 	var o othersHotKeys
 	if got := o.ask(backend); got != nil {
 		t.Errorf("without an answer: %+v", got)

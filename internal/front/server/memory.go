@@ -55,7 +55,7 @@ func (c *session) memoryStats(_ [][]byte, out []byte) []byte {
 		{"replication.backlog", 0},
 		{"clients.slaves", 0},
 		{"clients.normal", m.InputBytes + m.ReplyBytes},
-		{"keys.count", c.srv.recentKeys().all()},
+		{"keys.count", c.srv.recentKeys().in(c.srv.tablets(c.clusterAware)).all()},
 		{"allocator.allocated", int64(heap)},
 		{"allocator.active", int64(heapMapped())},
 		{"allocator.resident", int64(rss)},

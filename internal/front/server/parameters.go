@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -29,6 +30,8 @@ type parameters struct {
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
 	maxMemory uint64
 	policy    string
+	// ownEvents keeps the keyspace notifications of other nodes from cluster-aware clients.
+	ownEvents bool
 
 	backups admin.Backups // for LASTSAVE and INFO
 
@@ -95,6 +98,13 @@ var runtimeParameters = []parameter{
 	{command.ScriptTimeLimit, always(strconv.Itoa(command.DefaultScriptTimeLimit)), func(_ *parameters, v string) string { // the core enforces it
 		return intParameter(v, command.MinScriptTimeLimit, command.MaxScriptTimeLimit, func(int64) {})
 	}, nil},
+	{operator.ClusterEvents, always(operator.AllEvents), func(p *parameters, v string) string {
+		p.ownEvents = strings.EqualFold(v, operator.OwnEvents)
+		if !p.ownEvents && !strings.EqualFold(v, operator.AllEvents) {
+			return "argument(s) must be one of the following: " + operator.AllEvents + ", " + operator.OwnEvents
+		}
+		return ""
+	}, strings.ToLower},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
 

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/hot"
@@ -14,11 +17,27 @@ import (
 
 // PUBSUB speaks of the subscriptions on all nodes. The session sends the command to the other nodes and combines their
 // replies with its own.
+//
+// A cluster-aware client asks every master and combines the replies itself, so each master tells it only of a part. Channels and
+// patterns are divided by the nodes of their subscribers (Topology.Counts), and shard channels by their slots, like keys.
 
-// askAll returns the replies of all nodes to a PUBSUB command.
+// askAll returns the replies to a PUBSUB command of the nodes that count for this client.
 func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
-	own := c.srv.Answer(resp.AppendCommand(nil, args...))
-	for _, text := range append(c.srv.backend.AskAll(resp.AppendCommand(nil, args...)), own) {
+	question := resp.AppendCommand(nil, args...)
+	var texts [][]byte
+	var t *topology.Topology
+	if c.clusterAware && !aboutShards(string(args[1])) {
+		t = c.srv.topology(topologyAge)
+	}
+	if t == nil || t.Counts(t.Nodes[0].ID) {
+		texts = append(texts, c.srv.Answer(question))
+	}
+	for node, text := range c.srv.backend.AskAll(question) {
+		if t == nil || t.Counts(node) {
+			texts = append(texts, text)
+		}
+	}
+	for _, text := range texts {
 		v, _, err := resp.Parse(text)
 		if err == nil {
 			err = v.Err()
@@ -29,6 +48,17 @@ func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
 		replies = append(replies, v)
 	}
 	return replies, ""
+}
+
+func aboutShards(subcommand string) bool { return strings.HasPrefix(subcommand, "shard") }
+
+// ofOtherMaster returns a test for the channels that another master counts for a client.
+func ofOtherMaster(c *session, subcommand string) func(channel []byte) bool {
+	if !c.clusterAware || !aboutShards(subcommand) {
+		return func([]byte) bool { return false }
+	}
+	t := c.srv.topology(topologyAge)
+	return func(channel []byte) bool { return t.Owner(slot.Of(channel)).Node != 0 }
 }
 
 // Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone,
@@ -119,10 +149,12 @@ func topicNames(subcommand string) handler {
 // allTopics returns the names of the topics on all nodes.
 func (c *session) allTopics(subcommand string, pattern ...[]byte) (names map[string]struct{}, problem string) {
 	replies, problem := c.askAll(append([][]byte{[]byte("pubsub"), []byte(subcommand)}, pattern...))
-	names = map[string]struct{}{}
+	names, elsewhere := map[string]struct{}{}, ofOtherMaster(c, subcommand)
 	for _, r := range replies {
 		for _, name := range r.Elems {
-			names[string(name.Text)] = struct{}{}
+			if !elsewhere(name.Text) {
+				names[string(name.Text)] = struct{}{}
+			}
 		}
 	}
 	return names, problem
@@ -147,7 +179,11 @@ func countClients(subcommand string) handler {
 			}
 		}
 		out = resp.AppendArray(out, 2*len(names))
+		elsewhere := ofOtherMaster(c, subcommand)
 		for i, name := range names {
+			if elsewhere(name) {
+				counts[i] = 0
+			}
 			out = resp.AppendInt(resp.AppendBulk(out, name), counts[i])
 		}
 		return out

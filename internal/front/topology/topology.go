@@ -65,6 +65,21 @@ func (t *Topology) Shard() string { return cmp.Or(t.Nodes[0].Master, t.Nodes[0].
 // InShard reports whether slots belong to the node that answers, or to its master.
 func (t *Topology) InShard(o OwnedSlots) bool { return o.Node == 0 || t.Nodes[o.Node].ID == t.Shard() }
 
+// Counts reports whether the node that answers counts the subscribers on a node. A master counts its own and those of its replicas. The
+// master of slot 0 also counts those of the nodes that are neither, and a replica counts none. So each subscriber counts once, whether a
+// client adds up the masters or all nodes.
+func (t *Topology) Counts(id string) bool {
+	master := t.Owner(0).Node
+	switch at := slices.IndexFunc(t.Nodes, func(n Node) bool { return n.ID == id }); {
+	case at < 0:
+	case t.Nodes[at].Master != "":
+		return t.Nodes[at].Master == t.Nodes[0].ID
+	case slices.ContainsFunc(t.Slots, func(o OwnedSlots) bool { return o.Node == at }):
+		master = at
+	}
+	return master == 0
+}
+
 // Redirection returns the address to which a client should send its commands on a slot, or "" if it should stay, or if the
 // leader is unknown. readOnly is set for a read after READONLY, which a replica answers for its master.
 func (t *Topology) Redirection(s uint16, readOnly bool) string {

@@ -1,0 +1,44 @@
+package server
+
+import (
+	"bytes"
+
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Receive is Deliver for the message of another node. With the setting cluster-events own, a cluster-aware client gets no keyspace
+// notification of another node, because it subscribes at that node, too.
+func (s *Server) Receive(m *pubsub.Message) (clients int) {
+	if !s.params.Load().ownEvents || !isKeyspaceEvent(m) {
+		return s.Deliver(m)
+	}
+	clients = pushToPlain(s.topics.find(pubsub.Channel, m.Channel), []byte("message"), m.Channel, m.Payload)
+	for _, p := range m.Patterns {
+		clients += pushToPlain(s.topics.find(pubsub.Pattern, []byte(p)), []byte("pmessage"), []byte(p), m.Channel, m.Payload)
+	}
+	return clients
+}
+
+func isKeyspaceEvent(m *pubsub.Message) bool {
+	return m.Kind == pubsub.Channel && (bytes.HasPrefix(m.Channel, []byte("__keyspace@")) || bytes.HasPrefix(m.Channel, []byte("__keyevent@")))
+}
+
+// pushToPlain sends a push to the subscribers of a topic that are not cluster-aware, and returns their number. t may be nil.
+func pushToPlain(t *topic, words ...[]byte) (clients int) {
+	if t == nil {
+		return 0
+	}
+	text := resp.AppendCommand(nil, words...)
+	text[0] = '>'
+	message := newPush(text)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, sub := range t.subscriptions {
+		if !sub.session.clusterAware {
+			sub.session.push(message)
+			clients++
+		}
+	}
+	return clients
+}
