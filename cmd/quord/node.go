@@ -23,8 +23,12 @@ type runningNode interface {
 type openFunc func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error)
 
 func openNode(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
+	backup, err := backupOfNode(cfg, log)
+	if err != nil {
+		return nil, err
+	}
 	b := thisBuild()
-	n, err := node.Open(ctx, cfg, console.Build{Version: b.Version, Commit: b.Commit}, log)
+	n, err := node.OpenSaving(ctx, cfg, console.Build{Version: b.Version, Commit: b.Commit}, log, backup)
 	if err != nil {
 		return nil, err // not n: a nil *Node is not a nil runningNode
 	}

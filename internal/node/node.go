@@ -23,6 +23,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
@@ -47,6 +48,7 @@ type Node struct {
 	pages     *web.Console
 	sentinel  sentinelHost
 	tls       *tlsHost
+	saver     *operator.Saver
 	audit     *audit.Log // nil without --audit
 
 	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
@@ -63,6 +65,14 @@ type Node struct {
 
 // Open starts a node. It returns when the node is a member of its cluster and serves requests, or when ctx ends.
 func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.Logger) (*Node, error) {
+	return OpenSaving(ctx, cfg, build, log, nil)
+}
+
+// Backup makes a backup of the cluster for SAVE or BGSAVE. connect returns a connection to the node that has all rights.
+type Backup func(ctx context.Context, connect func() net.Conn) error
+
+// OpenSaving is like Open for a node that makes backups, unless backup is nil.
+func OpenSaving(ctx context.Context, cfg config.Serve, build console.Build, log *slog.Logger, backup Backup) (*Node, error) {
 	key, fresh, err := loadKey(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -78,6 +88,10 @@ func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.
 	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), broken: make(chan error, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.sentinel.node = n
+	n.saver = operator.NewSaver(nil, log)
+	if backup != nil {
+		n.saver = operator.NewSaver(func(ctx context.Context) error { return backup(ctx, n.server.Load().ConnectBackup) }, log)
+	}
 	if shiftable {
 		log.Warn("this build is for tests of jumping clocks: its wall clock can be shifted")
 	}
@@ -345,7 +359,7 @@ func (n *Node) serve(l listeners) error {
 	}
 	s, err := server.New(server.Config{
 		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
-		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
+		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 	}, &backend{node: n})
@@ -363,6 +377,7 @@ func (n *Node) serve(l listeners) error {
 		n.worker.connectMembers(monotonic()) // the first PUBLISH waits for the subscriptions on all members
 	})
 	n.server.Store(s)
+	n.spawn(func() { n.saver.Run(n.ctx) })
 	err = n.accept(l.client, s.Serve)
 	if err == nil && l.cluster != nil {
 		err = n.accept(l.cluster, s.ServeCluster)
@@ -447,6 +462,7 @@ const handOverWithin = 3 * time.Second
 
 // Close transfers leadership, refuses new clients, finishes running requests and stops. It must be called only once.
 func (n *Node) Close(ctx context.Context) error {
+	n.saver.Stop(ctx)
 	n.handOver(ctx)
 	n.sentinel.stop()
 	var err error

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -22,6 +23,8 @@ type TakeOptions struct {
 	Match string
 	// To encrypts the backup unless it is empty.
 	To Recipients
+	// Queue makes the backup wait while another one is running. Otherwise it fails.
+	Queue bool
 	// Version is that of this binary.
 	Version string
 	Progress
@@ -32,6 +35,8 @@ const (
 	maxCuts = 3
 	// maxRounds bounds how often each replica is asked for one page.
 	maxRounds = 5
+	// queuePause is the interval at which a backup asks whether the one before it has ended.
+	queuePause = time.Second
 	// keepEvery is the interval of the signs of life. The nodes close their snapshots after a minute without one.
 	keepEvery = 10 * time.Second
 )
@@ -51,6 +56,10 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 	for cuts := 1; ; cuts++ {
 		t := &taking{TakeOptions: o, cluster: c, id: rand.Uint64() | 1, scripts: map[[sha256.Size]byte]bool{}}
 		b, err = t.run(ctx, to)
+		for o.Queue && behindAnother(err) && pause(ctx, queuePause) == nil {
+			t.id = rand.Uint64() | 1 // the nodes were told that the former one has ended
+			b, err = t.run(ctx, to)
+		}
 		if !errors.Is(err, errLost) || cuts == maxCuts {
 			break
 		}
@@ -71,6 +80,12 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 		return b, fmt.Errorf("the backup is complete, but `quord status` and LASTSAVE do not know it: %w", err)
 	}
 	return b, nil
+}
+
+// behindAnother reports whether the cluster has refused a backup because it makes one at a time.
+func behindAnother(err error) bool {
+	var refusal client.ReplyError
+	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR another backup is running")
 }
 
 // taking is the copy of one cut.

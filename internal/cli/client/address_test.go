@@ -1,6 +1,7 @@
 package client
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -25,7 +26,7 @@ func TestParseURL(t *testing.T) {
 		if (got.TLS != nil) != (url[:6] == "rediss") {
 			t.Errorf("%s: TLS is %v", url, got.TLS)
 		}
-		if got.TLS = nil; got != want || err != nil {
+		if got.TLS = nil; !reflect.DeepEqual(got, want) || err != nil {
 			t.Errorf("%s: %+v, %v", url, got, err)
 		}
 	}

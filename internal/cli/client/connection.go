@@ -28,6 +28,8 @@ type Login struct {
 	Master, SentinelPassword string
 	// Foreign is set for the source of an import. Errors then give no advice about Quord's nodes and flags.
 	Foreign bool
+	// Through, if set, returns the connections to a node in this process. Addr then only names it in errors.
+	Through func() net.Conn
 
 	firstTLS *tls.Config // TLS of the first server, after At
 }
@@ -58,6 +60,9 @@ func Code(err error) string {
 
 // Dial connects to the server, with TLS if the login has it.
 func (l *Login) Dial(ctx context.Context) (net.Conn, error) {
+	if l.Through != nil {
+		return l.Through(), nil
+	}
 	network := "tcp"
 	if strings.HasPrefix(l.Addr, "/") {
 		network = "unix"

@@ -27,7 +27,7 @@ var (
 	alsoAdministrative = nameSet(`flushall flushdb swapdb script|flush function|flush function|load function|delete function|restore`)
 	// unrecorded have the flag, and change nothing or only restore data. An operation follows the name of a command that has no subcommands.
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
-		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list save bgsave
+		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
 		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
 		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list`)
 	// withoutSecrets have only arguments that the log may show.

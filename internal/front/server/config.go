@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/audit"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -20,6 +21,8 @@ type Config struct {
 	// Audit is the audit log, or nil. It also gets the writes of the users in AuditWrites.
 	Audit       *audit.Log `json:"-"`
 	AuditWrites []string
+	// Saver makes the backups for SAVE and BGSAVE; by default nothing is saved.
+	Saver *operator.Saver `json:"-"`
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
 	MaxClients int
 	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,
@@ -147,6 +150,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Log == nil {
 		c.Log = slog.Default()
+	}
+	if c.Saver == nil {
+		c.Saver = operator.NewSaver(nil, c.Log)
 	}
 	return c
 }

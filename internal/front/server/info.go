@@ -159,13 +159,17 @@ func human(n uint64) string {
 // writePersistence describes the latest backup in the fields for RDB files, and the log in those for the append-only file.
 func (p *infoText) writePersistence() {
 	f := p.srv.backend.Metrics()
+	saving, savingFor := 0, int64(-1)
+	if took, running := p.srv.cfg.Saver.Running(); running { // first, so that an ended backup is in lastSave
+		saving, savingFor = 1, int64(took.Seconds())
+	}
 	status, save := "ok", p.srv.params.Load().lastSave()
 	if f.Fault != "" {
 		status = "err"
 	}
-	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", 0, "rdb_bgsave_in_progress", 0,
+	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", 0, "rdb_bgsave_in_progress", saving,
 		"rdb_last_save_time", save.at, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
-		"rdb_current_bgsave_time_sec", -1, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
+		"rdb_current_bgsave_time_sec", savingFor, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
 		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",
 		"aof_last_write_status", status, "aof_current_size", f.StoreBytes)
 }

@@ -1,5 +1,7 @@
 package server
 
+import "github.com/quorddb/quord/internal/redis/resp"
+
 // lastSave is the latest backup in the terms of LASTSAVE and INFO.
 type lastSave struct {
 	at      int64 // Unix time; 0 if there was none
@@ -16,4 +18,37 @@ func (p *parameters) lastSave() lastSave {
 		s.status = "err"
 	}
 	return s
+}
+
+func (c *session) lastSave(_ [][]byte, out []byte) []byte {
+	return resp.AppendInt(out, c.srv.params.Load().lastSave().at)
+}
+
+// save implements SAVE. Only this client waits for the backup.
+func save(c *session, _ [][]byte, out []byte) []byte {
+	backup, err := c.srv.cfg.Saver.Begin(c.srv.params.Load().lastSave().at)
+	if err == nil {
+		err = backup.Wait(c.srv.stopping)
+	}
+	if err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
+	}
+	return resp.AppendOK(out)
+}
+
+// bgSave implements BGSAVE [SCHEDULE | CANCEL].
+func bgSave(c *session, args [][]byte, out []byte) []byte {
+	switch {
+	case len(args) == 2 && is(args[1], "cancel"):
+		if c.srv.cfg.Saver.Cancel() == nil {
+			return resp.AppendError(out, "ERR Background saving is currently not in progress or scheduled")
+		}
+		return resp.AppendSimple(out, "Background saving cancelled")
+	case len(args) > 2 || len(args) == 2 && !is(args[1], "schedule"):
+		return resp.AppendError(out, errSyntax)
+	}
+	if _, err := c.srv.cfg.Saver.Begin(c.srv.params.Load().lastSave().at); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
+	}
+	return resp.AppendSimple(out, "Background saving started")
 }

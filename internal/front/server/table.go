@@ -74,8 +74,8 @@ var handlers = map[string]handler{
 	"quord.session": (*session).quordSession, "quord.status": quordStatus,
 	"asking": clusterOnly(acceptMode),
 
-	"role": role, "lastsave": (*session).lastSave, "save": reply([]byte("+OK\r\n")),
-	"bgsave": (*session).bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
+	"role": role, "lastsave": (*session).lastSave, "save": save,
+	"bgsave": bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
 	"lolwut": (*session).lolwut, "module|list": reply([]byte("*0\r\n")),
 	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
 
@@ -91,10 +91,10 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true, "acl|log": true, "auth": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true, "acl|log": true, "auth": true, "bgsave": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
-var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true}
+var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true, "save": true}
 
 // immediate are the commands that MULTI does not queue.
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -15,10 +14,6 @@ import (
 // reply returns a handler that always gives the same reply.
 func reply(text []byte) handler {
 	return func(_ *session, _ [][]byte, out []byte) []byte { return append(out, text...) }
-}
-
-func (c *session) lastSave(_ [][]byte, out []byte) []byte {
-	return resp.AppendInt(out, c.srv.params.Load().lastSave().at)
 }
 
 func (c *session) lolwut(_ [][]byte, out []byte) []byte {
@@ -76,15 +71,4 @@ func (c *session) aclGenPass(args [][]byte, out []byte) []byte {
 	var random [maxBits / 8]byte
 	_, _ = rand.Read(random[:]) // never fails
 	return resp.AppendBulk(out, hex.EncodeToString(random[:])[:(bits+bitsPerDigit-1)/bitsPerDigit])
-}
-
-// bgSave implements BGSAVE [SCHEDULE | CANCEL].
-func (c *session) bgSave(args [][]byte, out []byte) []byte {
-	if len(args) == 2 && is(args[1], "cancel") {
-		return resp.AppendError(out, "ERR Background saving is currently not in progress or scheduled")
-	}
-	if len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "schedule") {
-		return resp.AppendError(out, errSyntax)
-	}
-	return resp.AppendSimple(out, "Background saving started")
 }

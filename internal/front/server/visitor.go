@@ -99,6 +99,12 @@ func (v *Visitor) Connect() net.Conn {
 	return near
 }
 
+// ConnectBackup returns a connection within the process that has all rights, for the backup that a client has asked for. The caller
+// must close it.
+func (s *Server) ConnectBackup() net.Conn {
+	return (&Visitor{srv: s, account: users.Rescuer(), client: browserAddr("backup")}).Connect()
+}
+
 // visitorConn is the server's end of a Visitor's connection.
 type visitorConn struct {
 	net.Conn

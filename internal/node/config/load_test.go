@@ -226,8 +226,10 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
 		"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru",
+		"backup-to": "/b", "backup-keep": "7", "backup-recipient": "age1a,age1b",
 	}
 	needs := map[string][]string{"audit-writes": {"QUORD_AUDIT=-"}, "failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
+	needs["backup-keep"], needs["backup-recipient"] = []string{"QUORD_BACKUP_TO=/b"}, []string{"QUORD_BACKUP_TO=/b"}
 	for _, s := range settings {
 		value, ok := sample[s.key]
 		if !ok {

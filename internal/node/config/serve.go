@@ -100,6 +100,11 @@ type Serve struct {
 	// Audit is the file of the audit log; "-" means standard output, "" none. It has the writes of the users in AuditWrites.
 	Audit       string
 	AuditWrites []string
+	// BackupTo is where SAVE and BGSAVE make a backup; "" means that they save nothing. Afterwards BackupKeep backups are left there,
+	// or all if it is 0. They are encrypted for BackupRecipients, if there are any.
+	BackupTo         string
+	BackupKeep       int
+	BackupRecipients []string
 	// LogFormat is "text" or "json"; "" means text on a terminal and json otherwise.
 	LogFormat string
 	// LogLevel is the lowest level that is logged.
@@ -193,6 +198,12 @@ func (s Serve) Validate() error {
 			bad(a.key, a.value, "without a password only loopback addresses (127.0.0.1, [::1], localhost) are accepted: "+
 				"set a password (--password, QUORD_PASSWORD or the file), or --insecure to accept all clients that reach this address")
 		}
+	}
+	if s.BackupTo == "" && s.BackupKeep > 0 {
+		bad("backup-keep", fmt.Sprint(s.BackupKeep), "the node makes no backups: give --backup-to DEST too")
+	}
+	if s.BackupTo == "" && len(s.BackupRecipients) > 0 {
+		bad("backup-recipient", strings.Join(s.BackupRecipients, ","), "the node makes no backups: give --backup-to DEST too")
 	}
 	if s.Audit == "" && len(s.AuditWrites) > 0 {
 		bad("audit-writes", strings.Join(s.AuditWrites, ","), "there is no audit log: give --audit FILE too")

@@ -24,6 +24,7 @@ const (
 	maxWeight                = 100
 	minMaxValue, maxMaxValue = KiB, 48 * MiB // a command with one value must fit into a frame between nodes, 64 MiB
 	maxMaxClients            = 1_000_000
+	maxBackupKeep            = 1_000_000
 	minReplaceAfter          = time.Second
 	maxReplaceAfter          = 30 * 24 * time.Hour
 	minRequestTimeout        = 10 * time.Millisecond
@@ -213,6 +214,21 @@ var settings = []setting{
 		key: "audit-writes", kind: "USER,...", unset: "none", usage: "users whose writes the audit log has too",
 		set: func(s *Serve, v string) error {
 			s.AuditWrites = strings.Fields(strings.ReplaceAll(v, ",", " "))
+			return nil
+		},
+	},
+	{
+		key: "backup-to", kind: "DEST", unset: "none", usage: "directory or s3://bucket/prefix in which SAVE and BGSAVE make a backup of the cluster",
+		set: func(s *Serve, v string) error { s.BackupTo = v; return nil },
+	},
+	{
+		key: "backup-keep", kind: "N", def: "0", usage: "backups of this cluster that are left in backup-to after a new one; 0 deletes none",
+		set: func(s *Serve, v string) error { return setInt(&s.BackupKeep, v, 0, maxBackupKeep) },
+	},
+	{
+		key: "backup-recipient", kind: "KEY,...", unset: "no encryption", usage: "public keys of age (age1...) for which the backups in backup-to are encrypted",
+		set: func(s *Serve, v string) error {
+			s.BackupRecipients = strings.Fields(strings.ReplaceAll(v, ",", " "))
 			return nil
 		},
 	},

@@ -74,9 +74,9 @@ var moduleCommands = []eval.Spec{{
 
 // saveCommands answer programs that make sure that the data is on disk. It always is.
 var saveCommands = []eval.Spec{
-	{Name: "save", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading | eval.NoMulti},
+	{Name: "save", Summary: "Makes a backup, and waits for it.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading | eval.NoMulti},
 	{
-		Name: "bgsave", Summary: "Has nothing to do: every acknowledged write is on disk.", Since: "1.0.0", Complexity: eval.Constant, Arity: -1,
+		Name: "bgsave", Summary: "Begins a backup.", Since: "1.0.0", Complexity: eval.Constant, Arity: -1,
 		Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading, Arguments: []eval.Argument{eval.Choice("operation", eval.Word("SCHEDULE"), eval.Word("CANCEL"))},
 	},
 	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading},

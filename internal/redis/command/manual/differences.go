@@ -2,7 +2,7 @@ package manual
 
 // differences says where a command behaves in another way than in Redis.
 var differences = map[string]string{
-	"bgsave":            "Replies like Redis, and does nothing.",
+	"bgsave":            "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
 	"bgrewriteaof":      "Replies like Redis, and does nothing.",
 	"client|kill":       "Concerns the clients of the node that executes it.",
 	"client|list":       "Lists the clients of the node that executes it.",
@@ -25,7 +25,7 @@ var differences = map[string]string{
 	"bitcount":          "A start needs an end, as in Redis 7.",
 	"eval":              "The globals `server` and `os` of Valkey do not exist: begin with `local server = redis`, and use TIME. WAIT and WAITAOF are refused.",
 	"keys":              "An error if the reply would be larger than 64 MiB.",
-	"lastsave":          "Only `quord backup` changes it; 0 if there was none.",
+	"lastsave":          "Every backup of all keys changes it, also that of `quord backup`; 0 if there was none.",
 	"monitor":           "Shows the commands of the clients of one node, without those of operators.",
 	"object|freq":       "An error in a transaction or script that writes.",
 	"object|idletime":   "0 without an LRU policy, and in a transaction or script that writes.",
@@ -33,7 +33,7 @@ var differences = map[string]string{
 	"publish":           "Returns the number of subscribers at all nodes.",
 	"randomkey":         "Every key has a chance, in proportion to the sizes of the tablets.",
 	"role":              "Every node is a master, except at [`--failover-addr`](connecting.md#sentinel).",
-	"save":              "Does nothing.",
+	"save":              "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
 	"set":               "Has the option IFEQ of Valkey 9.",
 	"slowlog|get":       "Shows the commands of one node.",
 	"sort":              "An error for more than about a million elements. ALPHA compares bytes, in every locale.",
