@@ -41,7 +41,7 @@ func TestBGSAVEMakesABackup(t *testing.T) {
 	must(t, scripts[0].BgSave(ctx).Err())
 	until(ctx, t, func() bool { return scripts[0].LastSave(ctx).Val() > 0 }, func() string { return "LASTSAVE stays 0:\n" + c.Nodes[0].Tail(10) })
 	finished(scripts[0])
-	expect(ctx, t, c.Nodes[0], 0, "is intact: 1 key", "verify-backup", dest)
+	expect(ctx, t, nil, 0, "is intact: 1 key", "verify-backup", dest)
 
 	for _, script := range scripts {
 		must(t, script.BgSave(ctx).Err())
@@ -56,7 +56,7 @@ func TestBGSAVEMakesABackup(t *testing.T) {
 	if after := db.LastSave(ctx).Val(); after <= before {
 		t.Errorf("SAVE has changed LASTSAVE from %d to %d", before, after)
 	}
-	expect(ctx, t, c.Nodes[0], 0, "is intact: 2 keys", "verify-backup", dest)
+	expect(ctx, t, nil, 0, "is intact: 2 keys", "verify-backup", dest)
 	if folders, err := os.ReadDir(dest); err != nil || len(folders) != 2 {
 		t.Errorf("--backup-keep 2 has left %v, %v", folders, err)
 	}
