@@ -17,6 +17,8 @@ type Command struct {
 	Database uint8
 	// RESP3 is set if the client uses version 3 of the protocol. Few replies depend on it; see View.
 	RESP3 bool
+	// Attempt is set for the write of a connection with QUORD.ATTEMPT. A tablet refuses it if another attempt has superseded this one.
+	Attempt uint32
 
 	decoded *Transaction
 }

@@ -14,6 +14,9 @@ import (
 func AppendCommands(dst []byte, commands []request.Command) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(commands)))
 	for _, c := range commands {
+		if c.Attempt != 0 {
+			dst = binary.AppendUvarint(append(dst, headAttempt), uint64(c.Attempt))
+		}
 		head := uint64(len(c.Args))<<headBits | uint64(c.Database)
 		if c.RESP3 {
 			head |= headRESP3
@@ -30,6 +33,8 @@ func AppendCommands(dst []byte, commands []request.Command) []byte {
 const (
 	headRESP3 = record.Databases
 	headBits  = 5
+	// headAttempt and the attempt (uvarint) precede the head of a command that has one. No head is 0, because a command has a name.
+	headAttempt = 0
 )
 
 // maxEncodedSize returns an upper bound for the encoded size of commands.
@@ -37,6 +42,9 @@ func maxEncodedSize(commands []request.Command) int {
 	n := binary.MaxVarintLen64
 	for _, c := range commands {
 		n += binary.MaxVarintLen32
+		if c.Attempt != 0 {
+			n += 1 + binary.MaxVarintLen32
+		}
 		for _, arg := range c.Args {
 			n += binary.MaxVarintLen32 + len(arg)
 		}
@@ -66,6 +74,12 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 	}
 	for range n {
 		from, head := len(args), r.Uvarint()
+		attempt := uint32(0)
+		if head == headAttempt {
+			if attempt, head = r.Uvarint32(), r.Uvarint(); attempt == 0 {
+				return nil, ErrEntry
+			}
+		}
 		m := head >> headBits
 		if m == 0 || m > uint64(len(r.Rest())) {
 			return nil, ErrEntry
@@ -77,7 +91,7 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 			return nil, ErrEntry
 		}
 		c := request.NewCommand(args[from:len(args):len(args)]...)
-		c.Database, c.RESP3 = uint8(head%record.Databases), head&headRESP3 != 0
+		c.Database, c.RESP3, c.Attempt = uint8(head%record.Databases), head&headRESP3 != 0, attempt
 		commands = append(commands, c)
 	}
 	if !r.Done() {

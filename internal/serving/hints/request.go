@@ -55,7 +55,7 @@ func (h *Hints) Concerns(r *request.Request) bool {
 func answerable(l *slot.Layout, r *request.Request, i int) bool {
 	c := &r.Commands[i]
 	switch {
-	case len(l.AllWritable()) == 0 || r.Coordinated || r.Copies > 0 || c.Spec == nil:
+	case len(l.AllWritable()) == 0 || r.Coordinated || r.Copies > 0 || c.Spec == nil || c.Attempt != 0:
 		return false
 	case r.Write:
 		return len(c.Args) > 1 && l.TakesHints(c.Database, c.Args[1]) && hint.KindOf(c) != hint.None && costOf(&hint.Hint{Command: *c}) <= maxHintBytes

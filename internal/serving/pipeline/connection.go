@@ -34,6 +34,10 @@ const (
 // Connection holds what the earlier commands of a pipeline mean for the later ones. It outlasts the plans, because a
 // pipeline may need many. The zero value is ready for use.
 type Connection struct {
+	// Attempt is that of the connection's writes (request.Command.Attempt), or 0. Only tablets can refuse a superseded one, so the
+	// connection then has the zero Rules. It may change only while the plan is empty.
+	Attempt uint32
+
 	wrote bool // a write of the pipeline may have been applied, or is about to be
 
 	deadline time.Duration // of the next requests; 0 lets the node set it
@@ -239,6 +243,6 @@ func (p *Plan) willWrite() bool {
 func (p *Plan) End(caughtUp bool) {
 	c := p.conn
 	if caughtUp && (!c.failed || c.late) || c.failed && !p.host.More() {
-		*c = Connection{}
+		*c = Connection{Attempt: c.Attempt}
 	}
 }

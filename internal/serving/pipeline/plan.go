@@ -54,11 +54,12 @@ type Call int
 // Plan holds the commands that a connection executes together. It keeps its memory for the next commands, so that most
 // need no allocation. Only one goroutine may use it.
 type Plan struct {
-	host  Host
-	conn  *Connection
-	rules Rules
-	given *slot.Map // by Begin
-	slots *slot.Map // by which the commands were grouped; newer after a split
+	host    Host
+	conn    *Connection
+	rules   Rules
+	attempt uint32    // of the connection, at Begin
+	given   *slot.Map // by Begin
+	slots   *slot.Map // by which the commands were grouped; newer after a split
 
 	calls []call
 	texts map[script.Digest][]byte // of the scripts in place of which the tablets get the SHA1
@@ -108,9 +109,19 @@ func New(host Host) *Plan { return &Plan{host: host} }
 // all commands before it executes any.
 func (p *Plan) Begin(slots *slot.Map, c *Connection) {
 	p.given, p.conn, p.rules = slots, c, p.host.Rules()
+	if p.attempt = c.Attempt; c.Attempt != 0 {
+		p.rules = Rules{}
+	}
 	p.use(slots)
 	c.ordered = p.rules.Coordinator
 	c.late = c.failed && p.host.Now() >= c.failedAt+aftermath
+}
+
+// followAttempt begins the plan again if the connection has got another attempt since Begin.
+func (p *Plan) followAttempt() {
+	if p.attempt != p.conn.Attempt {
+		p.Begin(p.given, p.conn)
+	}
 }
 
 // use sets the tablets by which commands are grouped.
@@ -127,6 +138,7 @@ func (p *Plan) Empty() bool { return len(p.calls) == 0 }
 // Add adds a command on keys whose arguments have size bytes. It returns false if the keys lie in several tablets, the
 // command cannot be divided, and there is no coordinator. The plan refers to the arguments until Clear.
 func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) {
+	p.followAttempt()
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
 	if at := cmd.Spec.TargetOf(cmd.Args); first > last && at > 0 { // the number of the other keys is invalid
 		first, last, step = at, at, 1
@@ -166,6 +178,7 @@ func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) 
 // AddTo is like Add for a command whose tablet the caller has found in the slots of Begin, such as a transaction. The tablet may
 // be Several.
 func (p *Plan) AddTo(tablet uint32, cmd request.Command, size int, o Options) Call {
+	p.followAttempt()
 	c, k := p.newCall()
 	p.assign(k, tablet, &cmd, size, o)
 	return c
@@ -212,13 +225,21 @@ func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o 
 			p.last[at] = r
 		}
 	}
-	return r.add(cmd, size)
+	return p.fence(r.add(cmd, size))
+}
+
+// fence gives a write the attempt of the connection.
+func (p *Plan) fence(at place) place {
+	if p.attempt != 0 && at.run.request.Write {
+		at.run.commands[at.at].Attempt = p.attempt
+	}
+	return at
 }
 
 // placeAlone gives a script without declared keys a run that follows all earlier commands and precedes all later ones.
 func (p *Plan) placeAlone(k *call, cmd *request.Command, o Options) {
 	r := p.begin(TabletWithoutKeys(p.slots, *cmd), cmd.Spec.IsWrite(), p.depth, Options{Copies: o.Copies})
-	k.place, r.alone = r.add(cmd, 0), true
+	k.place, r.alone = p.fence(r.add(cmd, 0)), true
 	p.floor = p.depth
 	if p.ordering {
 		k.waited = r.wave > 0 && r.request.Write
