@@ -103,8 +103,8 @@ func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
 		f := newFormatTablet()
 		f.raise(t, format.Number(2))
 		_, err := apply(f)
-		if !errors.Is(err, format.ErrUnknown) || errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), "format 3") {
-			t.Errorf("an unknown %s: %v; want an error that asks for a version with format 3", name, err)
+		if !errors.Is(err, format.ErrUnknown) || errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), fmt.Sprint("format ", format.Newest+1)) {
+			t.Errorf("an unknown %s: %v; want an error that asks for a version with the next format", name, err)
 		}
 	}
 }
