@@ -70,6 +70,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 		dst = append(dst, "-inf"...)
 	case math.IsNaN(f):
 		dst = append(dst, "nan"...)
+	case f != 0 && math.Abs(f) < 1e15 && f == math.Trunc(f): // most scores; the digits are the same
+		dst = strconv.AppendInt(dst, int64(f), 10)
 	default:
 		format := byte('f')
 		if abs := math.Abs(f); abs != 0 && abs < 1e-4 || abs >= 1e17 {
@@ -114,13 +116,15 @@ func AppendCommand[T ~[]byte | ~string](dst []byte, args ...T) []byte {
 }
 
 func appendHeader(dst []byte, kind byte, n int64) []byte {
-	dst = append(dst, kind)
-	if n >= 0 && n < 10 {
-		dst = append(dst, byte('0'+n))
-	} else {
-		dst = strconv.AppendInt(dst, n, 10)
+	switch u := uint64(n); { // most lengths and counts are short
+	case u < 10:
+		return append(dst, kind, byte('0'+u), '\r', '\n')
+	case u < 100:
+		return append(dst, kind, byte('0'+u/10), byte('0'+u%10), '\r', '\n')
+	case u < 1000:
+		return append(dst, kind, byte('0'+u/100), byte('0'+u/10%10), byte('0'+u%10), '\r', '\n')
 	}
-	return append(dst, '\r', '\n')
+	return append(strconv.AppendInt(append(dst, kind), n, 10), '\r', '\n')
 }
 
 // ParseInt parses a decimal integer with the rules of Redis' string2ll: an optional '-', no '+', no leading zeros, no
