@@ -70,6 +70,29 @@ func (l *memtable) prefetch(keys []wanted) (rest []wanted) {
 	return rest
 }
 
+// prefetchChanges prefetches what set needs for at most kv.MaxPrefetch operations. Only the goroutine that changes the memtable calls
+// it, so it needs no locks.
+func (l *memtable) prefetchChanges(ops []kv.Op) {
+	var hashes [kv.MaxPrefetch]uint64
+	var items [kv.MaxPrefetch]*item
+	for i := range ops {
+		prefetch.Bytes(ops[i].Key)
+	}
+	for i := range ops {
+		hashes[i] = hashOf(ops[i].Key)
+		l.shard(bucketOf(ops[i].Key)).items.prefetch(hashes[i])
+	}
+	for i := range ops {
+		items[i] = l.shard(bucketOf(ops[i].Key)).items.find(hashes[i], nil)
+		prefetch.Value(items[i])
+	}
+	for _, it := range items[:len(ops)] {
+		if it != nil {
+			prefetch.String(it.key)
+		}
+	}
+}
+
 // prefetch is like that of a memtable. It counts neither hits nor misses.
 func (c *valueCache) prefetch(keys []wanted) (rest []wanted) {
 	if c == nil {
