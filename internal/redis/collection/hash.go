@@ -97,7 +97,7 @@ func (h *Hash) Edit(field, value []byte, expiry int64) {
 
 // set is like Set, without a stamp.
 func (h *Hash) set(field, value []byte, expiry int64) (added bool) {
-	var space [9]byte
+	var space [256]byte // for most values
 	head := appendFieldHead(space[:0], expiry)
 	r := &h.entries.record
 	expired := false

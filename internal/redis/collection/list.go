@@ -293,6 +293,36 @@ func (l *List) Remove(index, n int) {
 	}
 }
 
+// Pop removes the element at one end of a list that is not empty. It returns the result of add for dst and the element, which saves a
+// copy of the element.
+func (l *List) Pop(left bool, dst []byte, add func(dst, value []byte) []byte) []byte {
+	index := l.Len() - 1
+	if left {
+		index = 0
+	}
+	// The two ends count different work for a long element.
+	switch {
+	case l.paged != nil && left:
+		l.paged.main.ScanAt(0, func(_, value []byte) bool {
+			dst = add(dst, value)
+			return false
+		})
+	case l.paged != nil:
+		dst = add(dst, l.paged.main.Peek(index))
+	case l.large != nil && left:
+		out := dst
+		l.Each(0, func(value []byte) bool {
+			out = add(out, value)
+			return false
+		})
+		dst = out
+	default:
+		dst = add(dst, l.Get(index))
+	}
+	l.Remove(index, 1)
+	return dst
+}
+
 // fewElements is the number of elements up to which a list deletes them one by one. The deletion of a range costs the store
 // more than that of a few elements.
 const fewElements = 128

@@ -117,7 +117,7 @@ func (m *Map) put(k, value []byte) (old int, found bool) {
 		return m.paged.main.Put(k, value)
 	}
 	b, found := m.large.Get(k)
-	m.large.Put(k, value)
+	m.large.Put(k, bytes.Clone(value)) // so that the callers' values can be on the stack
 	return len(b), found
 }
 
@@ -231,6 +231,14 @@ func (m *Map) Random(random func() uint64) (key, value []byte) {
 		return key, value
 	}
 	position, n := random(), int(random()%min(spread, uint64(m.length)))
+	if m.paged != nil {
+		return m.randomPaged(position, n)
+	}
+	return m.randomInFormat1(position, n)
+}
+
+// randomInFormat1 is like randomPaged for a map without pages.
+func (m *Map) randomInFormat1(position uint64, n int) (key, value []byte) {
 	take := func(_ uint64, k, v []byte) bool {
 		if n == 0 {
 			key, value = bytes.Clone(k), bytes.Clone(v)

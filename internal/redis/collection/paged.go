@@ -12,7 +12,8 @@ import (
 // PageKeeper is implemented by Elements that have a faster way to pages than Get and Put.
 type PageKeeper interface {
 	// Pages returns the home of the pages, and the file that keeps their changes from command to command and stores them. The file is
-	// nil for a read. The collection may use the memory of room, unless that is nil.
+	// nil for a read. The collection may use the memory of room, unless that is nil. The Store of a PageKeeper copies the value of a
+	// record that is put.
 	Pages() (_ *pages.File, _ pages.Home, room *Trees)
 }
 
@@ -30,6 +31,9 @@ type paged struct {
 	home plainHome
 	// buffer is the first memory for the keys of elements.
 	buffer [64]byte
+	trail  pages.Trail
+	// value is the memory for the value of the record, with a PageKeeper.
+	value [maxRoots + 2*binary.MaxVarintLen64]byte
 }
 
 // The shapes of the trees. Where changes go to random leaves, each one writes a leaf, so these are short.
@@ -51,12 +55,17 @@ func newPaged(s Store, stored Elements, kind record.Kind, roots []byte) *paged {
 		room = new(Trees)
 	}
 	p := &room.paged
-	p.space, p.own, p.home = space, pages.File{}, plainHome{s, stored}
+	p.space = space
 	if p.space.Home == nil {
+		p.home = plainHome{s, stored}
 		p.space.Home = &p.home
 	}
 	if p.space.File == nil {
+		p.own = pages.File{}
 		p.space.File = &p.own
+	} else {
+		p.trail.Forget()
+		p.space.Trail = &p.trail
 	}
 	p.main, p.order = pages.Tree{Space: &p.space, Shape: mapShape}, pages.Tree{Space: &p.space, Shape: orderShape}
 	switch kind {
@@ -111,9 +120,12 @@ func (h *head) savePaged(length int) {
 		h.save(length, nil)
 		return
 	}
-	var room [maxRoots + 2*binary.MaxVarintLen64]byte
-	b := binary.AppendUvarint(h.paged.save(room[:0]), uint64(max(h.bytes, 0)))
-	h.record.Value, h.changed = bytes.Clone(binary.AppendUvarint(b, uint64(length))), false
+	p := h.paged
+	b := binary.AppendUvarint(p.save(p.value[:0]), uint64(max(h.bytes, 0)))
+	h.record.Value, h.changed = binary.AppendUvarint(b, uint64(length)), false
+	if p.space.File == &p.own {
+		h.record.Value = bytes.Clone(h.record.Value)
+	}
 	h.store.Stamp(record.KeyEdited, h.key, nil)
 	h.store.Put(h.key, h.record)
 }
@@ -210,6 +222,26 @@ func (z *SortedSet) indexPaged(rank int) (b Bound) {
 	return b
 }
 
+// popPaged implements Pop. It reads what Ascend or Descend, Index and RemoveRange read, so that it counts the same work.
+func (z *SortedSet) popPaged(highest bool) (member []byte, score float64) {
+	var key []byte
+	take := func(k, _ []byte) bool {
+		key = bytes.Clone(k)
+		return false
+	}
+	if highest {
+		z.paged.order.Descend(First, Last, take)
+		z.removePaged(z.Index(z.length-1), Last)
+	} else {
+		z.paged.order.Scan(First, Last, take)
+		z.removePaged(First, z.Index(1))
+	}
+	if key == nil {
+		return nil, 0 // the set is damaged, so the command has no effect
+	}
+	return memberAfter(key)
+}
+
 func (z *SortedSet) removePaged(from, to Bound) (removed int) {
 	order := &z.paged.order
 	start := order.Rank(from)
@@ -227,6 +259,25 @@ func (z *SortedSet) removePaged(from, to Bound) (removed int) {
 	z.length -= removed
 	z.changed = z.changed || removed > 0
 	return removed
+}
+
+// randomPaged implements Random for a paged map: it returns the nth entry from a position on.
+func (m *Map) randomPaged(position uint64, n int) (key, value []byte) {
+	take := func(k, v []byte) bool {
+		if n == 0 {
+			key, value = bytes.Clone(k[1+8:]), bytes.Clone(v)
+		}
+		n--
+		return n >= 0
+	}
+	for _, position := range [...]uint64{position, 0} { // the positions wrap around
+		if n >= 0 {
+			lower := [1 + 8]byte{mapElement}
+			binary.BigEndian.PutUint64(lower[1:], position)
+			m.paged.main.Scan(lower[:], []byte{mapElement + 1}, take)
+		}
+	}
+	return key, value
 }
 
 // removePaged implements Remove for a paged list.

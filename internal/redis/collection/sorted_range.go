@@ -88,6 +88,10 @@ func (z *SortedSet) Index(rank int) (b Bound) {
 		score, _ := z.packed.at(at)
 		return BeforeMember(DecodeScore(score), member)
 	}
+	return z.indexInFormat1(rank)
+}
+
+func (z *SortedSet) indexInFormat1(rank int) (b Bound) {
 	p, within := z.tree.index(uint64(rank))
 	z.scan(p.lower(), Last, func(k, _ []byte) bool {
 		if within == 0 {
@@ -222,6 +226,26 @@ func (z *SortedSet) RemoveRange(from, to Bound) (removed int) {
 	z.length -= removed
 	z.changed = z.changed || removed > 0
 	return removed
+}
+
+// Pop removes and returns the member with the lowest or the highest score. The set must not be empty.
+func (z *SortedSet) Pop(highest bool) (member []byte, score float64) {
+	if z.paged != nil {
+		return z.popPaged(highest)
+	}
+	var first Scored
+	take := func(member []byte, score float64) bool {
+		first = Scored{bytes.Clone(member), score}
+		return false
+	}
+	if highest {
+		z.Descend(First, Last, take)
+		z.RemoveRange(z.Index(z.Len()-1), Last)
+	} else {
+		z.Ascend(First, Last, take)
+		z.RemoveRange(First, z.Index(1))
+	}
+	return first.Member, first.Score
 }
 
 // notNil returns First for nil, which a tree would take for no bound.

@@ -290,26 +290,29 @@ func (z *SortedSet) removeOrder(score float64, member []byte) {
 
 // raiseLeast raises the lower bound if the element with a key, which is about to be deleted, is the first one.
 func (z *SortedSet) raiseLeast(key []byte) {
-	seen := 0
-	z.scan(First, Last, func(k, _ []byte) bool {
-		seen++
-		if seen == 2 {
-			z.setLeast(k[1:])
-		}
-		return seen == 1 && bytes.Equal(k, key)
-	})
+	if next := z.second(z.large.Scan, key); next != nil {
+		z.setLeast(next)
+	}
 }
 
 // lowerMost lowers the upper bound if the element with a key, which is about to be deleted, is the last one.
 func (z *SortedSet) lowerMost(key []byte) {
+	if next := z.second(z.large.Descend, key); next != nil {
+		z.setMost(afterKey(next))
+	}
+}
+
+// second returns the bound before the second member that read finds, or nil unless the element with a key is the first one.
+func (z *SortedSet) second(read func(lower, upper []byte, fn func(key, value []byte) bool), key []byte) (b Bound) {
 	seen := 0
-	z.descend(First, Last, func(k, _ []byte) bool {
+	z.between(read, First, Last, func(k, _ []byte) bool {
 		seen++
 		if seen == 2 {
-			z.setMost(afterKey(k[1:]))
+			b = bytes.Clone(k[1:])
 		}
 		return seen == 1 && bytes.Equal(k, key)
 	})
+	return b
 }
 
 // maxLimit is the maximum length of least and most, which every change of the set stores.

@@ -15,6 +15,7 @@ type Journal struct {
 	// epoch grows with each Mark, and command with each command. A page whose content was saved in this epoch needs no more
 	// records, because no undo ends within an epoch.
 	epoch, command uint64
+	version        uint64 // grows with each change of a page, and with each Rollback
 }
 
 // Totals describes changes. It is the same on all replicas.
@@ -70,6 +71,7 @@ func (j *Journal) Rollback(m Mark) {
 		j.undo = j.undo[:last]
 	}
 	j.Totals = m.totals
+	j.version++
 	j.epoch++
 }
 
@@ -124,5 +126,6 @@ func (j *Journal) Reset() {
 // note adds a change to the checksum.
 func (j *Journal) note(kind changeKind, number uint64, at int, b []byte) {
 	const odd = 0x9e3779b1 // so that the multiplication loses no bit
+	j.version++
 	j.Sum = codec.UpdateChecksum((j.Sum^uint32(number))*odd+uint32(at)<<3+uint32(kind), b)
 }

@@ -47,6 +47,9 @@ func (r *replica) flush() {
 	})
 	r.journal = Journal{}
 	r.Space.File = &File{Journal: &r.journal}
+	if r.Space.Trail != nil {
+		r.Space.Trail.Forget()
+	}
 }
 
 // savepoint returns a function that undoes all later changes, as a command does.
@@ -216,7 +219,8 @@ func (g *generator) read(key string, at int, counted bool) func(*Tree) {
 }
 
 // A tree holds what a sorted slice holds, while it grows to several levels and shrinks to nothing. A replica that writes its pages after
-// each command, and one that does so rarely, have the same pages, totals and work, also if parts of commands are undone.
+// each command, and one that does so rarely and follows its trail, have the same pages, totals and work, also if parts of commands are
+// undone.
 func TestTreesFollowTheirOperationsAlone(t *testing.T) {
 	for seed, c := range []struct {
 		shape Shape
@@ -230,6 +234,7 @@ func TestTreesFollowTheirOperationsAlone(t *testing.T) {
 	} {
 		g := generator{Rand: rand.New(rand.NewPCG(uint64(seed), 1)), t: t, keyed: c.keyed}
 		eager, lazy := newReplica(c.shape), newReplica(c.shape)
+		lazy.Space.Trail = new(Trail)
 		both := []*replica{eager, lazy}
 		levels, emptied := byte(0), false
 		for command := range 2400 {
@@ -335,5 +340,24 @@ func TestOperationsOnMissingPagesDoNothing(t *testing.T) {
 			r.Delete(fmt.Appendf(nil, "%02d", i))
 		}
 		r.Remove(0, r.Len)
+	}
+}
+
+// A trail leads to a leaf as it was. After a change or an undo, a descent must not follow it.
+func TestATrailEndsWithAChange(t *testing.T) {
+	r := newReplica(Shape{Leaf: 256, Counted: true})
+	r.Space.Trail = new(Trail)
+	for i := range 100 {
+		r.Insert(i, fmt.Appendf(nil, "%03d", i))
+	}
+	r.flush()
+	undo := r.savepoint()
+	r.Set(50, []byte("new"))
+	if got := r.At(50); string(got) != "new" {
+		t.Errorf("the trail shows %q after a change", got)
+	}
+	undo()
+	if got := r.At(50); string(got) != "050" {
+		t.Errorf("the trail shows %q after an undo", got)
 	}
 }
