@@ -100,7 +100,7 @@ valkey:
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
 CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
-	./internal/storage/store/...
+	./internal/base/loop/... ./internal/storage/store/...
 
 .PHONY: unit
 unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora

@@ -50,6 +50,7 @@ var layout = map[string]struct {
 	"internal/base/prefetch": {pure, ""},
 	"internal/base/admin":    {pure, ""},
 	"internal/base/eventlog": {pure, ""},
+	"internal/base/loop":     {shell, ""},
 	"internal/base/freeport": {support, ""},
 	"internal/base/seed":     {support, ""},
 
@@ -94,7 +95,7 @@ var layout = map[string]struct {
 	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
 	"internal/cluster/membership": {pure, "bootstrap eventlog format ident jointoken kv registry ring wire"},
 	"internal/cluster/failover":   {pure, "ident wire"},
-	"internal/cluster/peer":       {shell, "codec ident"},
+	"internal/cluster/peer":       {shell, "codec ident loop"},
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "format codec command record request resp slot"},
@@ -129,14 +130,14 @@ var layout = map[string]struct {
 
 	"internal/front/auth":      {shell, ""},
 	"internal/front/budget":    {shell, ""},
-	"internal/front/socket":    {shell, ""},
-	"internal/front/input":     {shell, "budget socket"},
+	"internal/front/socket":    {shell, "loop"},
+	"internal/front/input":     {shell, "budget loop socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
 	"internal/front/operator":  {shell, "admin command cut duration fanout format hint jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format hot input ledger operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
@@ -147,7 +148,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority command config console core failover format hints hot ident jointoken kv
-		ledger membership operator peer pipeline policy pubsub recovery registry request resp ring secure
+		ledger loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot statemachine store topology web wire`,
 	},
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -18,7 +19,12 @@ type Turn struct {
 	size        int      // approximate size of extra, in bytes, with kv.OpCost for each change
 	sync        bool     // extra needs an fsync
 	onPersisted []func() // called once the turn is persisted
+	groups      *tablet.Turn
 }
+
+// AwaitsFollowers reports whether this node has written entries in the turn as a leader that are not committed yet. The caller may ask from
+// Persisted until the next turn, and give the core events in between.
+func (t *Turn) AwaitsFollowers() bool { return t.groups.AwaitsFollowers() }
 
 // add adds a Write that does not come from a raft group to the next turn.
 func (t *Turn) add(w *kv.Write) {
@@ -51,6 +57,7 @@ func (c *Core) Turn() *Turn {
 	c.hints.Step()
 	c.txn.step()
 	t := &c.turn
+	t.groups = &c.groups
 	c.groups.Reset(c.now.Mono)
 	n := min(len(c.dirty), maxDirty)
 	for i, p := range c.dirty[:n] {

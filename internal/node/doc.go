@@ -1,10 +1,10 @@
 // Package node connects package core with the outside: it owns the data directory, the goroutines, the clocks and the
 // sockets of a node. It makes no decisions itself.
 //
-// One goroutine, the worker, owns the core. It repeats these steps: it takes all input (client requests, frames,
+// One task of a loop (package loop), the worker, owns the core. It repeats these steps: it takes all input (client requests, frames,
 // connected and disconnected peers, function calls), runs one turn of the core, writes the result in one batch with one
-// sync, sends messages, and applies committed entries while the disk syncs. Then it sleeps until there is more input or
-// the next tick. The goroutines of package peer receive frames, and the sessions of package server receive requests.
+// sync, sends messages, and applies committed entries. Then it sleeps until there is more input or
+// the next tick. The readers of package peer receive frames, and the sessions of package server receive requests.
 // Both only append to the worker's inbox. The inbox is bounded by backpressure: a reader waits while the inbox is full,
 // and each session has only one batch in flight.
 //

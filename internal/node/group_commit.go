@@ -10,8 +10,11 @@ import (
 // the worker began each sync with the writes that arrived during the last one, the clients would take turns, half of them in each sync. So
 // it replies to the last writes first, and waits a moment for the next ones of these clients. All clients then share one sync.
 //
-// The pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to write a batch while
-// the previous one is executed. If too few clients return in time, the worker pauses less often.
+// A leader's followers begin their syncs just after it, so their answers come just after the end of its own. If it had begun the next sync
+// by then, the clients would wait for that one, too. So it waits a moment for these answers.
+//
+// Each pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to write a batch while
+// the previous one is executed. After a pause in vain, the worker pauses less often.
 
 // groupCommit holds the writes for the next sync.
 type groupCommit struct {
@@ -21,17 +24,45 @@ type groupCommit struct {
 	current int                // number of writes since
 	// The averages of the last syncs: how long they took, how long the worker had nothing else to do meanwhile, and how long it was from the
 	// end of one to the end of the next.
-	syncTime, idle, cycle time.Duration
-	endedAt               time.Duration
-	failures              int // pauses in a row in which too few clients returned
-	skip                  int // syncs until the next pause
-	timer                 *time.Timer
+	syncTime, idle, cycle    time.Duration
+	endedAt                  time.Duration
+	forClients, forFollowers pauses
+}
+
+// pauses tells whether a kind of pause has been worth it.
+type pauses struct {
+	failures int // pauses in vain, in a row
+	skip     int // syncs until the next pause
+}
+
+// due reports whether the worker pauses after this sync.
+func (p *pauses) due() bool {
+	p.skip = max(p.skip-1, -1)
+	return p.skip < 0
+}
+
+func (p *pauses) ended(worthIt bool) {
+	if worthIt {
+		p.failures = 0
+		return
+	}
+	p.failures = min(p.failures+1, maxFailures)
+	p.skip = 1 << p.failures
+}
+
+// pause returns how long the worker may pause, or 0.
+func (g *groupCommit) pause() time.Duration {
+	if g.syncTime < minSyncTime || g.idle < g.cycle/2 {
+		return 0
+	}
+	return min(g.syncTime/2, max(maxPause, g.syncTime/8))
 }
 
 const (
 	// minSyncTime is how long syncs have to take so that a pause is worth it.
 	minSyncTime = 500 * time.Microsecond
-	maxPause    = 2 * time.Millisecond
+	// maxPause bounds a pause, unless that is less than an eighth of a sync.
+	maxPause = 2 * time.Millisecond
 	// maxFailures bounds the number of syncs between two pauses, which doubles with each failure.
 	maxFailures = 8
 )
@@ -76,30 +107,30 @@ func (w *worker) awaitWrites() {
 	g := &w.commits
 	clients := g.synced
 	g.synced = 0
-	if len(w.members) > 0 || clients < 2 || g.syncTime < minSyncTime || g.idle < g.cycle/2 {
+	if len(w.members) > 0 || clients < 2 || g.pause() == 0 || !g.forClients.due() {
 		return
 	}
-	if g.skip > 0 {
-		g.skip--
+	for end := elapsed() + g.pause(); w.inbox.await(clients) < clients && elapsed() < end; {
+		w.sleep(end - elapsed())
+	}
+	g.forClients.ended(w.inbox.await(0) >= clients/2)
+}
+
+// awaitFollowers takes input after a sync until awaits, which tells whether entries of the turn are uncommitted, returns false.
+func (w *worker) awaitFollowers(awaits func() bool) {
+	g := &w.commits
+	if g.pause() == 0 || !awaits() || !g.forFollowers.due() {
 		return
 	}
-	if g.timer == nil {
-		g.timer = time.NewTimer(0)
-	}
-	g.timer.Reset(min(g.syncTime/2, maxPause))
-	for late := false; !late && w.inbox.await(clients) < clients; {
-		select {
-		case <-w.inbox.wake: // perhaps because of earlier input
-		case <-g.timer.C:
-			late = true
+	for end := elapsed() + g.pause(); awaits() && elapsed() < end; {
+		if w.handleInput(false) {
+			w.configureFront()
+			w.core.BeforeSync(w.frames)
+		} else {
+			w.sleep(end - elapsed())
 		}
 	}
-	if w.inbox.await(0) >= clients/2 {
-		g.failures = 0
-		return
-	}
-	g.failures = min(g.failures+1, maxFailures)
-	g.skip = 1 << g.failures
+	g.forFollowers.ended(!awaits())
 }
 
 // await returns the number of requests in the inbox. From now on, requests wake the worker only when there are at least n.
@@ -131,4 +162,26 @@ func (in *inbox) holdWrites(g *groupCommit) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.reqs = g.hold(in.reqs)
+}
+
+// maxGathers bounds the rounds of gatherWrites.
+const maxGathers = 2
+
+// gatherWrites lets the loop poll again for as long as that brings more requests, which then share the next sync. Frames of peers do
+// not wait.
+func (w *worker) gatherWrites() {
+	for i, had := 0, 0; i < maxGathers && w.loop != nil; i++ {
+		requests, events := w.inbox.len()
+		if requests == had || events > 0 {
+			return
+		}
+		had = requests
+		w.task.Yield()
+	}
+}
+
+func (in *inbox) len() (requests, events int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return len(in.reqs), len(in.events)
 }

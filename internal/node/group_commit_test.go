@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -22,8 +23,7 @@ func TestWritesAreHeldDuringASync(t *testing.T) {
 
 // On a slow disk, the worker waits until the clients of the last sync have sent their next writes. If they do not, it waits less often.
 func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
-	w := &worker{}
-	w.inbox.init(1 << 20)
+	w := newWorker(nil, nil, nil, 1<<20, nil)
 	sync := func(clients int) {
 		w.commits.current = clients
 		w.commits.endedAt = 0
@@ -45,20 +45,20 @@ func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
 	pauses := 0
 	for range 100 { // no client returns
 		sync(4)
-		before := w.commits.failures + w.commits.skip
+		before := w.commits.forClients.failures + w.commits.forClients.skip
 		w.awaitWrites()
-		if w.commits.skip >= before {
+		if w.commits.forClients.skip >= max(before, 1) {
 			pauses++
 		}
 	}
 	if pauses == 0 || pauses > 10 {
 		t.Errorf("%d pauses in 100 syncs without clients that return, want a few", pauses)
 	}
-	w.commits.failures, w.commits.skip = 0, 0
+	w.commits.forClients.failures, w.commits.forClients.skip = 0, 0
 	w.commits.idle = 0 // the worker is busy
 	w.commits.synced = 4
 	w.awaitWrites()
-	if w.commits.failures > 0 {
+	if w.commits.forClients.failures > 0 {
 		t.Error("a busy worker waits for clients")
 	}
 }
@@ -66,15 +66,8 @@ func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
 // During a sync, a write does not wake the worker only to be held. It is not forgotten either.
 func TestWritesDuringASyncWakeNobody(t *testing.T) {
 	var in inbox
-	in.init(1 << 20)
-	woken := func() bool {
-		select {
-		case <-in.wake:
-			return true
-		default:
-			return false
-		}
-	}
+	in.init((*loop.Loop)(nil).NewTask(loop.Worker), 1<<20)
+	woken := func() bool { return in.signalled.Swap(false) }
 	in.setQuiet(true)
 	if in.requests([]*request.Request{{Write: true}}); woken() {
 		t.Error("a write wakes the worker")

@@ -24,6 +24,7 @@ func (n *Node) scriptRuns() {
 	if w == nil {
 		return // the replicas apply their logs again before the node has connections
 	}
+	w.loop.Release() // reads go on beside the script
 	b := &w.busy
 	if now-b.ticked < busyEvery {
 		return

@@ -10,7 +10,7 @@ func (n *Node) consoleConfig() console.Config {
 	return console.Config{
 		Ready: n.Ready, Serving: n.serving, Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
 		Sources: []console.Source{
-			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.syncTimes.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
+			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.sync.times.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
 		},
 	}
 }

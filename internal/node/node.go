@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -40,6 +42,7 @@ type Node struct {
 
 	store     *store.Store
 	broken    chan error // capacity 1: the reason why the store refuses writes
+	loops     *loop.Set  // nil on a system without them
 	worker    *worker
 	net       *peer.Transport
 	publisher *publisher
@@ -107,6 +110,9 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	var err error
 	if n.tls, err = newTLSHost(&n.cfg, l, n.log); err != nil {
 		return err
+	}
+	if n.loops, err = loop.NewSet(runtime.GOMAXPROCS(0)); err != nil {
+		n.log.Warn("this node is slower, because it cannot poll its sockets itself", "error", err)
 	}
 	// Open the store first. Its lock prevents two processes from creating a key at the same time. It also creates the
 	// data directory and syncs its parent, without which a crash could lose the directory with the key.
@@ -303,25 +309,27 @@ func (n *Node) newCluster() *membership.Bootstrap {
 
 // connect starts the worker and the connections to other nodes.
 func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boot uint64) error {
-	n.worker = newWorker(c, n.store, int(n.cfg.Memory)/8, n.log)
-	n.worker.broken, n.worker.evaluated = n.broken, n.store.Evaluated
+	n.worker = newWorker(n.loops.Main(), c, n.store, int(n.cfg.Memory)/8, n.log)
+	n.worker.evaluated = n.store.Evaluated
 	n.worker.adoptTLS = n.tls.adopt
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
 	n.worker.publisher, n.publisher.watch = n.publisher, c.WatchChanges
 	lk := peerHandler{n.worker, n.publisher}
 	gate := make(chan struct{}) // callbacks wait until the worker has its network
 	t, err := peer.Open(peer.Config{
-		Identity: key, Listener: l, Logger: n.log,
+		Identity: key, Listener: l, Logger: n.log, Loop: n.loops.Main(),
 		Hello:   func(to peer.Peer) peer.Hello { <-gate; return lk.hello(&to, n.addrs.Peer, boot) },
 		Check:   func(p peer.Peer) error { <-gate; return lk.check(&p) },
 		Handler: lk, Late: lk.late, WatchAll: lk.watchAll,
 	})
 	if err != nil {
 		close(gate)
+		n.worker.task.Start(func() {}) // so that the loop can end
 		return fmt.Errorf("connect to other nodes: %w", err)
 	}
 	n.net, n.worker.net, n.publisher.net = t, t, t
-	n.spawn(func() { n.worker.run(n.ctx) })
+	n.spawn(func() { n.worker.task.Run(func() { n.worker.run(n.ctx) }) })
+	n.spawn(func() { n.worker.watchStore(n.broken) })
 	close(gate)
 	return nil
 }
@@ -358,7 +366,7 @@ func (n *Node) serve(l listeners) error {
 		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
 	}
 	s, err := server.New(server.Config{
-		Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput:   max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
@@ -517,6 +525,7 @@ func (n *Node) stop() error {
 			cancel()
 		}
 		n.group.Wait()
+		n.loops.Close()
 		n.failed = errors.Join(n.failed, n.closeAudit())
 		if n.store != nil {
 			n.failed = errors.Join(n.failed, n.store.Close())

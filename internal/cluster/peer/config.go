@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/loop"
 )
 
 // Config configures a Transport.
@@ -33,6 +34,8 @@ type Config struct {
 	// whether these need pings nevertheless. Neither may block, and both may be nil.
 	Late     func(ident.NodeID)
 	WatchAll func() bool
+	// Loop runs the readers and writers of the connections; nil means goroutines.
+	Loop *loop.Loop
 	// Logger receives messages about connections and refusals; nil disables them.
 	Logger *slog.Logger
 

@@ -62,7 +62,7 @@ func TestKeepaliveOvertakesTheQueue(t *testing.T) {
 	nc := &written{}
 	c := &conn{
 		t:  &Transport{start: time.Now(), cfg: Config{Settings: Settings{WriteTimeout: time.Second}}},
-		nc: nc, out: newOutbox(), stats: &stats{},
+		nc: nc, stats: &stats{},
 	}
 	const frames, size = 1000, 1000
 	for range frames {

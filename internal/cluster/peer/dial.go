@@ -155,7 +155,7 @@ func (t *Transport) connect(ctx context.Context, addr string, want ident.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	c, err := t.handshake(ctx, nc, dialler, want)
+	c, err := t.handshake(ctx, t.cfg.Loop.Adopt(nc), dialler, want)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

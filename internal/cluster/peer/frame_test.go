@@ -19,7 +19,7 @@ func frameOf(k kind, payload []byte) []byte {
 func TestFramesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		payloads := rapid.SliceOfN(rapid.SliceOfN(rapid.Byte(), 0, 300), 0, 20).Draw(t, "payloads")
-		o := newOutbox()
+		var o outbox
 		for _, p := range payloads {
 			if err := o.add(p, 1<<20); err != nil {
 				t.Fatal(err)
@@ -86,7 +86,7 @@ func TestOversizedFramesTakeNoMemory(t *testing.T) {
 
 // Keepalive frames are written first and do not accumulate, and the memory of a burst is freed.
 func TestOutbox(t *testing.T) {
-	o := newOutbox()
+	var o outbox
 	for i := range 5 {
 		o.queueKeepalive(kindPing, int64(i))
 		o.queueKeepalive(kindPong, int64(10+i))
@@ -123,7 +123,7 @@ func TestOutbox(t *testing.T) {
 // Senders must not append to a buffer that is being written. This could happen after a ping on an idle connection.
 func TestOutboxBuffersAreApart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		o := newOutbox()
+		var o outbox
 		var taken, want []byte // the buffer of the writer, and its expected content
 		frame := byte(0)
 		for range rapid.IntRange(10, 100).Draw(t, "steps") {

@@ -181,6 +181,7 @@ func (t *Transport) accept() {
 			continue
 		}
 		wait.reset()
+		nc = t.cfg.Loop.Adopt(nc)
 		t.strangers.add(nc)
 		t.wg.Go(func() { t.handleIncoming(nc) })
 	}

@@ -475,7 +475,7 @@ func TestTooManyPeers(t *testing.T) {
 
 // Every write uses Send, so it must not allocate memory after its buffers have grown.
 func TestSendDoesNotAllocate(t *testing.T) {
-	o := newOutbox()
+	var o outbox
 	payload := make([]byte, 150)
 	if got := testing.AllocsPerRun(1000, func() {
 		for range 10 {

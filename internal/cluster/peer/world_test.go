@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/loop"
 	"go.uber.org/goleak"
 )
 
@@ -112,6 +113,13 @@ func open(t testing.TB, key ed25519.PrivateKey, l net.Listener, change ...func(*
 		Hello: func(Peer) Hello {
 			return Hello{Boot: 1, Address: l.Addr().String()}
 		},
+	}
+	if _, real := l.(*net.TCPListener); real {
+		var err error
+		if cfg.Loop, err = loop.New(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cfg.Loop.Close)
 	}
 	for _, fn := range change {
 		fn(&cfg)

@@ -10,12 +10,12 @@ package input
 
 import (
 	"errors"
-	"io"
 	"net"
 	"os"
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/socket"
 )
@@ -33,6 +33,8 @@ const (
 
 // Config connects a Reader to its session.
 type Config struct {
+	// Task runs the session.
+	Task *loop.Task
 	// Budget has the memory for input that was read ahead. One connection may take three quarters of it. The rest is for
 	// the long commands of the same session and of others.
 	Budget *budget.Budget
@@ -45,14 +47,14 @@ type Config struct {
 
 // Reader is the input of a connection.
 type Reader struct {
-	conn net.Conn
-	cfg  Config
+	conn   net.Conn
+	socket net.Conn // below conn
+	cfg    Config
 
 	// These belong to the session's goroutine.
-	direct io.Reader // of conn
-	ahead  *ahead    // nil until it is needed
-	used   bool      // ahead may have input, or be reading
-	filled bool      // the latest Read has filled its buffer
+	ahead  *ahead // nil until it is needed
+	used   bool   // ahead may have input, or be reading
+	filled bool   // the latest Read has filled its buffer
 }
 
 // ahead holds the input that was read ahead.
@@ -71,11 +73,11 @@ type ahead struct {
 // NewReader returns the Reader of a connection.
 func NewReader(conn net.Conn, cfg Config) *Reader {
 	cfg.Claim.StayPassive()
-	return &Reader{conn: conn, cfg: cfg, direct: socket.NewReader(conn)}
+	return &Reader{conn: conn, socket: socket.Below(conn), cfg: cfg}
 }
 
 // Use replaces the connection before anything has been read.
-func (r *Reader) Use(conn net.Conn) { r.conn, r.direct = conn, socket.NewReader(conn) }
+func (r *Reader) Use(conn net.Conn) { r.conn = conn }
 
 // Read implements io.Reader. It obeys the read deadline of the connection.
 func (r *Reader) Read(p []byte) (n int, err error) {
@@ -83,7 +85,9 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 		n = r.take(p)
 	}
 	if n == 0 {
-		n, err = r.direct.Read(p)
+		loop.ReadAs(r.socket, r.cfg.Task)
+		n, err = r.conn.Read(p)
+		loop.ReadAs(r.socket, nil) // the next read may be one ahead
 	}
 	r.filled = n == len(p)
 	return n, err
@@ -95,6 +99,7 @@ func (r *Reader) take(p []byte) (n int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.reading && a.unread() == 0 {
+		r.cfg.Task.Leave()
 		a.changed.Wait()
 	}
 	for n < len(p) && a.unread() > 0 {
@@ -156,6 +161,7 @@ func (r *Reader) CaughtUp() bool { return !r.filled && !r.used || r.Waiting() ==
 // returns them.
 func (r *Reader) Peek(wait time.Duration) [][]byte {
 	r.start(0)
+	r.cfg.Task.Leave()
 	time.Sleep(wait)
 	r.Stop()
 	a := r.ahead

@@ -3,7 +3,6 @@ package secure
 import (
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -111,7 +110,6 @@ func (c *Conn) Socket() net.Conn { return c.under.Conn }
 type transport struct {
 	net.Conn
 	raw         syscall.RawConn // or nil
-	input       io.Reader       // of Conn
 	established bool            // the handshake is over
 
 	// These belong to the goroutine that reads.
@@ -134,7 +132,7 @@ func (t *transport) Read(p []byte) (int, error) {
 	if t.polling && (!t.filled || socket.Readable(t.Conn) == 0) {
 		return 0, errNoInput
 	}
-	n, err := t.input.Read(p)
+	n, err := t.Conn.Read(p)
 	t.filled = n == len(p)
 	return n, err
 }

@@ -93,7 +93,7 @@ func Begins(conn net.Conn) (handshake bool, err error) {
 func (g *Gate) Handshake(ctx context.Context, conn net.Conn) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Timeout)
 	defer cancel()
-	under := &transport{Conn: conn, raw: socket.Raw(conn), input: socket.NewReader(conn)}
+	under := &transport{Conn: conn, raw: socket.Raw(conn)}
 	server := tls.Server(under, g.tls)
 	if err := server.HandshakeContext(ctx); err != nil {
 		g.failures.Add(1)

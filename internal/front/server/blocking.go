@@ -32,6 +32,7 @@ const (
 // block executes a command that waits for data at most for the given time; 0 means forever.
 func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout time.Duration) {
 	k := c.finishEarlier(b)
+	c.task.Leave()
 	if c.caching != nil {
 		c.releaseHeld()
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
@@ -23,6 +24,8 @@ type Config struct {
 	AuditWrites []string
 	// Saver makes the backups for SAVE and BGSAVE; by default nothing is saved.
 	Saver *operator.Saver `json:"-"`
+	// Loops run the sessions; nil means goroutines.
+	Loops *loop.Set `json:"-"`
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
 	MaxClients int
 	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"go.uber.org/goleak"
 )
@@ -60,6 +61,10 @@ func newTestServer(t testing.TB, cfg Config, node *fakeNode) *testServer {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if cfg.Loops, err = loop.NewSet(1); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cfg.Loops.Close)
 	addr := l.Addr().String()
 	return serve(t, cfg, node, l, func() (net.Conn, error) { return net.Dial("tcp", addr) })
 }

@@ -266,6 +266,7 @@ func (c *session) write(p []byte) error {
 // waitForClient calls a function that waits until the client reads. The client may wait to write the rest of its pipeline,
 // so the session reads ahead. A client without the password gets no such memory, and only AuthTimeout.
 func (c *session) waitForClient(wait func()) {
+	c.task.Leave()
 	if !c.authenticated {
 		defer time.AfterFunc(c.srv.cfg.AuthTimeout, c.disconnect).Stop()
 		wait()

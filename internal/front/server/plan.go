@@ -136,6 +136,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		return
 	case k.entry.barrier:
 		k = c.finishEarlier(b)
+		c.task.Leave()
 	}
 	c.last.Store(k.entry) // CLIENT LIST shows the current command
 	if k.entry.asksTablets && b.refuses(k, slot.All, spec.IsWrite()) {
@@ -157,6 +158,7 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*c
 	}
 	user := c.rights.now()
 	k = c.finishEarlier(b)
+	c.task.Leave()
 	if c.waitForPause(spec, args) {
 		c.pipeline.Waited()
 		return k, !c.rights.rejectsAfterPause(b, k, spec, args, user)

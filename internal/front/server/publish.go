@@ -3,6 +3,7 @@ package server
 import (
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -88,7 +89,7 @@ type publications struct {
 	// open counts the publications without the answers of other nodes, and one more until await.
 	open    atomic.Int32
 	awaited bool
-	done    chan struct{}
+	task    *loop.Task // of the session
 }
 
 type publication struct {
@@ -98,8 +99,9 @@ type publication struct {
 
 // Ended implements pubsub.Waiter.
 func (p *publications) Ended() {
+	task := p.task // the session may reuse the batch as soon as none is open
 	if p.open.Add(-1) == 0 {
-		p.done <- struct{}{}
+		task.Wake()
 	}
 }
 
@@ -121,8 +123,8 @@ func (p *publications) await() {
 		return
 	}
 	p.awaited = true
-	if p.open.Add(-1) > 0 {
-		<-p.done
+	for p.open.Add(-1); p.open.Load() > 0; {
+		p.task.Park()
 	}
 }
 

@@ -83,6 +83,7 @@ func (b *batch) awaitMemory(r *pipeline.Run) {
 	}
 	n := b.missing
 	b.missing = 0
+	b.session.task.Leave()
 	granted, ok := b.replies.Wait(b.claim, int64(n), b.missingValue, b.stopping)
 	b.missingValue = budget.Wanted{}
 	if !ok {

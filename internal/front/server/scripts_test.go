@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/redis/script"
 )
 
@@ -138,12 +139,12 @@ func TestScriptPublishes(t *testing.T) {
 // A batch may publish more after it has waited for the answers to its first messages. Nobody waits for the answers to the later ones
 // before the end of the batch, and they must not block whoever brings them.
 func TestPublicationsAfterTheFirstAnswers(t *testing.T) {
-	p := publications{done: make(chan struct{}, 1)}
+	p := publications{task: (*loop.Loop)(nil).NewTask(loop.Client)}
 	for range 3 {
 		p.add()
 		p.open.Add(1)
 		p.Ended()
-		if len(p.done) > 0 {
+		if p.open.Load() == 0 {
 			t.Fatal("an answer ends a wait that has not begun")
 		}
 		p.await()

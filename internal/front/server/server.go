@@ -190,6 +190,7 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 			Enable: true, Idle: time.Minute, Interval: 20 * time.Second, Count: 3,
 		})
 	}
+	conn = s.cfg.Loops.Next().Adopt(conn)
 	s.counted.accepted.Add(1)
 	s.mu.Lock()
 	if s.closing || at == failoverAddress && !s.standing.Serving {
@@ -213,13 +214,13 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 	if evicted != nil {
 		evicted.evict()
 	}
-	go func() {
+	c.task.Start(func() {
 		defer s.running.Done()
 		c.serve()
 		s.mu.Lock()
 		s.removeSession(c)
 		s.mu.Unlock()
-	}()
+	})
 }
 
 // Close stops accepting connections, lets every session finish and answer its current batch, and closes the

@@ -9,3 +9,11 @@ type Layer interface {
 	// Buffered returns more than 0 if the layer holds input that Read has not returned.
 	Buffered() int
 }
+
+// Below returns the socket of a connection that may be a Layer.
+func Below(conn net.Conn) net.Conn {
+	if l, ok := conn.(Layer); ok {
+		return l.Socket()
+	}
+	return conn
+}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"syscall"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"golang.org/x/sys/unix"
 )
 
@@ -29,10 +30,7 @@ func Closed(conn net.Conn) (ended bool) {
 
 // control calls fn with the file descriptor of a connection, if it has one.
 func control(conn net.Conn, fn func(fd int)) {
-	if l, ok := conn.(Layer); ok {
-		conn = l.Socket()
-	}
-	s, ok := conn.(syscall.Conn)
+	s, ok := Below(conn).(syscall.Conn)
 	if !ok {
 		return
 	}
@@ -71,7 +69,7 @@ func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 		return 0
 	}
 	if w.control == nil { // made once, because it is allocated
-		w.control = func(fd uintptr) { w.sent, _ = direct(unix.SYS_SENDTO, fd, w.text) }
+		w.control = func(fd uintptr) { w.sent, _ = loop.Send(fd, w.text) }
 	}
 	w.text, w.sent = text, 0
 	_ = to.Control(w.control) // fails only on a closed connection

@@ -3,7 +3,6 @@
 package socket
 
 import (
-	"io"
 	"net"
 	"syscall"
 )
@@ -16,9 +15,6 @@ func Closed(net.Conn) bool { return false }
 
 // Raw returns nil: there is no direct access to sockets on this system.
 func Raw(net.Conn) syscall.RawConn { return nil }
-
-// NewReader returns the connection itself.
-func NewReader(conn net.Conn) io.Reader { return conn }
 
 // Writer is not used on this system.
 type Writer struct{ Buffer []byte }

@@ -1,0 +1,268 @@
+package loop
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Kind is the place of a task in a round.
+type Kind uint8
+
+// The kinds, in their order.
+const (
+	// Client serves one client.
+	Client Kind = iota
+	// Reader reads from a peer.
+	Reader
+	// Worker takes the input of all clients and peers.
+	Worker
+	// Writer writes to a peer or to the disk.
+	Writer
+	kinds
+)
+
+const (
+	// Patience is the interval at which the driver is checked. It is replaced if two checks find it in the same step of a task.
+	Patience = 2 * time.Millisecond
+	// maxSteps bounds the steps of one kind in a round, so that no number of clients starves the peers or the worker.
+	maxSteps = 256
+	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
+	hotFor = time.Millisecond
+)
+
+// Loop is one thread's tasks and sockets.
+type Loop struct {
+	poller *poller
+	// step increases before and after each step of a task, so it is odd during one. The goroutine that makes it even is the driver.
+	step    atomic.Uint64
+	current atomic.Pointer[Task] // of the latest step
+	hot     bool                 // the latest wait was short; belongs to the driver
+
+	mu      sync.Mutex
+	awake   [kinds]queue // guarded by mu
+	conns   []*Conn      // guarded by mu: by file descriptor
+	users   int          // guarded by mu: open connections, unfinished tasks, and one until Close
+	asleep  bool         // guarded by mu: the driver waits, and has not been interrupted
+	watch   *time.Timer  // guarded by mu: calls check
+	watched uint64       // guarded by mu: step at the latest check
+	idle    bool         // guarded by mu: the driver waits in Go's poller or has ended, so it needs no checks
+}
+
+// New starts a loop. It returns nil on a system without loops.
+func New() (*Loop, error) {
+	p, err := newPoller()
+	if p == nil {
+		return nil, err
+	}
+	l := &Loop{poller: p, users: 1}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.watch = time.AfterFunc(Patience, l.check)
+	go l.drive()
+	return l, nil
+}
+
+// Close ends the loop as soon as all its tasks have ended and all its connections are closed. It does not wait. It is called once.
+func (l *Loop) Close() {
+	if l != nil {
+		l.dropUser()
+	}
+}
+
+// addUser keeps the loop running until dropUser. It returns false if there is no loop any more.
+func (l *Loop) addUser() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.users == 0 {
+		return false
+	}
+	l.users++
+	return true
+}
+
+func (l *Loop) dropUser() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.users--; l.users == 0 {
+		l.interrupt()
+	}
+}
+
+// drive runs rounds until the loop ends, or another goroutine has taken over.
+func (l *Loop) drive() {
+	for l.poll() {
+		for kind := range kinds {
+			for range l.due(kind) {
+				t := l.pop(kind)
+				if t == nil {
+					break
+				}
+				if !l.run(t) {
+					return
+				}
+			}
+		}
+	}
+	l.setIdle(true)
+	l.poller.close()
+}
+
+// poll wakes the tasks whose sockets are ready. It waits for one unless a task is awake. It returns false at the end of the loop.
+func (l *Loop) poll() bool {
+	l.mu.Lock()
+	busy := false
+	for i := range l.awake {
+		busy = busy || l.awake[i].len() > 0
+	}
+	ended := l.users == 0
+	l.asleep = !busy && !ended
+	l.mu.Unlock()
+	var events []event
+	switch {
+	case ended:
+		return false
+	case busy:
+		events = l.poller.poll()
+	case l.hot:
+		events, l.hot = l.poller.wait(hotFor)
+	default:
+		l.setIdle(true)
+		begun := time.Now()
+		events = l.poller.park()
+		l.hot = time.Since(begun) < hotFor
+		l.setIdle(false)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.asleep = false
+	for _, e := range events {
+		if e.fd < len(l.conns) && l.conns[e.fd] != nil {
+			l.conns[e.fd].notify(e)
+		}
+	}
+	return true
+}
+
+// due returns the number of steps that a kind has in this round. A task that yields waits for the next round, and so for the sockets.
+func (l *Loop) due(kind Kind) int {
+	if kind == Writer {
+		return maxSteps // see Task.Flush
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return min(l.awake[kind].len(), maxSteps)
+}
+
+func (l *Loop) pop(kind Kind) *Task {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.awake[kind].pop()
+}
+
+func (l *Loop) push(t *Task, kind Kind) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.awake[kind].push(t)
+	l.interrupt()
+}
+
+// interrupt ends the driver's wait. mu is held.
+func (l *Loop) interrupt() {
+	if l.asleep {
+		l.asleep = false
+		l.poller.interrupt()
+	}
+}
+
+// run runs one step of a task. It returns false if another goroutine has taken over the loop meanwhile.
+func (l *Loop) run(t *Task) bool {
+	if t.slow.Load() > 0 {
+		t.slow.Add(-1)
+		go t.resume(0)
+		return true
+	}
+	l.current.Store(t)
+	step := l.step.Add(1)
+	t.resume(step)
+	return l.step.CompareAndSwap(step, step+1)
+}
+
+// Release lets a new goroutine take over the loop if a task runs on it. Any goroutine may call it, when that task may take long.
+func (l *Loop) Release() {
+	if l != nil {
+		l.replace(l.step.Load())
+	}
+}
+
+// replace starts a new driver if the present one is still within a step, and reports whether it did.
+func (l *Loop) replace(step uint64) bool {
+	if step%2 == 0 || !l.step.CompareAndSwap(step, step+1) {
+		return false
+	}
+	go l.drive()
+	return true
+}
+
+// check replaces a driver that has not come back from a task since the last check.
+func (l *Loop) check() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	step, t := l.step.Load(), l.current.Load()
+	if step == l.watched && l.replace(step) && t != nil && t.kind != Worker {
+		t.Slow()
+	}
+	l.watched = step
+	if !l.idle {
+		l.watch.Reset(Patience)
+	}
+}
+
+// setIdle stops or resumes the checks.
+func (l *Loop) setIdle(idle bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.idle = idle; idle {
+		l.watch.Stop()
+		l.current.Store(nil)
+	} else {
+		l.watch.Reset(Patience)
+	}
+}
+
+// queue holds tasks in the order of their arrival.
+type queue struct {
+	tasks []*Task
+	head  int
+}
+
+func (q *queue) len() int { return len(q.tasks) - q.head }
+
+func (q *queue) push(t *Task) {
+	if q.head > q.len() {
+		n := copy(q.tasks, q.tasks[q.head:])
+		clear(q.tasks[n:])
+		q.tasks, q.head = q.tasks[:n], 0
+	}
+	q.tasks = append(q.tasks, t)
+}
+
+// pop returns nil if the queue is empty.
+func (q *queue) pop() (t *Task) {
+	if q.len() > 0 {
+		t, q.tasks[q.head] = q.tasks[q.head], nil
+		q.head++
+	}
+	return t
+}
+
+// event says what has changed at a socket.
+type event struct {
+	fd                 int
+	readable, writable bool
+	// uneven is set if a short read may leave something behind: the end of the input, an error, or the input after urgent data.
+	uneven bool
+}

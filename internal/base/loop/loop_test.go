@@ -1,0 +1,323 @@
+//go:build linux && !portable
+
+package loop
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/net/nettest"
+)
+
+// eventTimeout is how long a test waits for something that has to happen.
+const eventTimeout = 20 * time.Second
+
+func newTestLoop(t *testing.T) *Loop {
+	t.Helper()
+	l, err := New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return l
+}
+
+// pair returns the ends of a TCP connection. The loop has adopted the first.
+func pair(l *Loop) (near, far net.Conn, err error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, nil, err
+	}
+	defer listener.Close()
+	if far, err = net.Dial("tcp", listener.Addr().String()); err != nil {
+		return nil, nil, err
+	}
+	if near, err = listener.Accept(); err != nil {
+		return nil, nil, errors.Join(err, far.Close())
+	}
+	if near = l.Adopt(near); Of(near) != l {
+		return nil, nil, errors.New("the loop has not adopted the connection")
+	}
+	return near, far, nil
+}
+
+func newTestPair(t *testing.T, l *Loop) (near, far net.Conn) {
+	t.Helper()
+	near, far, err := pair(l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { near.Close(); far.Close() })
+	return near, far
+}
+
+// start runs fn as a task. The channel is closed when it has returned.
+func start(l *Loop, kind Kind, fn func(*Task)) (*Task, <-chan struct{}) {
+	task, done := l.NewTask(kind), make(chan struct{})
+	task.Start(func() {
+		defer close(done)
+		fn(task)
+	})
+	return task, done
+}
+
+func await(t *testing.T, done <-chan struct{}, what string) {
+	t.Helper()
+	select {
+	case <-done:
+	case <-time.After(eventTimeout):
+		t.Fatalf("%s: not within %v", what, eventTimeout)
+	}
+}
+
+// Sessions, TLS and the transport rely on the deadlines, errors and concurrency of a net.Conn.
+func TestConnIsANetConn(t *testing.T) {
+	l := newTestLoop(t)
+	nettest.TestConn(t, func() (near, far net.Conn, stop func(), err error) {
+		near, far, err = pair(l)
+		return near, far, func() { near.Close(); far.Close() }, err
+	})
+}
+
+// A client that sends its last command and closes at once must not leave its session waiting. The kernel reports both in one event.
+func TestTheEndAfterAShortReadIsSeen(t *testing.T) {
+	l := newTestLoop(t)
+	for range 50 {
+		near, far := newTestPair(t, l)
+		if _, err := far.Write([]byte("QUIT")); err != nil || far.Close() != nil {
+			t.Fatal(err)
+		}
+		_, done := start(l, Client, func(task *Task) {
+			ReadAs(near, task)
+			if got, err := io.ReadAll(near); string(got) != "QUIT" || err != nil {
+				t.Errorf("read %q, %v", got, err)
+			}
+		})
+		await(t, done, "the end of the input")
+	}
+}
+
+// A task that parks in a read obeys a deadline and a Close from another goroutine, as for CLIENT KILL and a stopping node.
+func TestAParkedReadEnds(t *testing.T) {
+	l := newTestLoop(t)
+	for want, end := range map[error]func(net.Conn) error{
+		os.ErrDeadlineExceeded: func(c net.Conn) error { return c.SetReadDeadline(time.Now().Add(time.Millisecond)) },
+		net.ErrClosed:          net.Conn.Close,
+	} {
+		near, _ := newTestPair(t, l)
+		_, done := start(l, Client, func(task *Task) {
+			ReadAs(near, task)
+			if _, err := near.Read(make([]byte, 1)); !errors.Is(err, want) {
+				t.Errorf("the read ends with %v, want %v", err, want)
+			}
+		})
+		_, later := start(l, Worker, func(*Task) {})
+		await(t, later, "a task after the reader")
+		if err := end(near); err != nil {
+			t.Fatal(err)
+		}
+		await(t, done, want.Error())
+	}
+}
+
+// One session that waits for a disk, a lock or its client must not stop the node.
+func TestNothingBlocksTheLoop(t *testing.T) {
+	l := newTestLoop(t)
+	release := make(chan struct{})
+	var stop atomic.Bool
+	full, _ := newTestPair(t, l)
+	blockers := map[string]func(*Task){
+		"a wait": func(*Task) { <-release },
+		"a long computation": func(*Task) {
+			for !stop.Load() {
+			}
+		},
+		"a client that does not read": func(*Task) { _, _ = full.Write(make([]byte, 64<<20)) },
+	}
+	defer func() { stop.Store(true); close(release) }()
+	for name, block := range blockers {
+		near, far := newTestPair(t, l)
+		start(l, Client, block)
+		_, done := start(l, Client, func(task *Task) {
+			ReadAs(near, task)
+			_, _ = near.Read(make([]byte, 1))
+		})
+		if _, err := far.Write([]byte{1}); err != nil {
+			t.Fatal(err)
+		}
+		await(t, done, "the loop goes on beside "+name)
+	}
+}
+
+// The worker has to tick, however many clients are busy.
+func TestClientsDoNotStarveTheWorker(t *testing.T) {
+	l := newTestLoop(t)
+	var steps atomic.Int64
+	clients := make([]*Task, 20*maxSteps)
+	var parked, ended sync.WaitGroup
+	for i := range clients {
+		parked.Add(1)
+		ended.Add(1)
+		clients[i], _ = start(l, Client, func(task *Task) {
+			parked.Done()
+			task.Park()
+			steps.Add(1)
+			ended.Done()
+		})
+	}
+	parked.Wait()
+	_, done := start(l, Worker, func(task *Task) {
+		l.mu.Lock() // so that no other driver begins with them
+		for _, c := range clients {
+			if c.slow.Store(0); c.wakes() {
+				l.awake[Client].push(c)
+			}
+		}
+		l.mu.Unlock()
+		task.Yield()
+		if n := steps.Load(); n == int64(len(clients)) {
+			t.Errorf("the worker has waited for all %d clients", n)
+		}
+	})
+	await(t, done, "the worker")
+	ended.Wait()
+}
+
+// A follower should have an entry before its leader syncs it.
+func TestFlushRunsTheWritersFirst(t *testing.T) {
+	l := newTestLoop(t)
+	for range 100 { // on a busy machine, the worker may lose the loop in the meantime
+		var mu sync.Mutex
+		var order []string
+		note := func(s string) { mu.Lock(); order = append(order, s); mu.Unlock() }
+		var written <-chan struct{}
+		_, done := start(l, Worker, func(task *Task) {
+			_, written = start(l, Writer, func(*Task) { note("write") })
+			task.Flush()
+			note("sync")
+		})
+		await(t, done, "the worker")
+		await(t, written, "the writer")
+		if slices.Equal(order, []string{"write", "sync"}) {
+			return
+		}
+	}
+	t.Error("the writer never ran before the worker went on")
+}
+
+// A wake-up that is lost leaves a client without its reply.
+func TestNoWakeUpIsLost(t *testing.T) {
+	for name, loops := range map[string][2]*Loop{
+		"one loop": func() [2]*Loop { l := newTestLoop(t); return [2]*Loop{l, l} }(), "two loops": {newTestLoop(t), newTestLoop(t)},
+		"a loop and a goroutine": {newTestLoop(t), nil},
+	} {
+		const rounds = 5000
+		var turn atomic.Int64
+		tasks := [2]*Task{loops[0].NewTask(Client), loops[1].NewTask(Worker)}
+		var players sync.WaitGroup
+		for me, task := range tasks {
+			players.Go(func() {
+				task.Run(func() {
+					for i := int64(me); i < 2*rounds; i += 2 {
+						for turn.Load() != i {
+							task.Park()
+						}
+						switch i % 97 {
+						case 1:
+							task.Leave()
+						case 2:
+							task.Slow()
+						case 3:
+							task.Yield()
+						}
+						turn.Add(1)
+						tasks[1-me].Wake()
+					}
+				})
+			})
+		}
+		done := make(chan struct{})
+		go func() { players.Wait(); close(done) }()
+		await(t, done, name)
+	}
+}
+
+// An idle loop waits in Go's poller, and has to notice sockets and tasks there.
+func TestAnIdleLoopWakesUp(t *testing.T) {
+	l := newTestLoop(t)
+	near, far := newTestPair(t, l)
+	start(l, Client, func(task *Task) {
+		ReadAs(near, task)
+		_, _ = io.Copy(struct{ io.Writer }{near}, struct{ io.Reader }{near})
+	})
+	awaitIdle := func() {
+		for tick, idle := time.Tick(time.Millisecond), false; !idle; <-tick {
+			l.mu.Lock()
+			idle = l.idle
+			l.mu.Unlock()
+		}
+	}
+	_ = far.SetDeadline(time.Now().Add(eventTimeout))
+	for i := range byte(20) {
+		awaitIdle()
+		got := make([]byte, 1)
+		if _, err := far.Write([]byte{i}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(far, got); err != nil || !bytes.Equal(got, []byte{i}) {
+			t.Fatalf("the echo of %d is %v, %v", i, got, err)
+		}
+		awaitIdle()
+		_, done := start(l, Worker, func(*Task) {})
+		await(t, done, "a task of an idle loop")
+	}
+}
+
+// A program that embeds nodes must get its threads and files back. Until the last connection is closed, the loop has to serve it.
+func TestALoopEndsAfterItsLastUser(t *testing.T) {
+	l, err := New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, far := newTestPair(t, l)
+	l.Close()
+	go func() { _, _ = far.Write([]byte{1}) }()
+	_ = near.SetDeadline(time.Now().Add(eventTimeout))
+	if _, err := near.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	near.Close()
+	for tick, end := time.Tick(time.Millisecond), time.Now().Add(eventTimeout); l.poller.raw.Control(func(uintptr) {}) == nil; <-tick {
+		if time.Now().After(end) {
+			t.Fatal("the loop has not closed its files")
+		}
+	}
+	_, done := start(l, Client, func(*Task) {})
+	await(t, done, "a task after the end")
+}
+
+// With many processors, reads must not all run on the worker's.
+func TestClientsGetTheirOwnLoops(t *testing.T) {
+	for processors, want := range map[int]int{1: 0, 2: 0, 4: 3, 9: 8} {
+		s, err := NewSet(processors)
+		if err != nil {
+			t.Fatal(err)
+		}
+		used := map[*Loop]bool{}
+		for range 20 {
+			used[s.Next()] = true
+		}
+		if delete(used, s.Main()); len(used) != want {
+			t.Errorf("with %d processors, clients use %d further loops, want %d", processors, len(used), want)
+		}
+		s.Close()
+	}
+}
