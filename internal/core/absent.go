@@ -89,3 +89,28 @@ func (c *Core) absentVoterAdvice() string {
 	return fmt.Sprintf("the replicas of %s, down for more than %v, count until other nodes take their place: "+
 		"bring it back, add a node, or run `quord remove %s`", c.nodeList(absent), c.members.Registry().Settings().ReplaceAfter, absent[0].Short())
 }
+
+// deadNodeAdvice names each member that does not answer and has not been down for --replace-after, with the operator's next step. It
+// is for a cluster whose tablets all have a majority: otherwise `quord remove` refuses.
+func deadNodeAdvice(c *Core) (lines []string) {
+	reg := c.members.Registry()
+	var dead []ident.NodeID
+	live := 0
+	for _, m := range reg.Members() {
+		switch {
+		case c.members.Live(m.ID):
+			live++
+		case c.members.CanHold(&m) && !c.members.Stalled(m.ID): // a disk that hangs has a reason of its own
+			dead = append(dead, m.ID)
+		}
+	}
+	otherwise := fmt.Sprintf("other nodes get its replicas when it has been down for %v", reg.Settings().ReplaceAfter)
+	if live < reg.Settings().Replicas {
+		otherwise = "add a node: too few are left for all replicas"
+	}
+	for _, id := range dead[:min(len(dead), maxNames)] {
+		lines = append(lines, fmt.Sprintf("%s does not answer: start it again, or %s. If it is gone for good, run `quord remove %s`",
+			c.describe(id), otherwise, id.Short()))
+	}
+	return lines
+}

@@ -129,3 +129,26 @@ func TestAbsentVotersGo(t *testing.T) {
 		})
 	}
 }
+
+// An operator learns from the status which node is dead and what to do, before and after it is marked down.
+func TestTheStatusNamesADeadNode(t *testing.T) {
+	for nodes, otherwise := range map[int]string{3: "or add a node", 4: "or other nodes get its replicas"} {
+		w := newRing(t, 335, nodes)
+		dead, via := w.nodes[0], w.nodes[1]
+		dead.Kill()
+		for _, wait := range []time.Duration{1500 * time.Millisecond, 3 * time.Second} {
+			w.run(wait)
+			why := via.Core().StatusInfo().Why
+			for _, want := range []string{"node " + dead.Node().Short(), address(via, dead), "start it again, " + otherwise, "`quord remove " + dead.Node().Short()} {
+				if len(why) == 0 || !strings.Contains(why[0], want) {
+					t.Fatalf("of %d nodes, the first reason lacks %q: %q", nodes, want, why)
+				}
+			}
+		}
+		w.nodes[2].Kill()
+		w.run(2 * time.Second)
+		if why := strings.Join(via.Core().StatusInfo().Why, "\n"); strings.Contains(why, "quord remove") {
+			t.Errorf("without a majority, the status advises a removal: %s", why)
+		}
+	}
+}

@@ -219,7 +219,7 @@ func (c *Core) StatusInfo() admin.Status {
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
 		addHints(&out, m.ID.Short(), p.Hints)
-		if users := c.members.Registry().Users().Revision; p.Revision < users {
+		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.describe(m.ID), users))
 		}
 		system = system || p.LeadsSystem
@@ -281,6 +281,8 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	if advice != "" {
 		out.Why = append(out.Why, advice)
+	} else if len(out.Why) > 0 {
+		out.Why = append(deadNodeAdvice(c), out.Why...) // the cause comes before its effects
 	}
 	switch absent := c.absentVoterAdvice(); {
 	case absent == "" || advice != "":

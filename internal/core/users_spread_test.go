@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,4 +30,37 @@ func TestAChangeOfUsersSpreadsWithoutHeartbeats(t *testing.T) {
 		})
 		w.run(time.Duration(i%3) * 700 * time.Millisecond)
 	}
+}
+
+// A false alarm about passwords teaches operators to ignore the true one.
+func TestOnlyANodeThatHasMissedAChangeOfUsersRaisesAnAlarm(t *testing.T) {
+	w := newRing(t, 3001, 5)
+	via, dead := w.nodes[0], w.nodes[4]
+	change := func(name string) {
+		w.change(via, registry.Command{ChangeUsers: &acl.Change{Users: []acl.Stored{{Name: []byte(name), Text: []byte("on")}}}})
+	}
+	wantAlarms := func(want int, when string) {
+		t.Helper()
+		w.run(4 * time.Second)
+		warnings := strings.Join(via.Core().StatusInfo().Warnings, "\n")
+		if strings.Count(warnings, "older passwords") != want || strings.Count(warnings, dead.Node().Short()+" ("+address(via, dead)+") has not confirmed") != want {
+			t.Errorf("%s: want %d alarms, about %s: %q", when, want, dead.Node().Short(), warnings)
+		}
+	}
+	restart := func() {
+		via.Kill()
+		via.Start()
+	}
+	change("early")
+	wantAlarms(0, "all nodes run")
+	dead.Kill()
+	wantAlarms(0, "a node is dead")
+	restart()
+	wantAlarms(0, "the asked node has restarted")
+	change("late")
+	wantAlarms(1, "a user has changed")
+	restart()
+	wantAlarms(1, "the asked node has restarted again")
+	dead.Start()
+	wantAlarms(0, "the node is back")
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
@@ -17,6 +18,8 @@ type peer struct {
 	stalled    bool // by its last status, the disk of the node hangs
 	knowsToken bool // the node has proved that it knows this node's join token; unset for members
 	greeted    bool // the node has got a status as a distant member, on this connection
+	// revision is that of the registry in its last status, or 0 if this process has got none.
+	revision uint64
 	// suspectAt is the earliest time at which a suspicion of the node is news.
 	suspectAt time.Duration
 
@@ -133,6 +136,18 @@ func (m *Membership) Stalled(id ident.NodeID) bool {
 	return p != nil && p.stalled
 }
 
+// MayLack reports whether a member may lack a revision of the registry, also if it is not connected. A member that has sent this
+// process no status is assumed to lack only the revisions from the process's first one on.
+func (m *Membership) MayLack(member *registry.Member, revision uint64) bool {
+	if member.ID == m.self {
+		return false
+	}
+	if p := m.peers[member.ID]; p != nil && p.revision != 0 {
+		return p.revision < revision
+	}
+	return revision > member.Admitted && revision >= m.gossip.history.First()
+}
+
 // handleStatus handles another member's status.
 func (m *Membership) handleStatus(from ident.NodeID, s *wire.NodeStatus) {
 	n, ok := m.Node(from)
@@ -140,7 +155,8 @@ func (m *Membership) handleStatus(from ident.NodeID, s *wire.NodeStatus) {
 		return
 	}
 	n.Status, n.StatusAt = s, m.now
-	m.peer(from).stalled = s.DiskStalled
+	p := m.peer(from)
+	p.stalled, p.revision = s.DiskStalled, s.Revision
 	m.View = m.withNode(from, &n)
 	if s.Revision > m.Registry().Revision() {
 		m.FetchNewer(from)

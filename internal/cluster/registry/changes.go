@@ -51,6 +51,9 @@ type History struct {
 	nodeAt  map[ident.NodeID]uint64
 }
 
+// First returns the oldest revision that the node has seen.
+func (h *History) First() uint64 { return h.first }
+
 // Add records a newer registry, which must not change afterwards. It reports whether more has changed than the members and the
 // tablets.
 func (h *History) Add(r *Registry) (settingsChanged bool) {
