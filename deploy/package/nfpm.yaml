@@ -39,3 +39,10 @@ contents:
 - {src: "${BUILT}/LICENSES", dst: /usr/share/doc/quord/copyright, expand: true}
 - {src: "*.md", dst: /usr/share/doc/quord/}
 - {src: doc, dst: /usr/share/doc/quord/doc, type: tree}
+# The pages link to these files.
+- {src: deploy/haproxy.cfg, dst: /usr/share/doc/quord/deploy/haproxy.cfg}
+- {src: deploy/monitoring, dst: /usr/share/doc/quord/deploy/monitoring, type: tree}
+- {src: deploy/compose.yaml, dst: /usr/share/doc/quord/deploy/compose.yaml}
+- {src: deploy/Dockerfile, dst: /usr/share/doc/quord/deploy/Dockerfile}
+- {src: deploy/helm/quord/values.yaml, dst: /usr/share/doc/quord/deploy/helm/quord/values.yaml}
+- {src: LICENSE, dst: /usr/share/doc/quord/LICENSE}

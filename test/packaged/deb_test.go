@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -21,6 +22,7 @@ func TestDeb(t *testing.T) {
 	deb := released(t, "*_"+runtime.GOARCH+".deb")
 	run(t, "dpkg", "--install", deb)
 	t.Run("units", testUnits)
+	t.Run("links", testLinks)
 	t.Run("completion", testCompletion)
 	t.Run("node and backup", testServices)
 	t.Run("main job", testMainJob)
@@ -57,6 +59,24 @@ func testUnits(t *testing.T) {
 		run(t, "systemctl", "--root=/", "enable", unit)
 		_, err := os.Stat(link)
 		must(t, err)
+	}
+}
+
+// The installed pages must not link to files that only the repository has, apart from source code.
+func testLinks(t *testing.T) {
+	pages, err := filepath.Glob("/usr/share/doc/quord/doc/*.md")
+	must(t, err)
+	found := 0
+	for _, page := range pages {
+		for _, link := range regexp.MustCompile(`\]\((\.\./deploy/[^)#]*)`).FindAllStringSubmatch(read(t, page), -1) {
+			found++
+			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
+				t.Errorf("%s: %v", page, err)
+			}
+		}
+	}
+	if found == 0 {
+		t.Errorf("none of %d pages links to a file of deploy", len(pages))
 	}
 }
 
