@@ -28,7 +28,7 @@ const (
 
 func (a *app) probe() *cobra.Command {
 	var addr string
-	var wait time.Duration
+	var p patience
 	cmd := &cobra.Command{
 		Use:   "probe CHECK",
 		Short: "Ask a node for healthz, readyz, servingz or expendable; exit code 0 means yes",
@@ -45,10 +45,12 @@ func (a *app) probe() *cobra.Command {
 				return usagef("unknown check %q: allowed are %s", given[0], strings.Join(checks, " "))
 			case err != nil || strings.ContainsAny(addr, "/@"):
 				return usagef("--http-addr: want host:port, such as 127.0.0.1:7379")
-			case wait < 0:
-				return usagef("--wait %v: want 0 or more", wait)
+			case p.wait < 0:
+				return usagef("--wait %v: want 0 or more", p.wait)
+			case p.name != "" && p.wait == 0:
+				return usagef("--while-resolves extends a wait: want --wait too")
 			}
-			answer, err := awaitYes(cmd.Context(), "http://"+addr+"/"+check, wait)
+			answer, err := awaitYes(cmd.Context(), "http://"+addr+"/"+check, p)
 			if err != nil {
 				return err
 			}
@@ -57,16 +59,44 @@ func (a *app) probe() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&addr, "http-addr", "127.0.0.1:7379", "the node's address for HTTP: `host:port`")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to ask again after a no")
+	cmd.Flags().DurationVar(&p.wait, "wait", 0, "how long to ask again after a no")
+	cmd.Flags().StringVar(&p.name, "while-resolves", "", "--wait begins anew after each no while this `host` has addresses, such as a Service of other pods")
 	config.AcceptDays(cmd.Flags())
 	return cmd
 }
 
-// awaitYes asks for a page until it answers yes, or until wait has passed. It asks at least once.
-func awaitYes(ctx context.Context, url string, wait time.Duration) (answer string, err error) {
-	for end := time.Now().Add(wait); ; {
+// patience says how long a probe asks again.
+type patience struct {
+	wait time.Duration
+	// name, if not empty, is a host. While it has addresses, the wait counts from the node's latest no. So a pod that is to stop stays as
+	// long as other pods go on and need it, but not if all of them stop, and not if its node hangs.
+	name string
+}
+
+// renews reports whether the wait begins anew after an error of askPage. A resolver that fails counts as a name with addresses.
+func (p patience) renews(ctx context.Context, err error) bool {
+	if p.name == "" || !errors.As(err, new(refusal)) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	defer cancel()
+	var failure *net.DNSError
+	_, err = net.DefaultResolver.LookupHost(ctx, p.name)
+	return !errors.As(err, &failure) || !failure.IsNotFound
+}
+
+// refusal is the text of a page that answers no.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// awaitYes asks for a page until it answers yes, or until the wait has passed. It asks at least once.
+func awaitYes(ctx context.Context, url string, p patience) (answer string, err error) {
+	for end := time.Now().Add(p.wait); ; {
 		answer, err = askPage(ctx, url)
-		if err == nil || !time.Now().Before(end) {
+		if p.renews(ctx, err) {
+			end = time.Now().Add(p.wait)
+		} else if err == nil || !time.Now().Before(end) {
 			return answer, err
 		}
 		select {
@@ -98,7 +128,7 @@ func askPage(ctx context.Context, url string) (string, error) {
 	case resp.StatusCode == http.StatusOK:
 		return text, nil
 	case resp.StatusCode == http.StatusServiceUnavailable && text != "":
-		return "", errors.New(text)
+		return "", refusal(text)
 	}
 	return "", fmt.Errorf("%s answers %s", url, resp.Status)
 }

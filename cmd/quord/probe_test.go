@@ -10,13 +10,15 @@ import (
 )
 
 func TestProbe(t *testing.T) {
-	var asked atomic.Int32
+	var asked, lags atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/servingz":
 			http.NotFound(w, r)
 		case r.URL.Path == "/expendable" && asked.Add(1) < 4:
 			http.Error(w, "not expendable: a replica lags", http.StatusServiceUnavailable)
+		case r.URL.Path == "/healthz" && lags.Add(-1) >= 0:
+			http.Error(w, "no", http.StatusServiceUnavailable)
 		default:
 			http.Error(w, "yes", http.StatusOK)
 		}
@@ -32,10 +34,15 @@ func TestProbe(t *testing.T) {
 		{"expendable", exitFailed, "quord: not expendable: a replica lags\n"},
 		{"expendable --wait 1d", exitDone, "yes\n"},
 		{"servingz --wait 1ms", exitFailed, "/servingz answers 404 Not Found\n"},
+		{"healthz --wait 50ms --while-resolves localhost", exitDone, "yes\n"},
+		{"healthz --wait 50ms --while-resolves no..name", exitFailed, "quord: no\n"}, // no resolver is asked for such a name
+		{"servingz --wait 50ms --while-resolves localhost", exitFailed, "404 Not Found\n"},
+		{"healthz --while-resolves localhost", exitUsage, "want --wait too"},
 		{"metrics", exitUsage, "allowed are healthz readyz servingz expendable"},
 		{"readyz --wait -1s", exitUsage, "--wait"},
 		{"readyz --http-addr 7379", exitUsage, "want host:port"},
 	} {
+		lags.Store(int32(3 * strings.Count(c.args, "--while-resolves")))
 		var out bytes.Buffer
 		a := app{out: &out, err: &out}
 		code := a.run(append([]string{"probe", "--http-addr", node.Listener.Addr().String()}, strings.Fields(c.args)...))

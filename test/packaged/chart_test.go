@@ -3,6 +3,8 @@
 package packaged
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -14,6 +16,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"go.yaml.in/yaml/v3"
@@ -29,9 +32,13 @@ type object struct {
 	Spec     struct {
 		ClusterIP   string `yaml:"clusterIP"`
 		ServiceName string `yaml:"serviceName"`
+		Unready     bool   `yaml:"publishNotReadyAddresses"`
 		Replicas    int
 		Template    struct {
-			Spec struct{ Containers []podContainer }
+			Spec struct {
+				Containers []podContainer
+				Grace      int `yaml:"terminationGracePeriodSeconds"`
+			}
 		}
 	}
 }
@@ -62,7 +69,10 @@ type podContainer struct {
 }
 
 type probe struct {
-	Get struct{ Path, Port string } `yaml:"httpGet"`
+	Get      struct{ Path, Port string } `yaml:"httpGet"`
+	Period   int                         `yaml:"periodSeconds"`
+	Failures int                         `yaml:"failureThreshold"`
+	Grace    int                         `yaml:"terminationGracePeriodSeconds"`
 }
 
 // rendered holds the objects of a release by kind and name, such as "Secret quord".
@@ -214,6 +224,63 @@ func TestChart(t *testing.T) {
 		}
 	}
 	n.containers[4].exec(release.container().Lifecycle.PreStop.Exec.Command...)
+}
+
+// An update deletes a pod although another one is down. Its node must stay until that one is back, or the majority is lost.
+func TestChartKeepsANeededNode(t *testing.T) {
+	release, n := render(t, "settings.memory=256MiB,stopWaitSeconds=1"), newNetwork(t)
+	pod := release["StatefulSet quord"].Spec.Template.Spec
+	if staying := release["Service quord-staying"].Spec; staying.ClusterIP != "None" || staying.Unready || pod.Grace < 24*60*60 {
+		t.Fatalf("the Service of the hook is %+v, and a pod has %d s to stop", staying, pod.Grace)
+	}
+	if p := release.container().Liveness; p.Period == 0 || p.Grace == 0 || p.Period*p.Failures+p.Grace > 60 {
+		t.Errorf("a node that hangs is not restarted within a minute: %+v", p)
+	}
+	down, staying, stopping := release.addPod(n), release.addPod(n), release.addPod(n)
+	n.start(n.containers...)
+	n.awaitHealthy()
+	n.kill(down)
+	eventually(t, func() error {
+		if said, err := output(stopping.command([]string{"quord", "probe", "expendable"})); err == nil {
+			return errors.New(said)
+		}
+		return nil
+	})
+	hook := release.container().Lifecycle.PreStop.Exec.Command
+	n.aliases = map[string]*container{"quord-staying." + namespace + ".svc.cluster.local": staying}
+	n.writeHosts()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := output(stopping.command(hook))
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		t.Fatalf("the hook ends while another node is down: %v", err)
+	case <-time.After(8 * time.Second): // longer than stopWaitSeconds and one question
+	}
+	n.start(down)
+	must(t, <-ended)
+}
+
+// Clients that know the Service by one of its names accept the certificate of any pod.
+func TestChartNamesTheServiceInCertificates(t *testing.T) {
+	release, n := render(t, "replicaCount=1,initialNodes=1,settings.tls-name=db.example.com"), newNetwork(t)
+	pod := release.addPod(n)
+	n.start(pod)
+	release.awaitProbes(n)
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM([]byte(pod.exec("quord", "ca")))
+	for _, name := range []string{"quord", "quord.data", "quord.data.svc", "quord.data.svc.cluster.local", "db.example.com", pod.host} {
+		conn, err := tls.Dial("tcp", pod.ip+":6379", &tls.Config{RootCAs: authorities, ServerName: name})
+		must(t, err)
+		must(t, conn.Close())
+	}
+	for _, own := range []string{"settings.tls-cert=/c,settings.tls-key=/k", "extraEnv[0].name=QUORD_TLS_CERT", "settings.config=/quord.yaml"} {
+		if text, err := helmTemplate(t, own); err != nil || strings.Contains(text, "QUORD_TLS_NAME") {
+			t.Errorf("%s: a node refuses names beside its own certificate, and the chart gives it some: %v", own, err)
+		}
+	}
 }
 
 func TestChartOfOneNode(t *testing.T) {

@@ -19,6 +19,7 @@ type network struct {
 	t          *testing.T
 	image      *image
 	containers []*container
+	aliases    map[string]*container // further names
 }
 
 // container is a process in the unpacked image. Its files outlive the process.
@@ -72,14 +73,7 @@ func (n *network) start(containers ...*container) {
 		run(t, "ip", "-n", c.ip, "link", "set", "eth0", "up")
 		run(t, "ip", "-n", c.ip, "link", "set", "lo", "up")
 	}
-	hosts := "127.0.0.1 localhost\n"
-	for _, c := range n.containers {
-		hosts += c.ip + " " + c.host + "\n"
-	}
-	for _, c := range n.containers {
-		must(t, os.WriteFile(c.root+"/etc/hosts.new", []byte(hosts), 0o644))
-		must(t, os.Rename(c.root+"/etc/hosts.new", c.root+"/etc/hosts"))
-	}
+	n.writeHosts()
 	for _, c := range containers {
 		log, err := os.OpenFile(c.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		must(t, err)
@@ -87,6 +81,21 @@ func (n *network) start(containers ...*container) {
 		c.process.Stdout, c.process.Stderr = log, log
 		must(t, c.process.Start())
 		must(t, log.Close())
+	}
+}
+
+// writeHosts tells all containers the names in the network.
+func (n *network) writeHosts() {
+	hosts := "127.0.0.1 localhost\n"
+	for _, c := range n.containers {
+		hosts += c.ip + " " + c.host + "\n"
+	}
+	for name, c := range n.aliases {
+		hosts += c.ip + " " + name + "\n"
+	}
+	for _, c := range n.containers {
+		must(n.t, os.WriteFile(c.root+"/etc/hosts.new", []byte(hosts), 0o644))
+		must(n.t, os.Rename(c.root+"/etc/hosts.new", c.root+"/etc/hosts"))
 	}
 }
 

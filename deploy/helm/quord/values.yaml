@@ -6,7 +6,7 @@ initialNodes: 3
 
 image:
   repository: quord
-  # The default is the version of the chart.
+  # The default is the version of the chart. An older image may lack flags that the chart uses: go back with `helm rollback`.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -29,7 +29,9 @@ resources:
 
 # `required` gives each node a machine of its own. `preferred` also fits a Kubernetes with fewer machines.
 antiAffinity: required
-# How long a pod that is to stop waits until the cluster can do without it.
+# A pod that is to stop waits until the cluster can do without it: up to neededWaitSeconds while other pods go on serving, and
+# up to stopWaitSeconds if none does, or if its own node does not answer.
+neededWaitSeconds: 86400
 stopWaitSeconds: 300
 
 clusterDomain: cluster.local

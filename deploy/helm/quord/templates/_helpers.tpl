@@ -30,3 +30,31 @@ labels: {{ include "quord.selector" . }}
 {{ if $i }},{{ end }}{{ include "quord.name" $ }}-{{ $i }}.{{ include "quord.domain" $ }}:16379
 {{- end -}}
 {{- end -}}
+
+{{/* The variable for a key of the settings. */}}
+{{- define "quord.variable" -}}
+QUORD_{{ . | upper | replace "-" "_" }}
+{{- end -}}
+
+{{/*
+The names of the Service for the nodes' certificates, and those of the setting tls-name. It is empty if the user's values may bring
+a certificate or other names: a node refuses tls-name beside tls-cert.
+*/}}
+{{- define "quord.tlsNames" -}}
+{{- $service := printf "%s.%s" (include "quord.name" .) .Release.Namespace -}}
+{{- $names := list (include "quord.name" .) $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) -}}
+{{- $given := list -}}
+{{- range $name, $value := .Values.settings -}}
+{{- if ne (include "quord.variable" $name) "QUORD_TLS_NAME" -}}
+{{- $given = append $given (include "quord.variable" $name) -}}
+{{- else if $value -}}
+{{- $names = append $names $value -}}
+{{- end -}}
+{{- end -}}
+{{- range .Values.extraEnv -}}
+{{- $given = append $given .name -}}
+{{- end -}}
+{{- if not (or (has "QUORD_TLS_CERT" $given) (has "QUORD_TLS_NAME" $given) (has "QUORD_CONFIG" $given)) -}}
+{{ join "," $names }}
+{{- end -}}
+{{- end -}}

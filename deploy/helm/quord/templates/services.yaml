@@ -24,3 +24,15 @@ spec:
   ports:
   - {name: peer, port: 16379, targetPort: peer}
   - {name: http, port: 7379, targetPort: http}
+---
+# For the hook of a pod that is to stop. This name has addresses while a pod serves that is not stopping.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "quord.name" . }}-staying
+  {{- include "quord.metadata" . | nindent 2 }}
+spec:
+  clusterIP: None
+  selector: {{ include "quord.selector" . }}
+  ports:
+  - {name: redis, port: 6379, targetPort: redis}

@@ -1,3 +1,9 @@
+{{- /* With fewer than three nodes, none is ever expendable, and with fewer than three replicas hardly any. */ -}}
+{{- $waits := ge (int .Values.replicaCount) 3 -}}
+{{- $stays := and $waits (ge (int (dig "replicas" 3 (.Values.settings | default dict))) 3) (gt (int .Values.stopWaitSeconds) 0) -}}
+{{- /* `helm upgrade --reuse-values` brings no default for a value that the installed chart lacks. */ -}}
+{{- $needed := ternary .Values.neededWaitSeconds 86400 (hasKey .Values "neededWaitSeconds") -}}
+{{- $tlsNames := include "quord.tlsNames" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +12,8 @@ metadata:
 spec:
   serviceName: {{ include "quord.name" . }}-peers
   replicas: {{ .Values.replicaCount }}
-  # No node is ready before a majority runs.
+  # No node is ready before a majority runs. With this policy an update deletes a pod although another one is down, so the hook
+  # preStop keeps its node running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ include "quord.selector" . }}
@@ -18,7 +25,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       # A node takes at most 30 s to stop.
-      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 45 }}
+      terminationGracePeriodSeconds: {{ add (max .Values.stopWaitSeconds (ternary $needed 0 $stays)) 45 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -68,8 +75,13 @@ spec:
         # Empty unless Kubernetes copies this label of the machine to the pod.
         - {name: QUORD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
         {{- end }}
+        {{- if $tlsNames }}
+        - {name: QUORD_TLS_NAME, value: {{ quote $tlsNames }}}
+        {{- end }}
         {{- range $name, $value := .Values.settings }}
-        - {name: QUORD_{{ $name | upper | replace "-" "_" }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | replace "$" "$$" | quote }}}
+        {{- if not (and $tlsNames (eq (include "quord.variable" $name) "QUORD_TLS_NAME")) }}
+        - {name: {{ include "quord.variable" $name }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | replace "$" "$$" | quote }}}
+        {{- end }}
         {{- end }}
         {{- range .Values.extraEnv }}
         - {{ toJson . }}
@@ -88,21 +100,31 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 5
           failureThreshold: 43200
+          terminationGracePeriodSeconds: 45
         readinessProbe:
           httpGet: {path: /servingz, port: http}
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 2
+        # A node that hangs answers neither the hook nor SIGTERM, so it does not get the pod's time to stop.
         livenessProbe:
           httpGet: {path: /healthz, port: http}
+          periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 6
-        {{- /* With one or two nodes, none is ever expendable. */}}
-        {{- if ge (int .Values.replicaCount) 3 }}
+          terminationGracePeriodSeconds: 5
+        {{- if $waits }}
         lifecycle:
           preStop:
             exec:
-              command: [quord, probe, expendable, --wait={{ .Values.stopWaitSeconds }}s]
+              command:
+              - quord
+              - probe
+              - expendable
+              - --wait={{ .Values.stopWaitSeconds }}s
+              {{- if $stays }}
+              - --while-resolves={{ include "quord.name" . }}-staying.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}.
+              {{- end }}
         {{- end }}
         securityContext:
           allowPrivilegeEscalation: false
