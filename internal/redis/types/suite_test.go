@@ -3,13 +3,17 @@ package types_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord"
+	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
@@ -89,7 +93,10 @@ func (k *keys) check(after, prefix string) {
 func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 	const first, sameTablet, otherTablet = "{b}", "{c}", "{a}"
 	ctx := t.Context()
-	node, err := quord.Open(ctx, quord.Config{Dir: t.TempDir(), Settings: map[string]string{"tablets": "2"}})
+	port, err := freeport.Take(nil)
+	must(t, err)
+	console := fmt.Sprint("127.0.0.1:", port)
+	node, err := quord.Open(ctx, quord.Config{Dir: t.TempDir(), Settings: map[string]string{"tablets": "2", "http-addr": console}})
 	must(t, err)
 	defer func() { must(t, node.Close()) }()
 	login := client.Login{Addr: node.Addr(), Protocol: 3}
@@ -109,6 +116,9 @@ func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 				t.Fatalf("%s is a %s", key, k.want[key])
 			}
 		}
+	}
+	for kind := range types {
+		checkConsole(t, console, first+"small:"+kind.Name, kind.Name)
 	}
 	each := func(step, to string, do func(key string)) {
 		for key := range k.want {
@@ -152,6 +162,20 @@ func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 				t.Fatalf("the large %s is not evicted", kind.Name)
 			}
 		}
+	}
+}
+
+// checkConsole checks that the console shows the type of a key, and its size.
+func checkConsole(t *testing.T, addr, key, want string) {
+	reply, err := http.Get("http://" + addr + "/console/value?id=" + base64.RawURLEncoding.EncodeToString([]byte(key)))
+	must(t, err)
+	defer reply.Body.Close()
+	var shown struct {
+		Type   string
+		Length int
+	}
+	if err := json.NewDecoder(reply.Body).Decode(&shown); err != nil || shown.Type != want || shown.Length == 0 {
+		t.Errorf("the console shows %s as %+v: %s, %v", key, shown, reply.Status, err)
 	}
 }
 
