@@ -323,7 +323,7 @@ func (c *Core) checkCommands(t uint32, write bool, commands []request.Command) e
 		if spec.IsWrite() != write {
 			return fmt.Errorf("'%.64s' came among commands of the other kind", cmd.Args[0])
 		}
-		if err := spec.CheckNested(cmd.Args); err != nil {
+		if err := cmd.CheckNested(); err != nil {
 			return err
 		}
 	}

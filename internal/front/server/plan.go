@@ -206,7 +206,7 @@ func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Com
 
 // longestKey returns the length of the longest key of a command.
 func longestKey(cmd request.Command) (n int) {
-	cmd.Spec.EachKey(cmd.Database, cmd.Args, func(_ uint8, key []byte) bool { n = max(n, len(key)); return true })
+	cmd.EachKey(func(_ uint8, key []byte) bool { n = max(n, len(key)); return true })
 	return n
 }
 

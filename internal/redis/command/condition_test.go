@@ -37,13 +37,13 @@ func TestConditionsAgreeWithTheirCommands(t *testing.T) {
 			lines := append(kind.begin[:len(kind.begin):len(kind.begin)], kind.changes[i%n], kind.changes[i/n%n], kind.changes[i/n/n])
 			for _, waiting := range kind.waiting {
 				view := &memview.View{Time: 1_000_000}
-				eval := func(args [][]byte) []byte { return evaluate(view, args, nil) }
+				do := func(args [][]byte) []byte { return evaluate(view, args, nil) }
 				for _, line := range lines {
-					eval(bytes.Fields([]byte(line)))
+					do(bytes.Fields([]byte(line)))
 				}
 				args := bytes.Fields([]byte(waiting))
-				holds := string(eval(command.Lookup(args[0]).Blocking.Condition(args, 0, 0))) != ":0\r\n"
-				if reply := eval(args); holds == command.IsNothing(reply) {
+				holds := string(do(command.Lookup(args[0]).Blocking.Condition(args, 0, 0))) != ":0\r\n"
+				if reply := do(args); holds == command.IsNothing(reply) {
 					t.Fatalf("after %q, %s replies %q, and its condition is %t", lines, waiting, reply, holds)
 				}
 			}
