@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +38,10 @@ type Loop struct {
 	// step increases before and after each step of a task, so it is odd during one. The goroutine that makes it even is the driver.
 	step    atomic.Uint64
 	current atomic.Pointer[Task] // of the latest step
-	hot     bool                 // the latest wait was short; belongs to the driver
+	// spare is the number of processors without the driver's and those of slow steps. If a thread blocks while there is none, Go's
+	// scheduler takes its processor, and its monitor thread then runs every 20 us.
+	spare atomic.Int32
+	hot   bool // the latest wait was short; belongs to the driver
 
 	mu      sync.Mutex
 	awake   [kinds]queue // guarded by mu
@@ -56,6 +60,7 @@ func New() (*Loop, error) {
 		return nil, err
 	}
 	l := &Loop{poller: p, users: 1}
+	l.spare.Store(int32(runtime.GOMAXPROCS(0) - 1))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.watch = time.AfterFunc(Patience, l.check)
@@ -127,7 +132,7 @@ func (l *Loop) poll() bool {
 		return false
 	case busy:
 		events = l.poller.poll()
-	case l.hot:
+	case l.hot && l.spare.Load() > 0:
 		events, l.hot = l.poller.wait(hotFor)
 	default:
 		l.setIdle(true)
@@ -182,7 +187,11 @@ func (l *Loop) interrupt() {
 func (l *Loop) run(t *Task) bool {
 	if t.slow.Load() > 0 {
 		t.slow.Add(-1)
-		go t.resume(0)
+		l.spare.Add(-1)
+		go func() {
+			defer l.spare.Add(1)
+			t.resume(0)
+		}()
 		return true
 	}
 	l.current.Store(t)
