@@ -61,8 +61,9 @@ type CommandBuffer struct {
 	args     [][]byte
 }
 
-// maxCommandBuffer is the largest number of commands, and of arguments, for which the buffer is kept.
-const maxCommandBuffer = 1024
+// maxCommandBuffer is the largest number of commands, and of arguments, for which the buffer is kept. It suffices for
+// an entry with the pipelines of many clients.
+const maxCommandBuffer = 1 << 14
 
 // decode is like DecodeCommands. It overwrites the result of the previous call.
 func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
@@ -70,7 +71,7 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 	n := r.Count(1)
 	commands, args := s.commands[:0], s.args[:0]
 	if commands == nil {
-		commands = make([]request.Command, 0, min(n, maxCommandBuffer))
+		commands = make([]request.Command, 0, min(n, 1024))
 	}
 	for range n {
 		from, head := len(args), r.Uvarint()

@@ -137,6 +137,7 @@ func (s *storedTablet) write(entries [][]byte) {
 		if err != nil || len(r.Replies) != len(e.Commands) || r.Replies[0][0] == '-' {
 			s.b.Fatalf("%.3q: %v", r.Replies, err)
 		}
+		s.buffer.Clear()
 		if s.ops, err = s.applier.Flush(s.ops[:0]); err != nil {
 			s.b.Fatal(err)
 		}
