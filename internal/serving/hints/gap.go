@@ -20,6 +20,8 @@ type damage struct {
 	// cleanup deletes the damaged hints when the last gap ends. Until then, each start finds the gaps again.
 	cleanup         []kv.Op
 	askAt, reportAt time.Duration
+	// unswept is set until the node has had no hints. Until then the store may read the damaged block for a deleted hint beside it.
+	unswept bool
 }
 
 // gap is the first place at which a stream lacks hints on this node. A merge of the later ones would raise the mark above the missing ones,
@@ -32,7 +34,7 @@ type gap struct {
 
 // noteDamage reports the lost hints, and finds the gaps that they leave. Both lists are in the order of positions.
 func (h *Hints) noteDamage(hints []*held, lost []uint64) {
-	h.stats.Damaged = uint64(len(lost))
+	h.stats.Damaged, h.damage.unswept = uint64(len(lost)), true
 	h.cfg.Log.Error("stored hints are damaged; their writes are lost unless their other holder merges them",
 		"damaged_at_most", len(lost), "intact", len(hints))
 	latest := map[hint.Stream]*held{}
@@ -111,6 +113,10 @@ func (h *Hints) awaited(g *gap) []ident.NodeID {
 // stepGaps asks the other holders to merge the streams with gaps, and ends the gaps for which they have done so.
 func (h *Hints) stepGaps() {
 	d := &h.damage
+	if d.unswept && h.Held() == 0 {
+		lower, upper := kv.PrefixRange([]byte(storedPrefix))
+		h.disk.ops, h.damage = append(h.disk.ops, kv.Op{Kind: kv.DeleteRange, Key: lower, Value: upper}), damage{}
+	}
 	if d.cleanup == nil || h.host.Slots() == nil {
 		return
 	}
@@ -125,7 +131,7 @@ func (h *Hints) stepGaps() {
 		h.wake(d.askAt)
 		return
 	}
-	h.disk.ops, h.damage = append(h.disk.ops, d.cleanup...), damage{}
+	h.disk.ops, d.cleanup = append(h.disk.ops, d.cleanup...), nil
 }
 
 func (h *Hints) askToMerge(g *gap) {
