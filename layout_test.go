@@ -85,7 +85,7 @@ var layout = map[string]struct {
 	"internal/redis/types/zset":      {pure, "collection eval format geo parts rdb record resp"},
 	"internal/redis/types/stream":    {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/hash types/list types/set types/str types/stream types/zset"},
-	"internal/redis/command/memview": {pure, "collection command format record script slot"},
+	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":  {pure, "command format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
 	"internal/redis/hint":            {pure, "codec command ident record request resp slot"},
@@ -106,7 +106,7 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "format codec command record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eval eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -122,14 +122,14 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
-	"internal/serving/hot":          {pure, "admin collection command format record request resp slot"},
+	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eventlog eviction failover format heavy hint hints
+		`admin collection command coordinator copies cut eval eventlog eviction failover format heavy hint hints
 		ident kv localread longread membership participant pipeline placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,
@@ -144,7 +144,7 @@ var layout = map[string]struct {
 	"internal/front/users":     {shell, "acl admin auth command format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology users"},
 	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
@@ -154,7 +154,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority command config console core failover format hints hot ident jointoken kv
+		`acl admin audit authority command config console core eval failover format hints hot ident jointoken kv
 		ledger loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot statemachine store topology web wire`,
 	},

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // A write's reply may be longer than a frame, and than a stored result. Its client gets it at any node.
@@ -24,7 +27,7 @@ func TestTheCoordinatorFetchesOnlyNeededValues(t *testing.T) {
 	var lines []string
 	for i := range 64 {
 		w.plain(n, "SET", fmt.Sprint("page", i), value)
-		lines = append(lines, fmt.Sprintf("MSET page%d short", i))
+		lines = append(lines, fmt.Sprintf([]string{"MSET page%d short", "SET page%d short XX"}[i%2], i))
 	}
 	w.want("a read", w.reply(n.Coordinate(multi(nil, "APPEND page0 y", "GETRANGE page0 -2 -1", "STRLEN page1"))), "*3\r\n:50001\r\n"+bulk("xy")+":50000\r\n")
 	w.run(time.Second)
@@ -34,4 +37,82 @@ func TestTheCoordinatorFetchesOnlyNeededValues(t *testing.T) {
 		t.Errorf("the coordinator has received %d bytes", got)
 	}
 	w.want("their effect", w.coordinated(n, "MGET", "page0", "page63"), "*2\r\n"+bulk("short")+bulk("short"))
+}
+
+// Every replica applies a script, so it may take only the memory that the smallest member survives. An operator can permit more.
+func TestTheSmallestMemberLimitsCommands(t *testing.T) {
+	w := newRing(t, 362, 3)
+	small := w.nodes[2]
+	small.Kill()
+	small.CommandMemory = 9
+	small.Start()
+	w.settled(time.Minute)
+	const text = "return #('x'):rep(10 * 2^20)"
+	ask := func(want string) {
+		t.Helper()
+		w.run(2 * time.Second)
+		n := w.nodes[0]
+		for _, got := range []string{w.plain(n, "EVAL", text, "1", "a"), w.plain(n, "EVAL_RO", text, "1", "a"), w.coordinated(n, "EVAL", text, "0")} {
+			if !strings.HasPrefix(got, want) {
+				t.Fatalf("a script has another limit: %q, want %q", got, want)
+			}
+		}
+	}
+	set := func(bytes int) {
+		w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{eval.MemoryLimit: fmt.Sprint(bytes)}}})
+	}
+	const refused, done = "-ERR the script needs too much memory: it allocates more than 9 MiB (CONFIG SET command-memory-limit)", ":10485760\r\n"
+	ask(refused)
+	set(11 << 20)
+	ask(done)
+	set(0)
+	ask(refused)
+	small.Kill()
+	small.CommandMemory = 0
+	small.Start()
+	w.settled(time.Minute)
+	ask(done)
+}
+
+// moveDueJobs moves all due jobs of a sorted set to a list and returns them, as the queues of Laravel do.
+const moveDueJobs = `local due = redis.call('zrangebyscore', KEYS[1], '-inf', ARGV[1])
+redis.call('zremrangebyrank', KEYS[1], 0, #due - 1)
+for first = 1, #due, 100 do
+	local last = math.min(first + 99, #due)
+	redis.call('rpush', KEYS[2], unpack(due, first, last))
+	for _ = first, last do redis.call('rpush', KEYS[3], 1) end
+end
+return due`
+
+// moveBacklog moves so many jobs of 2 KB, and leaves 200 others.
+func moveBacklog(w *world, jobs int) {
+	n, keys := w.nodes[len(w.nodes)-1], []string{"queue:delayed", "queue", "queue:notify"}
+	job := func(i int) string { return strings.Repeat(fmt.Sprintf("%08x", uint32(i)*2654435761), 256) }
+	for first := 0; first < jobs+200; first += 200 {
+		args := []string{"ZADD", keys[0]}
+		for i := first; i < first+200; i++ {
+			args = append(args, fmt.Sprint(i), job(i))
+		}
+		w.plain(n, args...)
+	}
+	ask := w.coordinated
+	if n.Core().Slots().Len() == 1 {
+		ask = w.plain
+	}
+	got := ask(n, "EVAL", moveDueJobs, "3", keys[0], keys[1], keys[2], fmt.Sprint(jobs-1))
+	if !strings.HasPrefix(got, fmt.Sprintf("*%d\r\n", jobs)) || !strings.HasSuffix(got, bulk(job(jobs-1))) {
+		w.t.Fatalf("the backlog stays: %.200q", got)
+	}
+	w.want("the jobs that are not due", w.plain(n, "ZCARD", keys[0]), ":200\r\n")
+	w.want("the last job", w.plain(n, "LINDEX", keys[1], fmt.Sprint(jobs-1)), bulk(job(jobs-1)))
+	w.want("the notifications", w.plain(n, "LLEN", keys[2]), fmt.Sprintf(":%d\r\n", jobs))
+}
+
+// A script that walks through a collection in another tablet needs few round trips.
+func TestABacklogMovesInFewPasses(t *testing.T) {
+	w := newRing(t, 363, 1)
+	moveBacklog(w, 8000)
+	if passes := w.nodes[0].Core().Metrics().Coordinator.Passes; passes > 12 {
+		t.Errorf("%d passes", passes)
+	}
 }

@@ -52,6 +52,7 @@ func (c *Core) handleMembership() {
 	}
 	if r := c.members.Registry(); r != c.limit.registry {
 		c.learnTablets(r.Slots().First()...) // an idle node ticks rarely
+		c.adoptMemory(r)
 		c.adoptLimit(r)
 		c.events.adoptEvents(r)
 		c.heavy.Long.Running.Limit.Store(scriptLimit(r))

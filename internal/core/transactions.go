@@ -117,6 +117,7 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	c := h.core
 	return statemachine.DraftConfig{
 		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes(), Cached: c.caches.used.Load(),
+		Memory: c.heavy.Long.Memory(),
 	}
 }
 

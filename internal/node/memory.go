@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
@@ -43,4 +44,17 @@ func HeapLimit(memory config.Size) int64 {
 		limit -= sharesOf(memory).blocks
 	}
 	return limit
+}
+
+// commandFactor is the memory that a node needs at worst for a command, as a multiple of eval.MemoryLimit: a script has so much for its
+// values, for its changes and for a reply, and the store and the stored result copy them.
+const commandFactor = 6
+
+// commandMemory returns the registry.Joiner.CommandMemory of a node. It is never too little to store a value of --max-value.
+func commandMemory(cfg *config.Serve) uint32 {
+	bytes := max((cfg.Machine-cfg.Memory)/commandFactor, cfg.MaxValue+cfg.MaxValue/8+config.MiB, eval.MinMemory)
+	if cfg.Machine == 0 || bytes >= eval.MaxMemory {
+		return 0
+	}
+	return uint32(bytes / config.MiB)
 }

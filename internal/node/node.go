@@ -244,7 +244,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		Config: membership.Config{
 			Key: pub, Boot: boot, Addresses: n.addrs, Zone: n.cfg.Zone, Weight: n.cfg.Weight, Tokens: n.cfg.Tokens,
 			Ring: ring.LAN(), Seed: binary.LittleEndian.Uint64(seed[:]), Join: n.cfg.Join, Seeded: len(n.cfg.Join) > 0,
-			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token,
+			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token, CommandMemory: commandMemory(&n.cfg),
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),

@@ -34,6 +34,8 @@ type Machine struct {
 	list []string
 	proc *Process // nil if none runs
 
+	// CommandMemory is that of membership.Config, for the next process.
+	CommandMemory uint32
 	// diskLatency bounds the duration of a sync.
 	diskLatency time.Duration
 	// retired is set when no process may run with this directory again: its node has left or was removed.
@@ -167,7 +169,7 @@ func (m *Machine) config(boot uint64) core.Config {
 	cfg := core.Config{
 		Config: membership.Config{
 			Key: m.dir.key, Boot: boot, Addresses: m.addrs, Zone: m.zone, Weight: 1, Tokens: m.w.cfg.Tokens,
-			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0,
+			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0, CommandMemory: m.CommandMemory,
 		},
 		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
 		Lanes: core.Lanes{Count: 4, Entries: 1, Run: backwards}, Background: m.background,

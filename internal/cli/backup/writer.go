@@ -36,7 +36,7 @@ func (w *writer) add(ctx context.Context, item parts.Item) error {
 		if err != nil {
 			return err
 		}
-		if len(k.Name)+len(k.Part) > maxPart { // a script of format 1 can store it
+		if len(k.Name)+len(k.Part) > maxPart { // a script can store it without format.RestorableElements
 			return fmt.Errorf("%s has an element of about %d MiB, and no cluster could restore more than 48: shorten or delete it", describe(k), len(k.Part)>>20)
 		}
 		if h.Last {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
@@ -94,6 +95,28 @@ func (m *Membership) tickJoin() {
 	case phaseRing:
 		m.tickRevive()
 		m.markUp()
+	case phaseUp:
+		m.nameMemory()
+	}
+}
+
+// joiner describes this node in the format of its cluster.
+func (m *Membership) joiner() registry.Joiner {
+	j := m.cfg.Joiner()
+	if m.Registry().Settings().Has(format.CommandMemory) {
+		j.CommandMemory = m.cfg.CommandMemory
+	}
+	return j
+}
+
+// nameMemory makes the registry list the memory of this node, after the format was raised.
+func (m *Membership) nameMemory() {
+	if m.cfg.CommandMemory == 0 || !m.Registry().Settings().Has(format.CommandMemory) {
+		return
+	}
+	if self, ok := m.Registry().Member(m.self); ok && self.CommandMemory != m.cfg.CommandMemory {
+		update := registry.UpdateOf(m.joiner())
+		m.tryChange(registry.Command{Update: &update}, func(error) {}) // the next Tick tries again
 	}
 }
 
@@ -107,7 +130,7 @@ func (m *Membership) findCluster() {
 
 // admit makes the registry list this node with its current boot and addresses.
 func (m *Membership) admit() {
-	j := m.cfg.Joiner()
+	j := m.joiner()
 	if self, ok := m.Registry().Member(m.self); ok {
 		if self.Boot == j.Boot && self.Addresses == j.Addresses && self.Zone == j.Zone {
 			m.takePlace(&self)

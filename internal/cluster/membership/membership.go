@@ -25,6 +25,8 @@ type Config struct {
 	Weight    float64
 	Tokens    int // number of ring tokens for a Weight of 1
 	Ring      ring.Config
+	// CommandMemory is that of registry.Joiner. The registry learns it once its format has the field.
+	CommandMemory uint32
 	// Seed initialises the random choices.
 	Seed uint64
 	// Join holds the peer addresses of other nodes to contact.

@@ -172,7 +172,7 @@ func (r *Registry) update(c *Update) *Error {
 	if refusal := checkBoot(&m, c.Boot); refusal != nil {
 		return refusal
 	}
-	m.Addresses, m.Zone, m.Boot, m.Format = c.Addresses, c.Zone, c.Boot, c.Format
+	m.Addresses, m.Zone, m.Boot, m.Format, m.CommandMemory = c.Addresses, c.Zone, c.Boot, c.Format, c.CommandMemory
 	if refusal := checkJoiner(&m.Joiner, r.settings); refusal != nil {
 		return refusal
 	}
@@ -359,6 +359,9 @@ func checkJoiner(j *Joiner, s Settings) *Error {
 	}
 	if err := j.validate(); err != nil {
 		return refuse(ErrInvalid, "node %s: %v", j.ID, err)
+	}
+	if j.CommandMemory != 0 && !s.Has(format.CommandMemory) {
+		return refuse(ErrFormat, "node %s names its memory, which needs format %d", j.ID, format.CommandMemory.Since)
 	}
 	if j.Format < s.Format {
 		return refuse(ErrFormat, "node %s knows formats up to %d, the cluster uses %d: start it with a newer version", j.ID, j.Format, s.Format)

@@ -66,7 +66,7 @@ type Admit struct {
 	Application []byte            `json:"application,omitempty"`
 }
 
-// Update records the new boot, addresses, zone and format of a member that has started again. Its state stays.
+// Update records the new boot, addresses, zone, format and memory of a member that has started again. Its state stays.
 type Update struct {
 	ID        ident.NodeID      `json:"id"`
 	Key       ed25519.PublicKey `json:"key"`
@@ -74,11 +74,13 @@ type Update struct {
 	Zone      string            `json:"zone,omitempty"`
 	Boot      uint64            `json:"boot"`
 	Format    uint32            `json:"format"`
+
+	CommandMemory uint32 `json:"command_mib,omitempty"`
 }
 
 // UpdateOf returns the Update with the values of a joiner.
 func UpdateOf(j Joiner) Update {
-	return Update{ID: j.ID, Key: j.Key, Addresses: j.Addresses, Zone: j.Zone, Boot: j.Boot, Format: j.Format}
+	return Update{ID: j.ID, Key: j.Key, Addresses: j.Addresses, Zone: j.Zone, Boot: j.Boot, Format: j.Format, CommandMemory: j.CommandMemory}
 }
 
 // SetState changes the state of a member. If Boot is not 0 and the member has started again since that boot, the

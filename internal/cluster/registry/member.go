@@ -114,6 +114,9 @@ type Joiner struct {
 	Boot uint64 `json:"boot"`
 	// Format is the newest format that the node knows. It also knows all earlier ones.
 	Format uint32 `json:"format"`
+	// CommandMemory is the memory of one command that the node survives, in MiB. It is 0 if the node survives the most that a command may
+	// have, and in a format without format.CommandMemory.
+	CommandMemory uint32 `json:"command_mib,omitempty"`
 }
 
 // validate returns an error if a field has an invalid value.
@@ -183,7 +186,7 @@ type RemovedMember struct {
 func (m *Member) equal(o *Member) bool {
 	return m.ID == o.ID && bytes.Equal(m.Key, o.Key) && m.Addresses == o.Addresses && m.Zone == o.Zone &&
 		m.Weight == o.Weight && slices.Equal(m.Tokens, o.Tokens) && m.Boot == o.Boot && m.Format == o.Format &&
-		m.State == o.State && m.Since == o.Since && m.Admitted == o.Admitted && bytes.Equal(m.ReplacedKey, o.ReplacedKey)
+		m.CommandMemory == o.CommandMemory && m.State == o.State && m.Since == o.Since && m.Admitted == o.Admitted && bytes.Equal(m.ReplacedKey, o.ReplacedKey)
 }
 
 // printable reports whether s can be shown on a terminal and written as JSON without a change. JSON replaces invalid

@@ -100,6 +100,16 @@ func (r *Registry) CommonFormat() uint32 {
 	return slices.MinFunc(r.members, func(a, b Member) int { return cmp.Compare(a.Format, b.Format) }).Format
 }
 
+// CommandMemory returns the least Joiner.CommandMemory of all members, or 0 if none has one.
+func (r *Registry) CommandMemory() (least uint32) {
+	for i := range r.members {
+		if own := r.members[i].CommandMemory; own != 0 && (least == 0 || own < least) {
+			least = own
+		}
+	}
+	return least
+}
+
 // Find returns the member with an identifier that begins with prefix. The error is ErrAmbiguous if there are several,
 // and ErrRemoved if only a removed member matches.
 func (r *Registry) Find(prefix string) (Member, error) {

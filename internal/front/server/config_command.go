@@ -7,8 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -87,6 +89,9 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		problem := p.apply(&parameters{}, value)
 		if problem == "" && name == "maxmemory-policy" {
 			problem = c.srv.checkPolicy(value)
+		}
+		if err := c.srv.backend.Format().Require(format.CommandMemory, "this limit"); err != nil && name == eval.MemoryLimit && value != "0" {
+			problem = err.Error()
 		}
 		if problem != "" {
 			return fail(args[i], problem)

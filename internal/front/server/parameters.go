@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -72,10 +73,7 @@ var runtimeParameters = []parameter{
 	{"timeout", func(cfg *Config) string { return strconv.Itoa(int(cfg.IdleTimeout.Seconds())) }, func(p *parameters, v string) string {
 		return intParameter(v, 0, math.MaxInt32, func(n int64) { p.idleTimeout = time.Duration(n) * time.Second })
 	}, nil},
-	{"maxmemory", always("0"), func(p *parameters, v string) (problem string) { p.maxMemory, problem = memoryValue(v); return problem }, func(v string) string {
-		n, _ := memoryValue(v)
-		return strconv.FormatUint(n, 10)
-	}},
+	{"maxmemory", always("0"), func(p *parameters, v string) (problem string) { p.maxMemory, problem = memoryValue(v); return problem }, bytesOf},
 	{"maxmemory-policy", always("noeviction"), func(p *parameters, v string) string {
 		if _, _, ok := eviction.ParsePolicy(v); !ok {
 			return "argument(s) must be one of the following: " + strings.Join(eviction.PolicyNames(), ", ")
@@ -105,6 +103,13 @@ var runtimeParameters = []parameter{
 		}
 		return ""
 	}, strings.ToLower},
+	{eval.MemoryLimit, always("0"), func(_ *parameters, v string) string { // the core enforces it
+		n, problem := memoryValue(v)
+		if n != 0 && (n < eval.MinMemory || n > eval.MaxMemory) {
+			return fmt.Sprintf("argument must be 0, or between %dmb and %dgb inclusive", eval.MinMemory>>20, eval.MaxMemory>>30)
+		}
+		return problem
+	}, bytesOf},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
 
@@ -122,6 +127,12 @@ func memoryValue(v string) (n uint64, problem string) {
 		return 0, "argument must be a memory value"
 	}
 	return n, ""
+}
+
+// bytesOf returns a memory value without its unit.
+func bytesOf(v string) string {
+	n, _ := memoryValue(v)
+	return strconv.FormatUint(n, 10)
 }
 
 // scaled returns n units, or the longest duration if that is shorter.

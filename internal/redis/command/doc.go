@@ -23,10 +23,10 @@
 //   - BITOP reads at most 256 MiB.
 //   - Accesses are noted only under an LRU or LFU policy, and a log entry sees none (see Observer).
 //   - MEMORY USAGE returns the bytes that each replica stores.
-//   - MGET returns at most MaxReply bytes from one tablet.
-//   - A write that would read or change more than 256 MiB of elements has no effect, and ZREMRANGEBYSCORE and its relatives remove at most 2^20
+//   - MGET returns at most eval.Memory.Reply bytes from one tablet.
+//   - A write that would read or change more elements than its memory holds has no effect, and ZREMRANGEBYSCORE and its relatives remove at most 2^20
 //     members of a larger set at once.
-//   - A transaction whose replies take more than MaxReply bytes, or that reads and writes too much, has no effect and answers
+//   - A transaction whose replies take more than eval.Memory.Reply bytes, or that reads and writes too much, has no effect and answers
 //     EXECABORT. One that watches a key that does not exist may fail although nothing has changed, because some other key
 //     was deleted.
 //   - BY and GET patterns of SORT can name any key, but with format 1 only those of the tablet. In a cluster, Redis allows none.

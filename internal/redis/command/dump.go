@@ -28,8 +28,8 @@ func evalDump(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	start := len(out)
 	out = typeOf[r.Kind].Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
-	if len(out)-start > eval.MaxReply {
-		return resp.AppendError(out[:start], fmt.Sprintf("ERR the value takes more than %d bytes", eval.MaxReply))
+	if m := v.Memory(); len(out)-start > m.Reply {
+		return resp.AppendError(out[:start], m.Named(fmt.Sprintf("ERR the value takes more than %d bytes", m.Reply)))
 	}
 	out = slices.Insert(out, start, resp.AppendBulkHeader(nil, len(out)-start)...)
 	return append(out, '\r', '\n')

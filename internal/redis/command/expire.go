@@ -85,14 +85,14 @@ func evalPExpireTime(v eval.View, args [][]byte, out []byte) []byte {
 
 // timeLeft appends the key's expiry relative to base, rounded to units; -1 means no expiry and -2 no key.
 func timeLeft(v eval.View, key []byte, unit, base int64, out []byte) []byte {
-	r, found := v.Get(key)
+	r, found := eval.Peek(v, key)
 	switch {
 	case !found:
 		return resp.AppendInt(out, -2)
 	case r.ExpireAt == 0:
 		return resp.AppendInt(out, -1)
 	}
-	left := r.ExpireAt - base // positive, because the key is live
+	left := max(r.ExpireAt-base, 1) // the key is live; across tablets, base may be the time of another one
 	if unit == 1 {
 		return resp.AppendInt(out, left)
 	}

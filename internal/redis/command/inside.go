@@ -3,6 +3,7 @@ package command
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -58,7 +59,8 @@ func evalRandomKey(v eval.View, _ [][]byte, out []byte) []byte {
 	return evalRandom(v, RandomKey(v.Random(), int(v.Random()%RandomSpread)), out)
 }
 
-// evalKeys returns all keys that match a pattern. It stops when the transaction has reached its limits.
+// evalKeys returns all keys that match a pattern. It stops when its transaction or script has reached its limits. Without
+// format.WholeResults it stops at those of a transaction also in a script, and returns the keys that it has found.
 func evalKeys(v eval.View, args [][]byte, out []byte) []byte {
 	o := eval.ScanOptions{Match: args[1]}
 	if len(o.Match) > eval.MaxPattern {
@@ -66,14 +68,22 @@ func evalKeys(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	var keys []byte
 	found, start, now := 0, v.Spend(0), v.Now()
+	memory, mostWork, whole, more := v.Memory(), maxTransactionWork(v), v.Format().Has(format.WholeResults), true
+	if whole {
+		mostWork = max(mostWork, v.ScriptLimits().Milliseconds*stepsPerMillisecond*workPerStep)
+	}
 	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
 		accepted, work := accept(&o, key, &r, now)
 		if accepted {
 			keys = resp.AppendBulk(keys, key)
 			found++
 		}
-		return len(keys) <= eval.MaxReply && v.Spend(work)-start <= maxTransactionWork
+		more = len(keys) <= memory.Reply && v.Spend(work)-start <= mostWork
+		return more
 	})
+	if whole && !more { // with too much work, the transaction or the script ends too, and names its limit
+		return resp.AppendError(out, eval.ResultTooLarge(v))
+	}
 	return append(resp.AppendArray(out, found), keys...)
 }
 

@@ -9,7 +9,7 @@ import (
 func evalDel(v eval.View, args [][]byte, out []byte) []byte {
 	var n int64
 	for _, key := range args[1:] {
-		if _, found := v.Get(key); found {
+		if _, found := eval.Peek(v, key); found {
 			v.Delete(key)
 			v.Notify(eval.GenericEvent, "del", key)
 			n++
@@ -24,7 +24,7 @@ func evalDel(v eval.View, args [][]byte, out []byte) []byte {
 func evalExists(v eval.View, args [][]byte, out []byte) []byte {
 	var n int64
 	for _, key := range args[1:] {
-		if _, found := v.Get(key); found {
+		if _, found := eval.Peek(v, key); found {
 			n++
 		}
 	}
@@ -32,7 +32,7 @@ func evalExists(v eval.View, args [][]byte, out []byte) []byte {
 }
 
 func evalType(v eval.View, args [][]byte, out []byte) []byte {
-	r, found := v.Get(args[1])
+	r, found := eval.Peek(v, args[1])
 	if !found {
 		return resp.AppendSimple(out, "none")
 	}

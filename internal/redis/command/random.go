@@ -3,6 +3,7 @@ package command
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -18,7 +19,8 @@ func RandomKey(cursor uint64, skip int) [][]byte {
 	return [][]byte{[]byte("_random"), strconv.AppendUint(nil, cursor, 10), strconv.AppendInt(nil, int64(skip), 10)}
 }
 
-// evalRandom returns null if the tablet has no live key, or none among the ScanBound next keys.
+// evalRandom returns null if the tablet has no live key. Without format.WholeResults it also does if there is none among the ScanBound
+// next keys.
 func evalRandom(v eval.View, args [][]byte, out []byte) []byte {
 	cursor, ok := eval.ParseUint(args[1])
 	skip, ok2 := eval.ParseUint(args[2])
@@ -27,11 +29,16 @@ func evalRandom(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	var live [][]byte
 	seen, work, now := 0, 0, v.Now()
+	persists := v.Format().Has(format.WholeResults)
 	look := func(from, to uint64) {
 		slot, hash := ParseCursor(from)
 		v.Scan(slot, hash, func(s uint16, h uint64, key []byte, r record.Record) bool {
-			if Cursor(s, h) >= to && to != 0 || seen >= eval.ScanBound || work >= eval.ScanWork {
+			enough := seen >= eval.ScanBound || work >= eval.ScanWork
+			if Cursor(s, h) >= to && to != 0 || enough && (len(live) > 0 || !persists) {
 				return false
+			}
+			if enough {
+				v.Spend(0) // a read goes on in a slower class
 			}
 			seen++
 			work += len(r.Value) / 4

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -30,9 +31,10 @@ const (
 	workOfStep = 1_000_000 / stepsPerMillisecond
 )
 
-// scriptBytes is the memory that a script may allocate with the default limit or a lower one. It grows with the limit, up to
-// maxScriptBytes.
-const scriptBytes, maxScriptBytes = 256 << 20, 1 << 30
+// ScriptMemory returns the bytes that a script may allocate with a time limit, unless eval.MemoryLimit says otherwise.
+func ScriptMemory(milliseconds int64) int64 {
+	return min(max(eval.DefaultMemory, eval.DefaultMemory*milliseconds/DefaultScriptTimeLimit), eval.MaxMemory)
+}
 
 // limitsOfScripts returns the limits of one script.
 func limitsOfScripts(v eval.View) lua.Limits {
@@ -40,11 +42,33 @@ func limitsOfScripts(v eval.View) lua.Limits {
 	l := script.DefaultLimits
 	if v.Format().Has(format.ScriptTimeLimit) {
 		ms := int64(set.Milliseconds)
-		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: min(max(scriptBytes, scriptBytes*ms/DefaultScriptTimeLimit), maxScriptBytes)}
+		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: cmp.Or(int64(v.Memory().Limit), ScriptMemory(ms))}
 		l.Weighted = true
 	}
-	l.Interrupt = set.Interrupt
+	l.Interrupt, l.Large = set.Interrupt, set.Large
 	return l
+}
+
+// maxElement is the size of an element and its key that a backup can restore with one request. Clients cannot send a longer one.
+const maxElement = 48<<20 - 128<<10
+
+// storesTooMuch reports whether a command of a script may store an element of more than maxElement bytes. Strings are restored in pieces.
+func storesTooMuch(s *eval.Spec, args [][]byte) bool {
+	if s.Flags&eval.DenyOOM == 0 || s.Categories&eval.StringCategory != 0 || len(args) < 3 {
+		return false
+	}
+	size := 0
+	for i := 2; i < len(args); i++ {
+		switch {
+		case s.Categories&eval.StreamCategory != 0: // all fields make one entry
+			size += len(args[i])
+		case s.Categories&eval.HashCategory != 0:
+			size = max(size, len(args[i-1])+len(args[i]))
+		default:
+			size = max(size, len(args[i]))
+		}
+	}
+	return len(args[1])+size > maxElement
 }
 
 // callSteps returns the cost of a command of a script that has keys, and for which the View has counted work.
@@ -77,8 +101,10 @@ func withScriptLimit(v eval.View, err error, l lua.Limits) error {
 		return err
 	case errors.Is(err, lua.ErrSteps):
 		return fmt.Errorf("%w: more than the work of %d ms (CONFIG SET %s)", err, v.ScriptLimits().Milliseconds, ScriptTimeLimit)
+	case errors.Is(err, lua.ErrMemory) && v.Memory().Limit > 0:
+		return fmt.Errorf("%w: it allocates more than %d MiB (CONFIG SET %s)", err, l.Bytes>>20, eval.MemoryLimit)
 	case errors.Is(err, lua.ErrMemory):
-		return fmt.Errorf("%w: it allocates more than %d MiB, which grows with CONFIG SET %s up to %d MiB", err, l.Bytes>>20, ScriptTimeLimit, maxScriptBytes>>20)
+		return fmt.Errorf("%w: it allocates more than %d MiB, which grows with CONFIG SET %s up to %d MiB", err, l.Bytes>>20, ScriptTimeLimit, eval.MaxMemory>>20)
 	}
 	return err
 }
@@ -96,8 +122,8 @@ func (w *transactionWork) add(s *eval.Spec) (problem string) {
 	work := w.view.Spend(0) - w.spent
 	w.spent += work
 	if s == nil || !s.IsScript() || !w.view.Format().Has(format.ScriptTimeLimit) {
-		if w.others += work; w.others > maxTransactionWork {
-			return "it reads and writes too much"
+		if w.others += work; w.others > maxTransactionWork(w.view) {
+			return w.view.Memory().Named("it reads and writes too much")
 		}
 		return ""
 	}

@@ -29,8 +29,9 @@ type sorting struct {
 
 	elements  []sortedElement
 	copies    eval.Copies
-	size      int    // bytes of the elements and weights
-	mostWork  int    // bound for View.Spend
+	size      int // bytes of the elements and weights
+	mostWork  int // bound for View.Spend
+	mostBytes int
 	tooMuch   bool   // the size or the work is over its bound
 	elsewhere []byte // a key of another tablet that a pattern names
 }
@@ -47,10 +48,6 @@ const (
 	errSortWork   = "ERR these are too many elements to sort at once"
 )
 
-// maxSortWork bounds the work of SORT. Beyond it, SORT replies with an error. All replicas must decide alike, so this value is
-// part of the log format.
-const maxSortWork = maxTransactionWork
-
 func evalSort(v eval.View, args [][]byte, out []byte) []byte { return sortElements(v, args, true, out) }
 
 func evalSortRO(v eval.View, args [][]byte, out []byte) []byte {
@@ -59,7 +56,7 @@ func evalSortRO(v eval.View, args [][]byte, out []byte) []byte {
 
 // sortElements implements SORT. If a pattern names a key of another tablet, the tablet refuses the command.
 func sortElements(v eval.View, args [][]byte, mayStore bool, out []byte) []byte {
-	s := sorting{view: v, count: -1, mostWork: v.Spend(0) + maxSortWork}
+	s := sorting{view: v, count: -1, mostWork: v.Spend(0) + maxTransactionWork(v), mostBytes: v.Memory().Reply}
 	for words := args[2:]; len(words) > 0; {
 		used, problem := s.parseOption(words, mayStore)
 		if problem != "" {
@@ -77,7 +74,7 @@ func sortElements(v eval.View, args [][]byte, mayStore bool, out []byte) []byte 
 	if s.stores {
 		return s.store(out)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	s.result(func(value []byte, found bool) bool {
 		if !found {
 			c.Out, c.N = resp.AppendNull(c.Out), c.N+1
@@ -199,7 +196,7 @@ func (s *sorting) add(value []byte) bool {
 
 // affordable reports whether SORT may go on.
 func (s *sorting) affordable() bool {
-	s.tooMuch = s.tooMuch || s.size > eval.MaxReply || s.view.Spend(0) > s.mostWork
+	s.tooMuch = s.tooMuch || s.size > s.mostBytes || s.view.Spend(0) > s.mostWork
 	return !s.tooMuch
 }
 
@@ -212,7 +209,7 @@ func (s *sorting) problem() string {
 		}
 		return sortElsewhere(s.elsewhere)
 	case s.tooMuch:
-		return errSortWork
+		return s.view.Memory().Named(errSortWork)
 	}
 	return ""
 }
@@ -239,7 +236,7 @@ func (s *sorting) sort() (problem string) {
 	}
 	const comparison = 8 // work
 	if n := len(s.elements); s.view.Spend(comparison*n*bits.Len(uint(n))) > s.mostWork {
-		return errSortWork
+		return s.view.Memory().Named(errSortWork)
 	}
 	if problem != "" {
 		return problem
@@ -322,13 +319,13 @@ func (s *sorting) store(out []byte) []byte {
 	s.result(func(value []byte, _ bool) bool {
 		values = eval.AppendDoubling(values, c.Add(value))
 		size += len(value) + eval.ElementCost
-		return size <= eval.MaxReply
+		return size <= s.mostBytes
 	})
 	if problem := s.problem(); problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	if size > eval.MaxReply {
-		return resp.AppendError(out, eval.ResultTooLarge())
+	if size > s.mostBytes {
+		return resp.AppendError(out, eval.ResultTooLarge(s.view))
 	}
 	existed := eval.Remove(s.view, s.target)
 	l, _ := collection.OpenList(s.view, s.target)

@@ -8,9 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// maxTransactionWork bounds the work of a transaction (see View.Spend). Beyond it, and if its replies take more than
-// MaxReply bytes, it has no effect. All replicas must decide alike, so these values are part of the log format.
-const maxTransactionWork = 128 << 20
+// maxTransactionWork returns the bound for the work of a transaction, and of SORT (see View.Spend). Beyond it, they have no effect. All
+// replicas must decide alike, so it is part of the log format.
+func maxTransactionWork(v eval.View) int { return max(128<<20, v.Memory().Limit/2) }
 
 // execute evaluates a transaction. The reply is an array with the replies of its commands, or null if a watched key has
 // changed.
@@ -37,8 +37,8 @@ func execute(v eval.View, exec *eval.Command, out []byte) []byte {
 			out = resp.AppendNull(out[:reply])
 		}
 		problem := work.add(c.Spec)
-		if len(out)-start > eval.MaxReply {
-			problem = fmt.Sprintf("its replies take more than %d bytes", eval.MaxReply)
+		if m := v.Memory(); len(out)-start > m.Reply {
+			problem = m.Named(fmt.Sprintf("its replies take more than %d bytes", m.Reply))
 		}
 		if problem != "" {
 			undo()

@@ -24,6 +24,7 @@ func WrongArity(name string) string {
 
 func InvalidExpire(name string) string { return "ERR invalid expire time in '" + name + "' command" }
 
-func ResultTooLarge() string {
-	return fmt.Sprintf("ERR the result would take more than %d bytes", MaxReply)
+func ResultTooLarge(v View) string {
+	m := v.Memory()
+	return m.Named(fmt.Sprintf("ERR the result would take more than %d bytes", m.Reply))
 }

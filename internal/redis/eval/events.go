@@ -100,7 +100,7 @@ func NotifyStored(v View, class EventClasses, name string, key []byte, n int, ex
 
 // Remove deletes a key and reports whether it existed.
 func Remove(v View, key []byte) (existed bool) {
-	_, existed = v.Get(key)
+	_, existed = Peek(v, key)
 	v.Delete(key)
 	return existed
 }

@@ -13,17 +13,26 @@ type Collector struct {
 	Start int
 	N     int
 	Full  bool // the reply is too long
+	Memory
 }
 
-func Collect(out []byte) Collector { return Collector{Out: out, Start: len(out)} }
+// Collect returns a Collector that appends to out.
+func Collect(v View, out []byte) Collector {
+	return Collector{Out: out, Start: len(out), Memory: v.Memory()}
+}
+
+// Inner returns a Collector for the next value of the reply.
+func (c *Collector) Inner() Collector {
+	return Collector{Out: c.Out, Start: len(c.Out), Memory: c.Memory}
+}
 
 // Bulk adds a string. It returns false when the reply is too long, and the command should stop.
 func (c *Collector) Bulk(b []byte) bool {
-	if len(c.Out)-c.Start+len(b) > MaxReply {
+	if len(c.Out)-c.Start+len(b) > c.Reply {
 		c.Full = true
 		return false
 	}
-	c.Out = resp.AppendBulk(c.Out, b)
+	c.Out = resp.AppendBulk(resp.Grow(c.Out, len(b)), b)
 	c.N++
 	return true
 }
@@ -55,8 +64,8 @@ func (c *Collector) EndRemoved(undo func(), at int) []byte {
 
 // refuse replaces the output from the position at by the error for replies that are too long.
 func (c *Collector) refuse(at int) []byte {
-	return resp.AppendError(c.Out[:at], fmt.Sprintf(
-		"ERR the reply would take more than %d bytes; ask for fewer elements at a time", MaxReply))
+	return resp.AppendError(c.Out[:at],
+		c.Named(fmt.Sprintf("ERR the reply would take more than %d bytes", c.Reply))+"; ask for fewer elements at a time")
 }
 
 // EndPairs is like end for a map: each pair consists of two values.
@@ -78,11 +87,6 @@ func AppendNone(v View, out []byte) []byte {
 	}
 	return resp.AppendNullArray(out)
 }
-
-// MaxReply is the maximum size in bytes of one tablet's part of an MGET reply. It is larger than the longest value, and
-// smaller than the largest message between nodes. The limit is needed because a short command may name a long value a
-// million times.
-const MaxReply = 51 << 20
 
 // Scored adds a member, with its score if withScore is set. If pair is set, the two are an array of their own.
 func (c *Collector) Scored(member []byte, score float64, withScore, pair bool) bool {

@@ -71,7 +71,7 @@ func (c *Sample) Reply(v View, out []byte, from Population) []byte {
 	if c.Count < -maxRepeated && from.Length > 0 {
 		return resp.AppendError(out, errTooManyRepeated)
 	}
-	r := Collect(out)
+	r := Collect(v, out)
 	add := func(element, value []byte) bool {
 		pair := c.withValues && v.RESP3()
 		if pair {

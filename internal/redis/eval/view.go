@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"sync"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -28,7 +30,7 @@ type View interface {
 	// valid until the evaluation of the log entry ends.
 	Get(key []byte) (record.Record, bool)
 	// Version returns a number that changes when the key is written, deleted or expires: the log position of the latest change.
-	// It also changes when some other keys are deleted while this one does not exist.
+	// It also changes when some other keys are deleted while this one does not exist, and not by an Unwatched evaluation.
 	Version(key []byte) uint64
 	// Put stores r under key and replaces any earlier record. Callers never put an expired record. Version is zero
 	// here; the View sets it. key and r.Value stay unchanged until the evaluation of the entry ends, so a View that
@@ -69,6 +71,8 @@ type View interface {
 	Random() uint64
 	// MaxValue returns the maximum length of a value in bytes.
 	MaxValue() int
+	// Memory returns the bounds of a command.
+	Memory() Memory
 	// Full reports whether there is no room for more data. Only scripts and merges ask: the leader refuses other commands that need some.
 	Full() bool
 	// Spend adds n to the work that has been done through this View and returns the sum. It bounds commands that execute
@@ -120,4 +124,6 @@ type ScriptLimits struct {
 	Milliseconds int
 	// Interrupt is lua.Limits.Interrupt. For a write it must return false.
 	Interrupt func() bool
+	// Large is lua.Limits.Large.
+	Large sync.Locker
 }

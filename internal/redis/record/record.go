@@ -51,6 +51,8 @@ type Record struct {
 	PartsExpireAt int64
 	// Version is the log position of the write.
 	Version uint64
+	// Watched is the version that WATCH sees, if the later writes have changed only the consumer groups of a stream; otherwise 0.
+	Watched uint64
 	// Unfinished is the number of parts that a restore has stored, while others are to follow; otherwise 0. Commands do not see such
 	// a record: it counts as expired. It is deleted at ExpireAt.
 	Unfinished uint64
@@ -102,6 +104,7 @@ const (
 	flagParts
 	flagMove
 	flagUnfinished
+	flagWatched
 	knownFlags = 1<<iota - 1
 )
 
@@ -125,6 +128,9 @@ func (r *Record) Size() int {
 	}
 	if r.Unfinished != 0 {
 		n += uvarintSize(r.Unfinished)
+	}
+	if r.Watched != 0 {
+		n += 8
 	}
 	return n
 }
@@ -163,6 +169,10 @@ func (r *Record) Append(dst, stored []byte) []byte {
 	if r.Unfinished != 0 {
 		dst[start+1] |= flagUnfinished
 		dst = binary.AppendUvarint(dst, r.Unfinished)
+	}
+	if r.Watched != 0 {
+		dst[start+1] |= flagWatched
+		dst = binary.BigEndian.AppendUint64(dst, r.Watched)
 	}
 	dst = append(dst, r.Value...)
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
@@ -237,6 +247,12 @@ func decodeBody(body []byte) (Record, error) {
 			return Record{}, fmt.Errorf("%w: the number of parts is damaged", ErrChecksum)
 		}
 		rest = rest[n:]
+	}
+	if body[1]&flagWatched != 0 {
+		if len(rest) < 8 || binary.BigEndian.Uint64(rest) == 0 {
+			return Record{}, fmt.Errorf("%w: the version for WATCH is damaged", ErrChecksum)
+		}
+		r.Watched, rest = binary.BigEndian.Uint64(rest), rest[8:]
 	}
 	r.Value = rest
 	return r, nil

@@ -155,7 +155,7 @@ func (e *encoder) append(out []byte, v lua.Value, depth int) []byte {
 	e.s.Allocate(len(v.Str()) + 16)
 	switch v.Kind() {
 	case lua.String:
-		return resp.AppendBulk(out, v.Str())
+		return resp.AppendBulk(resp.Grow(out, len(v.Str())), v.Str())
 	case lua.Boolean:
 		switch {
 		case e.resp3:

@@ -37,7 +37,7 @@ func TestReadErrorIsNoDamage(t *testing.T) {
 // replica, and again after every start.
 func TestACommandChangesALimitedAmount(t *testing.T) {
 	p := newPart(t)
-	p.applier.tx.maxCommand = 100_000
+	p.applier.maxChanged = 100_000
 	number := uint64(0)
 	do := func(args ...string) string {
 		number++
@@ -78,7 +78,7 @@ func TestAWriteReadsALimitedAmount(t *testing.T) {
 	do(some...)
 	do(others...)
 	do("SADD", "small", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j")
-	p.applier.tx.maxCommand = 500_000 // less than 3950 elements
+	p.applier.maxChanged = 500_000 // less than 3950 elements
 	for _, c := range []string{
 		"LREM l 0 none", "LINSERT l BEFORE none a", "SDIFFSTORE d some others", "ZUNIONSTORE d 2 some others", "SINTERSTORE d some some some",
 		"EVAL return{redis.call('lrem',KEYS[1],0,'none')} 1 l", "SUNIONSTORE d" + strings.Repeat(" small", 400),

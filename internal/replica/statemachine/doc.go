@@ -41,11 +41,11 @@
 //	kind (1 byte; 1: commands, 2: expiry, 3: dismissal, 4: set the time, 5: count for a split, 6: split, 7: eviction,
 //	      8: cross-slot read, 9: set the layout, 10: move elements, 11: set the format, 12: cut for a backup,
 //	      13: remove old stamps;
-//	      plus 128 if there was no room for more data, plus 64 if there is a limit of scripts)
+//	      plus 128 if there was no room for more data, plus 64 if there is a limit of scripts, plus 32 if one of memory)
 //	request id: node (16 bytes), boot, number, low
 //	time (8 bytes, milliseconds since 1970)  seed (8 bytes)  maximum size of a value
 //	how often the tablet time had been set when the leader proposed the entry, and the version of the tablet's layout then
-//	the limit of scripts in milliseconds, only if it is not the default
+//	the limit of scripts in milliseconds and that of memory in MiB, each only if it is not the default
 //	the commands (AppendCommands)
 //
 // An expiry has a command for each database. Its arguments are the keys, and its database is that of the stored keys. A

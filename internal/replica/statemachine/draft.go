@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -70,12 +72,15 @@ type DraftConfig struct {
 	Format                format.Number
 	MaxValue, ScriptLimit int
 	Notify                command.EventClasses
+	// Memory is that of an Entry.
+	Memory uint64
 	// Cached is set if a client has a cache. The changes then name their writers.
 	Cached bool
 }
 
 const (
-	// MaxDraftBytes bounds both the bytes read and the bytes changed by one command of a Draft. Each element counts changeOverhead more.
+	// MaxDraftBytes bounds both the bytes read and the bytes changed by one command of a Draft, in a format without
+	// format.CommandMemory. Each element counts changeOverhead more.
 	MaxDraftBytes = 64 << 20
 	// draftVersion is the version of the keys that the batch has changed. No WATCH has seen it.
 	draftVersion = math.MaxUint64 - 1
@@ -89,9 +94,10 @@ const (
 func NewDraft(cfg DraftConfig) *Draft {
 	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout)}
 	d.store = draftStore{source: cfg.Source, local: cfg.Store, records: map[string][]byte{}}
-	d.tx = Tx{store: &d.store, maxCommand: MaxDraftBytes}
+	memory := memoryOf(cfg.Format, cfg.Memory)
+	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
 	d.context = ApplyContext{
-		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format,
+		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory,
 		Notify: cfg.Notify &^ command.ExpiredEvent, // only the tablet of a key knows
 	}
 	if cfg.Cached {
@@ -137,7 +143,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	m := &d.context
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
-	v.start, v.maxRead = m.savepoint(), MaxDraftBytes
+	v.start, v.maxRead = m.savepoint(), v.mostRead()
 	v.stampAt(m.Time)
 	begin(v, c)
 	m.Tx.beginCommand()
@@ -163,7 +169,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 			return
 		}
 		if cause == errTooMuch {
-			reply = resp.AppendError(nil, "ERR the command has no effect, because its keys are in several tablets and it would read or change "+tooMuch(MaxDraftBytes))
+			reply = resp.AppendError(nil, "ERR the command has no effect, because its keys are in several tablets and it would read or change "+v.exceeded(MaxDraftBytes))
 			return
 		}
 		if complete {
@@ -194,6 +200,9 @@ func (d *Draft) Undo(to Mark) {
 
 // Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
 func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
+
+// Memory returns the bounds of a command.
+func (d *Draft) Memory() eval.Memory { return d.context.bounds() }
 
 // Work returns the work of the latest command, about in nanoseconds.
 func (d *Draft) Work() int { return d.work }
@@ -289,7 +298,7 @@ func (v *draftView) Get(key []byte) (record.Record, bool) {
 	return r, true
 }
 
-// Peek is like Get, but the record may lack its value.
+// Peek implements eval.Peeker.
 func (v *draftView) Peek(key []byte) (record.Record, bool) {
 	defer v.peek()()
 	return v.Get(key)
@@ -331,8 +340,13 @@ func (v *draftView) Now() int64 {
 // Version implements command.View.
 func (v *draftView) Version(key []byte) uint64 {
 	k, _ := v.use(key)
-	if v.m.Tx.find(v.storedKey(key)) != nil || v.m.Swaps.at(v.selected) != 0 {
+	if v.m.Swaps.at(v.selected) != 0 {
 		return draftVersion
+	}
+	if v.m.Tx.find(v.storedKey(key)) != nil {
+		if r, _ := v.stored(key); r.Watched == 0 || r.Watched == draftVersion {
+			return draftVersion
+		}
 	}
 	return v.draft.cfg.Source.Version(k)
 }

@@ -20,7 +20,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 	defer v.release()
 	c := txn.Changes{Swaps: d.swaps(), NewLibraries: d.libraries}
 	for db := range record.Database(record.Databases) {
-		if d.context.Removed != 0 && d.cleared(db) {
+		if (d.context.Removed != 0 || d.context.Swaps != nil) && d.cleared(db) {
 			c.Cleared |= 1 << db
 		}
 	}
@@ -39,6 +39,9 @@ func (d *Draft) Changes() (txn.Changes, error) {
 			}
 			change.Elements, change.Edits = d.elementsOf(v, change.Key, r.Elements, edits)
 			r.Version, r.Elements = 0, record.Elements{}
+			if r.Watched == draftVersion {
+				r.Watched = 0
+			}
 			change.Record = &r
 		}
 		c.Keys = append(c.Keys, change)

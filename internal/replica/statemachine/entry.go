@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/zeebo/xxh3"
 )
@@ -87,6 +88,8 @@ type Entry struct {
 	MaxValue uint64
 	// ScriptLimit is the leader's value of command.ScriptTimeLimit, or 0 for the default. It must be 0 in format 1.
 	ScriptLimit uint64
+	// Memory is the leader's value of eval.MemoryLimit in MiB, or 0 for eval.DefaultMemory. It must be 0 without format.CommandMemory.
+	Memory uint64
 	// Full is set if there was no room for more data. Commands of scripts that need some then get an error.
 	Full     bool
 	Commands []request.Command
@@ -105,6 +108,9 @@ func (e *Entry) append(dst []byte) []byte {
 	if e.ScriptLimit != 0 {
 		head |= headScriptLimit
 	}
+	if e.Memory != 0 {
+		head |= headMemory
+	}
 	dst = append(dst, head)
 	dst = append(dst, e.ID.Node[:]...)
 	dst = binary.AppendUvarint(dst, e.ID.Boot)
@@ -118,6 +124,9 @@ func (e *Entry) append(dst []byte) []byte {
 	if e.ScriptLimit != 0 {
 		dst = binary.AppendUvarint(dst, e.ScriptLimit)
 	}
+	if e.Memory != 0 {
+		dst = binary.AppendUvarint(dst, e.Memory)
+	}
 	return AppendCommands(dst, e.Commands)
 }
 
@@ -127,20 +136,28 @@ const headFull = 0x80
 // headScriptLimit is the bit in the first byte of an entry that has a ScriptLimit.
 const headScriptLimit = 0x40
 
+// headMemory is the same for Memory. headFlags has all these bits.
+const headMemory, headFlags = 0x20, headFull | headScriptLimit | headMemory
+
 // entryHead is the maximum size of an entry without its commands.
-const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 4*binary.MaxVarintLen64
+const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 5*binary.MaxVarintLen64
 
 // DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
 func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 	r := codec.NewReader(b)
 	head := r.Byte()
-	e := Entry{Kind: Kind(head &^ (headFull | headScriptLimit)), Full: head&headFull != 0}
+	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0}
 	r.Fill(e.ID.Node[:])
 	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
 	e.TimeSets, e.Layout = r.Uvarint(), r.Uvarint()
 	if head&headScriptLimit != 0 {
 		if e.ScriptLimit = r.Uvarint(); e.ScriptLimit == 0 || e.ScriptLimit > command.MaxScriptTimeLimit {
+			r.Fail()
+		}
+	}
+	if head&headMemory != 0 {
+		if e.Memory = r.Uvarint(); e.Memory == 0 || e.Memory > eval.MaxMemory>>20 {
 			r.Fail()
 		}
 	}

@@ -59,6 +59,9 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 	switch {
 	case r != nil:
 		f.Version = max(r.Version, v.r.Swaps.at(v.selected))
+		if r.Watched != 0 {
+			r.Watched = watchedVersion(r, v.r.Swaps.at(v.selected))
+		}
 	case w.Kind == txn.Version:
 		f.Version = v.Version(key)
 	}

@@ -82,6 +82,8 @@ type ApplyContext struct {
 	Long *LongValues
 	// ScriptLimit is Entry.ScriptLimit.
 	ScriptLimit int
+	// Memory is eval.Memory.Limit.
+	Memory int
 	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
 	Accesses *eviction.Accesses
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.

@@ -271,7 +271,7 @@ func TestScriptsAndTransactionsSetStamps(t *testing.T) {
 
 func TestAnUndoneCommandSetsNoStamp(t *testing.T) {
 	c := newCarts(t)
-	c.applier.tx.maxCommand, c.now = 10_000, 30
+	c.applier.maxChanged, c.now = 10_000, 30
 	if reply := c.submit(line("sadd c" + many(" m%d", 100))).Replies[0]; reply[0] != '-' {
 		t.Fatalf("the command replies %q", reply)
 	}

@@ -6,6 +6,6 @@ func IsOrdinary(b []byte) bool {
 	if len(b) == 0 {
 		return false
 	}
-	kind := Kind(b[0] &^ (headFull | headScriptLimit))
+	kind := Kind(b[0] &^ headFlags)
 	return kind == Write || kind == Expiry || kind == Eviction
 }

@@ -65,7 +65,7 @@ func TestPagesDoNotDependOnTurns(t *testing.T) {
 		eager, lazy := newPart(t), newPart(t)
 		for range rapid.IntRange(10, 60).Draw(t, "entries") {
 			limit := rapid.SampledFrom([]int{maxCommandBytes, maxCommandBytes, 3000, 30_000}).Draw(t, "limit")
-			eager.applier.tx.maxCommand, lazy.applier.tx.maxCommand = limit, limit
+			eager.applier.maxChanged, lazy.applier.maxChanged = limit, limit
 			var commands []request.Command
 			for range rapid.IntRange(1, 4).Draw(t, "commands") {
 				commands = append(commands, words(drawPagedWrite(t)...))
@@ -119,7 +119,7 @@ func TestUndoRestoresPages(t *testing.T) {
 	for _, p := range []*part{p, want} {
 		p.do(commandOf("lset l 500 pending"))
 	}
-	p.applier.tx.maxCommand = 20_000
+	p.applier.maxChanged = 20_000
 	script := "redis.call('ltrim', 'l', 100, 600) for i = 1, 500 do redis.call('lpush', 'l', i) end"
 	if reply := p.do(words("eval", script, "1", "l"))[0]; !strings.Contains(string(reply), "has no effect") {
 		t.Fatalf("the script replies %q", reply)

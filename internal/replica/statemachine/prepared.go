@@ -59,7 +59,7 @@ func (s *State) Locks() *txn.Locks { return s.batch.locks }
 func (s *State) Finished() uint64 { return s.batch.finished }
 
 func (s *State) basis() txn.Basis {
-	return txn.Basis{End: s.slots.End, Layout: s.layout.Number(), Removed: s.Removed, TimeSets: s.TimeSets}
+	return txn.Basis{End: s.slots.End, Layout: s.layout.Number(), Removed: max(s.Removed, s.Swaps.latest()), TimeSets: s.TimeSets}
 }
 
 // IsStep reports whether commands are a step of a transaction over several tablets.
@@ -136,7 +136,7 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
 		v.Select(c.Key.Database)
 		key := []byte(c.Key.Name)
 		r, present := v.Get(key)
-		changed := present != c.Present || c.Versioned && v.Version(key) != c.Version
+		changed := present != c.Present || c.Versioned && v.version(key, false) != c.Version
 		// Others may have seen what has expired by the time of the log.
 		expired := logTime > p.Time && r.DueAt() != 0 && r.DueAt() <= logTime
 		if a.tx.err != nil && a.lostForGood() {

@@ -35,7 +35,7 @@ var errLong = errors.New("statemachine: a long value")
 
 // evaluate appends the reply of a command to out. If it sets err, there is no reply.
 func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
-	v.err, v.read, v.maxRead = nil, 0, maxReadBytes
+	v.err, v.read, v.maxRead = nil, 0, v.mostRead()
 	if limit := v.r.Class.maxWork(); limit > 0 {
 		v.maxWork = v.work + limit
 	}

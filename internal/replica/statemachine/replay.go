@@ -73,6 +73,7 @@ func (v *writeView) replayKey(c *txn.Change) {
 	if r.Elements.Number != 0 {
 		edit(v.Elements(r.Elements), c.Edits)
 	}
+	v.SetWatched(r.Watched == 0)
 	v.Put(key, r)
 	if had && r.Kind != record.String { // it may have more elements in fewer bytes
 		v.m.noteChange(Change{Database: v.selected, Key: key, Kind: r.Kind, Grown: true})

@@ -2,9 +2,12 @@ package statemachine
 
 import (
 	"cmp"
+	"sync"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // RunningScripts holds a node's settings for the scripts that it runs. The zero value has the defaults.
@@ -12,6 +15,10 @@ type RunningScripts struct {
 	// Limit is the value of command.ScriptTimeLimit, or 0 for its default. It holds for reads, and for the entries that this node
 	// proposes. Any goroutine may use it.
 	Limit atomic.Uint64
+	// Memory is the value of eval.MemoryLimit in MiB, or 0 until the cluster has format.CommandMemory. It is used like Limit.
+	Memory atomic.Uint64
+	// large is lua.Limits.Large for the scripts in log entries, which several goroutines may apply.
+	large sync.Mutex
 	// Progress is called at least every few thousand steps of a script in a log entry, on the goroutine that applies it. It may be nil.
 	Progress func()
 }
@@ -24,10 +31,79 @@ func (l *LongValues) ScriptLimit() uint64 {
 	return l.Running.Limit.Load()
 }
 
+// Memory returns the value for Entry.Memory. l may be nil.
+func (l *LongValues) Memory() uint64 {
+	if l == nil {
+		return 0
+	}
+	if mib := l.Running.Memory.Load(); mib != eval.DefaultMemory>>20 {
+		return mib
+	}
+	return 0
+}
+
+// memoryOf returns the value for ApplyContext.Memory. mib is Entry.Memory.
+func memoryOf(f format.Number, mib uint64) int {
+	if !f.Has(format.CommandMemory) {
+		return 0
+	}
+	return cmp.Or(int(mib)<<20, eval.DefaultMemory)
+}
+
+// Memory implements command.View.
+func (v *writeView) Memory() eval.Memory { return v.m.bounds() }
+
+func (m *ApplyContext) bounds() eval.Memory {
+	return eval.Memory{Limit: m.Memory, Reply: cmp.Or(m.Memory, eval.MaxReply)}
+}
+
+// Memory implements command.View. A read changes nothing, so it has room for a longer reply than a low limit permits.
+func (v *readView) Memory() eval.Memory {
+	if v.r.Known == nil {
+		return eval.FixedMemory
+	}
+	limit := int(v.r.Known.Running.Memory.Load()) << 20
+	return eval.Memory{Limit: limit, Reply: max(limit, eval.MaxReply)}
+}
+
+// Emit implements command.View. The effects of a command, such as its messages, may take as much memory as its changes.
+func (v *writeView) Emit(words ...[]byte) {
+	v.view.Emit(words...)
+	if v.m.Memory > 0 && v.m.Tx.limit > 0 && len(v.emitted) > v.m.Tx.maxCommand {
+		panic(errTooMuch)
+	}
+}
+
+// mostRead returns the size of the elements that a command may read. With a limit beyond maxCommandBytes, it is more than it may change.
+func (v *writeView) mostRead() int {
+	if v.m.Memory > maxCommandBytes {
+		return v.m.Memory
+	}
+	return v.m.Tx.maxCommand
+}
+
+// mostRead returns the size of the records and elements that a read may read. It grows with a limit above the default.
+func (v *readView) mostRead() int {
+	return max(maxReadBytes, v.Memory().Limit*(maxReadBytes/eval.DefaultMemory))
+}
+
+// exceeded describes the limit of a command that has read or changed too much. fixed is that of a format without format.CommandMemory.
+func (v *writeView) exceeded(fixed int) string {
+	if v.m.Memory > maxCommandBytes && v.read <= v.m.Memory {
+		return tooMuch(maxCommandBytes) + "; no write can change more"
+	}
+	return v.Memory().Named(tooMuch(cmp.Or(v.m.Memory, fixed)))
+}
+
 // ScriptLimits implements command.View.
 func (v *writeView) ScriptLimits() command.ScriptLimits {
 	l := command.ScriptLimits{Milliseconds: cmp.Or(v.m.ScriptLimit, command.DefaultScriptTimeLimit)}
-	if long := v.m.Long; long != nil && long.Running.Progress != nil {
+	long := v.m.Long
+	if long == nil {
+		return l
+	}
+	l.Large = &long.Running.large
+	if long.Running.Progress != nil {
 		l.Interrupt = func() bool { long.Running.Progress(); return false }
 	}
 	return l

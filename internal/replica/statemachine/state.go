@@ -24,7 +24,7 @@ type State struct {
 	// Sizes may be too high after damaged records were replaced or deleted.
 	Sizes `split:"own"`
 	// Removed is the log index of the latest entry that deleted all keys of a database, or exchanged two. It is a lower bound
-	// for the versions of keys that do not exist; see record.Deletion.
+	// for the versions of keys that do not exist; see record.Deletion. With format.ExactWatches it stays, and Swaps has these entries.
 	Removed uint64 `split:"copy"`
 	// Swaps is nil in format 1.
 	Swaps *Swaps `split:"copy"`

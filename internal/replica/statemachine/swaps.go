@@ -2,14 +2,15 @@ package statemachine
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// Swaps holds, for each database of clients, the log index of the latest SWAPDB that has exchanged it. It is a lower bound for the
-// versions of its keys. Otherwise WATCH would miss the exchange of two keys that one entry has written. Swaps is immutable, and nil
-// means that there was none.
+// Swaps holds, for each database of clients, the log index of the latest SWAPDB that has exchanged it, or with format.ExactWatches
+// of a later flush. It is a lower bound for the versions of its keys, also of absent ones. Otherwise WATCH would miss the exchange of two
+// keys that one entry has written. Swaps is immutable, and nil means that there was none.
 type Swaps [record.Databases]uint64
 
 // at returns the log index of the latest exchange of a database, or 0.
@@ -18,6 +19,14 @@ func (s *Swaps) at(database uint8) uint64 {
 		return 0
 	}
 	return s[database]
+}
+
+// latest returns the highest index of all databases.
+func (s *Swaps) latest() uint64 {
+	if s == nil {
+		return 0
+	}
+	return slices.Max(s[:])
 }
 
 // with returns the Swaps after an exchange of two databases.

@@ -1,16 +1,18 @@
 package statemachine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// A key that does not exist has a version too: the log position of the latest deletion near it, or of a deletion of all keys.
+// A key that does not exist has a version too: the log position of the latest deletion near it, or of a deletion of all keys of its database.
 // So WATCH notices a key that was created and deleted meanwhile. Keys are near each other if they have the same slot and the
 // same first 8 bits of their hash. A deletion of another such key makes a transaction fail for no reason, which is rare.
 
@@ -23,25 +25,47 @@ func (v *writeView) noteDeletion() {
 	v.m.Tx.Set(stored, b[len(stored):])
 }
 
+// watchedVersion returns the version of a live record that WATCH sees. swapped is Swaps.at for its database.
+func watchedVersion(r *record.Record, swapped uint64) uint64 {
+	return max(cmp.Or(r.Watched, r.Version), swapped)
+}
+
+// SetWatched implements eval.Watcher.
+func (v *writeView) SetWatched(on bool) { v.unwatched = !on && v.Format().Has(format.ExactWatches) }
+
+// noteRemoval records that all keys of two databases were deleted or exchanged. They may be the same.
+func (v *writeView) noteRemoval(a, b uint8) {
+	if v.Format().Has(format.ExactWatches) {
+		v.m.Swaps = v.m.Swaps.with(a, b, v.m.Index)
+	} else {
+		v.m.Removed = v.m.Index
+	}
+}
+
 // Version implements command.View.
-func (v *writeView) Version(key []byte) uint64 {
+func (v *writeView) Version(key []byte) uint64 { return v.version(key, true) }
+
+// version returns the version of a key that WATCH sees, or otherwise the one that each write changes.
+func (v *writeView) version(key []byte, watched bool) uint64 {
 	r, found := v.stored(key)
 	switch {
 	case found && r.Expired(v.now):
 		return math.MaxUint64 // it has changed since every WATCH, which sees no expired key
+	case found && watched:
+		return watchedVersion(&r, v.m.Swaps.at(v.selected))
 	case found:
 		return max(r.Version, v.m.Swaps.at(v.selected))
 	}
-	stored := record.AppendDeletion(nil, v.key)
+	stored, removed := record.AppendDeletion(nil, v.key), max(v.m.Removed, v.m.Swaps.at(v.selected))
 	b := v.m.Tx.Get(stored)
 	if b == nil {
-		return v.m.Removed
+		return removed
 	}
 	at, err := deletedAt(stored, b)
 	if err != nil {
 		v.m.Tx.fail(err)
 	}
-	return max(at, v.m.Removed)
+	return max(at, removed)
 }
 
 // Version implements command.View.
@@ -51,15 +75,15 @@ func (v *readView) Version(key []byte) uint64 {
 	r, found := v.Get(key)
 	v.lookedUp, v.missed, v.touches.off = lookedUp, missed, off // no client has read the key
 	if found {
-		return max(r.Version, v.r.Swaps.at(v.selected))
+		return watchedVersion(&r, v.r.Swaps.at(v.selected))
 	}
 	if v.r.Sizes == nil { // the version of an absent key needs State.Removed
 		v.fail(errNoSizes)
 	}
-	stored := record.AppendDeletion(nil, v.key)
+	stored, removed := record.AppendDeletion(nil, v.key), max(v.r.Removed, v.r.Swaps.at(v.selected))
 	b, err := v.r.State.Get(stored)
 	if errors.Is(err, kv.ErrNotFound) {
-		return v.r.Removed
+		return removed
 	}
 	var at uint64
 	if err == nil {
@@ -68,7 +92,7 @@ func (v *readView) Version(key []byte) uint64 {
 	if err != nil {
 		v.fail(err)
 	}
-	return max(at, v.r.Removed)
+	return max(at, removed)
 }
 
 // deletedAt decodes the value of a record.Deletion.

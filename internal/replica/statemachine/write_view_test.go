@@ -49,7 +49,7 @@ func TestAnOpenRecordChangesNoResult(t *testing.T) {
 // A command that is refused must leave nothing in the record that the next one finds open.
 func TestAnUndoneRecordIsNotOpen(t *testing.T) {
 	p := newPart(t)
-	p.applier.tx.maxCommand = 1000
+	p.applier.maxChanged = 1000
 	replies := p.do(commandOf("set k a"), words("append", "k", strings.Repeat("b", 1000)), commandOf("append k c"))
 	if !strings.Contains(string(replies[1]), "has no effect") || string(replies[2]) != ":2\r\n" {
 		t.Errorf("the refused command is seen: %q", replies)

@@ -57,9 +57,9 @@ func TestWhichEntriesAreDerived(t *testing.T) {
 	g := &Group{head: &head{state: statemachine.NewState(statemachine.SlotsOf(born(t, 1, 1).machine()), worldStart)}}
 	for _, f := range []format.Number{format.Oldest, format.Number(2)} {
 		g.head.state.RaiseFormat(f)
-		for kind := range statemachine.Kind(64) {
+		for kind := range statemachine.Kind(32) {
 			want := f == format.Number(2) && (kind == statemachine.Write || kind == statemachine.Expiry || kind == statemachine.Eviction)
-			for _, e := range []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}} {
+			for _, e := range []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}, {Kind: kind, Memory: 7}} {
 				data := e.Encode()
 				if g.derives(newEntry(1, 1, pb.EntryNormal, data)) != want || g.derives(newEntry(1, 1, pb.EntryConfChangeV2, data)) {
 					t.Errorf("format %d, kind %d: want derived = %v", f, kind, want)

@@ -66,6 +66,9 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	if g.Format().Has(format.ScriptTimeLimit) {
 		e.ScriptLimit = g.cfg.Long.ScriptLimit()
 	}
+	if g.Format().Has(format.CommandMemory) {
+		e.Memory = g.cfg.Long.Memory()
+	}
 	o := g.propose(e)
 	if o != request.Accepted {
 		return o

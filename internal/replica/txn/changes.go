@@ -81,7 +81,7 @@ func (c *Changes) Empty() bool {
 
 // Append appends the encoded changes.
 func (c *Changes) Append(dst []byte) []byte {
-	dst = appendNumbers(dst, uint64(c.Time), uint64(c.Cleared), uint64(len(c.Keys)))
+	dst = appendNumbers(slices.Grow(dst, c.size()), uint64(c.Time), uint64(c.Cleared), uint64(len(c.Keys)))
 	for i := range c.Keys {
 		k := &c.Keys[i]
 		dst = appendNumbers(appendRecord(k.Key.append(dst), k.Record), uint64(k.Elements), uint64(len(k.Edits)))
@@ -104,6 +104,20 @@ func (c *Changes) Append(dst []byte) []byte {
 		}
 	}
 	return dst
+}
+
+// size returns about the size of the encoded keys.
+func (c *Changes) size() (n int) {
+	for i := range c.Keys {
+		k := &c.Keys[i]
+		if n += len(k.Key.Name) + 2*lengthBytes; k.Record != nil {
+			n += k.Record.Size()
+		}
+		for _, e := range k.Edits {
+			n += len(e.Key) + len(e.Value) + lengthBytes
+		}
+	}
+	return n
 }
 
 func (c *Changes) hasWriters() bool {

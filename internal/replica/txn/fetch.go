@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -139,7 +141,7 @@ func (a *Answer) Append(dst []byte) []byte {
 	for _, s := range a.Sizes {
 		dst = appendNumbers(dst, s.Keys, s.Expiring)
 	}
-	dst = appendNumbers(dst, uint64(len(a.Found)))
+	dst = appendNumbers(slices.Grow(dst, a.size()), uint64(len(a.Found)))
 	for i := range a.Found {
 		f := &a.Found[i]
 		dst = appendElements(f.Range.append(appendNumbers(appendRecord(dst, f.Record), f.Version)), f.Elements)
@@ -154,6 +156,19 @@ func (a *Answer) Append(dst []byte) []byte {
 	}
 	return dst
 }
+
+// size returns about the size of the encoded elements.
+func (a *Answer) size() (n int) {
+	for i := range a.Found {
+		for _, e := range a.Found[i].Elements {
+			n += len(e.Key) + len(e.Value) + lengthBytes
+		}
+	}
+	return n
+}
+
+// lengthBytes is enough for the lengths and the kind of most elements and edits.
+const lengthBytes = 8
 
 // DecodeAnswer decodes the output of Answer.Append, which it aliases.
 func DecodeAnswer(b []byte) (Answer, error) {

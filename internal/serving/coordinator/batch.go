@@ -19,10 +19,12 @@ const (
 	maxPasses = 8
 	// All passes of one command may take the work of so many scripts.
 	scriptsPerCommand = 4
-	// maxFetched bounds the data that is fetched for a batch, and then again for its first command alone.
-	maxFetched = statemachine.MaxDraftBytes + maxPage
+	// keyMemory is about the memory for a fetched key, without its bytes.
+	keyMemory = 384
 	// tabletBytes is what each tablet of a batch adds to the time for all, as if they had to take so many bytes.
 	tabletBytes = 4 << 10
+	// fetchedShare is the part of the fetched bytes that does so too. A batch that is expensive to repeat waits longer.
+	fetchedShare = 8
 	// renewEvery is the interval at which a long batch renews its reservations.
 	renewEvery = participant.ReserveFor / 2
 )
@@ -101,8 +103,11 @@ func (c *Coordinator) begin() {
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
-	b.scriptLimit, b.maxReply = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit), maxReply
 	b.draft = statemachine.NewDraft(cfg)
+	b.scriptLimit = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit)
+	if limit := b.draft.Memory().Limit; limit > 0 {
+		b.data.maxBytes, b.data.keyBytes = limit+limit/2, keyMemory // pages are not full
+	}
 	b.wantDeclared()
 	b.fetch()
 }
@@ -117,7 +122,7 @@ func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
 			then(k)
 		}
 	})
-	k.limit, k.at = b.c.silence.limit(bytes+tabletBytes*len(b.data.parts)), len(b.calls)
+	k.limit, k.at = b.c.silence.limit(bytes+tabletBytes*len(b.data.parts)+b.data.bytes/fetchedShare), len(b.calls)
 	b.calls = append(b.calls, k)
 }
 
@@ -156,7 +161,7 @@ func (b *batch) fetchFrom(p *part) {
 	b.await(b.fetchRequest(p, b.reserve, wants), min(bytes, maxPage), func(k *call) {
 		switch {
 		case !b.learn(p, wants, k):
-		case len(p.wants) > 0 && b.data.bytes <= maxFetched:
+		case len(p.wants) > 0 && b.data.bytes <= b.data.maxBytes:
 			b.fetchFrom(p)
 		case len(b.calls) == 0:
 			b.fetched()
@@ -206,7 +211,7 @@ func (b *batch) fetched() {
 	if b.passes > 0 {
 		b.confirmed = b.data.firstWrong(b.incomplete)
 	}
-	tooLarge, tooSlow := b.data.bytes > maxFetched, b.passes >= maxPasses && time.Duration(b.work) > scriptsPerCommand*time.Duration(b.scriptLimit)*time.Millisecond
+	tooLarge, tooSlow := b.data.bytes > b.data.maxBytes, b.passes >= maxPasses && time.Duration(b.work) > scriptsPerCommand*time.Duration(b.scriptLimit)*time.Millisecond
 	switch {
 	case b.passes > 0 && b.confirmed == b.evaluated, (b.passes >= maxPasses || tooLarge) && b.executed() > 0:
 		b.decide()
@@ -220,7 +225,9 @@ func (b *batch) fetched() {
 			return
 		}
 	case tooLarge:
-		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", statemachine.MaxDraftBytes>>20)
+		memory := b.draft.Memory()
+		b.items[b.confirmed].problem = memory.Named(fmt.Sprintf(
+			"ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", cmp.Or(memory.Limit, statemachine.MaxDraftBytes)>>20))
 	case tooSlow:
 		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it finds them one after the other: "+
 			"more than %d times the work of %d ms (CONFIG SET %s)", scriptsPerCommand, b.scriptLimit, command.ScriptTimeLimit)

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/quorddb/quord/internal/redis/command"
@@ -11,7 +12,7 @@ import (
 )
 
 const (
-	// A batch ends before the command that takes its replies past maxReplies bytes, or its changes past statemachine.MaxDraftBytes.
+	// A batch ends before the command that takes its replies past maxReplies bytes, or its changes past evaluation.maxChanges.
 	// That command is the first of a later batch.
 	maxReplies = 8 << 20
 	// maxReply bounds the replies to a request that the commit stores. They have to fit into a log entry.
@@ -29,8 +30,6 @@ type evaluation struct {
 	data  *fetched
 	draft *statemachine.Draft
 	seed  uint64
-	// maxReply bounds the reply of one command.
-	maxReply int
 	// work is that of all passes since the batch began, or was cut to its first command.
 	work int
 
@@ -100,7 +99,7 @@ func (e *evaluation) pass() {
 			e.work += it.work
 		}
 		size += len(it.reply)
-		if i >= e.confirmed && (e.needsAll || size > len(it.reply) && (size > maxReplies || e.draft.Bytes() > statemachine.MaxDraftBytes)) {
+		if i >= e.confirmed && (e.needsAll || size > len(it.reply) && (size > maxReplies || e.draft.Bytes() > e.maxChanges())) {
 			e.undo(i)
 			break
 		}
@@ -110,6 +109,11 @@ func (e *evaluation) pass() {
 		}
 	}
 	e.incomplete = min(e.incomplete, e.evaluated)
+}
+
+// maxChanges returns the size of the changes beyond which a batch takes no further command.
+func (e *evaluation) maxChanges() int {
+	return min(statemachine.MaxDraftBytes, cmp.Or(e.draft.Memory().Limit, statemachine.MaxDraftBytes))
 }
 
 // undo undoes the items from an index on.
@@ -148,13 +152,14 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 	reply, complete := e.draft.Evaluate(it.command, at)
 	it.work = e.draft.Work()
 	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
-	switch {
+	switch memory := e.draft.Memory(); {
 	case u.refused || u.needsAll && !e.data.all:
 		e.draft.Undo(it.before)
 		return complete
-	case len(reply) > e.maxReply:
+	case len(reply) > cmp.Or(memory.Limit, maxReply):
 		e.draft.Undo(it.before)
-		reply = resp.AppendError(nil, fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", e.maxReply>>20))
+		reply = resp.AppendError(nil, memory.Named(fmt.Sprintf(
+			"ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", cmp.Or(memory.Limit, maxReply)>>20)))
 	}
 	_, it.last = command.ParseMissing(reply)
 	it.reply, it.parts = reply, u.parts

@@ -10,12 +10,16 @@ import (
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 const (
 	// A collection of at most smallCollection bytes is fetched whole.
 	smallCollection = 32 << 10
+	// A larger one is fetched whole, if it fits, when the passes have fetched walkedBytes of it, and one part in walkedShare. Otherwise a
+	// command that walks through it would need a pass for each few megabytes.
+	walkedBytes, walkedShare = 1 << 20, 32
 	// firstPage is the size of the elements that are fetched for a missing range. It grows fourfold with each wrong guess about the
 	// collection, up to maxPage.
 	firstPage = 4 << 10
@@ -41,12 +45,16 @@ type fetched struct {
 	// sparing is set if records may lack their values. spared counts the wants that permit it.
 	sparing bool
 	spared  int
+	// keyBytes is what a key counts without its bytes.
+	keyBytes int
 
 	parts    []*part // in the order of their first use
 	byTablet map[uint32]*part
 	keys     map[txn.Key]*keyData
 	listings [record.Databases]contents
 	bytes    int // fetched so far
+	// maxBytes bounds the data that is fetched for the batch, and then again for its first command alone.
+	maxBytes int
 
 	// usedAll is set once a command has used all tablets, and scanned once one has depended on all keys.
 	usedAll, scanned bool
@@ -95,6 +103,8 @@ type keyData struct {
 // contents are the elements of a collection, or the keys of a database.
 type contents struct {
 	pages *pages
+	// bytes is their share of fetched.bytes.
+	bytes int
 	// wrong counts the passes with a wrong guess about them.
 	wrong int
 	// neighbourhoods counts the wants for neighbours in this pass.
@@ -136,7 +146,7 @@ func (g *guess) right() bool {
 
 func newFetched(slots *slot.Map, silent []uint32, all bool) *fetched {
 	f := &fetched{
-		slots: slots, silent: silent, all: all,
+		slots: slots, silent: silent, all: all, keyBytes: itemBytes, maxBytes: statemachine.MaxDraftBytes + maxPage,
 		byTablet: map[uint32]*part{}, keys: map[txn.Key]*keyData{}, wanted: map[txn.Want]struct{}{},
 	}
 	if all {
@@ -271,13 +281,18 @@ func (f *fetched) Version(k txn.Key) uint64 {
 		f.wantHead(d, txn.Version)
 		f.guess(guess{key: d, version: true})
 	}
+	if d.record != nil && d.record.Watched != 0 {
+		return d.record.Watched
+	}
 	return d.version
 }
 
-// wantWhole asks for all elements of a small collection, once, and reports whether this pass does so.
+// wantWhole asks once for all elements of a collection if that is cheap, and reports whether this pass does so.
 func (f *fetched) wantWhole(d *keyData) bool {
-	w := txn.Want{Kind: txn.Elements, Key: d.key, Bytes: 4 * smallCollection}
-	if !d.askedWhole && collection.ElementBytes(d.record) <= smallCollection {
+	size := int(collection.ElementBytes(d.record))
+	w := txn.Want{Kind: txn.Elements, Key: d.key, Bytes: uint32(min(4*max(size, smallCollection), f.maxBytes))}
+	walked := d.bytes >= max(walkedBytes, size/walkedShare) && f.bytes-d.bytes+size+size/2 <= f.maxBytes
+	if !d.askedWhole && (size <= smallCollection || walked) {
 		d.askedWhole = true
 		f.want(d.part, w)
 	}
@@ -423,7 +438,7 @@ func (f *fetched) learnRecord(d *keyData, w *txn.Want, found *txn.Found, cache *
 		}
 	}
 	d.known = true
-	f.bytes += itemBytes + len(d.key.Name)
+	f.bytes += f.keyBytes + len(d.key.Name)
 	return true
 }
 
@@ -431,12 +446,14 @@ func (f *fetched) learnRecord(d *keyData, w *txn.Want, found *txn.Found, cache *
 const continueFrom = 1 << 20
 
 func (f *fetched) learnElements(p *part, c *contents, w *txn.Want, found *txn.Found) {
+	before := c.pages.bytes
 	c.pages.set(found.Range, found.Elements)
+	grown := c.pages.bytes - before
+	f.bytes, c.bytes = f.bytes+grown, c.bytes+grown
 	size := 0
 	for _, e := range found.Elements {
 		size += itemBytes + len(e.Key) + len(e.Value)
 	}
-	f.bytes += size
 	if found.Range == w.Range || len(found.Elements) == 0 || int(w.Bytes)-size < continueFrom {
 		return
 	}

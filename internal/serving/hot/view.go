@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -96,6 +97,9 @@ func (w *view) Format() format.Number { return format.Newest }
 
 // Random implements command.View.
 func (w *view) Random() uint64 { return w.random.Uint64() }
+
+// Memory implements command.View.
+func (w *view) Memory() eval.Memory { return eval.FixedMemory }
 
 // MaxValue implements command.View.
 func (w *view) MaxValue() int { return w.maxValue }

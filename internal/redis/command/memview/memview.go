@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -302,6 +303,9 @@ func (v *View) Now() int64 { return v.Time }
 
 // MaxValue implements command.View.
 func (v *View) MaxValue() int { return cmp.Or(v.Max, DefaultMaxValue) }
+
+// Memory implements command.View.
+func (v *View) Memory() eval.Memory { return eval.FixedMemory }
 
 // Full implements command.View.
 func (v *View) Full() bool { return v.NoRoom }

@@ -270,8 +270,8 @@ func takeFields(
 		value, _, _ := h.Get(field)
 		size += len(value)
 	}
-	if size > eval.MaxReply {
-		return resp.AppendError(out, eval.ResultTooLarge())
+	if size > v.Memory().Reply {
+		return resp.AppendError(out, eval.ResultTooLarge(v))
 	}
 	out = resp.AppendArray(out, len(fields))
 	changed := false

@@ -74,7 +74,7 @@ func evalHMGet(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	for _, field := range args[2:] {
 		value, _, found := h.Get(field)
 		if !found {
@@ -152,7 +152,7 @@ func hashElements(v eval.View, key, out []byte, add func(c *eval.Collector, fiel
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	h.Each(func(field, value []byte, _ int64) bool { return add(&c, field, value) })
 	return end(&c)
 }

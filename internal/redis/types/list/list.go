@@ -86,7 +86,7 @@ func pop(v eval.View, name string, args [][]byte, left bool, out []byte) []byte 
 	case len(args) == 3 && l.Len() == 0:
 		return eval.AppendNone(v, out)
 	case len(args) == 3:
-		undo, c := v.Savepoint(), eval.Collect(out)
+		undo, c := v.Savepoint(), eval.Collect(v, out)
 		take(&l, left, count, c.Bulk)
 		l.Save()
 		if count > 0 {
@@ -203,7 +203,7 @@ func evalLRange(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	if n > 0 {
 		c.Reserve(n, l.MeanSize())
 		l.Each(first, func(value []byte) bool { return c.Bulk(value) && c.N < n })

@@ -19,7 +19,7 @@ func evalLMPop(v eval.View, args [][]byte, out []byte) []byte {
 		if l.Len() == 0 {
 			continue
 		}
-		undo, c := v.Savepoint(), eval.Collect(resp.AppendBulk(resp.AppendArray(out, 2), key))
+		undo, c := v.Savepoint(), eval.Collect(v, resp.AppendBulk(resp.AppendArray(out, 2), key))
 		take(&l, !p.Far, p.Count, c.Bulk)
 		l.Save()
 		eval.NotifyRemoval(v, eval.ListEvent, popEvent(!p.Far), key, l.Len())

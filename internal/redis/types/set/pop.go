@@ -31,7 +31,7 @@ func evalSPop(v eval.View, args [][]byte, out []byte) []byte {
 	if len(args) == 2 && s.Len() == 0 {
 		return resp.AppendNull(out)
 	}
-	undo, c := v.Savepoint(), eval.Collect(out)
+	undo, c := v.Savepoint(), eval.Collect(v, out)
 	if count > 0 && s.Len() > 0 {
 		eval.NotifyRemoval(v, eval.SetEvent, "spop", args[1], max(s.Len()-int(min(count, eval.MaxCount)), 0))
 	}

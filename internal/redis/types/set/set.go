@@ -95,7 +95,7 @@ func evalSMembers(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	Each(v, &s, c.Bulk)
 	return endSet(&c)
 }
@@ -204,7 +204,7 @@ func combine(v eval.View, o operation, keys [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	inOrder(v, func(fn func(member []byte) bool) { o(sets, fn) }, c.Bulk)
 	return endSet(&c)
 }
@@ -218,14 +218,14 @@ func combineInto(v eval.View, name string, o operation, args [][]byte, out []byt
 	// The first key may be one of the sets, so it is replaced at the end.
 	var members [][]byte
 	var c eval.Copies
-	size := 0
+	size, most := 0, v.Memory().Reply
 	o(sets, func(member []byte) bool {
 		members = eval.AppendDoubling(members, c.Add(member))
 		size += len(member) + eval.ElementCost
-		return size <= eval.MaxReply
+		return size <= most
 	})
-	if size > eval.MaxReply {
-		return resp.AppendError(out, eval.ResultTooLarge())
+	if size > most {
+		return resp.AppendError(out, eval.ResultTooLarge(v))
 	}
 	existed := eval.Remove(v, args[1])
 	s, _ := openSet(v, args[1])

@@ -32,8 +32,10 @@ func Set(v eval.View, name string, key, value []byte, o *eval.SetOptions, out []
 	}
 	var old record.Record
 	var found bool
-	if o.NX || o.XX || o.IfEq || o.Get || o.KeepTTL {
+	if o.IfEq || o.Get {
 		old, found = v.Get(key)
+	} else if o.NX || o.XX || o.KeepTTL {
+		old, found = eval.Peek(v, key)
 	}
 	if (o.Get || o.IfEq) && found && old.Kind != record.String {
 		return resp.AppendError(out, eval.ErrWrongType)
@@ -82,7 +84,7 @@ func evalMSetEX(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	for i := 0; i < len(pairs) && (o.NX || o.XX); i += 2 {
-		if _, found := v.Get(pairs[i]); found != o.XX {
+		if _, found := eval.Peek(v, pairs[i]); found != o.XX {
 			return resp.AppendInt(out, 0)
 		}
 	}

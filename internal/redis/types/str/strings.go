@@ -79,7 +79,7 @@ func appendShared(v eval.View, key []byte, r record.Record, out []byte) []byte {
 }
 
 func evalMGet(v eval.View, args [][]byte, out []byte) []byte {
-	start := len(out)
+	start, memory := len(out), v.Memory()
 	out = resp.AppendArray(out, len(args)-1)
 	for _, key := range args[1:] {
 		r, found := v.Get(key)
@@ -87,9 +87,9 @@ func evalMGet(v eval.View, args [][]byte, out []byte) []byte {
 			out = resp.AppendNull(out)
 			continue
 		}
-		if len(out)-start+longstring.Len(&r) > eval.MaxReply {
-			return resp.AppendError(out[:start], "ERR the values take more than "+strconv.Itoa(eval.MaxReply)+
-				" bytes in one tablet; ask for fewer keys at a time")
+		if len(out)-start+longstring.Len(&r) > memory.Reply {
+			return resp.AppendError(out[:start], memory.Named("ERR the values take more than "+strconv.Itoa(memory.Reply)+" bytes in one tablet")+
+				"; ask for fewer keys at a time")
 		}
 		out = appendString(v, key, &r, out)
 	}
@@ -106,7 +106,7 @@ func evalMSet(v eval.View, args [][]byte, out []byte) []byte {
 
 func evalMSetNX(v eval.View, args [][]byte, out []byte) []byte {
 	for i := 1; i+1 < len(args); i += 2 {
-		if _, found := v.Get(args[i]); found {
+		if _, found := eval.Peek(v, args[i]); found {
 			return resp.AppendInt(out, 0)
 		}
 	}
@@ -115,7 +115,7 @@ func evalMSetNX(v eval.View, args [][]byte, out []byte) []byte {
 }
 
 func evalSetNX(v eval.View, args [][]byte, out []byte) []byte {
-	if _, found := v.Get(args[1]); found {
+	if _, found := eval.Peek(v, args[1]); found {
 		return resp.AppendInt(out, 0)
 	}
 	longstring.Put(v, args[1], record.Record{Kind: record.String, Value: args[2]})

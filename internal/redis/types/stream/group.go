@@ -251,7 +251,7 @@ func evalXPending(v eval.View, args [][]byte, out []byte) []byte {
 	if len(words) == 0 {
 		return appendPendingSummary(v, &g, out)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	visit := func(p collection.PendingEntry) bool {
 		if v.Now()-p.DeliveredAt < idle {
 			return true
@@ -261,7 +261,7 @@ func evalXPending(v eval.View, args [][]byte, out []byte) []byte {
 		c.Out = resp.AppendInt(c.Out, max(v.Now()-p.DeliveredAt, 0))
 		c.Out = resp.AppendInt(c.Out, int64(p.Deliveries))
 		c.N++
-		c.Full = len(c.Out)-c.Start > eval.MaxReply
+		c.Full = len(c.Out)-c.Start > c.Reply
 		return int64(c.N) < count && !c.Full
 	}
 	switch {
@@ -284,7 +284,7 @@ func appendPendingSummary(v eval.View, g *collection.Group, out []byte) []byte {
 	g.Entries(collection.StreamID{}, collection.LastStreamID, func(p collection.PendingEntry) bool { first = p.ID; return false })
 	g.LastEntry(func(p collection.PendingEntry) { last = p.ID })
 	out = appendID(appendID(out, first), last)
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	g.Consumers(func(consumer collection.Consumer) {
 		if consumer.Pending > 0 {
 			c.Out = resp.AppendBulk(resp.AppendArray(c.Out, 2), consumer.Name)
@@ -385,7 +385,7 @@ func evalXClaim(v eval.View, args [][]byte, out []byte) []byte {
 			g.Save()
 		}
 	}
-	undo, r := v.Savepoint(), claiming{Collector: eval.Collect(out), view: v, stream: &x, group: &g, options: &o}
+	undo, r := v.Savepoint(), claiming{Collector: eval.Collect(v, out), view: v, stream: &x, group: &g, options: &o}
 	r.begin(args[1], args[3])
 	for _, id := range ids {
 		r.claim(id)
@@ -532,7 +532,7 @@ func evalXAutoClaim(v eval.View, args [][]byte, out []byte) []byte {
 	o := claim{minIdle: max(minIdle, 0), deliveredAt: v.Now(), retries: -1, justID: justID}
 	undo, r := v.Savepoint(), claiming{view: v, stream: &x, group: &g, options: &o}
 	r.begin(args[1], args[3])
-	r.Collector = eval.Collect(appendID(resp.AppendArray(out, 3), next))
+	r.Collector = eval.Collect(v, appendID(resp.AppendArray(out, 3), next))
 	for _, id := range due {
 		r.claim(id)
 	}

@@ -33,7 +33,7 @@ func evalXInfoStream(v eval.View, args [][]byte, out []byte) []byte {
 			count = streamFullCount
 		}
 	}
-	r := infoReply{Collector: eval.Collect(out)}
+	r := infoReply{Collector: eval.Collect(v, out)}
 	r.number("length", int64(x.Length))
 	// Quord has no radix tree. These are the numbers of a tree that holds each entry in a node of its own.
 	r.number("radix-tree-keys", int64(x.Length))
@@ -100,7 +100,7 @@ func (r *infoReply) edge(name string, scan func(from, to collection.StreamID, fn
 // list adds an array. fill appends its elements.
 func (r *infoReply) list(name string, fill func(c *eval.Collector)) {
 	r.name(name)
-	c := eval.Collector{Out: r.Out, Start: len(r.Out)}
+	c := r.Inner()
 	fill(&c)
 	r.Full = r.Full || c.Full
 	r.Out = c.End(resp.AppendArray)
@@ -119,7 +119,7 @@ func (r *infoReply) entries(x *collection.Stream, count int64) {
 func (r *infoReply) groups(x *collection.Stream, count int64) {
 	r.list("groups", func(c *eval.Collector) {
 		x.Groups(func(g collection.Group) {
-			m := infoReply{Collector: eval.Collect(c.Out)}
+			m := infoReply{Collector: c.Inner()}
 			m.name("name")
 			m.Out = resp.AppendBulk(m.Out, g.Name)
 			m.position(x, &g)
@@ -135,7 +135,7 @@ func (r *infoReply) groups(x *collection.Stream, count int64) {
 
 // addMap adds a map to an array.
 func addMap(c *eval.Collector, m *infoReply) {
-	m.Full = m.Full || len(m.Out)-c.Start > eval.MaxReply
+	m.Full = m.Full || len(m.Out)-c.Start > c.Reply
 	c.Full = c.Full || m.Full
 	c.Out = m.EndPairs()
 	c.N++
@@ -160,7 +160,7 @@ func (r *infoReply) pending(name string, count int64, withConsumer bool, scan fu
 			}
 			c.Out = resp.AppendInt(resp.AppendInt(c.Out, p.DeliveredAt), int64(p.Deliveries))
 			c.N++
-			c.Full = len(c.Out)-c.Start > eval.MaxReply
+			c.Full = len(c.Out)-c.Start > c.Reply
 			return int64(c.N) != count && !c.Full
 		})
 	})
@@ -169,7 +169,7 @@ func (r *infoReply) pending(name string, count int64, withConsumer bool, scan fu
 func (r *infoReply) consumers(g *collection.Group, count int64) {
 	r.list("consumers", func(c *eval.Collector) {
 		g.Consumers(func(consumer collection.Consumer) {
-			m := infoReply{Collector: eval.Collect(c.Out)}
+			m := infoReply{Collector: c.Inner()}
 			m.name("name")
 			m.Out = resp.AppendBulk(m.Out, consumer.Name)
 			m.number("seen-time", consumer.SeenAt)
@@ -191,11 +191,11 @@ func evalXInfoGroups(v eval.View, args [][]byte, out []byte) []byte {
 	case !found:
 		return resp.AppendError(out, eval.ErrNoKey)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	x.Groups(func(g collection.Group) {
 		consumers := int64(0)
 		g.Consumers(func(collection.Consumer) { consumers++ })
-		m := infoReply{Collector: eval.Collect(c.Out)}
+		m := infoReply{Collector: c.Inner()}
 		m.name("name")
 		m.Out = resp.AppendBulk(m.Out, g.Name)
 		m.number("consumers", consumers)
@@ -218,9 +218,9 @@ func evalXInfoConsumers(v eval.View, args [][]byte, out []byte) []byte {
 	if !found {
 		return resp.AppendError(out, errNoGroup(args[2], args[3]))
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	g.Consumers(func(consumer collection.Consumer) {
-		m := infoReply{Collector: eval.Collect(c.Out)}
+		m := infoReply{Collector: c.Inner()}
 		m.name("name")
 		m.Out = resp.AppendBulk(m.Out, consumer.Name)
 		m.number("pending", int64(consumer.Pending))

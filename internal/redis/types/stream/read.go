@@ -104,7 +104,7 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errStreamID)
 		}
 	}
-	r := streamReply{Collector: eval.Collect(out), view: v}
+	r := streamReply{Collector: eval.Collect(v, out), view: v}
 	for i := range streams {
 		from, more := after[i].Next()
 		if r.Full || !more || streams[i].Length == 0 || streams[i].Last.Compare(after[i]) <= 0 {
@@ -116,11 +116,14 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 		})
 		r.endStream(false)
 	}
+	if r.Full && o.block < 0 && r.Limit > 0 { // this client may not read on
+		return r.End(resp.AppendArray)
+	}
 	return r.end()
 }
 
 // streamReply builds the reply to XREAD: entries by stream. It ends early when it would become too long, as if COUNT were
-// lower; clients read on from the last ID.
+// lower; consumers read on from the last ID.
 type streamReply struct {
 	eval.Collector
 	view    eval.View
@@ -191,7 +194,8 @@ func evalXReadGroup(v eval.View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errStreamID)
 		}
 	}
-	r := streamReply{Collector: eval.Collect(out), view: v}
+	r := streamReply{Collector: eval.Collect(v, out), view: v}
+	r.Reply = min(r.Reply, eval.MaxReply) // so the pending entries fit into the memory too, and a backlog is delivered in portions
 	for i, key := range o.keys {
 		if r.Full {
 			break

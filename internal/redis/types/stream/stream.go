@@ -313,7 +313,7 @@ func rangeOfStream(v eval.View, args [][]byte, reverse bool, out []byte) []byte 
 	case count == 0:
 		return eval.AppendNone(v, out)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	scan := x.Range
 	if reverse {
 		scan = x.RangeDown
@@ -326,7 +326,7 @@ func rangeOfStream(v eval.View, args [][]byte, reverse bool, out []byte) []byte 
 
 // addEntry adds an entry of a stream: its ID and its fields. It returns false when the reply is too long.
 func addEntry(c *eval.Collector, id collection.StreamID, f collection.Fields) bool {
-	if len(c.Out)-c.Start+len(f) > eval.MaxReply {
+	if len(c.Out)-c.Start+len(f) > c.Reply {
 		c.Full = true
 		return false
 	}

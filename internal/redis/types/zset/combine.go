@@ -197,19 +197,20 @@ type scoredMembers struct {
 	list   []collection.Scored
 	copies eval.Copies
 	size   int
+	most   int // the bound of size
 }
 
 // add adds a member. It returns false if the result has become too long.
 func (s *scoredMembers) add(member []byte, score float64) bool {
 	s.list = eval.AppendDoubling(s.list, collection.Scored{Member: s.copies.Add(member), Score: score})
 	s.size += len(member) + eval.ElementCost
-	return s.size <= eval.MaxReply
+	return s.size <= s.most
 }
 
 // store replaces the value of key by the members, and replies with their number.
 func (s *scoredMembers) store(v eval.View, name string, key, out []byte) []byte {
-	if s.size > eval.MaxReply {
-		return resp.AppendError(out, eval.ResultTooLarge())
+	if s.size > s.most {
+		return resp.AppendError(out, eval.ResultTooLarge(v))
 	}
 	existed := eval.Remove(v, key)
 	z, _ := collection.OpenSortedSet(v, key)
@@ -239,15 +240,15 @@ func combineScored(name string, operation operationOf, weighted bool) eval.Func 
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}
-		var result scoredMembers
+		result := scoredMembers{most: v.Memory().Reply}
 		operation(&o)(result.add)
-		if result.size > eval.MaxReply {
-			return resp.AppendError(out, eval.ResultTooLarge())
+		if result.size > result.most {
+			return resp.AppendError(out, eval.ResultTooLarge(v))
 		}
 		slices.SortFunc(result.list, func(a, b collection.Scored) int {
 			return cmp.Or(cmp.Compare(a.Score, b.Score), bytes.Compare(a.Member, b.Member))
 		})
-		c := eval.Collect(out)
+		c := eval.Collect(v, out)
 		for _, m := range result.list {
 			if !c.Scored(m.Member, m.Score, o.withScores, o.withScores && v.RESP3()) {
 				break
@@ -264,7 +265,7 @@ func combineScoredInto(name string, operation operationOf, weighted bool) eval.F
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}
-		var result scoredMembers
+		result := scoredMembers{most: v.Memory().Reply}
 		operation(&o)(result.add)
 		return result.store(v, name, args[1], out)
 	}

@@ -179,7 +179,7 @@ type foundPlace struct {
 // search returns the places in the area. ok is false if the result would be too long.
 func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []foundPlace, ok bool) {
 	var c eval.Copies
-	size, enough := 0, false
+	size, most, enough := 0, v.Memory().Reply, false
 	cover := s.area.Cover
 	if !v.Format().Has(format.PortablePlaces) {
 		cover = s.area.CoverFormat1
@@ -196,7 +196,7 @@ func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []found
 			}
 			places = eval.AppendDoubling(places, foundPlace{c.Add(member), score, distance})
 			size += len(member) + eval.ElementCost
-			enough = size > eval.MaxReply || s.any && len(places) == s.count
+			enough = size > most || s.any && len(places) == s.count
 			return !enough
 		})
 	}
@@ -206,14 +206,14 @@ func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []found
 	if s.count > 0 {
 		places = places[:min(s.count, len(places))]
 	}
-	return places, size <= eval.MaxReply
+	return places, size <= most
 }
 
 // run searches, and replies with the places or stores them.
 func (s *geoSearch) run(v eval.View, z *collection.SortedSet, out []byte) []byte {
 	places, ok := s.search(v, z)
 	if !ok {
-		return resp.AppendError(out, eval.ResultTooLarge())
+		return resp.AppendError(out, eval.ResultTooLarge(v))
 	}
 	if s.stores {
 		return s.store(v, places, out)

@@ -19,7 +19,7 @@ func evalZMPop(v eval.View, args [][]byte, out []byte) []byte {
 		if z.Len() == 0 {
 			continue
 		}
-		undo, c := v.Savepoint(), eval.Collect(resp.AppendBulk(resp.AppendArray(out, 2), key))
+		undo, c := v.Savepoint(), eval.Collect(v, resp.AppendBulk(resp.AppendArray(out, 2), key))
 		takeScored(&z, p.Far, p.Count, func(member []byte, score float64) bool { return c.Scored(member, score, true, true) })
 		z.Save()
 		eval.NotifyRemoval(v, eval.SortedSetEvent, popScoredEvent(p.Far), key, z.Len())

@@ -179,7 +179,7 @@ func (r *sortedRange) reply(v eval.View, key, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	c := eval.Collect(out)
+	c := eval.Collect(v, out)
 	pair := r.withScores && v.RESP3()
 	r.each(v, &z, func(member []byte, score float64) bool { return c.Scored(member, score, r.withScores, pair) })
 	return eval.EndArray(&c)
@@ -234,7 +234,7 @@ func evalZRangeStore(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	var result scoredMembers
+	result := scoredMembers{most: v.Memory().Reply}
 	r.each(v, &z, result.add)
 	return result.store(v, "zrangestore", args[1], out)
 }

@@ -241,7 +241,7 @@ func popScored(v eval.View, args [][]byte, highest bool, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	undo, c := v.Savepoint(), eval.Collect(out)
+	undo, c := v.Savepoint(), eval.Collect(v, out)
 	pairs := len(args) == 3 && v.RESP3()
 	takeScored(&z, highest, count, func(member []byte, score float64) bool { return c.Scored(member, score, true, pairs) })
 	z.Save()

@@ -1,0 +1,83 @@
+package statemachine
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// ask applies a command from an encoded entry with a limit of memory, and returns its reply.
+func (p *part) ask(mib uint64, args ...string) string {
+	p.t.Helper()
+	sent := Entry{Kind: Write, ID: RequestID{Number: p.index + 1}, Time: p.state.Time, Memory: mib, Commands: []request.Command{words(args...)}}
+	e, err := DecodeEntry(sent.Encode(), new(CommandBuffer))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return string(p.apply(e).Replies[0])
+}
+
+// Each way in which an entry takes memory ends at the limit in the entry, without effects. Otherwise it would kill all replicas, and again at
+// each start.
+func TestTheLimitOfMemoryTravelsInTheLog(t *testing.T) {
+	p := newPart(t)
+	p.ask(0, "EVAL", "local s = ('x'):rep(1e6) redis.call('set', 'text', s) for i = 1, 9 do redis.call('rpush', 'list', s) end", "0")
+	for _, args := range [][]string{
+		{"EVAL", "local t = {} for i = 1, 9 do t[i] = ('x'):rep(1e6) end", "0"},
+		{"EVAL", "return 1", "0", strings.Repeat("x", 9e6)},
+		{"EVAL", "local s = ('x'):rep(1e6) for i = 1, 9 do redis.call('rpush', 'more', s) end", "0"},
+		{"EVAL", "local s = ('x'):rep(1e6) for i = 1, 9 do redis.call('publish', 'c', s) end", "0"},
+		{"EVAL", "local t = {} for i = 1, 9 do t[i] = 'text' end return #redis.call('mget', unpack(t))", "0"},
+		{"LPOP", "list", "9"},
+	} {
+		before := p.state.Bytes.Total()
+		if got := p.ask(8, args...); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, "(CONFIG SET command-memory-limit)") {
+			t.Errorf("%.90q exceeds the limit of its entry: %.200q", args, got)
+		}
+		if p.state.Bytes.Total() != before {
+			t.Errorf("%.90q has changed the data", args)
+		}
+		if got := p.ask(32, args...); strings.HasPrefix(got, "-") {
+			t.Errorf("%.90q fails with a higher limit: %.200q", args, got)
+		}
+	}
+}
+
+// No bound cuts a result silently. Format 2 does, and its replicas must go on doing so.
+func TestResultsAreWhole(t *testing.T) {
+	for _, f := range []format.Number{format.WholeResults.Since - 1, format.WholeResults.Since} {
+		p := newPart(t)
+		p.state.raised = f
+		p.ask(0, "EVAL", "local s = ('x'):rep(5e4) for i = 1, 2400 do redis.call('set', 'page:' .. i, s) end", "0")
+		want := map[bool]string{true: ":2400\r\n", false: ":2139\r\n"}[f.Has(format.WholeResults)]
+		if got := p.ask(0, "EVAL", "return #redis.call('keys', 'page:*')", "0"); got != want {
+			t.Errorf("KEYS in format %d finds %q, want %q", f, got, want)
+		}
+	}
+	p := newPart(t)
+	p.ask(0, "EVAL", "for i = 1, 20000 do redis.call('set', i, 1, 'px', 1) end redis.call('set', 'live', 1)", "0")
+	p.state.Time += 10
+	if got := p.ask(0, "EVAL", "for i = 1, 5 do assert(redis.call('randomkey') == 'live') end return 1", "0"); got != ":1\r\n" {
+		t.Errorf("RANDOMKEY among expired keys: %q", got)
+	}
+	p.ask(0, "EVAL", "local s = ('x'):rep(6e4) for i = 1, 150 do redis.call('set', s .. i, 1) redis.call('xadd', 'stream', '*', 'f', s) end", "0")
+	for _, call := range []string{"'keys', 'x*'", "'xread', 'streams', 'stream', 0"} {
+		if got := p.ask(8, "EVAL", "return #redis.call("+call+")", "0"); !strings.Contains(got, "(CONFIG SET command-memory-limit)") {
+			t.Errorf("a reply of %s that is too long: %.200q", call, got)
+		}
+	}
+}
+
+// One element that no request can carry would fail every backup. Strings of any length are restored in pieces.
+func TestAScriptStoresOnlyWhatABackupRestores(t *testing.T) {
+	const text = `local half = ('x'):rep(24 * 2^20) local whole = half .. half
+		for _, call in ipairs({{'rpush', 'k', whole}, {'hset', 'k', half, half}, {'xadd', 'k', '*', 'a', half, 'b', half}}) do
+			assert(redis.pcall(unpack(call)).err:find('no backup could restore it'))
+		end
+		return {redis.call('rpush', 'k', half, half), redis.call('set', 'k', whole)}`
+	if got := newPart(t).ask(0, "EVAL", text, "0"); got != "*2\r\n:2\r\n+OK\r\n" {
+		t.Errorf("%.200q", got)
+	}
+}
