@@ -17,7 +17,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 failover watched story chaos upgrade aging packaged misses seeds mutants fuzz
+SOAK_STAGES := s3 failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := repeat
 
@@ -73,7 +73,7 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stage repeat (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stages portable and repeat (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
 	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
@@ -179,6 +179,10 @@ upgrade: packages ## earlier releases, built from the history: mixed clusters, r
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
 
+.PHONY: portable
+portable: ## chaos, the upgrade and the main job on nodes without a loop, as on macOS
+	@QUORD_BINARY= QUORD_TAGS=portable $(MAKE) --no-print-directory --keep-going chaos upgrade job
+
 .PHONY: s3
 s3: ## encrypted backups to a real S3 server on loopback, and a restore
 	@tools/conda.sh seaweedfs 4.18 seaweedfs
@@ -276,7 +280,8 @@ mutants: ## breaks the product on purpose, one place at a time, and requires tha
 
 .PHONY: bench
 bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
-	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server
+	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server \
+		strace=strace node=nodejs npm=npm
 	@tools/conda.sh kvrocks 2.14 kvrocks
 	go -C test run ./peers $(ARGS)
 

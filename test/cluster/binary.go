@@ -13,7 +13,8 @@ import (
 )
 
 // Binary returns the path of a quord binary with the given build tags. It builds each binary once per process; Cleanup
-// removes them. Without tags, the environment variable QUORD_BINARY may name an existing binary instead.
+// removes them. Without tags, the environment variable QUORD_BINARY may name an existing binary instead. QUORD_TAGS, a
+// list with commas, adds tags to every binary that is built.
 func Binary(tags ...string) (string, error) {
 	if path := os.Getenv("QUORD_BINARY"); path != "" && len(tags) == 0 {
 		return filepath.Abs(path)
@@ -47,6 +48,9 @@ func compile(path string, tags []string) error {
 	root, err := Root()
 	if err != nil {
 		return err
+	}
+	if more := os.Getenv("QUORD_TAGS"); more != "" {
+		tags = append(slices.Clone(tags), more)
 	}
 	// Build in the root's directory, so that the versions come from its go.mod and not from the one of the tests.
 	cmd := exec.Command("go", "build", "-C", root, "-tags", strings.Join(tags, ","), "-o", path, "./cmd/quord")
