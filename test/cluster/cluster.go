@@ -31,6 +31,8 @@ type Config struct {
 	Tags []string
 	// Release, if not empty, is the commit of an earlier release whose binary the nodes run; see Node.Use.
 	Release string
+	// SyncDelay is added to each sync of every node.
+	SyncDelay time.Duration
 	// Links, if not nil, carries the connections between the nodes. Each node then listens for its peers at an address
 	// of its own and advertises another one, at which Links listens.
 	Links Links
@@ -131,7 +133,7 @@ func (c *Cluster) StartAll(ctx context.Context) error {
 func (c *Cluster) Add() (*Node, error) {
 	name := "n" + strconv.Itoa(len(c.Nodes)+1)
 	n := &Node{
-		Name: name, Dir: filepath.Join(c.Dir, name), Log: filepath.Join(c.Dir, name+".log"), binary: c.binary,
+		Name: name, Dir: filepath.Join(c.Dir, name), Log: filepath.Join(c.Dir, name+".log"), binary: c.binary, SyncDelay: c.cfg.SyncDelay,
 	}
 	if err := c.address(n); err != nil {
 		return nil, err

@@ -40,6 +40,8 @@ type Node struct {
 	// SentinelAddr and FailoverAddr are set with Config.Sentinel.
 	SentinelAddr, FailoverAddr string
 	Env                        []string // additional environment variables
+	// SyncDelay is added to each sync from the node's next start on; see WithSlowSyncs.
+	SyncDelay time.Duration
 
 	listen string // the address at which it listens for peers; "" means PeerAddr
 	binary string
@@ -79,7 +81,8 @@ func (n *Node) Start() error {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "--- start %d: %s %s\n", n.starts.Add(1), n.binary, strings.Join(n.Args(), " "))
-	cmd := exec.Command(n.binary, n.Args()...)
+	command := append(WithSlowSyncs(n.SyncDelay, n.binary), n.Args()...)
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(environ(), n.Env...), log, log
 	// A process group of its own keeps the node from receiving the Ctrl-C of the terminal. Pdeathsig makes it die with
 	// the test.

@@ -24,7 +24,7 @@ func writeCollections(out io.Writer, o options, r *results) {
 		}
 	}
 
-	fmt.Fprintln(out, "\n| goal | measured | wanted | |\n|---|--:|--:|---|")
+	fmt.Fprintln(out, "\n| figure | measured | wanted | |\n|---|--:|--:|---|")
 	for _, l := range serverTimeLimits(r) {
 		fmt.Fprintln(out, l.String())
 	}

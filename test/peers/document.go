@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -11,6 +12,26 @@ const (
 	figuresBegin = "<!-- %s: written by make bench ARGS=-doc -->\n"
 	figuresEnd   = "<!-- end of figures -->\n"
 )
+
+// withoutGoals returns Markdown whose tables end before their column "wanted". The manual has figures; goals stay in bench-results.
+func withoutGoals(figures string) string {
+	var out strings.Builder
+	goals := -1 // the column "wanted" of the current table
+	for line := range strings.Lines(figures) {
+		cells := strings.Split(line, "|")
+		switch {
+		case !strings.HasPrefix(line, "|"):
+			goals = -1
+		case goals < 0:
+			goals = slices.IndexFunc(cells, func(c string) bool { return strings.HasPrefix(c, " wanted") })
+		}
+		if goals >= 0 {
+			line = strings.Join(cells[:goals], "|") + "|\n"
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}
 
 // update replaces the figures with this name in a document.
 func update(path, name, figures string) error {

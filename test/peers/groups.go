@@ -12,7 +12,7 @@ import (
 // group is a part of the benchmark that can be run alone. It has a table of its own.
 type group struct {
 	name string
-	page string // in doc
+	page string // in doc; empty if the figures are not for the manual
 	// systems returns the systems in the order in which they are measured.
 	systems func(o options) []system
 	write   func(out io.Writer, o options, r *results)
@@ -22,6 +22,10 @@ type group struct {
 var groups = []group{
 	{"valkey", "performance.md", valkeySystems, writeValkey},
 	{"replicas", "performance.md", replicaSystems, writeReplicas},
+	{"slow", "performance.md", slowSystems, writeSlow},
+	{"jobs", "performance.md", jobSystems, writeJobs},
+	{"syncs", "performance.md", syncSystems, writeSyncs},
+	{"release", "", releaseSystems, writeRelease},
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
 	{"tls", "security.md", tlsSystems, withTLS.write},
@@ -108,13 +112,18 @@ func geometricMean(values []float64) float64 {
 	return math.Exp(sum / float64(len(values)))
 }
 
-var replicaLoads = []load{{"SET", 16}}
+const valkeyThree = "Valkey, 2 synced replicas, WAIT 1 after each batch"
 
-// replicaSystems returns three nodes, and Redis with two replicas.
+var (
+	replicaLoads = []load{{"SET", 1}, {"SET", 16}}
+	replicaGoals = map[load]float64{{"SET", 1}: 1.2, {"SET", 16}: 1.1}
+)
+
+// replicaSystems returns three nodes, and Valkey with two replicas.
 func replicaSystems(o options) []system {
 	return []system{
 		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
-		&redisServer{resp: resp{name: redisThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, replicas: 2, flags: syncedLog},
+		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, valkey: true, replicas: 2, flags: syncedLog},
 	}
 }
 
@@ -122,5 +131,5 @@ var syncedLog = []string{"--appendonly", "yes", "--appendfsync", "always"}
 
 func writeReplicas(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
-	writeShares(out, r, quordThree, redisThree, replicaLoads, func(load) float64 { return 1 })
+	writeShares(out, r, quordThree, valkeyThree, replicaLoads, func(l load) float64 { return replicaGoals[l] })
 }

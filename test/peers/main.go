@@ -1,5 +1,5 @@
-// Command peers compares Quord with other databases on one machine: Valkey, Kvrocks and Debian's redis-server for one node, Redis with
-// replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started alone, filled, measured and stopped. The result is the
+// Command peers compares Quord with other databases on one machine: Valkey, Kvrocks and Debian's redis-server for one node, Valkey and
+// Redis with replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started alone, filled, measured and stopped. The result is the
 // median of all rounds, so that changes in the machine's speed affect all systems alike.
 //
 // `quord bench` generates the load for Quord and Redis, which share a protocol. etcd is driven through its own Go
@@ -55,8 +55,8 @@ func main() {
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
-	flag.BoolVar(&o.doc, "doc", false, "put the figures into the pages of doc too, and the picture into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,disk,tablets,tls,peers,users", "the groups to measure, with commas; there is also collections")
+	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the picture into doc/figures")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,disk,tablets,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
@@ -117,12 +117,16 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 		return nil, err
 	}
 	r = newResults()
-	for round := range o.rounds {
+	rounds := o.rounds
+	if g.name == "syncs" {
+		rounds = 1
+	}
+	for round := range rounds {
 		for _, s := range g.systems(o) {
 			if !strings.Contains(s.Name(), o.only) {
 				continue
 			}
-			fmt.Printf("%s, round %d of %d: %s\n", g.name, round+1, o.rounds, s.Name())
+			fmt.Printf("%s, round %d of %d: %s\n", g.name, round+1, rounds, s.Name())
 			if err := turn(ctx, o, s, round, r); err != nil {
 				return nil, fmt.Errorf("%s: %w", s.Name(), err)
 			}
@@ -142,8 +146,8 @@ func report(o options, root string, g group, r *results) error {
 	path := filepath.Join(o.out, g.name+".md")
 	fmt.Printf("\n%s\nwritten to %s\n", figures.String(), path)
 	errs := []error{os.WriteFile(path, []byte(figures.String()), 0o644)}
-	if o.doc {
-		errs = append(errs, update(filepath.Join(root, "doc", g.page), g.name, figures.String()))
+	if o.doc && g.page != "" {
+		errs = append(errs, update(filepath.Join(root, "doc", g.page), g.name, withoutGoals(figures.String())))
 	}
 	if picture := valkeyPicture(r); picture != nil {
 		errs = append(errs, os.WriteFile(filepath.Join(o.out, "valkey.svg"), picture, 0o644))

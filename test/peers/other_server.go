@@ -27,13 +27,9 @@ type otherServer struct {
 func (s *otherServer) Start(ctx context.Context, _ int) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	root, err := cluster.Root()
+	program, err := installed(s.tool, s.program)
 	if err != nil {
 		return err
-	}
-	program := filepath.Join(root, "bin", "tools", s.tool, "bin", s.program)
-	if _, err := os.Stat(program); err != nil {
-		return fmt.Errorf("%w; make bench installs it with micromamba", err)
 	}
 	addr, err := freeport.Addr()
 	if err != nil {
@@ -47,6 +43,19 @@ func (s *otherServer) Start(ctx context.Context, _ int) error {
 	s.addrs = []string{addr}
 	s.server, err = cluster.StartServer(ctx, addr, s.dir+".log", program, args...)
 	return err
+}
+
+// installed returns the path of a program that tools/conda.sh has installed.
+func installed(tool, program string) (string, error) {
+	root, err := cluster.Root()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(root, "bin", "tools", tool, "bin", program)
+	if _, err := os.Stat(path); err != nil {
+		return "", fmt.Errorf("%w; make bench installs it with micromamba", err)
+	}
+	return path, nil
 }
 
 func (s *otherServer) Stop() error { return errors.Join(s.server.Kill(), os.RemoveAll(s.dir)) }

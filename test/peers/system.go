@@ -35,6 +35,8 @@ type measurement struct {
 	perSecond      float64
 	p50, p99, p999 time.Duration
 	cpu            float64 // microseconds of processor time of the servers per operation
+	idleCPU        float64 // microseconds of processor time in a second; only of an idle node
+	memory         float64 // MB; only of a node with idle connections
 }
 
 // system is a database that is measured, with one or several processes.
@@ -88,16 +90,17 @@ func systems(work string, onlyCollections bool) []system {
 // quord runs one or several `quord serve`, with default settings except for flags.
 type quord struct {
 	resp
-	nodes   int
-	flags   []string
-	release string // the commit of an earlier release, or empty
-	c       *cluster.Cluster
+	nodes     int
+	flags     []string
+	release   string // the commit of an earlier release, or empty
+	syncDelay time.Duration
+	c         *cluster.Cluster
 }
 
 func (q *quord) Start(ctx context.Context, _ int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release})
+	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release, SyncDelay: q.syncDelay})
 	if err != nil {
 		return err
 	}
@@ -118,37 +121,51 @@ func (q *quord) PIDs() []int {
 	return pids
 }
 
-// redisServer runs Debian's redis-server.
+// redisServer runs Debian's redis-server, or Valkey.
 type redisServer struct {
 	resp
-	work  string
-	flags []string
+	work      string
+	flags     []string
+	valkey    bool
+	syncDelay time.Duration
 	// replicas is the number of replicas of the server.
 	replicas int
 	servers  []*cluster.Server // the primary first
+	dir      string            // holds the directories of the servers
 }
 
-func (r *redisServer) Start(ctx context.Context, round int) error {
+func (r *redisServer) Start(ctx context.Context, _ int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
+	program := "redis-server"
+	if r.valkey {
+		if program, err = installed("valkey", "valkey-server"); err != nil {
+			return err
+		}
+	}
+	if r.dir, err = os.MkdirTemp(r.work, "redis"); err != nil {
+		return err
+	}
 	r.addrs, r.servers = nil, nil
 	for i := range 1 + r.replicas {
 		addr, err := freeport.Addr()
 		if err != nil {
 			return err
 		}
-		dir := filepath.Join(r.work, fmt.Sprintf("redis-%s-%d-%d-%d", r.flags[1], r.replicas, round, i))
+		dir := filepath.Join(r.dir, fmt.Sprint(i))
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		flags := r.flags
+		host, port, _ := strings.Cut(addr, ":")
+		command := cluster.WithSlowSyncs(r.syncDelay, program, "--bind", host, "--port", port, "--dir", dir, "--save", "", "--repl-diskless-sync-delay", "0")
+		command = append(command, r.flags...)
 		if i == 0 {
 			r.addrs = []string{addr}
 		} else {
 			host, port, _ := strings.Cut(r.addrs[0], ":")
-			flags = append(slices.Clone(flags), "--replicaof", host, port)
+			command = append(command, "--replicaof", host, port)
 		}
-		s, err := cluster.StartRedis(ctx, addr, dir, flags...)
+		s, err := cluster.StartServer(ctx, addr, dir+".log", command[0], command[1:]...)
 		if err != nil {
 			return errors.Join(err, killAll(r.servers))
 		}
@@ -175,7 +192,7 @@ func (r *redisServer) awaitReplicas(ctx context.Context) error {
 	}
 }
 
-func (r *redisServer) Stop() error { return killAll(r.servers) }
+func (r *redisServer) Stop() error { return errors.Join(killAll(r.servers), os.RemoveAll(r.dir)) }
 
 func (r *redisServer) PIDs() (pids []int) {
 	for _, s := range r.servers {

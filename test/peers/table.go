@@ -124,7 +124,7 @@ func write(out io.Writer, o options, r *results, limits []limit) {
 			}
 		}
 	}
-	fmt.Fprintln(out, "\n| goal | measured | wanted | |")
+	fmt.Fprintln(out, "\n| figure | measured | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|---|")
 	for _, g := range goals {
 		if ratio, wanted, ok := g.reached(r); ok {

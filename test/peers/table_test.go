@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,45 @@ func TestTableOfCollections(t *testing.T) {
 		"| ZADD of 1000000 P1 | 280 (9.0) | 0.40 | 0.50 | missed |",
 		"| ZRANK of 1000000: server time | 18 us | 200 us | reached |",
 	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no row %q in\n%s", want, out.String())
+		}
+	}
+}
+
+// The manual gets the figures of every group, and none of their goals.
+func TestTheManualGetsNoGoals(t *testing.T) {
+	for _, g := range groups {
+		r := newResults()
+		for _, s := range g.systems(options{}) {
+			for _, l := range s.Cases() {
+				r.add(s.Name(), l, measurement{perSecond: 100, cpu: 5, p99: time.Millisecond, idleCPU: 1, memory: 1})
+			}
+		}
+		var out strings.Builder
+		g.write(&out, options{}, r)
+		all, manual := out.String(), withoutGoals(out.String())
+		goal := regexp.MustCompile("goal|wanted|reached|missed")
+		if !strings.Contains(all, "reached") && !strings.Contains(all, "missed") || goal.MatchString(manual) {
+			t.Errorf("the group %s has the results\n%s\nand gives the manual\n%s", g.name, all, manual)
+		}
+	}
+	const kept = "text\n\n| a | b |\n|---|--:|\n| x | 1 |\n\n"
+	if got := withoutGoals("| a | wanted | |\n|---|--:|---|\n| x | 1 | missed |\n\n" + kept); got != "| a |\n|---|\n| x |\n\n"+kept {
+		t.Errorf("without goals:\n%s", got)
+	}
+}
+
+// A write's syncs follow from the rate of its writers, and a cost is worse if it is higher than in the last release.
+func TestTablesOfSyncsAndOfTheRelease(t *testing.T) {
+	r := newResults()
+	r.add(quordThree, syncCounts[0].load, measurement{perSecond: 160}) // 75 ms for each of twelve writers
+	r.add(settings[0].nameOf(""), nothing, measurement{idleCPU: 300})
+	r.add(settings[0].nameOf(lastRelease), nothing, measurement{idleCPU: 200})
+	var out strings.Builder
+	writeSyncs(&out, options{}, r)
+	writeRelease(&out, options{}, r)
+	for _, want := range []string{"| 2.5 syncs | 2 syncs | missed |", "| 300 | 200 | 1.50 | at most 1.1 | missed |"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no row %q in\n%s", want, out.String())
 		}

@@ -68,7 +68,7 @@ func (acrossTablets) run(ctx context.Context, o options, server *resp, l load) (
 	c := bench.Config{Addrs: server.addrs, Clients: o.connections, Duration: o.duration, MinSize: o.size, MaxSize: o.size, Keys: uint64(o.keys)}
 	switch l {
 	case jobQueue:
-		return runJobs(ctx, server.addrs, o.duration)
+		return runJobs(ctx, o.duration, append([]string{"job_rate.js", fmt.Sprint(o.duration.Milliseconds())}, server.addrs...)...)
 	case hotKeys:
 		return runHotKeys(ctx, server.addrs, o.connections, o.duration)
 	case hotKeysOnce:
@@ -153,17 +153,17 @@ func installPrograms(ctx context.Context) error {
 	return cmd.Run()
 }
 
-// runJobs counts the jobs that BullMQ adds and completes.
-func runJobs(ctx context.Context, addrs []string, duration time.Duration) (m measurement, err error) {
+// runJobs runs a program of BullMQ, which prints the number of its jobs and their rate.
+func runJobs(ctx context.Context, duration time.Duration, command ...string) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, duration+2*time.Minute)
 	defer cancel()
-	cmd, err := inPrograms(ctx, "node", append([]string{"job_rate.js", fmt.Sprint(duration.Milliseconds())}, addrs...)...)
+	cmd, err := inPrograms(ctx, "node", command...)
 	if err != nil {
 		return m, err
 	}
 	out, err := cmd.Output()
 	if err != nil {
-		return m, fmt.Errorf("job_rate.js: %w", err)
+		return m, fmt.Errorf("%s: %w", command[0], err)
 	}
 	_, err = fmt.Sscan(string(out), &m.operations, &m.perSecond)
 	return m, err

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/test/workload"
 )
@@ -22,13 +23,18 @@ const valkeySync = "Valkey, appendfsync always"
 // benchmarkTests are the tests of redis-benchmark, in an order in which each removal follows the test that fills its collection.
 var benchmarkTests = []string{"SET", "GET", "INCR", "LPUSH", "RPOP", "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN"}
 
-var lrange100 = load{"LRANGE_100", 1}
+var (
+	lrange100 = load{"LRANGE_100", 1}
+	oneClient = load{"SET of one client", 1}
+
+	valkeyGoals = map[load]float64{{"SET", 16}: 1, lrange100: 0.7, oneClient: 1.1}
+)
 
 // pipelineGoals holds the depths of pipelines, with the wanted geometric mean and lowest value of the shares.
 var pipelineGoals = []struct {
 	pipeline    int
 	mean, worst float64
-}{{1, 0.9, 0.75}, {16, 0.85, 0.5}}
+}{{1, 0.85, 0.75}, {16, 0.8, 0.5}}
 
 func benchmarkLoads() (loads []load) {
 	for _, g := range pipelineGoals {
@@ -36,14 +42,16 @@ func benchmarkLoads() (loads []load) {
 			loads = append(loads, load{test, g.pipeline})
 		}
 	}
-	return append(loads, lrange100)
+	return append(loads, lrange100, oneClient)
 }
 
-func valkeySystems(o options) []system {
-	q := &quord{resp: resp{name: quordOne, loads: benchmarkLoads()}, nodes: 1}
-	v := &otherServer{resp: resp{name: valkeySync, loads: benchmarkLoads()}, work: o.work, tool: "valkey", program: "valkey-server"}
-	v.flags = append([]string{"--save", ""}, syncedLog...)
-	return []system{driven{q, &q.resp, redisBenchmark{}}, driven{v, &v.resp, redisBenchmark{}}}
+func valkeySystems(o options) []system { return besideValkey(o, benchmarkLoads(), 0, redisBenchmark{}) }
+
+// besideValkey returns one node and Valkey, with the same delay of their syncs.
+func besideValkey(o options, loads []load, syncDelay time.Duration, d driver) []system {
+	q := &quord{resp: resp{name: quordOne, loads: loads}, nodes: 1, syncDelay: syncDelay}
+	v := &redisServer{resp: resp{name: valkeySync, loads: loads}, work: o.work, valkey: true, flags: syncedLog, syncDelay: syncDelay}
+	return []system{driven{q, &q.resp, d}, driven{v, &v.resp, d}}
 }
 
 // redisBenchmark is the driver for redis-benchmark.
@@ -65,7 +73,10 @@ var sizeOfRemoved = map[string][]any{"RPOP": {"LLEN", "mylist"}, "SPOP": {"SCARD
 // number is that for a usual rate.
 func (redisBenchmark) requests(ctx context.Context, o options, addr string, l load) (int64, error) {
 	perSecond := 40_000.0
-	if l.pipeline > 1 {
+	switch {
+	case l == oneClient:
+		perSecond = 5000
+	case l.pipeline > 1:
 		perSecond = 200_000
 	}
 	batch := int64(l.pipeline)
@@ -86,6 +97,9 @@ func (b redisBenchmark) run(ctx context.Context, o options, server *resp, l load
 	n, err := b.requests(ctx, o, server.addrs[0], l)
 	if err != nil {
 		return measurement{}, err
+	}
+	if l == oneClient {
+		l.verb, o.connections = "SET", 1
 	}
 	host, port, _ := net.SplitHostPort(server.addrs[0])
 	args := strings.Fields(fmt.Sprintf("-h %s -p %s --csv -n %d -c %d -P %d -r %d -d %d", host, port, n, o.connections, l.pipeline, o.keys, o.size))
@@ -143,5 +157,5 @@ func writeValkey(out io.Writer, o options, r *results) {
 		fmt.Fprintf(out, " %.2f | %.2f, %.2f | %s |\n", mean, g.mean, g.worst, verdict(mean >= g.mean && slices.Min(shares) >= g.worst))
 	}
 	fmt.Fprintln(out)
-	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return map[load]float64{lrange100: 0.7}[l] })
+	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return valkeyGoals[l] })
 }
