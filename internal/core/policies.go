@@ -31,6 +31,14 @@ func (c *Core) adoptPolicies(r *registry.Registry) {
 	}
 }
 
+// ExpectReplicaReads is localread.Demand.Note. Any goroutine may call it.
+func ExpectReplicaReads(c *Core, lasts func() bool) { c.local.Demand.Note(lasts) }
+
+// hasReplicaReaders reports whether clients may read this node's followers, by their own choice or by that of a keyspace.
+func hasReplicaReaders(c *Core) bool {
+	return c.local.Demand.Any(c.now.Mono) || c.Policies().ReadsOneReplica()
+}
+
 // Keyspaces lists the keyspaces that have policies.
 func (c *Core) Keyspaces() admin.Keyspaces {
 	r := c.members.Registry()

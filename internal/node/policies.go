@@ -52,6 +52,11 @@ func (b *backend) changePolicy(ctx context.Context, change policy.Change) error 
 	})
 }
 
+// ExpectReplicaReads implements server.Backend.
+func (b *backend) ExpectReplicaReads(lasts func() bool) {
+	core.ExpectReplicaReads(b.node.worker.core, lasts)
+}
+
 // SessionToken implements server.Backend.
 func (b *backend) SessionToken() (token string, err error) {
 	err = errStopping

@@ -14,6 +14,7 @@ var (
 	WholeResults       = define(three, "KEYS in a script returns all keys or an error, and RANDOMKEY finds a key behind many expired ones.")
 	RestorableElements = define(three, "A script cannot store an element that is too long for a backup.")
 	ExactWatches       = define(three, "WATCH ignores changes of consumer groups, and FLUSHDB and SWAPDB of other databases.")
+	CommitNotices      = define(three, "A follower that clients read learns of a commit at once, not with the next heartbeat.")
 )
 
 // The rules of format 2.

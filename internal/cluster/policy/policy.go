@@ -52,6 +52,13 @@ func (p Policies) level(database uint8, key []byte) *request.Level {
 	return nil
 }
 
+// ReadsOneReplica reports whether any keyspace is read at a level at which a follower answers alone.
+func (p Policies) ReadsOneReplica() bool {
+	return slices.ContainsFunc(p, func(x Policy) bool {
+		return x.Read != nil && (x.Read.Kind == request.Session || x.Read.Kind == request.Stale)
+	})
+}
+
 // Copies returns the number of replicas that must have a write to a key on disk; 0 means a majority.
 func (p Policies) Copies(database uint8, key []byte) int {
 	for i := range p {

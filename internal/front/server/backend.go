@@ -43,6 +43,8 @@ type Backend interface {
 	Slots() *slot.Map
 	// HasReplica reports whether this node has a replica of a tablet that it can read. It takes no lock.
 	HasReplica(tablet uint32) bool
+	// ExpectReplicaReads is localread.Demand.Note.
+	ExpectReplicaReads(lasts func() bool)
 	// OutOfMemory reports whether the data exceeds maxmemory, and no keys are evicted. It only loads a flag.
 	OutOfMemory() bool
 	// Format returns the format of the cluster. It only loads a number.

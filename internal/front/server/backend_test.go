@@ -34,6 +34,8 @@ import (
 
 // fakeNode is a Backend that holds all tablets in memory.
 type fakeNode struct {
+	replicaReads atomic.Pointer[func() bool]
+
 	format format.Number  // 0: the newest
 	rules  pipeline.Rules // with a coordinator, all tablets share one view
 
@@ -103,6 +105,8 @@ func (n *fakeNode) Policies() policy.Policies {
 }
 
 func (n *fakeNode) HasReplica(t uint32) bool { return n.remote == nil || !n.remote(t) }
+
+func (n *fakeNode) ExpectReplicaReads(lasts func() bool) { n.replicaReads.Store(&lasts) }
 
 func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
 

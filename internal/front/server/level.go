@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -46,9 +47,22 @@ func levelOfKeys(p policy.Policies, database uint8, spec *command.Spec, args [][
 	return level
 }
 
+// chooseLevel sets the level of a connection, and tells the node if its followers are going to be read.
+func chooseLevel(c *session, l *request.Level) {
+	c.level.Store(l)
+	if s := c.srv; readsOneReplica(c) {
+		s.backend.ExpectReplicaReads(func() bool { return slices.ContainsFunc(s.all(), readsOneReplica) })
+	}
+}
+
+func readsOneReplica(c *session) bool {
+	l := c.level.Load()
+	return l != nil && (l.Kind == request.Session || l.Kind == request.Stale)
+}
+
 // readOnly implements READONLY.
 func (c *session) readOnly(_ [][]byte, out []byte) []byte {
-	c.level.Store(&request.Level{Kind: request.Session})
+	chooseLevel(c, &request.Level{Kind: request.Session})
 	return resp.AppendOK(out)
 }
 
@@ -79,7 +93,7 @@ func (c *session) quordLevel(args [][]byte, out []byte) []byte {
 	if problem := impossibleAnswers(l.Replicas, c.srv.backend.Replicas()); problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	c.level.Store(&l)
+	chooseLevel(c, &l)
 	return resp.AppendOK(out)
 }
 

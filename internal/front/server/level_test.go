@@ -124,3 +124,19 @@ func TestImpossibleNumbersOfReplicas(t *testing.T) {
 	}
 	c.want("(nil)", "QUORD.GET", "a", "R", "3")
 }
+
+// The node learns whether a connection reads its followers, so that they are kept up to date for as long as that lasts.
+func TestTheNodeKnowsOfReadsAtReplicas(t *testing.T) {
+	t.Parallel()
+	node := newFakeNode(t, 1)
+	c := newTestServer(t, Config{}, node).dial()
+	for _, step := range []struct {
+		command string
+		want    bool
+	}{{"QUORD.LEVEL quorum", false}, {"READONLY", true}, {"READWRITE", false}, {"QUORD.LEVEL stale=1s", true}, {"RESET", false}} {
+		c.do(strings.Fields(step.command)...)
+		if lasts := node.replicaReads.Load(); (lasts != nil && (*lasts)()) != step.want {
+			t.Errorf("after %s: want reads at replicas %t", step.command, step.want)
+		}
+	}
+}

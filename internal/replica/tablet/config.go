@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Accesses, Long, Changed, Events and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Accesses, Long, Changed, Events, Readers and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -31,7 +31,9 @@ type Config struct {
 	Changed statemachine.ChangeFunc
 	// Events holds the classes of keyspace notifications that a leader collects; it may be nil.
 	Events *statemachine.EventFilter
-	Timing Timing
+	// Readers reports whether clients of this node read at followers; it may be nil. See notices.
+	Readers func() bool
+	Timing  Timing
 }
 
 // Timing holds the timeouts and intervals of a group. A zero field means its default.

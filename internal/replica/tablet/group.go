@@ -37,6 +37,7 @@ type Group struct {
 	elect   election
 	lease   lease
 	quiesce quiescence
+	notices notices
 	clock   clock
 	split   split
 	cut     cut
@@ -227,7 +228,8 @@ func (g *Group) Waiting() int { return len(g.waiting) + g.reads.len() + len(g.lo
 
 // HasWork reports whether the group has work for a turn.
 func (g *Group) HasWork() bool {
-	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() || g.reads.due(g.head.applied.Index)
+	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() ||
+		g.reads.due(g.head.applied.Index) || g.notices.due(g)
 }
 
 func (g *Group) hasReady() bool {

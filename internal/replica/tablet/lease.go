@@ -51,7 +51,7 @@ func (g *Group) extensionOf(now time.Duration, m *pb.Message) extension {
 	case pb.MsgAppResp, pb.MsgHeartbeatResp:
 		// A replica that has moved on to a later term has promised nothing to the leader of this one.
 		if g.lease.heardTerm == g.term && m.GetTerm() == g.term {
-			return extension{sent: g.lease.heardSent, compared: g.comparedHead(m.GetType())}
+			return extension{sent: g.lease.heardSent, compared: g.comparedHead(m.GetType()), readers: m.GetType() == pb.MsgAppResp && g.wantsNotices()}
 		}
 	}
 	return extension{}

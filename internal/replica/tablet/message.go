@@ -12,7 +12,7 @@ import (
 // A Raft message on the wire, numbers as uvarint unless a size is given:
 //
 //	type (1 byte)  flags (1 byte; bit 0: reject, bit 1: sent is present, bit 2: quiesce, bit 3: an index is compared,
-//	                      bit 4: its checksum is present)
+//	                      bit 4: its checksum is present, bit 5: the follower wants notices)
 //	from  to  term  log term  index  commit  reject hint
 //	context (length, bytes)
 //	number of entries; for each: type (1 byte), term, data (length, bytes)
@@ -41,6 +41,7 @@ type message struct {
 type extension struct {
 	sent     time.Duration // see lease; 0 if absent
 	quiesce  bool          // see quiescence
+	readers  bool          // see notices
 	compared comparedHead
 }
 
@@ -50,6 +51,7 @@ const (
 	flagQuiesce
 	flagCompared
 	flagChecksum
+	flagReaders
 )
 
 func newMessage() *message {
@@ -76,7 +78,7 @@ func needsSync(t pb.MessageType) bool {
 }
 
 func appendMessage(dst []byte, m *pb.Message, b extension) []byte {
-	flags := b2u(m.GetReject()) * flagReject
+	flags := b2u(m.GetReject())*flagReject | b2u(b.readers)*flagReaders
 	if b.sent > 0 {
 		flags |= flagSent
 	}
@@ -118,14 +120,14 @@ func decodeMessage(b []byte) (*message, error) {
 	m := newMessage()
 	m.kind = pb.MessageType(r.Byte())
 	flags := r.Byte()
-	m.reject, m.ext.quiesce = flags&flagReject != 0, flags&flagQuiesce != 0
+	m.reject, m.ext.quiesce, m.ext.readers = flags&flagReject != 0, flags&flagQuiesce != 0, flags&flagReaders != 0
 	m.from, m.to, m.term, m.logTerm = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
 	m.index, m.commit, m.rejHint = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	if c := r.Blob(); len(c) > 0 {
 		m.Message.Context = append([]byte(nil), c...)
 	}
 	n := r.Count(1)
-	if r.Failed() || flags >= flagChecksum<<1 || !isRemote(m.kind) || n > 0 && m.kind != pb.MsgApp {
+	if r.Failed() || flags >= flagReaders<<1 || !isRemote(m.kind) || n > 0 && m.kind != pb.MsgApp {
 		return nil, errMessage
 	}
 	if n > 0 {

@@ -40,6 +40,7 @@ func (g *Group) Ready(t *Turn) error {
 		}
 	}
 	g.requestHeartbeat(t)
+	g.notices.send(g, t)
 	if !g.hasReady() {
 		if g.reads.due(g.head.applied.Index) {
 			t.Groups = append(t.Groups, g)
@@ -113,7 +114,7 @@ func (g *Group) limitCommit(m *pb.Message) {
 
 // idleAppend reports whether an append without entries carries only a commit index, which the next entry or heartbeat
 // carries too. Such an append is not sent, except to learners, in joint configurations and during a split, where the next
-// step waits for the commit index.
+// step waits for the commit index. Followers with readers get notices instead.
 func (g *Group) idleAppend(m *pb.Message) bool {
 	if g.head.descriptor.Joint || g.Splitting() {
 		return false

@@ -50,6 +50,9 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 		}
 	case pb.MsgAppResp, pb.MsgHeartbeatResp:
 		if g.leading && m.GetTerm() == g.term {
+			if m.GetType() == pb.MsgAppResp {
+				g.notices.heard(m.GetFrom(), m.ext.readers)
+			}
 			g.lease.heardResponse(m.GetFrom(), m.ext.sent, now)
 		}
 	}

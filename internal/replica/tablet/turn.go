@@ -95,6 +95,7 @@ func (t *Turn) Applied() {
 		}
 	}
 	for _, g := range t.Groups {
+		g.notices.send(g, t)
 		g.releaseLockedReads()
 		for t.readBytes <= maxTurnBytes {
 			rd, ok := g.reads.take(g.head.applied.Index)

@@ -94,6 +94,7 @@ func (n *node) config() Config {
 	return Config{
 		Tablet: n.w.tablet, Node: n.id, Store: n.store, Machine: n.w.machine(),
 		Random: rand.New(rand.NewPCG(n.w.rng.Uint64(), 1)), MaxValue: 64 << 20, Timing: n.w.timing,
+		Readers: func() bool { return n.w.readers[n.at] },
 	}
 }
 
@@ -459,6 +460,7 @@ func (n *node) work() {
 	n.apply(&n.turn)
 	n.w.check(n)
 	n.turn.Applied()
+	n.flush(&n.early)
 	n.busy = true
 	boot, disk := n.boot, 20*time.Microsecond
 	if sync {

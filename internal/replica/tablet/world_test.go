@@ -79,6 +79,8 @@ type world struct {
 	promise func(n *node, m *message)
 	// hold, if set, returns an additional delay for a message.
 	hold func(from, to int, m *message) time.Duration
+	// readers holds the nodes whose clients read at followers.
+	readers map[int]bool
 	// stall, if set, reports whether a node loses all chunks of snapshots.
 	stall func(to *node) bool
 	// altered disables the comparison of heads, because a test has changed one.

@@ -5,7 +5,8 @@
 //
 // This is the path of most GETs, so it uses concrete types and allocates nothing.
 //
-// Concurrency: Any goroutine may call Reader.TryRead, Reader.HasReplica and Tablet.Permits. Only the worker calls the other methods.
+// Concurrency: Any goroutine may call Reader.TryRead, Reader.HasReplica, Demand.Note and Tablet.Permits. Only the worker calls the other
+// methods.
 package localread
 
 import (
@@ -33,6 +34,9 @@ type Reader struct {
 	// Slow calls read, which has turned out to need a slower class than statemachine.Quick. It may wait for other reads of the class. If
 	// it is nil, as in a simulation, there are no classes, and readers share no strings.
 	Slow func(class statemachine.ReadClass, read func())
+
+	// Demand tells whether clients want to read followers.
+	Demand Demand
 
 	tablets atomic.Pointer[leaseReads] // nil once the node has stopped
 	stopped bool
