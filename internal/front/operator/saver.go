@@ -10,7 +10,8 @@ import (
 
 var (
 	// ErrSaving is returned by Begin while a backup is under way. It has the words of Redis.
-	ErrSaving = errors.New("Background save already in progress") //nolint:staticcheck // clients compare the text
+	//lint:ignore ST1005 clients compare the text
+	ErrSaving = errors.New("Background save already in progress") //nolint:staticcheck // as above
 	// errSaverStopped is returned by Begin after Stop.
 	errSaverStopped = errors.New("this node is stopping")
 )
