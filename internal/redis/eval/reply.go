@@ -48,8 +48,13 @@ func (c *Collector) End(header func(dst []byte, n int) []byte) []byte {
 	if c.Full {
 		return c.refuse(c.Start)
 	}
+	// The header is made behind the values, because memory that is passed to a function value would be allocated.
 	var space [32]byte
-	return slices.Insert(c.Out, c.Start, header(space[:0], c.N)...)
+	out := header(c.Out, c.N)
+	size := copy(space[:], out[len(c.Out):])
+	copy(out[c.Start+size:], out[c.Start:len(c.Out)])
+	copy(out[c.Start:], space[:size])
+	return out
 }
 
 // EndRemoved returns the reply to a command that has removed what it returns. If the reply is too long, it undoes the removal,

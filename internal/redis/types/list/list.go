@@ -96,10 +96,7 @@ func pop(v eval.View, name string, args [][]byte, left bool, out []byte) []byte 
 	case l.Len() == 0:
 		return resp.AppendNull(out)
 	}
-	take(&l, left, 1, func(value []byte) bool {
-		out = resp.AppendBulk(out, value)
-		return true
-	})
+	out = l.Pop(left, out, resp.AppendBulk[[]byte])
 	l.Save()
 	eval.NotifyRemoval(v, eval.ListEvent, popEvent(left), args[1], l.Len())
 	return out

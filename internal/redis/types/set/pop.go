@@ -35,18 +35,10 @@ func evalSPop(v eval.View, args [][]byte, out []byte) []byte {
 	if count > 0 && s.Len() > 0 {
 		eval.NotifyRemoval(v, eval.SetEvent, "spop", args[1], max(s.Len()-int(min(count, eval.MaxCount)), 0))
 	}
-	switch {
-	case count >= int64(s.Len()):
-		Each(v, &s, func(member []byte) bool {
-			s.Stamp(member)
-			return c.Bulk(member)
-		})
-		v.Stamp(record.KeyEdited, args[1], nil)
-		v.Delete(args[1])
-	case count <= fewPopped || !v.Format().Has(format.BulkPops):
+	if count < int64(s.Len()) && (count <= fewPopped || !v.Format().Has(format.BulkPops)) {
 		popEach(v, &s, count, &c)
-	default:
-		popMany(v, &s, count, &c)
+	} else {
+		c = popTogether(v, s, count, c)
 	}
 	if c.Full {
 		undo()
@@ -55,6 +47,21 @@ func evalSPop(v eval.View, args [][]byte, out []byte) []byte {
 		return c.Out
 	}
 	return endSet(&c)
+}
+
+// popTogether removes all members, or many. It takes the set and the collector as values, because it moves them to the heap.
+func popTogether(v eval.View, s collection.Map, count int64, c eval.Collector) eval.Collector {
+	if count < int64(s.Len()) {
+		popMany(v, &s, count, &c)
+		return c
+	}
+	Each(v, &s, func(member []byte) bool {
+		s.Stamp(member)
+		return c.Bulk(member)
+	})
+	v.Stamp(record.KeyEdited, s.Key(), nil)
+	v.Delete(s.Key())
+	return c
 }
 
 // popEach removes count members, each chosen after the removal of the one before.

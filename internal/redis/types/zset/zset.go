@@ -242,8 +242,14 @@ func popScored(v eval.View, args [][]byte, highest bool, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	undo, c := v.Savepoint(), eval.Collect(v, out)
-	pairs := len(args) == 3 && v.RESP3()
-	takeScored(&z, highest, count, func(member []byte, score float64) bool { return c.Scored(member, score, true, pairs) })
+	if len(args) == 2 && z.Len() > 0 {
+		member, score := z.Pop(highest)
+		c.Scored(member, score, true, false)
+	} else {
+		all, pairs := c, len(args) == 3 && v.RESP3() // the function moves its collector to the heap
+		takeScored(&z, highest, count, func(member []byte, score float64) bool { return all.Scored(member, score, true, pairs) })
+		c = all
+	}
 	z.Save()
 	if c.N > 0 {
 		eval.NotifyRemoval(v, eval.SortedSetEvent, popScoredEvent(highest), args[1], z.Len())
