@@ -30,6 +30,8 @@ type cluster struct {
 	id     string
 	addrs  []string // the present node first
 	client *client.Client
+	// job is set if each connection has to supersede the writes of the earlier ones.
+	job string
 }
 
 // connect connects to the node of a login, and learns the other members.
@@ -57,10 +59,19 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 	if err == nil && c.id != "" && ring.Cluster != c.id {
 		err = fmt.Errorf("%s belongs to another cluster", c.addrs[0])
 	}
+	if err == nil && c.job != "" {
+		err = c.client.BeginAttempt(ctx, c.job)
+	}
 	if err != nil {
 		c.close()
 	}
 	return ring, err
+}
+
+// begin makes the following commands part of a job.
+func (c *cluster) begin(job string) {
+	c.job = job
+	c.close()
 }
 
 // another returns a second connection.
@@ -86,7 +97,8 @@ func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error 
 		}
 		if err == nil {
 			err = fn(c.client)
-			if !errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrClosed) && ctx.Err() == nil {
+			again := errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed) || client.Code(err) == client.Superseded
+			if !again && ctx.Err() == nil {
 				return err
 			}
 		}
@@ -137,6 +149,10 @@ func (c *cluster) ask(ctx context.Context, into any, command ...any) error {
 func (c *cluster) exchange(ctx context.Context, commands [][]any) (replies []any, err error) {
 	err = c.try(ctx, func(node *client.Client) (err error) {
 		replies, err = node.Exchange(ctx, commands)
+		if c.job != "" && node.Attempt == 0 && errors.Is(err, client.ErrUnreachable) { // not %w: no other node may get them
+			return fmt.Errorf("%v, and may still apply its writes: restart that node before you go on. "+
+				"With format 3 and the right to QUORD.ATTEMPT, a restore goes on by itself", err)
+		}
 		return err
 	})
 	return replies, err

@@ -43,6 +43,7 @@ func (r *restoring) storeAll(ctx context.Context) (err error) {
 	if r.done.Chunk > 0 || r.done.Item > 0 {
 		fmt.Fprintf(r.Log, "quord: the restore continues after %d keys\n", r.done.Stored+r.done.Expired)
 	}
+	r.cluster.begin("restore")
 	if err := r.cluster.record(ctx, "RESTORE", r.done); err != nil {
 		return err
 	}
@@ -167,6 +168,9 @@ func (s *storer) flush(ctx context.Context) error {
 			continue
 		case code == "NOPART":
 			err = errNoPart
+		case code == client.Superseded && time.Now().Before(until): // a stalled node has begun an attempt too late
+			s.cluster.close()
+			err = pause(ctx, retryPause)
 		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
 			err = pause(ctx, retryPause)
 		}

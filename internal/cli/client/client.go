@@ -130,6 +130,25 @@ func (c *Client) Ask(ctx context.Context, into any, command ...any) error {
 	return nil
 }
 
+// Superseded is the Code of a write whose attempt is not the latest one.
+const Superseded = "SUPERSEDED"
+
+// BeginAttempt makes the cluster refuse the writes of a job's earlier attempts, which a stalled node may still send, and sets Attempt.
+// That is 0 if the server has no attempts, or the user lacks the right.
+func (c *Client) BeginAttempt(ctx context.Context, job string) error {
+	replies, err := c.Exchange(ctx, [][]any{{"QUORD.ATTEMPT", "BEGIN", job}})
+	if err != nil {
+		return err
+	}
+	refusal, refused := replies[0].(ReplyError)
+	if code := Code(refusal); refused && code != "ERR" && code != "NOPERM" {
+		return c.Explain(ctx, refusal)
+	}
+	attempt, _ := replies[0].(int64)
+	c.Attempt = uint32(attempt)
+	return nil
+}
+
 // Explain converts an error to one that an operator understands.
 func (c *Client) Explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {

@@ -24,6 +24,9 @@ type Login struct {
 	Protocol       int         // 2 or 3
 	TLS            *tls.Config // nil without TLS
 
+	// Attempt is the one that the writes belong to, or 0. See Client.BeginAttempt.
+	Attempt uint32
+
 	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.
 	Master, SentinelPassword string
 	// Foreign is set for the source of an import. Errors then give no advice about Quord's nodes and flags.
@@ -122,6 +125,9 @@ func (c *Connection) logIn(l *Login) error {
 	}
 	if l.Database != 0 {
 		commands = append(commands, []any{"SELECT", l.Database})
+	}
+	if l.Attempt != 0 {
+		commands = append(commands, []any{"QUORD.ATTEMPT", "JOIN", l.Attempt})
 	}
 	within := DialTimeout
 	if l.Protocol == 2 {

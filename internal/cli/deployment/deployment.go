@@ -31,6 +31,7 @@ type Deployment struct {
 	view    *view              // nil until the servers are found, and after an error
 	seeds   []string           // addresses of the nodes of a Redis Cluster, of which any can name the masters
 	cursors map[string]*Server // the server that has returned the cursor of a collection, by its key
+	attempt uint32             // see BeginAttempt
 }
 
 // Master is a server that holds keys.
@@ -84,6 +85,30 @@ func (d *Deployment) Refresh(ctx context.Context) ([]Master, error) {
 	return d.Masters(ctx)
 }
 
+// BeginAttempt supersedes the earlier writes of a job, as client.Client.BeginAttempt does. It has no effect unless the server is Quord.
+func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
+	d.attempt = 0
+	masters, err := d.Refresh(ctx)
+	if err != nil || d.Sharded() {
+		return err
+	}
+	c := masters[0].client(0)
+	err = c.BeginAttempt(ctx, job)
+	d.attempt = c.Attempt
+	d.join(masters)
+	return err
+}
+
+// join makes all further connections to masters join the attempt. A Sentinel knows none.
+func (d *Deployment) join(masters []Master) {
+	for _, m := range masters {
+		if m.Attempt != d.attempt {
+			m.close()
+			m.Attempt = d.attempt
+		}
+	}
+}
+
 // Sharded reports whether the servers that were last found are a Redis Cluster. The keys of one command must then lie
 // in one slot.
 func (d *Deployment) Sharded() bool { return d.view != nil && d.view.slots != nil }
@@ -130,7 +155,9 @@ func (d *Deployment) Problem(ctx context.Context, reply any) error {
 
 func (d *Deployment) current(ctx context.Context) (v *view, err error) {
 	if d.view == nil {
-		d.view, err = d.discover(ctx)
+		if d.view, err = d.discover(ctx); err == nil {
+			d.join(d.view.masters)
+		}
 	}
 	return d.view, err
 }

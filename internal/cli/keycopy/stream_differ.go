@@ -19,8 +19,8 @@ func samePayload(a, b string) bool {
 	if a == b {
 		return true
 	}
-	x, errX := rdb.ParseUpTo(rdb.Redis810, []byte(a), maxPayload)
-	y, errY := rdb.ParseUpTo(rdb.Redis810, []byte(b), maxPayload)
+	x, errX := rdb.Parse([]byte(a), maxPayload)
+	y, errY := rdb.Parse([]byte(b), maxPayload)
 	return errX == nil && errY == nil && x.Kind == rdb.Stream && y.Kind == rdb.Stream && slices.EqualFunc(buildOf(x), buildOf(y), sameWords)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
@@ -33,6 +34,11 @@ func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 		if err != nil {
 			return err
 		}
+		if name := from.name(info); name != "" {
+			if err := to.begin(ctx, name); err != nil {
+				return err
+			}
+		}
 		if info.IsDir() {
 			return importDump(ctx, from, to, p)
 		}
@@ -52,6 +58,17 @@ func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 		}
 	}
 	return importLines(ctx, &lineReader{r: r, skip: from.Skip}, from, to, p)
+}
+
+// name tells the file from those of other imports, also on other machines. It is empty for a pipe, whose path others may have, too.
+func (f File) name(info os.FileInfo) string {
+	host, err1 := os.Hostname()
+	path, err2 := filepath.Abs(f.Path)
+	path, err3 := filepath.EvalSymlinks(path)
+	if errors.Join(err1, err2, err3) != nil || !info.IsDir() && !info.Mode().IsRegular() {
+		return ""
+	}
+	return fmt.Sprint(host, ":", path, ":", info.Size())
 }
 
 // importLines stores JSON Lines. Its error tells with which line the import can continue.

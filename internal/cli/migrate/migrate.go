@@ -110,7 +110,10 @@ func (m *Migration) Run(ctx context.Context) error {
 // address, so retry reports that at once.
 func (m *Migration) retry(ctx context.Context, attempt func() error) error {
 	for try := 1; ; try++ {
-		err := attempt()
+		err := m.to.begin(ctx, fmt.Sprint(m.from.Name(), "/", m.from.Database))
+		if err == nil {
+			err = attempt()
+		}
 		m.reached = m.reached || m.p.Keys > 0
 		if try == maxTries || !m.reached && !errors.Is(err, deployment.ErrChanged) || !isTemporary(err) {
 			return err
@@ -169,7 +172,7 @@ func (m *Migration) pause(ctx context.Context, err error) error {
 
 // isTemporary reports whether an error may be caused by a server that fails or starts. A write may have been applied nevertheless.
 func isTemporary(err error) bool {
-	if slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN"}, client.Code(err)) {
+	if slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", client.Superseded}, client.Code(err)) {
 		return true
 	}
 	kinds := []error{client.ErrUnreachable, client.ErrClosed, deployment.ErrChanged, deployment.ErrIncomplete}

@@ -95,6 +95,14 @@ func (t *Target) evicted(ctx context.Context) map[string]int64 {
 	return counts
 }
 
+// begin makes a cluster refuse the writes that earlier attempts to import the same source may have left at a stalled node.
+func (t *Target) begin(ctx context.Context, source string) error {
+	if t.DryRun {
+		return nil
+	}
+	return t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
+}
+
 // write is like Ask, but sends nothing in a dry run.
 func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]any, error) {
 	if t.DryRun {

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -144,6 +148,41 @@ func (c *session) swapDB(args [][]byte, out []byte) []byte {
 		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 	}
 	return c.changeAll(cmd, c.srv.fanout.Tablets(), "changed", out)
+}
+
+// quordAttempt implements QUORD.ATTEMPT BEGIN job | JOIN attempt. BEGIN answers with a new attempt, when no tablet takes the writes of
+// the job's earlier ones any more. After both, the writes of the connection belong to the attempt.
+func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
+	if err := c.srv.backend.Format().Require(format.Attempts, "QUORD.ATTEMPT"); err != nil {
+		return resp.AppendError(out, "ERR "+err.Error())
+	}
+	attempt, ok := command.ParseAttempt(args[2])
+	switch {
+	case bytes.EqualFold(args[1], []byte("begin")):
+		attempt = 1 + rand.Uint32N(math.MaxUint32)
+		cmd := request.NewCommand([]byte("_attempt"), bytes.Clone(args[2]), strconv.AppendUint(nil, uint64(attempt), 10))
+		if reply := c.changeAll(cmd, c.srv.fanout.Tablets(), "told", nil); isError(reply) { // also of a tablet that has the old format
+			return resp.AppendError(out, "TRYAGAIN the attempt has not begun: "+string(reply[1:len(reply)-2]))
+		}
+	case !ok || !bytes.EqualFold(args[1], []byte("join")):
+		return resp.AppendError(out, errSyntax+": QUORD.ATTEMPT BEGIN job | JOIN attempt")
+	}
+	c.pipeline.Attempt = attempt
+	return resp.AppendInt(out, int64(attempt))
+}
+
+// unlessSuperseded makes a change of the whole cluster ask a tablet first whether the attempt of the connection is superseded.
+func unlessSuperseded(handle handler) handler {
+	return func(c *session, args [][]byte, out []byte) []byte {
+		if c.pipeline.Attempt != 0 {
+			ask := request.NewCommand([]byte("_attempt"))
+			ask.Attempt = c.pipeline.Attempt
+			if _, problem := fanout.Answer(c.srv.askSlot(0, ask)); problem != "" {
+				return resp.AppendError(out, problem)
+			}
+		}
+		return handle(c, args, out)
+	}
 }
 
 // appendAnswer appends the only reply of an ended request, or its error.

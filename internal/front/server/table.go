@@ -71,7 +71,7 @@ var handlers = map[string]handler{
 	"cluster|myshardid": clusterOnly((*topology.Topology).AppendShardID),
 	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
-	"quord.session": (*session).quordSession, "quord.status": quordStatus,
+	"quord.session": (*session).quordSession, "quord.attempt": (*session).quordAttempt, "quord.status": quordStatus,
 	"asking": clusterOnly(acceptMode),
 
 	"role": role, "lastsave": (*session).lastSave, "save": save,
@@ -126,6 +126,9 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 				e.handle = helpOn(parent)
 			default:
 				return fmt.Errorf("server: the command %q has no handler", e.name)
+			}
+			if spec.Where == command.Cluster && (spec.IsWrite() || operator.Handles(e.name)) || users.Handles(e.name) {
+				e.handle = unlessSuperseded(e.handle)
 			}
 		} else if spec.Name == "command" {
 			e.handle = describeCommands

@@ -92,7 +92,11 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	case at > 0 && !o.absolute:
 		at += v.Now() // beyond the largest number lies the past, as in Redis
 	}
-	value, err := rdb.Parse(args[3], v.MaxValue())
+	newest := uint16(rdb.Redis88)
+	if v.Format().Has(format.Payloads15) {
+		newest = rdb.Redis810
+	}
+	value, err := rdb.ParseUpTo(newest, args[3], v.MaxValue())
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)

@@ -17,6 +17,14 @@ var backupCommands = []eval.Spec{
 		},
 	},
 	{
+		Name: "quord.attempt", Summary: "Begins or joins an attempt of a job. Tablets refuse the writes of its earlier attempts.",
+		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets.", Format: format.Attempts.Since,
+		Arity: 3, Flags: operator | eval.NoMulti, Where: eval.Cluster,
+		Arguments: []eval.Argument{{Name: "operation", Type: "oneof", Arguments: []eval.Argument{
+			{Name: "job", Type: "string", Token: "BEGIN"}, {Name: "attempt", Type: "integer", Token: "JOIN"},
+		}}},
+	},
+	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
 		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.NoScript | eval.NoMulti | eval.StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: eval.KeyspaceCategory | eval.DangerousCategory,
@@ -30,6 +38,10 @@ var internalBackupCommands = []eval.Spec{
 	{
 		Name: "_cut", Summary: "Takes a step of the cut for a backup.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Backups.Since,
 		Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Eval: evalCut,
+	},
+	{
+		Name: "_attempt", Summary: "Supersedes the earlier attempt of a job.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Attempts.Since,
+		Arity: -1, Flags: eval.Write | eval.Internal, Scope: eval.SeveralRecords, Eval: evalAttempt,
 	},
 	{
 		Name: "_parts", Summary: "Returns a cursor and the next parts of the tablet's keys.", Since: "0.1.0", Format: format.Backups.Since,

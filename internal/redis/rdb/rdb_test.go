@@ -149,7 +149,7 @@ func TestPayloadsOfVersion15(t *testing.T) {
 	for _, body := range templateHashes {
 		sealed := rdb.Seal([]byte(body + "\x0f\x00"))
 		for _, payload := range [][]byte{sealed, append([]byte(body+"\x0f\x00"), make([]byte, 8)...)} {
-			v, err := rdb.ParseUpTo(rdb.Redis810, payload, limit)
+			v, err := rdb.Parse(payload, limit)
 			if err != nil {
 				t.Fatalf("%q: %v", payload, err)
 			}
@@ -162,7 +162,7 @@ func TestPayloadsOfVersion15(t *testing.T) {
 			}
 		}
 		for _, wrong := range []string{body + "\x0e\x00", body[:len(body)-2] + "\x0f\x00"} {
-			if _, err := rdb.ParseUpTo(rdb.Redis810, rdb.Seal([]byte(wrong)), limit); !errors.Is(err, rdb.ErrFormat) {
+			if _, err := rdb.Parse(rdb.Seal([]byte(wrong)), limit); !errors.Is(err, rdb.ErrFormat) {
 				t.Errorf("%q: %v", wrong, err)
 			}
 		}
@@ -370,7 +370,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte, version byte) {
 		payload := rdb.Seal(append(bytes.Clone(body), version, 0))
-		v, err := rdb.ParseUpTo(rdb.Redis810, payload, 1<<16)
+		v, err := rdb.Parse(payload, 1<<16)
 		if err != nil {
 			return
 		}

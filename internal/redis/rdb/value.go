@@ -108,7 +108,7 @@ type Value struct {
 
 // Parse checks a payload and returns its value. limit is the maximum size in bytes of all texts in it, uncompressed.
 // Elements may occur several times in a set, a sorted set or a hash; then the last one counts.
-func Parse(payload []byte, limit int) (*Value, error) { return ParseUpTo(Redis88, payload, limit) }
+func Parse(payload []byte, limit int) (*Value, error) { return ParseUpTo(Redis810, payload, limit) }
 
 // ParseUpTo is like Parse, but takes the versions of Redis up to newestRedis.
 func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {

@@ -2,20 +2,23 @@ package statemachine
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// prefixHints begins the stored keys about hints that belong to no slot: 'k' first slot of the tablet (2 bytes), and a kind (1). The
-// values are sealed.
+// prefixHints begins the stored keys about hints and attempts that belong to no slot: 'k' first slot of the tablet (2 bytes), and a
+// kind (1). The values are sealed.
 const prefixHints = 'k'
 
-// The kinds of these keys. A split copies the first two. The rejected hints stay with the lower half.
+// The kinds of these keys. A split copies the first three. The rejected hints stay with the lower half.
 const (
 	// storedDatabaseStamp, and a database of clients (1 byte): the time of its stamp (8).
 	storedDatabaseStamp = 'd'
+	// storedAttempts: see attempts.go.
+	storedAttempts = 'j'
 	// storedMark, and a hint.Stream: the fields of its mark (8 bytes each).
 	storedMark = 'm'
 	// storedRejection, and its serial (8): a hint.Rejection.
@@ -112,6 +115,23 @@ func (v *writeView) mark(s hint.Stream) mark {
 	return mark{int64(r.Uint64()), r.Uint64(), int64(r.Uint64())}
 }
 
+// timeBefore returns the time of the last merged hint in the latest of the origin's earlier streams, or 0.
+func (v *writeView) timeBefore(s hint.Stream) int64 {
+	earlier, upper := s, markKey(v.data.first, s)
+	err := v.m.Tx.Descend(markKey(v.data.first, hint.Stream{Origin: s.Origin}), upper, func(key, _ []byte) bool {
+		r := codec.NewReader(key[len(upper)-hint.StreamSize:])
+		earlier = hint.DecodeStream(&r)
+		return false
+	})
+	if err != nil && !(v.m.OnlyReplica && errors.Is(err, kv.ErrCorrupt)) {
+		v.m.Tx.fail(err)
+	}
+	if earlier == s {
+		return 0
+	}
+	return v.mark(earlier).time
+}
+
 func (v *writeView) setMark(s hint.Stream, m mark) {
 	k, value := markKey(v.data.first, s), make([]byte, 0, markSize)
 	for _, n := range [...]uint64{uint64(m.mergedAt), m.number, uint64(m.time)} {
@@ -120,7 +140,7 @@ func (v *writeView) setMark(s hint.Stream, m mark) {
 	v.m.Tx.Set(k, kv.Seal(k, value))
 }
 
-// copyMarks copies the marks and the stamps of databases for the upper half of a tablet that is being split. The halves have different
+// copyMarks copies the marks, the attempts and the stamps of databases for the upper half of a tablet that is being split. The halves have different
 // slots, so each mark is right for the hints of both.
 func (a *Applier) copyMarks(from, to uint16) {
 	copies, damage, err := copiesOfMarks(&a.tx, from, to)

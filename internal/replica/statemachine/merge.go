@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -21,6 +22,9 @@ func (v *writeView) merge(arg []byte) []byte {
 	}
 	now, before := v.m.Time, v.mark(m.Stream)
 	last, stop := before, hint.Complete
+	if len(m.Hints) > 0 && v.Format().Has(format.OrderedStreams) { // two holders calculate different times
+		last.time = max(last.time, v.timeBefore(m.Stream))
+	}
 	if last.time > now { // an operator has set the time back
 		last.time = 0
 	}

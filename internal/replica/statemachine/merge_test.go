@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/hint"
@@ -71,7 +72,9 @@ func hintsAt(at int64, lines string) (hints []hint.Hint) {
 	return hints
 }
 
-func stream(n uint64) hint.Stream { return hint.Stream{Origin: nodeID(1), Boot: 1, Serial: n} }
+func stream(n uint64) hint.Stream {
+	return hint.Stream{Origin: ident.NodeID{byte(n)}, Boot: 1, Serial: n}
+}
 
 func (c *carts) merge(at int64, s hint.Stream, hints []hint.Hint) hint.Merged {
 	c.t.Helper()

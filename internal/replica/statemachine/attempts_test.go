@@ -1,0 +1,61 @@
+package statemachine
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// The late write of a stalled node would replace what the tool has stored through another one.
+func TestASupersededAttemptChangesNothing(t *testing.T) {
+	c := newCarts(t)
+	write := func(attempt uint32, text, want string) {
+		t.Helper()
+		cmd := line(text)
+		cmd.Attempt = attempt
+		sent, err := DecodeCommands(AppendCommands(nil, []request.Command{cmd}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := string(c.submit(sent...).Replies[0]); !strings.HasPrefix(got, want) {
+			t.Fatalf("%s in attempt %d answers %q, want %s", text, attempt, got, want)
+		}
+	}
+	c.lead(0, "_attempt restore 7;_attempt import 4294967295")
+	write(7, "set k first", "+OK")
+	c.lead(0, "_attempt restore 3")
+	write(3, "set k second", "+OK")
+	write(7, "del k", "-SUPERSEDED")
+	write(8, "del k", "-SUPERSEDED")
+	write(4294967295, "append k !", ":7")
+	for i := range maxJobs - 1 {
+		c.lead(0, fmt.Sprint("_attempt job", i, " ", 100+i))
+	}
+	write(4294967295, "del k", "-SUPERSEDED")
+	write(3, "append k !", ":8")
+}
+
+// A restore goes on while its tablets are split.
+func TestASplitKeepsTheAttempts(t *testing.T) {
+	c := newCarts(t)
+	c.lead(0, "_attempt restore 7")
+	copies, damage, err := copiesOfMarks(c.store, 0, 8192)
+	if len(copies) != 1 || !bytes.Equal(copies[0].Key, hintPrefix(8192, storedAttempts)) || damage != nil || err != nil {
+		t.Errorf("the upper half gets %+v: %v, %v", copies, damage, err)
+	}
+}
+
+// Two holders calculate different times. The SET would supersede the increment that its client has sent after it.
+func TestTheStreamsOfANodeKeepTheirOrder(t *testing.T) {
+	c := newCarts(t)
+	s := stream(1)
+	c.merge(500, s, hintsAt(102, "set c 0"))
+	s.Serial++
+	c.merge(600, s, hintsAt(100, "incr c"))
+	if got := c.show("c"); got != "1" {
+		t.Errorf("the counter is %s, want 1", got)
+	}
+}

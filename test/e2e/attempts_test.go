@@ -1,0 +1,111 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// stall is the way to a node that stalls once. It keeps the first bytes that have a word, and ends their connection, as a tool's timeout
+// would. The node gets them when it resumes.
+type stall struct {
+	net.Listener
+	once sync.Once
+	held chan func() string
+}
+
+func newStall(t *testing.T, n *cluster.Node, word string) *stall {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	s := &stall{Listener: l, held: make(chan func() string, 1)}
+	go func() {
+		for tool, err := l.Accept(); err == nil; tool, err = l.Accept() {
+			if node, err := net.Dial("tcp", n.Addr); err == nil {
+				go s.relay(tool, node, word)
+			}
+		}
+	}()
+	return s
+}
+
+func (s *stall) relay(tool, node net.Conn, word string) {
+	defer tool.Close()
+	copied := make(chan struct{})
+	go func() {
+		defer close(copied)
+		_, _ = io.Copy(tool, node) // ends with the connection
+	}()
+	for b := make([]byte, 64<<10); ; {
+		n, err := tool.Read(b)
+		stalls := false
+		if bytes.Contains(b[:n], []byte(word)) {
+			s.once.Do(func() { stalls = true })
+		}
+		if stalls {
+			_ = tool.SetReadDeadline(time.Now().Add(time.Second))
+			rest, _ := io.ReadAll(tool) // of the pipeline
+			_ = node.SetReadDeadline(time.Now())
+			<-copied
+			s.held <- func() string {
+				defer node.Close()
+				_ = node.SetDeadline(time.Now().Add(time.Minute))
+				_, _ = node.Write(append(append(b[:n], rest...), "QUIT\r\n"...)) // the replies tell
+				replies, _ := io.ReadAll(node)
+				return string(replies)
+			}
+			return
+		}
+		if _, failed := node.Write(b[:n]); err != nil || failed != nil {
+			_ = node.Close()
+			return
+		}
+	}
+}
+
+// resume lets the node execute what it has missed.
+func (s *stall) resume(t *testing.T) {
+	t.Helper()
+	select {
+	case resume := <-s.held:
+		if replies := resume(); !strings.Contains(replies, "-SUPERSEDED") {
+			t.Errorf("the late writes answer %.200q", replies)
+		}
+	default:
+		t.Fatal("the node has not stalled")
+	}
+}
+
+// The late first part of a large list would replace the whole list, after the tool has ended with 0.
+func TestAStalledNodeUndoesNoRestoreOrImport(t *testing.T) {
+	t.Parallel()
+	from, to := newCluster(t, cluster.Config{Nodes: 1}).Nodes[0], newCluster(t, cluster.Config{Nodes: 3, Tablets: 4})
+	ctx, dest, db := within(t, 5*time.Minute, "the copies"), t.TempDir(), client(t, to.Nodes[1])
+	const length = 3000
+	fill := fmt.Sprintf("for i = 1, %d do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end return 1", length)
+	must(t, client(t, from).Eval(ctx, fill, []string{"list"}).Err())
+	expect(ctx, t, from, 0, "1 key", "backup", dest)
+	for _, c := range []struct {
+		stallsAt string
+		verb     []string
+	}{
+		{"QUORD.STORE", []string{"restore", dest}},
+		{`"name"`, []string{"restore", dest}}, // the record of its progress would keep the restore unfinished
+		{"RPUSH", []string{"import", "--from", from.Addr}},
+	} {
+		must(t, db.FlushAll(ctx).Err())
+		s := newStall(t, to.Nodes[0], c.stallsAt)
+		expect(ctx, t, nil, 0, "1 key", append(c.verb, "--addr", s.Addr().String())...)
+		s.resume(t)
+		if n, err := db.LLen(ctx, "list").Result(); n != length {
+			t.Errorf("after %s, the list has %d elements, want %d: %v", c.verb[0], n, length, err)
+		}
+	}
+}
