@@ -41,7 +41,8 @@ type Config struct {
 	MaxOutput int
 	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
 	// connection that needs more waits, and clients that send too slowly are disconnected. It includes the commands
-	// of clients that write a long pipeline before they read (package input).
+	// of clients that write a long pipeline before they read (package input). A quarter as much more is for reading pipelines in
+	// pieces of up to 64 KiB instead of 4 KiB (resp.Pool).
 	MaxInput int64
 	// MaxReplies bounds the replies of all connections together, without the first 16 KiB of each; default 1 GiB. A
 	// connection waits if there is no memory for its reply, and clients that receive too slowly are disconnected.

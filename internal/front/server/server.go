@@ -15,9 +15,11 @@ import (
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -45,6 +47,8 @@ type Server struct {
 	stop     context.CancelFunc
 
 	nextID        atomic.Int64
+	pipelines     *resp.Pool     // memory of input buffers, within the free part of each connection
+	seats         *input.Seats   // for the sessions whose buffers grow for a pipeline
 	input         *budget.Budget // memory of input buffers, without the free part of each connection
 	replies       *budget.Budget // memory of unsent replies, without the free part of each connection
 	counted       counters
@@ -86,10 +90,11 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
+	pipelines := resp.NewPool(cfg.MaxInput / 4)
 	s := &Server{
 		cfg: cfg, backend: backend, fanout: fanout.New(backend), started: cfg.Now(),
-		users: users.New(users.Config{Password: cfg.Password, Store: backend, Log: cfg.Log}),
-		input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
+		users:     users.New(users.Config{Password: cfg.Password, Store: backend, Log: cfg.Log}),
+		pipelines: pipelines, seats: input.NewSeats(pipelines.Pipelines()), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
 	}

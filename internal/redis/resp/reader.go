@@ -49,6 +49,8 @@ type Reader struct {
 	// Waiting, if set, returns the number of bytes that the source has ready. The Reader calls it after a read that
 	// filled a buffer of maxIdle bytes, and grows the buffer only for bytes that are ready.
 	Waiting func() int
+	// Pool, if set before the first Fill, is shared with other Readers.
+	Pool *Pool
 
 	src      io.Reader
 	lim      Limits
@@ -105,6 +107,7 @@ func (r *Reader) Abandon() { r.abandoned = true }
 // Release returns all reserved memory. The Reader must not be used afterwards.
 func (r *Reader) Release() {
 	r.give(r.reserved)
+	r.Pool.resized(len(r.buf), 0)
 	r.buf, r.argv, r.spans = nil, nil, nil
 	r.r, r.w = 0, 0
 	r.err = io.ErrClosedPipe
@@ -339,6 +342,23 @@ func (r *Reader) Fill() error {
 	return r.err
 }
 
+// Narrow reports whether the last Fill has filled a buffer that may still grow for a pipeline.
+func (r *Reader) Narrow() bool { return r.w == len(r.buf) && r.w < maxIdle && r.need <= r.w }
+
+// Widen follows a Fill after which the Reader is Narrow, before Next. It adds the bytes that are Waiting, as far as the Pool allows.
+// It keeps no error: the next Fill has the same one.
+func (r *Reader) Widen() {
+	waiting := r.Waiting()
+	if waiting == 0 || r.Pool.usedUp() {
+		return
+	}
+	buf := make([]byte, min((r.w+waiting)/minBuffer*minBuffer+minBuffer, maxIdle))
+	r.Pool.resized(len(r.buf), len(buf))
+	copy(buf, r.buf)
+	n, _ := r.src.Read(buf[r.w:])
+	r.buf, r.w = buf, r.w+n
+}
+
 // freeBallast moves the unread bytes to the front of the buffer and ensures free space after them.
 func (r *Reader) makeRoom() error {
 	if cap(r.argv) > keepArgs {
@@ -362,9 +382,17 @@ func (r *Reader) makeRoom() error {
 		// The buffer grows with the received bytes, to at most twice their size.
 		size = max(size, min(r.need, max(2*unread, maxIdle)))
 		r.idle = 0
+	case size > minBuffer && r.w < size && unread == 0 && r.Pool.short():
+		size = minBuffer
+		r.idle = 0
+	case r.w == size && size < maxIdle && unread < size && r.Pool.usedUp():
+		r.idle = 0
 	case unread == size, r.w == size && size < maxIdle:
 		// The last read filled the buffer, so more data is probably waiting.
 		size *= 2
+		if unread < len(r.buf) {
+			size = min(size, maxIdle)
+		}
 		r.idle = 0
 	case r.w == size && unread <= maxIdle/2 && r.need <= maxIdle && r.Waiting != nil:
 		size = r.pipelineSize(unread)
@@ -374,7 +402,7 @@ func (r *Reader) makeRoom() error {
 	case size > minBuffer && r.w < size/4 && r.need == 0:
 		r.idle++
 		if r.idle >= shrinkAfter {
-			size /= 2
+			size = max(size/2, minBuffer)
 			r.idle = 0
 		}
 	default:
@@ -397,6 +425,7 @@ func (r *Reader) makeRoom() error {
 		return nil
 	}
 	r.abandoned = false
+	r.Pool.resized(len(r.buf), size)
 	buf := make([]byte, size)
 	copy(buf, r.buf[r.r:r.w])
 	r.buf, r.r, r.w = buf, 0, unread
