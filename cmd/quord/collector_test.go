@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorddb/quord/internal/node"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
@@ -29,4 +33,22 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 			t.Errorf("the percentages were %v, want %v", percents, want)
 		}
 	})
+}
+
+// Thousands of connections do not keep the collector running, and never lift its limit beyond the machine.
+func TestTheHeapHasRoomForConnections(t *testing.T) {
+	cfg := config.Serve{Memory: 256 << 20, Machine: 1 << 30}
+	base := node.HeapLimit(cfg.Memory)
+	for goroutines, want := range map[int]int64{50: base, 1000: base, 11_000: base + 10_000*24<<10, 1_000_000: 768 << 20} {
+		if got := heapLimit(cfg, goroutines); got != want {
+			t.Errorf("the limit for %d goroutines is %d, want %d", goroutines, got, want)
+		}
+	}
+	var calls atomic.Int32
+	afterEachCollection(t.Context(), func() { calls.Add(1) })
+	for deadline := time.Now().Add(time.Minute); calls.Load() < 3; runtime.GC() {
+		if time.Now().After(deadline) {
+			t.Fatalf("the limit was set %d times in a minute of collections", calls.Load())
+		}
+	}
 }
