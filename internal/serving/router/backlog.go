@@ -18,6 +18,8 @@ const (
 	maxAdmittedBytes = 8 << 20
 	// maxWeight is the most that one write counts, so that a long one which waits for a lock does not stop the others.
 	maxWeight = maxAdmittedBytes / 4
+	// mergedFactor is how often a merged write counts. A few full entries keep a tablet busy, and each replica holds several copies of them.
+	mergedFactor = 4
 	// commandWeight is what a command counts in addition to its bytes.
 	commandWeight = 128
 )
@@ -115,6 +117,9 @@ func weightOf(group []queuedWrite) (n int) {
 		if w := &group[i]; w.req.Copies == 0 {
 			n += w.size + commandWeight*len(w.req.Commands)
 		}
+	}
+	if len(group) > 1 {
+		n *= mergedFactor
 	}
 	return min(n, maxWeight)
 }

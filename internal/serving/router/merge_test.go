@@ -180,6 +180,22 @@ func TestAnOverloadedTabletFailsNoWrite(t *testing.T) {
 	}
 }
 
+// The short writes of thousands of clients wait in the backlog, where they cost no memory on the replicas and cannot become uncertain.
+func TestFewMergedWritesAreUnderWay(t *testing.T) {
+	n, key := newFollower(t), strings.Repeat("k", 1000)
+	for range 10_000 {
+		n.enqueue(nil, key)
+	}
+	sent, _ := n.admitted()
+	bytes := 0
+	for _, m := range sent {
+		bytes += len(m.Commands)
+	}
+	if bytes < 1<<20 || bytes > 2<<20+maxMergedBytes {
+		t.Errorf("%d bytes are under way, want up to 2 MiB", bytes)
+	}
+}
+
 // Without progress, a write that waits in the backlog fails as early as the others, and its client may repeat it.
 func TestTheBacklogEndsWithoutProgress(t *testing.T) {
 	for name, end := range map[string]func(*node){
