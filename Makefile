@@ -19,7 +19,7 @@ TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
-SOAK_AFTER := repeat
+SOAK_AFTER := overload repeat
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
@@ -73,7 +73,7 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stages portable and repeat (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stages portable, overload and repeat (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
 	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
@@ -255,6 +255,11 @@ worlds: ## WORLDS simulated clusters under faults, with fresh seeds
 .PHONY: footprint
 footprint: ## a real node: disk space returns, memory stays within its bound, expiry keeps up
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run Footprint ./e2e
+
+.PHONY: overload
+overload: packages ## as many writers as --max-clients: none fails, rate and memory hold (smaller: ARGS='-writers 2000')
+	@tools/debian-packages.sh strace=strace
+	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak ./overload $(ARGS)
 
 .PHONY: power
 power: ## POWER_CUTS power failures of nodes on the real store, with a fresh seed
