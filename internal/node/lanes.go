@@ -20,8 +20,8 @@ type lanes struct {
 // network. Tests have more.
 var laneCount = runtime.GOMAXPROCS(0) / 2
 
-// entriesPerLane is the number of entries that is worth a goroutine: it takes about ten times as long as to start one.
-var entriesPerLane = 32
+// commandsPerLane is the number of commands that is worth a goroutine: they take a few times as long as to wake one.
+var commandsPerLane = 6
 
 // startLanes starts the goroutines.
 func (n *Node) startLanes() core.Lanes {
@@ -32,7 +32,7 @@ func (n *Node) startLanes() core.Lanes {
 	for range laneCount - 1 {
 		n.spawn(func() { l.serve(n.ctx) })
 	}
-	return core.Lanes{Count: laneCount, Entries: entriesPerLane, Run: l.run}
+	return core.Lanes{Count: laneCount, Commands: commandsPerLane, Run: l.run}
 }
 
 // serve runs parts until ctx ends. The worker may continue after that, alone.

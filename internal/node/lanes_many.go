@@ -3,4 +3,4 @@
 package node
 
 // The build tag testlanes divides each turn with several tablets among four goroutines, also on a small machine.
-func init() { laneCount, entriesPerLane = 4, 1 }
+func init() { laneCount, commandsPerLane = 4, 1 }

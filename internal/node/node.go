@@ -229,8 +229,9 @@ func (n *Node) storeConfig() store.Config {
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
 		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
 		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
-		Logger:    n.log,
-		OnFailure: func(err error) { n.broken <- err }, // called only once
+		Logger:         n.log,
+		BeforeSlowRead: n.loops.Main().Release,
+		OnFailure:      func(err error) { n.broken <- err }, // called only once
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	laneCount, entriesPerLane = 4, 1
+	laneCount, commandsPerLane = 4, 1
 	goleak.VerifyTestMain(m)
 }
 

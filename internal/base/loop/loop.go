@@ -26,8 +26,9 @@ const (
 const (
 	// Patience is the interval at which the driver is checked. It is replaced if two checks find it in the same step of a task.
 	Patience = 2 * time.Millisecond
-	// maxSteps bounds the steps of one kind in a round, so that no number of clients starves the peers or the worker.
+	// maxSteps and maxTime bound the steps of one kind in a round, so that no number of clients starves the peers or the worker.
 	maxSteps = 256
+	maxTime  = 5 * time.Millisecond
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 )
@@ -41,7 +42,9 @@ type Loop struct {
 	// spare is the number of processors without the driver's and those of slow steps. If a thread blocks while there is none, Go's
 	// scheduler takes its processor, and its monitor thread then runs every 20 us.
 	spare atomic.Int32
-	hot   bool // the latest wait was short; belongs to the driver
+	// These belong to the driver.
+	hot  bool // the latest wait was short
+	next Kind // of the round
 
 	mu      sync.Mutex
 	awake   [kinds]queue // guarded by mu
@@ -97,23 +100,39 @@ func (l *Loop) dropUser() {
 	}
 }
 
-// drive runs rounds until the loop ends, or another goroutine has taken over.
+// drive runs rounds until the loop ends, or another goroutine has taken over. A new driver goes on with the next kind, so that slow tasks
+// of one kind starve no other.
 func (l *Loop) drive() {
 	for l.poll() {
-		for kind := range kinds {
-			for range l.due(kind) {
-				t := l.pop(kind)
-				if t == nil {
-					break
-				}
-				if !l.run(t) {
-					return
-				}
+		for l.next < kinds {
+			if l.next++; !l.serve(l.next - 1) {
+				return
 			}
 		}
+		l.next = 0
 	}
 	l.setIdle(true)
 	l.poller.close()
+}
+
+// serve runs the steps of one kind in a round. It returns false if another goroutine has taken over.
+func (l *Loop) serve(kind Kind) bool {
+	var begun time.Time
+	for i := range l.due(kind) {
+		if i == 1 {
+			begun = time.Now()
+		} else if i > 0 && i%4 == 0 && time.Since(begun) > maxTime {
+			break
+		}
+		t := l.pop(kind)
+		if t == nil {
+			break
+		}
+		if !l.run(t) {
+			return false
+		}
+	}
+	return true
 }
 
 // poll wakes the tasks whose sockets are ready. It waits for one unless a task is awake. It returns false at the end of the loop.

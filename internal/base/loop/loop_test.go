@@ -191,6 +191,25 @@ func TestClientsDoNotStarveTheWorker(t *testing.T) {
 	ended.Wait()
 }
 
+// Clients that block one after the other must not keep the worker from its turn either.
+func TestSlowClientsDoNotStarveTheWorker(t *testing.T) {
+	l := newTestLoop(t)
+	release := make(chan struct{})
+	defer close(release)
+	const clients = 200
+	var begun atomic.Int64
+	_, done := start(l, Worker, func(task *Task) {
+		for range clients {
+			start(l, Client, func(*Task) { begun.Add(1); <-release })
+		}
+		task.Yield()
+		if n := begun.Load(); n == clients {
+			t.Errorf("the worker has waited for all %d clients", n)
+		}
+	})
+	await(t, done, "the worker")
+}
+
 // A follower should have an entry before its leader syncs it.
 func TestFlushRunsTheWritersFirst(t *testing.T) {
 	l := newTestLoop(t)

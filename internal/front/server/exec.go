@@ -200,6 +200,9 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 		case q.entry.publishes:
 			out, clients = resp.AppendInt(out, clients[0]), clients[1:]
 		case q.own:
+			if q.entry.barrier {
+				c.task.Leave()
+			}
 			out = q.entry.handle(c, q.args, out)
 		default:
 			n, err := resp.Len(replies)

@@ -145,6 +145,24 @@ const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 5*binary.MaxVa
 // DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
 func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 	r := codec.NewReader(b)
+	e, err := decodeHead(&r)
+	if err == nil {
+		e.Commands, err = buffer.decode(r.Rest())
+	}
+	return e, err
+}
+
+// CountCommands returns the number of commands of an encoded entry, or 0 if it is damaged.
+func CountCommands(b []byte) int {
+	r := codec.NewReader(b)
+	if _, err := decodeHead(&r); err != nil {
+		return 0
+	}
+	return r.Count(1)
+}
+
+// decodeHead decodes an entry up to its commands.
+func decodeHead(r *codec.Reader) (Entry, error) {
 	head := r.Byte()
 	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0}
 	r.Fill(e.ID.Node[:])
@@ -167,9 +185,7 @@ func DecodeEntry(b []byte, buffer *CommandBuffer) (Entry, error) {
 	if r.Failed() || e.Kind < Write {
 		return Entry{}, ErrEntry
 	}
-	var err error
-	e.Commands, err = buffer.decode(r.Rest())
-	return e, err
+	return e, nil
 }
 
 // IsDismissal reports whether an encoded entry is a Dismissal.

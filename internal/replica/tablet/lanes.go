@@ -14,8 +14,8 @@ import (
 type Lanes struct {
 	// Count is the maximum number of goroutines.
 	Count int
-	// Entries is the number of entries that is worth a goroutine.
-	Entries int
+	// Commands is the number of commands that is worth a goroutine.
+	Commands int
 	// Run calls fn(0) to fn(n-1), each perhaps on a goroutine of its own, and returns after all of them.
 	Run func(n int, fn func(lane int))
 }
@@ -149,15 +149,15 @@ func (w *work) hasBacklog() bool {
 // run of the simulator can be repeated.
 func (t *Turn) distribute() {
 	t.order()
-	n, entries, busy := 1, 0, 0
+	n, commands, busy := 1, 0, 0
 	if t.Lanes.Count > 1 {
 		for _, g := range t.Groups {
-			if len(g.work.applying) > 0 {
-				entries += len(g.work.applying)
-				busy++
+			busy += min(len(g.work.applying), 1)
+			for _, e := range g.work.applying {
+				commands += max(statemachine.CountCommands(e.GetData()), 1)
 			}
 		}
-		n = max(1, min(t.Lanes.Count, busy, entries/max(1, t.Lanes.Entries)))
+		n = max(1, min(t.Lanes.Count, busy, commands/max(1, t.Lanes.Commands)))
 	}
 	for len(t.lanes) < n {
 		t.lanes = append(t.lanes, &lane{})

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -38,6 +40,22 @@ func TestABacklogKeepsNoGroupWaiting(t *testing.T) {
 	for _, g := range []*Group{a, b, c, costly} {
 		if reached[g] < 8 {
 			t.Errorf("%s was reached in %d of 40 turns", names[g], reached[g])
+		}
+	}
+}
+
+// The writes of many clients are few entries, and still work for several processors.
+func TestLanesCountCommands(t *testing.T) {
+	for commands, want := range map[int]int{1: 1, 3: 4, 20: 8} {
+		turn := Turn{Lanes: Lanes{Count: 8, Commands: 6}}
+		e := statemachine.Entry{Kind: statemachine.Write, Commands: slices.Repeat([]request.Command{request.NewCommand([]byte("INCR"), []byte("k"))}, commands)}
+		for range 8 {
+			g := &Group{}
+			g.work.applying = []*pb.Entry{newEntry(1, 1, pb.EntryNormal, e.Encode())}
+			turn.Groups = append(turn.Groups, g)
+		}
+		if turn.distribute(); len(turn.active) != want {
+			t.Errorf("eight entries of %d commands get %d lanes, want %d", commands, len(turn.active), want)
 		}
 	}
 }

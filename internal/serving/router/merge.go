@@ -1,6 +1,10 @@
 package router
 
 import (
+	"bytes"
+	"slices"
+	"time"
+
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -16,6 +20,8 @@ const (
 	// maxMergedCommands and maxMergedBytes bound a merged request, which stays below a heavy write.
 	maxMergedCommands = 1024
 	maxMergedBytes    = 256 << 10
+	// maxMergedSpan bounds the time between the first and the last write of a merged request, which has the deadline of the first.
+	maxMergedSpan = 50 * time.Millisecond
 	// maxSpareMerged is the number of merged requests that are kept for reuse.
 	maxSpareMerged = 16
 )
@@ -29,11 +35,24 @@ func mergeable(req *request.Request, size int) bool {
 	for i := range req.Commands {
 		c := &req.Commands[i]
 		s := c.Spec
-		if s == nil || s.Blocking != nil || s.Flags&command.Internal != 0 && s.Flags&command.Nested == 0 && !s.IsScript() || s.ConcernsAllKeys(c.Args) {
+		if s == nil || s.Blocking != nil || s.Flags&command.Internal != 0 && s.Flags&command.Nested == 0 && !s.IsScript() || s.ConcernsAllKeys(c.Args) ||
+			repliesWithValue(c) {
 			return false
 		}
 	}
 	return true
+}
+
+// repliesWithValue reports whether the reply to a write may be the value that its key has afterwards. A tablet keeps only a reference to
+// such a reply, and forgets the result of the whole entry when the key changes.
+func repliesWithValue(c *request.Command) bool {
+	switch c.Spec.Name {
+	case "getex", "getset":
+		return true
+	case "set":
+		return len(c.Args) > 3 && slices.ContainsFunc(c.Args[3:], func(option []byte) bool { return bytes.EqualFold(option, []byte("get")) })
+	}
+	return false
 }
 
 // sharers returns how many of the first writes form one request, at least one.
@@ -43,7 +62,8 @@ func sharers(writes []queuedWrite) int {
 	for ; !first.alone && n < len(writes); n++ {
 		w := &writes[n]
 		commands, size = commands+len(w.req.Commands), size+w.size
-		if w.alone || w.req.Known() != first.req.Known() || commands > maxMergedCommands || size > maxMergedBytes {
+		if w.alone || w.req.Known() != first.req.Known() || commands > maxMergedCommands || size > maxMergedBytes ||
+			w.since-first.since > maxMergedSpan {
 			break
 		}
 	}

@@ -36,6 +36,8 @@ type Config struct {
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon
 	// and must not use the store, because Pebble may hold its locks.
 	OnFailure func(error)
+	// BeforeSlowRead, if not nil, is called before a key is looked up on disk, while such lookups take long. It must not wait.
+	BeforeSlowRead func()
 }
 
 const (

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -17,6 +18,19 @@ type lookup struct {
 	// absent grows with each key that does not exist, and shrinks with each one that does. Concurrent reads may lose
 	// changes.
 	absent atomic.Int32
+	// took is the average time of the latest lookups, likewise.
+	took atomic.Int64
+}
+
+// slowLookup is the average time above which lookups wait for the disk, and not only for the system's cache.
+const slowLookup = 50 * time.Microsecond
+
+func (l *lookup) slow() bool { return time.Duration(l.took.Load()) > slowLookup }
+
+// note adds a lookup to the average. It counts as at most ten slow ones, so that one pause of the process changes little.
+func (l *lookup) note(took time.Duration) {
+	mean := l.took.Load()
+	l.took.Store(mean + (int64(min(took, 10*slowLookup))-mean)/16)
 }
 
 // maxAbsent is the maximum of absent. From half of it on, an iterator is used.
@@ -26,11 +40,13 @@ const maxAbsent = 32
 func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
 
 func (l *lookup) get(db *pebble.DB, key []byte) (value []byte, err error) {
+	begun := time.Now()
 	if l.filters() {
 		value, err = getFiltered(db, key)
 	} else {
 		value, err = get(db, key)
 	}
+	l.note(time.Since(begun))
 	absent := l.absent.Load()
 	switch {
 	case errors.Is(err, kv.ErrNotFound) && absent < maxAbsent:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -89,5 +90,25 @@ func TestFiltersAreUsedWhileKeysAreAbsent(t *testing.T) {
 		if got := s.lookup.filters(); got != c.filter {
 			t.Errorf("after many reads of the key %q, filters are used: %v", c.key, got)
 		}
+	}
+}
+
+// Reads from a slow disk must overlap, so the store announces them. A single pause is no slow disk.
+func TestSlowLookupsAreNoticed(t *testing.T) {
+	var l lookup
+	if l.note(time.Second); l.slow() {
+		t.Error("one long lookup makes all slow")
+	}
+	for range 20 {
+		l.note(200 * time.Microsecond)
+	}
+	if !l.slow() {
+		t.Error("lookups that wait for the disk are not slow")
+	}
+	for range 100 {
+		l.note(5 * time.Microsecond)
+	}
+	if l.slow() {
+		t.Error("lookups in the system's cache are slow")
 	}
 }
