@@ -200,6 +200,12 @@ func TestHintsOutliveOneHolder(t *testing.T) {
 
 // The copy of SET arrives after the increments that followed it were taken. With that time, it would supersede them.
 func TestALateCopyKeepsItsTime(t *testing.T) {
+	lateCopy(t, 0)
+	lateCopy(t, 100)
+}
+
+// lateCopy lets the majority add a number after the SET, too, unless it is 0.
+func lateCopy(t *testing.T, added int) {
 	w := newCarts(t, sim.Config{Seed: 16}, 5)
 	origin, second := w.minority("cart:n", true)
 	w.part(origin, second)
@@ -209,6 +215,10 @@ func TestALateCopyKeepsItsTime(t *testing.T) {
 	for i := range 50 {
 		w.script(origin, fmt.Sprint("INCR cart:n -> :", i+1))
 	}
+	if added > 0 {
+		other := w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n != origin && n != second })]
+		w.script(other, fmt.Sprint("INCRBY cart:n ", added, " -> :", added))
+	}
 	w.run(500 * time.Millisecond)
 	resume()
 	w.until(time.Second, "the late copy", func() bool { return second.Core().Hints().Held() == 1 })
@@ -216,7 +226,8 @@ func TestALateCopyKeepsItsTime(t *testing.T) {
 	w.Split(origin)
 	w.until(time.Minute, "the merge of the copy", func() bool { return second.Core().Hints().Held() == 0 })
 	w.merged()
-	w.script(second, "GET cart:n -> $2 50")
+	want := fmt.Sprint(added + 50)
+	w.script(second, fmt.Sprint("GET cart:n -> $", len(want), " ", want))
 }
 
 // After a restart, the origin's estimate of the time lags by as long as it was down. A copy that has come in time does not need it.
