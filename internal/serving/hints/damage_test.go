@@ -58,6 +58,54 @@ func TestADamagedBlockCostsOnlyItsHints(t *testing.T) {
 	}
 }
 
+// damagedTable is a store with a table whose index is damaged: each scan that overlaps the table fails before its first key.
+type damagedTable struct {
+	kv.Reader
+	lower, upper string
+	keys         []string
+}
+
+func (d damagedTable) Get(key []byte) ([]byte, error) {
+	if slices.Contains(d.keys, string(key)) {
+		return nil, kv.ErrCorrupt
+	}
+	return d.Reader.Get(key)
+}
+
+func (d damagedTable) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+	if string(lower) < d.upper && d.lower < string(upper) {
+		return kv.ErrCorrupt
+	}
+	return d.Reader.Scan(lower, upper, fn)
+}
+
+func (d damagedTable) Descend(lower, upper []byte, fn func(key, value []byte) bool) error {
+	if string(lower) < d.upper && d.lower < string(upper) {
+		return kv.ErrCorrupt
+	}
+	return d.Reader.Descend(lower, upper, fn)
+}
+
+// A node that started without a word would drop the intact hints, too.
+func TestDamageThatStopsBothScansAtOnceIsNotIgnored(t *testing.T) {
+	const before = 3 * maxMisses
+	n := newNode(t)
+	n.position, n.disk.written, n.disk.synced = before, before, before
+	for range 6 {
+		n.do("incr k")
+	}
+	key := func(i uint64) string { return string(storedKey(before + i)) }
+	table := damagedTable{Reader: n.store, lower: key(1), upper: key(3), keys: []string{key(1), key(2)}}
+	h, err := New(n.cfg, n, table)
+	if got := h.Stats(); err != nil || got.Damaged != 2 || got.Own != 4 {
+		t.Errorf("with a table of two hints: %+v, %v", got, err)
+	}
+	table.lower, table.upper = "", "\xff"
+	if _, err := New(n.cfg, n, table); !errors.Is(err, kv.ErrCorrupt) {
+		t.Errorf("with a table that hides the place of the hints: %v", err)
+	}
+}
+
 func flipInLargestTable(t *testing.T, dir string, percent int) {
 	var name string
 	var table []byte

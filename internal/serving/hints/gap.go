@@ -143,7 +143,8 @@ func (h *Hints) askToMerge(g *gap) {
 	}
 	if h.now >= h.damage.reportAt {
 		h.damage.reportAt = h.now + reportEvery
-		h.cfg.Log.Warn("hints after damaged ones wait until these nodes have merged theirs, or are removed", "nodes", awaited)
+		h.cfg.Log.Warn("hints after damaged ones wait until these nodes have merged theirs, or are removed; "+
+			"upgrade those that run a release without format 3, because they never answer", "nodes", awaited)
 	}
 }
 
