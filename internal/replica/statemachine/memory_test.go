@@ -70,6 +70,20 @@ func TestResultsAreWhole(t *testing.T) {
 	}
 }
 
+// A consumer that polls with COUNT would otherwise never get through a large backlog.
+func TestXReadWithCountEndsEarlyAtTheBoundOfAReply(t *testing.T) {
+	p := newPart(t)
+	add := append([]string{"XADD", "stream", "*"}, make([]string, 20000)...) // empty fields are longer in a reply than in the store
+	const backlog = 80
+	for range backlog {
+		p.ask(0, add...)
+	}
+	got := p.ask(8, "XREAD", "COUNT", "1000", "STREAMS", "stream", "0")
+	if n := strings.Count(got, "*20000\r\n"); n == 0 || n == backlog {
+		t.Errorf("%d of %d entries: %.200q", n, backlog, got)
+	}
+}
+
 // One element that no request can carry would fail every backup. Strings of any length are restored in pieces.
 func TestAScriptStoresOnlyWhatABackupRestores(t *testing.T) {
 	const text = `local half = ('x'):rep(24 * 2^20) local whole = half .. half

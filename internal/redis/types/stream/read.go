@@ -116,7 +116,7 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 		})
 		r.endStream(false)
 	}
-	if r.Full && o.block < 0 && r.Limit > 0 { // this client may not read on
+	if r.Full && o.block < 0 && o.count == 0 && r.Limit > 0 { // this client may not read on
 		return r.End(resp.AppendArray)
 	}
 	return r.end()
