@@ -109,3 +109,17 @@ func TestAStalledNodeUndoesNoRestoreOrImport(t *testing.T) {
 		}
 	}
 }
+
+// Without an attempt, nothing stops the late first part of a large list, so the tool must not end with 0.
+func TestNoToolRepeatsUnansweredWritesWithoutAnAttempt(t *testing.T) {
+	t.Parallel()
+	from, to := newCluster(t, cluster.Config{Nodes: 1}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
+	ctx, dest := within(t, 5*time.Minute, "the copies"), t.TempDir()
+	const fill = "for i = 1, 3000 do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end return 1"
+	must(t, client(t, from).Eval(ctx, fill, []string{"list"}).Err())
+	expect(ctx, t, from, 0, "1 key", "backup", dest)
+	must(t, client(t, to).Do(ctx, "ACL", "SETUSER", "default", "-quord.attempt").Err())
+	const advice = "may still apply these writes"
+	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "QUORD.STORE").Addr().String())
+	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
+}

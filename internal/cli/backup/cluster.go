@@ -149,9 +149,8 @@ func (c *cluster) ask(ctx context.Context, into any, command ...any) error {
 func (c *cluster) exchange(ctx context.Context, commands [][]any) (replies []any, err error) {
 	err = c.try(ctx, func(node *client.Client) (err error) {
 		replies, err = node.Exchange(ctx, commands)
-		if c.job != "" && node.Attempt == 0 && errors.Is(err, client.ErrUnreachable) { // not %w: no other node may get them
-			return fmt.Errorf("%v, and may still apply its writes: restart that node before you go on. "+
-				"With format 3 and the right to QUORD.ATTEMPT, a restore goes on by itself", err)
+		if c.job != "" && node.Attempt == 0 {
+			return client.Unfenced(err)
 		}
 		return err
 	})

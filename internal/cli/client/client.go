@@ -94,7 +94,7 @@ func (c *Client) Exchange(ctx context.Context, commands [][]any) ([]any, error) 
 	c.usedAt = time.Now()
 	if err != nil {
 		c.disconnect()
-		return nil, c.Explain(ctx, err)
+		return nil, unanswered{c.Explain(ctx, err)}
 	}
 	c.answered = true
 	return replies, nil
@@ -147,6 +147,22 @@ func (c *Client) BeginAttempt(ctx context.Context, job string) error {
 	attempt, _ := replies[0].(int64)
 	c.Attempt = uint32(attempt)
 	return nil
+}
+
+// unanswered is the error for commands that were sent. The server may still execute them, even if the connection is closed: a proxy
+// closes that to a stalled node.
+type unanswered struct{ error }
+
+func (e unanswered) Unwrap() error { return e.error }
+
+// Unfenced converts the error of writes to Quord that belong to no attempt. If the node may still apply them, they could undo their
+// repetition, so the result then matches neither ErrUnreachable nor ErrClosed.
+func Unfenced(err error) error {
+	if !errors.As(err, new(unanswered)) || !errors.Is(err, ErrUnreachable) && !errors.Is(err, ErrClosed) {
+		return err
+	}
+	return fmt.Errorf("%v; the node may still apply these writes: restart it, if it runs, before you repeat the command. "+
+		"With format 3 and the right to QUORD.ATTEMPT, that is not needed", err)
 }
 
 // Explain converts an error to one that an operator understands.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -42,6 +43,7 @@ type Master struct {
 	// Version is the version of Redis that the server reports.
 	Version string
 
+	quord bool
 	epoch string // in a Redis Cluster: changes when the master takes slots
 }
 
@@ -97,6 +99,11 @@ func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
 	d.attempt = c.Attempt
 	d.join(masters)
 	return err
+}
+
+// Unfenced reports whether the servers that were last found are Quord, and writes belong to no attempt.
+func (d *Deployment) Unfenced() bool {
+	return d.attempt == 0 && d.view != nil && slices.ContainsFunc(d.view.masters, func(m Master) bool { return m.quord })
 }
 
 // join makes all further connections to masters join the attempt. A Sentinel knows none.

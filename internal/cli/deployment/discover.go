@@ -95,12 +95,12 @@ func inspect(ctx context.Context, s *Server) (m Master, replica bool, err error)
 			return Master{}, replica, err
 		}
 	}
-	return Master{Server: s, Run: server["run_id"], Version: server["redis_version"]}, replica, nil
+	return Master{Server: s, Run: server["run_id"], Version: server["redis_version"], quord: server["quord_version"] != ""}, replica, nil
 }
 
 // discoverQuord returns the node at its address for ordinary clients.
 func (d *Deployment) discoverQuord(ctx context.Context, s *Server, info map[string]string) (*view, error) {
-	v := &view{masters: []Master{{Server: s, Version: info["redis_version"]}}}
+	v := &view{masters: []Master{{Server: s, Version: info["redis_version"], quord: true}}}
 	if mode(info) != "cluster" {
 		return v, nil
 	}

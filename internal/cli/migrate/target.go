@@ -19,7 +19,8 @@ type Target struct {
 	// DryRun drops all writes.
 	DryRun bool
 
-	lacking map[int]error // by database of the target; nil for those that it has
+	lacking  map[int]error // by database of the target; nil for those that it has
+	unfenced bool          // the target is Quord, and begin has got no attempt
 }
 
 // place returns the database that gets the keys of a database of the source.
@@ -100,7 +101,17 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if t.DryRun {
 		return nil
 	}
-	return t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
+	err := t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
+	t.unfenced = t.Unfenced()
+	return err
+}
+
+// writeError converts the error of a write, so that the import does not try again if a late write could undo that.
+func (t *Target) writeError(err error) error {
+	if t.unfenced {
+		return client.Unfenced(err)
+	}
+	return err
 }
 
 // write is like Ask, but sends nothing in a dry run.
@@ -108,7 +119,8 @@ func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]a
 	if t.DryRun {
 		return nil, nil
 	}
-	return t.Ask(ctx, database, commands)
+	replies, err := t.Ask(ctx, database, commands)
+	return replies, t.writeError(err)
 }
 
 // writer returns the writer of keys, which tells p of those that the target refuses.
@@ -172,7 +184,7 @@ func (t *Target) writeToMasters(ctx context.Context, command ...any) error {
 	}
 	for _, m := range masters {
 		if _, err := m.Do(ctx, command...); err != nil {
-			return err
+			return t.writeError(err)
 		}
 	}
 	return nil
