@@ -30,6 +30,7 @@ type backlog struct {
 	returned   []queuedWrite // parts of merged writes that were not executed; they precede the others
 	bytes      int           // weight of the writes that have left the backlog and not ended
 	progressAt time.Duration // when a write has last ended with replies
+	apartUntil time.Duration // no writes are merged before, because the leader has refused a merged one
 	listed     bool          // the route is in Router.backlogged
 }
 
@@ -86,10 +87,14 @@ func (r *Router) Admit(own bool) {
 func (r *Router) admit(t *route) {
 	b := &t.backlog
 	b.writes, b.returned = slices.Insert(b.writes, 0, b.returned...), nil
-	taken := 0
+	taken, apart := 0, r.now < b.apartUntil || r.tablets.Replica(t.tablet).Locked // a write would wait for the lock of another
 	for taken < len(b.writes) && t.admits() {
 		group := b.writes[taken:]
-		group = group[:sharers(group)]
+		if apart {
+			group = group[:1]
+		} else {
+			group = group[:sharers(group)]
+		}
 		taken += len(group)
 		r.queued -= len(group)
 		req, deadline := group[0].req, r.deadlineOf(b, &group[0])

@@ -22,6 +22,8 @@ const (
 	maxMergedBytes    = 256 << 10
 	// maxMergedSpan bounds the time between the first and the last write of a merged request, which has the deadline of the first.
 	maxMergedSpan = 50 * time.Millisecond
+	// apartFor is how long no writes are merged after a refusal.
+	apartFor = time.Second
 	// maxSpareMerged is the number of merged requests that are kept for reuse.
 	maxSpareMerged = 16
 )
@@ -101,6 +103,9 @@ var refusedMerge = &request.Failure{Outcome: request.Busy, Message: "the leader 
 func (m *merged) Ended(*request.Request) {
 	r, f, replies := m.router, m.Failure, m.Replies
 	apart := f == refusedMerge || f != nil && (f.Outcome == request.Invalid || f.Outcome == request.DiskFull || f.Outcome == request.OutOfMemory)
+	if apart {
+		m.route.backlog.apartUntil = r.now + apartFor
+	}
 	for _, p := range m.parts {
 		switch n := min(len(p.req.Commands), len(replies)); {
 		case apart:

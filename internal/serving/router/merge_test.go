@@ -95,6 +95,7 @@ func TestSpecialWritesStayApart(t *testing.T) {
 		"blocking": func(r *request.Request) {
 			r.Commands[0] = request.NewCommand([]byte("BLPOP"), []byte("c"), []byte("0"))
 		},
+		"GETEX": func(r *request.Request) { r.Commands[0] = request.NewCommand([]byte("GETEX"), []byte("c")) },
 		"on all keys": func(r *request.Request) {
 			r.Commands[0] = request.NewCommand([]byte("SWAPDB"), []byte("c"), []byte("0"))
 		},
@@ -105,6 +106,22 @@ func TestSpecialWritesStayApart(t *testing.T) {
 		n.enqueue(change, "c")
 		if _, keys := n.admitted(); keys != "a b|c" {
 			t.Errorf("a write that is %s is merged: the requests are %q", name, keys)
+		}
+	}
+}
+
+// A write must not wait for the lock of another one, nor fail at the deadline of a much older one.
+func TestWritesStayApartWhileTheyMayWait(t *testing.T) {
+	for name, between := range map[string]func(*node){
+		"a lock":      func(n *node) { n.replica.Locked = true },
+		"a long time": func(n *node) { n.At(time.Second) },
+	} {
+		n := newFollower(t)
+		n.enqueue(nil, "a")
+		between(n)
+		n.enqueue(nil, "b")
+		if _, keys := n.admitted(); keys != "a|b" {
+			t.Errorf("after %s, the requests are %q", name, keys)
 		}
 	}
 }

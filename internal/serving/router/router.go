@@ -63,6 +63,8 @@ type Replica struct {
 	Leading    bool
 	Leader     ident.NodeID // zero if the replica knows none
 	Descriptor *tablet.Descriptor
+	// Locked is set while a transaction across tablets may hold back writes to some keys.
+	Locked bool
 }
 
 // Config configures a router.
