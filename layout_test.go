@@ -86,10 +86,10 @@ var layout = map[string]struct {
 	"internal/redis/types/stream":    {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/hash types/list types/set types/str types/stream types/zset"},
 	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},
-	"internal/redis/command/manual":  {pure, "command format"},
+	"internal/redis/command/manual":  {pure, "command eval format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
-	"internal/redis/hint":            {pure, "codec command ident record request resp slot"},
-	"internal/redis/request":         {pure, "command"},
+	"internal/redis/hint":            {pure, "codec command eval ident record request resp slot"},
+	"internal/redis/request":         {pure, "command eval"},
 
 	"internal/cluster/jointoken":  {pure, "ident"},
 	"internal/cluster/ring":       {pure, "codec ident"},
@@ -105,26 +105,26 @@ var layout = map[string]struct {
 	"internal/cluster/peer":       {shell, "codec ident loop"},
 
 	"internal/replica/tabletime":    {pure, ""},
-	"internal/replica/txn":          {pure, "format codec command record request resp slot"},
+	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
 	"internal/replica/statemachine": {pure, "codec collection command eval eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
-	"internal/serving/pipeline":     {pure, "command request resp script slot"},
-	"internal/serving/router":       {pure, "command ident request slot statemachine tablet txn wire"},
+	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
+	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "collection command copies format ident participant record request resp slot statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "collection command copies eval format ident participant record request resp slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
-	"internal/serving/hints":        {pure, "codec command eventlog hint ident kv request resp slot statemachine tablet wire"},
-	"internal/serving/waits":        {pure, "command request resp router statemachine tablet"},
-	"internal/serving/copies":       {pure, "command ident request resp tablet"},
+	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp slot statemachine tablet wire"},
+	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},
+	"internal/serving/copies":       {pure, "command eval ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot statemachine tablet txn"},
-	"internal/serving/longread":     {pure, "collection command ident kv longstring record request statemachine tablet"},
+	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
 	"internal/core": {
@@ -141,11 +141,11 @@ var layout = map[string]struct {
 	"internal/front/input":     {shell, "budget loop socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
 	"internal/front/operator":  {shell, "admin command cut duration fanout format hint jointoken ledger policy request resp slot upgrade wire"},
-	"internal/front/users":     {shell, "acl admin auth command format resp"},
+	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology users"},
-	"internal/front/sentinel":  {shell, "command failover ident resp secure"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology types/stream users"},
+	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
 	"internal/front/secure":    {shell, "socket"},
@@ -154,8 +154,8 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority command config console core eval failover format hints hot ident jointoken kv
-		ledger loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
+		`acl admin audit authority config console core eval failover format hints hot ident jointoken kv ledger
+		loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot statemachine store topology web wire`,
 	},
 
@@ -163,7 +163,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts command core eventlog format hot ident kv membership pipeline placement pubsub record
+		`admin carts command core eval eventlog format hot ident kv membership pipeline placement pubsub record
 		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/spf13/cobra"
 )
 
 const aboutS3 = "S3 storage is named as s3://bucket/prefix. It needs the variables AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and\n" +
@@ -69,8 +68,8 @@ func (a *app) backup() *cobra.Command {
 			return usageError{err}
 		case keep < 0:
 			return usagef("--keep %d: want 0 or more", keep)
-		case cmd.Flags().Changed("match") && o.Match == "" || len(o.Match) > command.MaxPattern:
-			return usagef("--match: want a pattern of 1 to %d bytes", command.MaxPattern)
+		case cmd.Flags().Changed("match") && o.Match == "" || len(o.Match) > eval.MaxPattern:
+			return usagef("--match: want a pattern of 1 to %d bytes", eval.MaxPattern)
 		}
 		if o.To, err = backup.ParseRecipients(to); err != nil {
 			return usagef("--to: %w", err)

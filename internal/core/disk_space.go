@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -96,9 +96,9 @@ func (c *Core) checkRoom(p *tabletState, commands []request.Command) (o request.
 		return o, false
 	}
 	switch growth := growthOf(commands); {
-	case growth == command.NoGrowth:
+	case growth == eval.NoGrowth:
 		return request.Accepted, false
-	case growth == command.ScriptGrowth && o != request.Busy:
+	case growth == eval.ScriptGrowth && o != request.Busy:
 		return request.Accepted, true
 	}
 	if o == request.DiskFull {
@@ -129,10 +129,10 @@ func (c *Core) hasRoom(r tablet.Replica) bool {
 }
 
 // growthOf tells whether one of the commands may increase the stored data.
-func growthOf(commands []request.Command) (g command.Growth) {
+func growthOf(commands []request.Command) (g eval.Growth) {
 	for _, cmd := range commands {
 		if cmd.Spec == nil {
-			return command.DataGrowth
+			return eval.DataGrowth
 		}
 		g = max(g, cmd.Growth())
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -109,7 +110,7 @@ func TestLaterCommandsWaitForTheRaise(t *testing.T) {
 				args = append(args, []byte("1"))
 			}
 			direct := request.NewCommand(args...)
-			exec := request.NewCommand((&command.Transaction{Commands: []command.TransactionCommand{{Args: args}}}).Encode(true)...)
+			exec := request.NewCommand((&eval.Transaction{Commands: []eval.Command{{Args: args}}}).Encode(true)...)
 			for way, c := range map[string]request.Command{"directly": direct, "in MULTI": exec} {
 				calls[s.Name+" "+way] = n.Submit(&request.Request{Layout: request.AnyLayout, TabletEnd: tabletSlots, Write: true, Commands: []request.Command{c}})
 				calls[s.Name+" across tablets, "+way] = n.Coordinate(c)

@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -120,7 +120,7 @@ const (
 	maxAsked  = 16
 	// maxCountedHere is how many keys of its own replicas a node counts for all of them before other events have their turn,
 	// approximately.
-	maxCountedHere = command.ScanBound
+	maxCountedHere = eval.ScanBound
 )
 
 var errCounts = errors.New("too many keyspaces are being changed: try again in a moment")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -188,7 +188,7 @@ func TestTheWorkerEvaluatesNoLongRead(t *testing.T) {
 // transaction returns the internal command for a transaction of one read.
 func transaction(args ...string) (words []string) {
 	c := sim.Command(args...)
-	t := command.Transaction{Commands: []command.TransactionCommand{{Args: c.Args, Database: c.Database}}}
+	t := eval.Transaction{Commands: []eval.Command{{Args: c.Args, Database: c.Database}}}
 	for _, arg := range t.Encode(false) {
 		words = append(words, string(arg))
 	}

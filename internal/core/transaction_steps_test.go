@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -50,7 +50,7 @@ func (w *world) fetchByHand(via *sim.Machine, tab uint32, further ...string) *by
 	return b
 }
 
-func (b *byHand) send(tab uint32, s *command.Spec, message []byte) string {
+func (b *byHand) send(tab uint32, s *eval.Spec, message []byte) string {
 	b.t.Helper()
 	return b.reply(b.via.Submit(txn.NewRequest(tab, s, message, nil)))
 }

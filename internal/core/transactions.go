@@ -70,7 +70,7 @@ func checkCoordinated(t uint32, write bool, commands []request.Command) error {
 		if !cmd.Spec.CheckArity(len(cmd.Args)) {
 			return fmt.Errorf("wrong number of arguments for '%.64s'", cmd.Args[0])
 		}
-		if err := cmd.Spec.CheckNested(cmd.Args); err != nil {
+		if err := cmd.CheckNested(); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/sim"
@@ -28,10 +29,10 @@ func line(args ...string) request.Command {
 }
 
 // multi returns the command for a transaction of some lines.
-func multi(watched []command.WatchedKey, lines ...string) request.Command {
-	t := command.Transaction{Watched: watched}
+func multi(watched []eval.WatchedKey, lines ...string) request.Command {
+	t := eval.Transaction{Watched: watched}
 	for _, l := range lines {
-		t.Commands = append(t.Commands, command.TransactionCommand{Args: line(strings.Fields(l)...).Args})
+		t.Commands = append(t.Commands, eval.Command{Args: line(strings.Fields(l)...).Args})
 	}
 	return request.NewCommand(t.Encode(true)...)
 }
@@ -195,8 +196,8 @@ func TestCommandsOnAllTablets(t *testing.T) {
 func TestWatchAcrossTablets(t *testing.T) {
 	w := newRing(t, 5, 3)
 	n := w.nodes[0]
-	watch := func(k string) []command.WatchedKey {
-		return []command.WatchedKey{{Key: []byte(k), Version: uint64(numberIn(w.plain(n, "_versions", k)[len("*1\r\n"):]))}}
+	watch := func(k string) []eval.WatchedKey {
+		return []eval.WatchedKey{{Key: []byte(k), Version: uint64(numberIn(w.plain(n, "_versions", k)[len("*1\r\n"):]))}}
 	}
 	watched := watch("a")
 	call := n.Coordinate(multi(watched, "SET a 1", "SET b 1"), multi(watched, "SET a 2", "SET b 2"))

@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/server"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -244,7 +244,7 @@ func (p *publisher) publish(pub *pubsub.Publication) (waits bool) {
 		pub.Patterns = p.hub.Candidates(pub.Patterns[:0], pub.Channel)
 		p.mu.Unlock()
 		// Comparing may take long, so it happens without the lock.
-		pub.Patterns = slices.DeleteFunc(pub.Patterns, func(t string) bool { return !command.MatchChannel([]byte(t), pub.Channel) })
+		pub.Patterns = slices.DeleteFunc(pub.Patterns, func(t string) bool { return !eval.MatchChannel([]byte(t), pub.Channel) })
 	}
 	p.do(func(h *pubsub.Hub) { waits = h.Publish(pub) })
 	return waits

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // A pair consists of two keys of one slot. Commands on both are atomic: no client may see half of one. A pair is named
@@ -16,9 +16,9 @@ func partner(key string) string { return strings.TrimSuffix(key, "a") + "b" }
 
 // transaction returns the internal command that a session sends for a transaction.
 func (o *op) transaction(key string) []string {
-	var t command.Transaction
+	var t eval.Transaction
 	add := func(words ...string) {
-		c := command.TransactionCommand{Database: DatabaseOf(key)}
+		c := eval.Command{Database: DatabaseOf(key)}
 		for _, w := range words {
 			c.Args = append(c.Args, []byte(w))
 		}
@@ -37,7 +37,7 @@ func (o *op) transaction(key string) []string {
 	default:
 		versions, _ := watched(o.seen)
 		for i, k := range []string{key, partner(key)} {
-			t.Watched = append(t.Watched, command.WatchedKey{Key: []byte(k), Database: DatabaseOf(key), Version: versions[i]})
+			t.Watched = append(t.Watched, eval.WatchedKey{Key: []byte(k), Database: DatabaseOf(key), Version: versions[i]})
 		}
 		add("SET", key, o.arg)
 		add("SET", partner(key), o.arg)

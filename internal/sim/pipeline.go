@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -50,7 +50,7 @@ func (m *Machine) Plan(commands [][]string) *Pipeline {
 			q.calls = append(q.calls, q.plan.AddTo(pipeline.Home(slots, script.DigestOf(text)), pipeline.LoadScript(text), len(line), pipeline.Options{}))
 			continue
 		}
-		if cmd.Spec.Flags&command.Nested != 0 {
+		if cmd.Spec.Flags&eval.Nested != 0 {
 			tablet, one := pipeline.TabletOf(slots, cmd)
 			if !one {
 				tablet = pipeline.Several

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -11,7 +11,7 @@ func (m *Machine) Submit(r *request.Request) *Call {
 	c := &Call{p: p, req: r, Begun: m.w.now, once: true}
 	r.Owner, p.calls = c, append(p.calls, c)
 	p.post(func() {
-		if r.Write || r.Commands[0].Spec.Flags&command.Step != 0 || !p.core.TryRead(m.now().Mono, r) {
+		if r.Write || r.Commands[0].Spec.Flags&eval.Step != 0 || !p.core.TryRead(m.now().Mono, r) {
 			p.core.Submit([]*request.Request{r})
 			return
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/sim/serial"
@@ -67,7 +67,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		commands = append(commands, []string{"_versions", key}, []string{"GET", key})
 	}
 	t.send(m, commands, func(replies []string) {
-		var watched []command.WatchedKey
+		var watched []eval.WatchedKey
 		var values []string
 		for i, reply := range replies {
 			v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
@@ -77,7 +77,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 				return
 			case i%2 == 0:
 				version, _ := resp.ParseInt(v.Elems[0].Text)
-				watched = append(watched, command.WatchedKey{Key: []byte(o.Watch[i/2]), Version: uint64(version)})
+				watched = append(watched, eval.WatchedKey{Key: []byte(o.Watch[i/2]), Version: uint64(version)})
 			default:
 				values = append(values, serial.Text(v))
 			}
@@ -92,14 +92,14 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 }
 
 // asOneCommand returns the only command, or the internal command for those between MULTI and EXEC.
-func asOneCommand(commands [][]string, watched []command.WatchedKey) (args []string) {
+func asOneCommand(commands [][]string, watched []eval.WatchedKey) (args []string) {
 	if len(commands) == 1 {
 		return commands[0]
 	}
-	tx, write := command.Transaction{Watched: watched}, false
+	tx, write := eval.Transaction{Watched: watched}, false
 	for _, words := range commands[1 : len(commands)-1] {
 		cmd := Command(words...)
-		tx.Commands, write = append(tx.Commands, command.TransactionCommand{Args: cmd.Args}), write || cmd.Spec.IsWrite()
+		tx.Commands, write = append(tx.Commands, eval.Command{Args: cmd.Args}), write || cmd.Spec.IsWrite()
 	}
 	for _, word := range tx.Encode(write) {
 		args = append(args, string(word))

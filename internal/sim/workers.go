@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // Workers are clients that take jobs from a list with BLPOP, and producers that add them. Each job must be taken once, and soon.
@@ -107,7 +108,7 @@ func (q *Workers) tried(c *Call, n *Machine, i int, since time.Duration) {
 			j.perhaps = j.perhaps || j.taken == 0
 		}
 		q.w.after(10*time.Millisecond, func() { q.again(n, i, since, q.await) })
-	case command.IsNothing([]byte(reply)):
+	case eval.IsNothing([]byte(reply)):
 		q.again(n, i, since, q.await)
 	default:
 		q.note(reply)

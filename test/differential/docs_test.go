@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -21,7 +22,7 @@ var newerDocs = []string{
 func TestCommandDocsAgreeWithRedis(t *testing.T) {
 	redis := newTestRedis(t)
 	for _, spec := range command.List() {
-		for _, s := range append([]*command.Spec{spec}, spec.Subcommands...) {
+		for _, s := range append([]*eval.Spec{spec}, spec.Subcommands...) {
 			name := s.FullName()
 			if strings.HasPrefix(name, "quord.") || newer[name] || ofLaterFormat(name) || slices.Contains(newerDocs, name) {
 				continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -43,7 +44,7 @@ func TestPatternsAgreeWithRedis(t *testing.T) {
 		want := sortedKeys(t, do(t, redis, "KEYS", p))
 		var got []string
 		for _, k := range keys {
-			if command.Match([]byte(p), []byte(k)) {
+			if eval.Match([]byte(p), []byte(k)) {
 				got = append(got, k)
 			}
 		}
@@ -109,7 +110,7 @@ func TestScanAgreesWithRedis(t *testing.T) {
 			words[i] = []byte(a)
 		}
 		want := string(do(t, redis, args...))
-		if _, problem := command.ParseScan(words); "-"+problem+"\r\n" != want {
+		if _, problem := eval.ParseScan(words); "-"+problem+"\r\n" != want {
 			t.Errorf("SCAN %s\nredis: %q\nquord: %q", bad, want, problem)
 		}
 	}
@@ -146,7 +147,7 @@ func scanView(t *testing.T, view *memview.View, filter string) []string {
 	for _, w := range strings.Fields(filter) {
 		words = append(words, []byte(w))
 	}
-	o, problem := command.ParseScan(words)
+	o, problem := eval.ParseScan(words)
 	if problem != "" {
 		t.Fatal(problem)
 	}

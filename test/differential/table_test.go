@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/manual"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -25,7 +26,7 @@ var newerInfo = map[string]bool{"zrank": true, "zrevrank": true}
 func TestCommandInfoAgreesWithRedis(t *testing.T) {
 	redis := newTestRedis(t)
 	for _, spec := range command.List() {
-		for _, s := range append([]*command.Spec{spec}, spec.Subcommands...) {
+		for _, s := range append([]*eval.Spec{spec}, spec.Subcommands...) {
 			name := s.FullName()
 			if strings.HasPrefix(name, "quord.") || newer[name] || newerInfo[name] || s.Format > format.Oldest {
 				continue

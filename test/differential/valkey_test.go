@@ -12,11 +12,12 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/manual"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // named returns the entry of the table for a name such as "get" or "client|list", or nil.
-func named(name string) *command.Spec { return command.Resolve(bytes.Split([]byte(name), []byte("|"))) }
+func named(name string) *eval.Spec { return command.Resolve(bytes.Split([]byte(name), []byte("|"))) }
 
 // ofLaterFormat reports whether a command came after format 1. Redis 7.0 lacks those; they are compared with Valkey.
 func ofLaterFormat(name string) bool { return named(name).Format > format.Oldest }

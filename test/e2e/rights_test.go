@@ -10,19 +10,20 @@ import (
 
 	verbs "github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
 )
 
 // example is a command whose words follow from the documentation of its arguments, and not from the positions that the check uses.
 type example struct {
-	spec  *command.Spec
+	spec  *eval.Spec
 	words []string
 	names []int // positions of keys and channels
 }
 
 // add appends the required arguments, and the optional ones that are keys. A list of names gets two.
-func (e *example) add(arguments []command.Argument) {
+func (e *example) add(arguments []eval.Argument) {
 	for _, a := range arguments {
 		if a.Optional && !hasKey(a) {
 			continue
@@ -50,7 +51,7 @@ func (e *example) add(arguments []command.Argument) {
 	}
 }
 
-func hasKey(a command.Argument) bool {
+func hasKey(a eval.Argument) bool {
 	return a.Type == "key" || slices.ContainsFunc(a.Arguments, hasKey)
 }
 
@@ -76,7 +77,7 @@ func (e *example) with(refused int, tag string) (args []any) {
 
 func examples(t *testing.T) (all []example) {
 	for _, container := range command.List() {
-		for _, s := range append([]*command.Spec{container}, container.Subcommands...) {
+		for _, s := range append([]*eval.Spec{container}, container.Subcommands...) {
 			e := example{spec: s, words: strings.Split(s.FullName(), "|")}
 			e.add(s.Arguments)
 			if len(e.names) > 0 {
@@ -161,7 +162,7 @@ func TestEveryKeyAndChannelNeedsItsRight(t *testing.T) {
 				})
 				refused("in MULTI", args, replies[2].Err(), "NOPERM No permissions")
 				refused("in MULTI", args, replies[3].Err(), "EXECABORT")
-				if e.spec.Flags&command.NoScript == 0 && (e.spec.Eval != nil || e.spec.Inside != nil) {
+				if e.spec.Flags&eval.NoScript == 0 && (e.spec.Eval != nil || e.spec.Inside != nil) {
 					refused("in a script", args, u.Eval(ctx, callingScript(tag), []string{"allowed:" + tag}, args...).Err(), "ACL failure in script: No permissions")
 				}
 			}

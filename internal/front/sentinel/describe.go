@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -14,11 +15,11 @@ import (
 const maxDescribed = 16
 
 // specsOf returns the descriptions of the commands, in the order of their names. Each has only the subcommands of a Sentinel.
-func specsOf(commands map[string]handler) (specs []*command.Spec) {
+func specsOf(commands map[string]handler) (specs []*eval.Spec) {
 	for _, full := range slices.Sorted(maps.Keys(commands)) {
 		name, _, isSub := strings.Cut(full, "|")
 		if find(specs, name) == nil {
-			spec := command.Spec{Name: name, Arity: -2, Group: "sentinel", Since: "2.8.4", Summary: "Asks for the master, its replicas and the Sentinels."}
+			spec := eval.Spec{Name: name, Arity: -2, Group: "sentinel", Since: "2.8.4", Summary: "Asks for the master, its replicas and the Sentinels."}
 			if name != "sentinel" {
 				spec = *command.Lookup([]byte(name))
 				spec.Subcommands = nil
@@ -34,8 +35,8 @@ func specsOf(commands map[string]handler) (specs []*command.Spec) {
 }
 
 // find returns the description of a command, or nil.
-func find(specs []*command.Spec, name string) *command.Spec {
-	i := slices.IndexFunc(specs, func(s *command.Spec) bool { return strings.EqualFold(s.Name, name) })
+func find(specs []*eval.Spec, name string) *eval.Spec {
+	i := slices.IndexFunc(specs, func(s *eval.Spec) bool { return strings.EqualFold(s.Name, name) })
 	if i < 0 {
 		return nil
 	}
@@ -43,7 +44,7 @@ func find(specs []*command.Spec, name string) *command.Spec {
 }
 
 // specsNamed returns the descriptions of some commands, with nil for an unknown one. No names stand for all commands.
-func (s *Server) specsNamed(names []string) (specs []*command.Spec) {
+func (s *Server) specsNamed(names []string) (specs []*eval.Spec) {
 	if len(names) == 0 {
 		return slices.Clone(s.specs)
 	}
@@ -67,7 +68,7 @@ func (c *client) commandInfo(names []string) {
 }
 
 func (c *client) commandDocs(names []string) {
-	specs := slices.DeleteFunc(c.server.specsNamed(names), func(s *command.Spec) bool { return s == nil })
+	specs := slices.DeleteFunc(c.server.specsNamed(names), func(s *eval.Spec) bool { return s == nil })
 	b := resp.AppendMap(nil, len(specs))
 	for _, spec := range specs {
 		b = command.AppendDocs(resp.AppendBulk(b, spec.Name), spec)

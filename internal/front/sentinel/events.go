@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/cluster/failover"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -73,7 +73,7 @@ func (c *client) report() {
 // sendMatching queues an event once for each pattern that matches its channel.
 func (c *client) sendMatching(patterns []string, e event) {
 	for _, p := range patterns {
-		if command.MatchChannel([]byte(p), []byte(e.channel)) {
+		if eval.MatchChannel([]byte(p), []byte(e.channel)) {
 			c.reply(asPush(appendList(nil, "pmessage", p, e.channel, e.text)))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/failover"
 	"github.com/quorddb/quord/internal/front/secure"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 const (
@@ -44,8 +44,8 @@ type Config struct {
 type Server struct {
 	cfg      Config
 	commands map[string]handler
-	specs    []*command.Spec // of commands
-	running  sync.WaitGroup  // connections; Add only under mu while not closed
+	specs    []*eval.Spec   // of commands
+	running  sync.WaitGroup // connections; Add only under mu while not closed
 
 	mu       sync.Mutex
 	state    *failover.State // guarded by mu

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -52,7 +53,7 @@ func (t *trail) origin() *origin {
 	return t.latest
 }
 
-func (t *trail) event(kind string, o *origin, spec *command.Spec) audit.Event {
+func (t *trail) event(kind string, o *origin, spec *eval.Spec) audit.Event {
 	return audit.Event{Kind: kind, User: o.user, Address: t.c.addr, Command: spec.FullName(), Database: o.database}
 }
 
@@ -94,7 +95,7 @@ func (t *trail) flushedByScript(words [][]byte) {
 }
 
 // administration returns the event of an administrative command, without an outcome.
-func (t *trail) administration(o *origin, spec *command.Spec, args [][]byte) audit.Event {
+func (t *trail) administration(o *origin, spec *eval.Spec, args [][]byte) audit.Event {
 	e, shown := t.event(audit.Admin, o, spec), shownInAudit(spec, args)
 	e.Args, e.Omitted = shown.List, shown.Omitted
 	return e
@@ -115,7 +116,7 @@ func (t *trail) announce(e audit.Event) (serial uint64, problem string) {
 }
 
 // audited returns a handler that records an administrative command before and after handle.
-func audited(spec *command.Spec, handle handler) handler {
+func audited(spec *eval.Spec, handle handler) handler {
 	return func(c *session, args [][]byte, out []byte) []byte {
 		if !administrative(spec, args) {
 			return handle(c, args, out)
@@ -214,7 +215,7 @@ func (t *trail) endedQueue(k *call, reply []byte) {
 }
 
 // concluded records the outcome of the announced command at a position of its call.
-func (t *trail) concluded(o *origin, at int, spec *command.Spec, args [][]byte, outcome string) {
+func (t *trail) concluded(o *origin, at int, spec *eval.Spec, args [][]byte, outcome string) {
 	e := t.administration(o, spec, args)
 	e.Begun, e.Outcome = o.begun[at], outcome
 	t.log.Note(e)
@@ -229,7 +230,7 @@ func (t *trail) abandoned(calls []call, err error) error {
 }
 
 // wrote records a command if it is a write.
-func (t *trail) wrote(o *origin, spec *command.Spec, args [][]byte, outcome string) {
+func (t *trail) wrote(o *origin, spec *eval.Spec, args [][]byte, outcome string) {
 	if !spec.IsWrite() {
 		return
 	}

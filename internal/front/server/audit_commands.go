@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/redis/acl"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/ledger"
 )
 
@@ -36,14 +36,14 @@ var (
 )
 
 // mayAdminister reports whether a command is administrative with some arguments.
-func mayAdminister(spec *command.Spec) bool {
-	return (spec.Flags&command.Admin != 0 || alsoAdministrative[spec.FullName()]) && !unrecorded[spec.FullName()]
+func mayAdminister(spec *eval.Spec) bool {
+	return (spec.Flags&eval.Admin != 0 || alsoAdministrative[spec.FullName()]) && !unrecorded[spec.FullName()]
 }
 
 // administrative reports whether a command must be in the audit log before it runs.
-func administrative(spec *command.Spec, args [][]byte) bool {
+func administrative(spec *eval.Spec, args [][]byte) bool {
 	switch {
-	case spec.Where == command.Tablet && spec.Flags&command.Admin == 0 || !mayAdminister(spec):
+	case spec.Where == eval.Tablet && spec.Flags&eval.Admin == 0 || !mayAdminister(spec):
 		return false
 	case spec.Name == "quord.ca":
 		return len(args) > 1
@@ -58,7 +58,7 @@ func administrative(spec *command.Spec, args [][]byte) bool {
 var redacted = []byte(acl.Redacted)
 
 // shownInAudit returns the arguments of an administrative command for its line. It replaces those that may be values or secrets.
-func shownInAudit(spec *command.Spec, args [][]byte) (shown audit.Names) {
+func shownInAudit(spec *eval.Spec, args [][]byte) (shown audit.Names) {
 	name := spec.FullName()
 	args = args[1+strings.Count(name, "|"):]
 	for i, arg := range args {
@@ -102,8 +102,8 @@ func writerIn(encoded []byte) []string {
 const maxTokenID = 8
 
 // isToken reports whether a word is one of the options of a command.
-func isToken(arguments []command.Argument, word []byte) bool {
-	return slices.ContainsFunc(arguments, func(a command.Argument) bool { return a.Token != "" && is(word, a.Token) || isToken(a.Arguments, word) })
+func isToken(arguments []eval.Argument, word []byte) bool {
+	return slices.ContainsFunc(arguments, func(a eval.Argument) bool { return a.Token != "" && is(word, a.Token) || isToken(a.Arguments, word) })
 }
 
 // showsParameter reports whether an argument of CONFIG SET is the name of a parameter, or a value other than a password.

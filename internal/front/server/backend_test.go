@@ -26,6 +26,7 @@ import (
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -236,7 +237,7 @@ func (n *fakeNode) TryRead(at time.Duration, r *request.Request) bool {
 	return true
 }
 
-// lendingView is a command.Lender.
+// lendingView is a eval.Lender.
 type lendingView struct {
 	*memview.View
 	lent []byte
@@ -276,7 +277,7 @@ func (n *fakeNode) evaluate(r *request.Request, c request.Command, out []byte) [
 		v.Elsewhere = func(key []byte) bool { return n.slots.Tablet(slot.Of(key)) != r.Tablet }
 	}
 	undo := func() {}
-	if c.Spec.IsWrite() && c.Spec.Flags&command.Nested != 0 {
+	if c.Spec.IsWrite() && c.Spec.Flags&eval.Nested != 0 {
 		undo = v.Savepoint()
 	}
 	out = command.Evaluate(v, c.Spec, c.Args, out)
@@ -372,8 +373,8 @@ func isCondition(r *request.Request) bool {
 func (n *fakeNode) park(r *request.Request) {
 	n.parked = append(n.parked, r)
 	wait, _, _ := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args)
-	if wait == command.Withdrawn {
-		n.withdrawn = append(n.withdrawn, command.Ticket(r.Commands[0].Args))
+	if wait == eval.Withdrawn {
+		n.withdrawn = append(n.withdrawn, eval.Ticket(r.Commands[0].Args))
 	}
 	time.AfterFunc(wait, func() {
 		n.mu.Lock()
@@ -415,7 +416,7 @@ func (n *fakeNode) Publish(p *pubsub.Publication) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p.Patterns = slices.DeleteFunc(n.hub.Candidates(p.Patterns[:0], p.Channel), func(t string) bool {
-		return p.Kind != pubsub.Channel || !command.MatchChannel([]byte(t), p.Channel)
+		return p.Kind != pubsub.Channel || !eval.MatchChannel([]byte(t), p.Channel)
 	})
 	if n.async {
 		n.active.Go(func() {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/policy"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -37,7 +37,7 @@ func (n *constantNode) Submit(reqs []*request.Request) {
 		replies := make([][]byte, len(r.Commands))
 		for i := range replies {
 			replies[i] = okReply
-			if r.Commands[i].Spec.Flags&command.Nested != 0 {
+			if r.Commands[i].Spec.Flags&eval.Nested != 0 {
 				replies[i] = execReply
 			}
 		}

@@ -5,13 +5,14 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/stream"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// A command that finds no data, such as BLPOP, waits in its session: see command.Blocking. Each attempt is a request of its own,
+// A command that finds no data, such as BLPOP, waits in its session: see eval.Blocking. Each attempt is a request of its own,
 // so a client that waits holds neither memory nor a place in a log.
 
 // blocked is the state of a session that waits for data, or for replicas in WAIT.
@@ -30,7 +31,7 @@ const (
 )
 
 // block executes a command that waits for data at most for the given time; 0 means forever.
-func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout time.Duration) {
+func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.Duration) {
 	k := c.finishEarlier(b)
 	c.task.Leave()
 	if c.caching != nil {
@@ -55,13 +56,13 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 		until = c.srv.cfg.Now().Add(timeout)
 	}
 	since := c.srv.cfg.Now()
-	if command.WantsLastIDs(args) {
-		reply, problem := c.attempt(c.command(command.LastIDs(args)...), false)
+	if stream.WantsLastIDs(args) {
+		reply, problem := c.attempt(c.command(stream.LastIDs(args)...), false)
 		if problem != "" {
 			b.inline = resp.AppendError(b.inline, problem)
 			return
 		}
-		cmd.Args = command.WithIDs(args, reply)
+		cmd.Args = stream.WithIDs(args, reply)
 	}
 	asked := questions{backend: c.srv.backend}
 	defer asked.leave()
@@ -81,7 +82,7 @@ func (c *session) block(b *batch, spec *command.Spec, args [][]byte, timeout tim
 		case problem != "":
 			b.inline = resp.AppendError(b.inline, problem)
 			return
-		case !command.IsNothing(reply):
+		case !eval.IsNothing(reply):
 			c.servedAtOnce = direct && c.srv.cfg.Now().Sub(since) < soon
 			b.inline = append(b.inline, reply...)
 			return
@@ -108,7 +109,7 @@ func (c *session) takeData(asked *questions, cmd request.Command, first bool) (r
 	if some, ok := pipeline.FirstKeys(slots, cmd); ok {
 		reply, problem = c.attempt(some, !asked.toldOfFirst())
 		asked.attempted(some)
-		if problem != "" || !command.IsNothing(reply) {
+		if problem != "" || !eval.IsNothing(reply) {
 			return reply, problem, true
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -232,12 +232,12 @@ func (t *caching) tellChanged(keys []pubsub.ChangedKey) {
 }
 
 // noteReads notes the keys that a command reads, before it is executed in a batch.
-func (c *session) noteReads(b *batch, spec *command.Spec, args [][]byte) {
+func (c *session) noteReads(b *batch, spec *eval.Spec, args [][]byte) {
 	t := c.caching
 	if t.noLoop {
 		b.caching = t
 	}
-	reads := spec.Flags&command.ReadOnly != 0 || spec.IsScript() // which may read all of its keys
+	reads := spec.Flags&eval.ReadOnly != 0 || spec.IsScript() // which may read all of its keys
 	if spec.First == 0 || !reads && !t.noLoop {
 		return
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/users"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -41,7 +40,7 @@ func (c *session) configGet(args [][]byte, out []byte) []byte {
 	all := c.configParams()
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if slices.ContainsFunc(args[2:], func(p []byte) bool { return command.MatchFold(p, []byte(name)) }) {
+		if slices.ContainsFunc(args[2:], func(p []byte) bool { return eval.MatchFold(p, []byte(name)) }) {
 			names = append(names, name)
 		}
 	}

@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/cluster/policy"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // copies returns the number of replicas that the write of a command has to be on before the client gets its reply, or 0 for a
 // majority (request.Request.Copies). The command decides, or the policies of its keys. It returns 0 for reads.
-func (c *session) copies(p policy.Policies, database uint8, spec *command.Spec, args [][]byte) uint8 {
+func (c *session) copies(p policy.Policies, database uint8, spec *eval.Spec, args [][]byte) uint8 {
 	if spec.CopiesOption > 0 {
 		if n := spec.WantedCopies(args); n > 0 {
 			return n
@@ -30,7 +30,7 @@ func (c *session) copies(p policy.Policies, database uint8, spec *command.Spec, 
 }
 
 // checkReplicas returns the text of an error if the options R and W of a command name a number of replicas that is impossible, or "".
-func (c *session) checkReplicas(spec *command.Spec, args [][]byte) string {
+func (c *session) checkReplicas(spec *eval.Spec, args [][]byte) string {
 	all := c.srv.backend.Replicas()
 	if spec.AnswersOption > 0 {
 		return impossibleAnswers(spec.WantedAnswers(args), all)

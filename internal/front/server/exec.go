@@ -5,12 +5,13 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// EXEC sends the queued commands to their tablet, or to the coordinator, as one internal command (command.Transaction). If all of them are for
+// EXEC sends the queued commands to their tablet, or to the coordinator, as one internal command (eval.Transaction). If all of them are for
 // tablets, that command is part of a run like any other, and the pipeline goes on. Otherwise EXEC waits for its reply, and
 // then the session executes its own commands, such as PING or PUBLISH, and puts each reply in its place. So they have no
 // effect if a watched key has changed.
@@ -38,7 +39,7 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	c.rights.recheck(t.queue)
 	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
-	p.content.Commands = make([]command.TransactionCommand, 0, len(t.queue))
+	p.content.Commands = make([]eval.Command, 0, len(t.queue))
 	var o pipeline.Options // the leader executes transactions
 	for i := range t.queue {
 		p.add(&t.queue[i])
@@ -52,7 +53,7 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	for w, version := range t.watched {
 		key := []byte(w.key)
-		p.content.Watched = append(p.content.Watched, command.WatchedKey{Key: key, Database: w.database, Version: version})
+		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Version: version})
 		p.needs(w.database, key)
 	}
 	if p.scattered {
@@ -99,7 +100,7 @@ func (c *session) planExec(b *batch, k *call) {
 // execPlan collects the commands of a transaction for their tablet.
 type execPlan struct {
 	slots    *slot.Map
-	content  command.Transaction
+	content  eval.Transaction
 	database uint8 // of the next command
 	write    bool  // a command writes
 	own      bool  // the session executes a command itself
@@ -112,7 +113,7 @@ type execPlan struct {
 // add adds a queued command. A command on the whole keyspace concerns all tablets.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
-	if spec.Where != command.Tablet && (spec.Where != command.Cluster || spec.Inside == nil) {
+	if spec.Where != eval.Tablet && (spec.Where != eval.Cluster || spec.Inside == nil) {
 		q.own, p.own = true, true
 		if q.entry.name == "select" {
 			if n, problem := command.ParseDatabase(q.args[1]); problem == "" {
@@ -121,12 +122,12 @@ func (p *execPlan) add(q *queuedCommand) {
 		}
 		return
 	}
-	p.content.Commands = append(p.content.Commands, command.TransactionCommand{Args: q.args, Database: p.database})
+	p.content.Commands = append(p.content.Commands, eval.Command{Args: q.args, Database: p.database})
 	p.write = p.write || spec.IsWrite()
 	if p.slots.Len() == 1 {
 		return
 	}
-	p.scattered = p.scattered || spec.Where == command.Cluster
+	p.scattered = p.scattered || spec.Where == eval.Cluster
 	spec.EachKey(p.database, q.args, func(database uint8, key []byte) bool { p.needs(database, key); return true })
 	if !p.known { // a script, which may use any keys of its tablet
 		p.tablet = pipeline.TabletWithoutKeys(p.slots, request.Command{Args: q.args, Spec: spec, Database: p.database})
@@ -215,5 +216,5 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 	return out
 }
 
-// emptyTransaction is the number of arguments of a command.Transaction without keys and commands.
+// emptyTransaction is the number of arguments of a eval.Transaction without keys and commands.
 const emptyTransaction = 2

@@ -1,13 +1,13 @@
 package server
 
 import (
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
 // checkFormat returns the error text for a command or an option that the tablets cannot evaluate in the format of the cluster, or "".
 // The commands that a node answers by itself work in every format.
-func (s *Server) checkFormat(spec *command.Spec, args [][]byte) (problem string) {
+func (s *Server) checkFormat(spec *eval.Spec, args [][]byte) (problem string) {
 	if spec.Format == 0 && spec.OptionFormat == nil || spec.Eval == nil {
 		return ""
 	}

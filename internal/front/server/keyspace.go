@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -29,7 +30,7 @@ const (
 // scanLookBound keys without finding enough. If the last tablets had few keys, it queries several in parallel. It
 // discards surplus results, and the next call queries those tablets again.
 func (c *session) scan(args [][]byte, out []byte) []byte {
-	o, problem := command.ParseScan(args)
+	o, problem := eval.ParseScan(args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -44,9 +45,9 @@ func (c *session) scan(args [][]byte, out []byte) []byte {
 	reqs := make([]*request.Request, 0, scanWidth)
 scanning:
 	for t < len(tablets) && found < want && asked < scanTabletBound && looked < max(want, scanLookBound) &&
-		len(keys) < command.ScanBytes && (asked == 0 || !c.abandoned()) {
+		len(keys) < eval.ScanBytes && (asked == 0 || !c.abandoned()) {
 		reqs = reqs[:0]
-		o.Count = min(want-found, command.ScanBound)
+		o.Count = min(want-found, eval.ScanBound)
 		o.Cursor = cursor
 		for next := t; next < len(tablets) && len(reqs) < width; next++ {
 			if next != t {
@@ -148,8 +149,8 @@ func (p position) in(tablets []slot.Range) (now []position) {
 
 // matchingKeys implements KEYS pattern.
 func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
-	if len(args[1]) > command.MaxPattern {
-		return resp.AppendError(out, command.PatternTooLong(args[1]))
+	if len(args[1]) > eval.MaxPattern {
+		return resp.AppendError(out, eval.PatternTooLong(args[1]))
 	}
 	var keys []byte
 	found := 0
@@ -166,7 +167,7 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 			}
 			reqs := make([]*request.Request, len(open))
 			for i, p := range open {
-				o := command.ScanOptions{Cursor: p.cursor, Count: command.ScanBound, Match: pattern}
+				o := eval.ScanOptions{Cursor: p.cursor, Count: eval.ScanBound, Match: pattern}
 				reqs[i] = fanout.About(p.tablet, false, c.command(o.Command()...))
 			}
 			c.srv.fanout.Ask(reqs)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -15,7 +15,7 @@ import (
 func TestPatternsHaveABound(t *testing.T) {
 	node := newFakeNode(t, 16)
 	c := newTestServer(t, Config{}, node).dial()
-	long := strings.Repeat("x", command.MaxPattern+1)
+	long := strings.Repeat("x", eval.MaxPattern+1)
 	for _, words := range [][]string{{"KEYS", long}, {"SCAN", "0", "MATCH", long}} {
 		c.want("(error) ERR the pattern has 1025 bytes; at most 1024 are allowed", words...)
 	}

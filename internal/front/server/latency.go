@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -38,7 +38,7 @@ type spike struct {
 // spikeOf returns the event to which a batch belongs: "fast-command" if all its commands take constant or logarithmic
 // time, otherwise "command".
 func spikeOf(b *batch) string {
-	if slices.ContainsFunc(b.calls, func(k call) bool { return k.entry.spec.Flags&command.Fast == 0 }) {
+	if slices.ContainsFunc(b.calls, func(k call) bool { return k.entry.spec.Flags&eval.Fast == 0 }) {
 		return "command"
 	}
 	return "fast-command"

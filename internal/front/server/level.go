@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/front/operator"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -14,7 +14,7 @@ import (
 // readLevel returns the level of a command that reads. The most specific choice decides: that of the command, that of the
 // connection, then that of the keyspace. A client with a cache or with watched keys reads at the leader: the changes that it is told
 // of, and those that make EXEC fail, are the ones after the state of the leader.
-func (c *session) readLevel(p policy.Policies, spec *command.Spec, args [][]byte) request.Level {
+func (c *session) readLevel(p policy.Policies, spec *eval.Spec, args [][]byte) request.Level {
 	if c.caching != nil || c.transaction.watched != nil {
 		return request.Level{}
 	}
@@ -34,7 +34,7 @@ func (c *session) readLevel(p policy.Policies, spec *command.Spec, args [][]byte
 
 // levelOfKeys returns the level that the policies give to the keys of a command. If it is not the same for all of them, the leader
 // answers.
-func levelOfKeys(p policy.Policies, database uint8, spec *command.Spec, args [][]byte) (level request.Level) {
+func levelOfKeys(p policy.Policies, database uint8, spec *eval.Spec, args [][]byte) (level request.Level) {
 	first, last, step := spec.KeyRange(args)
 	for i := first; i <= last; i += step {
 		switch l := p.Level(database, args[i]); {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -48,8 +48,8 @@ func (c *session) monitor(_ [][]byte, out []byte) []byte {
 
 // show sends a command to the monitors, in the format of Redis. Commands that may contain passwords, and those of
 // operators, are not shown.
-func (c *session) show(spec *command.Spec, args [][]byte) {
-	if spec.Flags&(command.Admin|command.NoAuth) != 0 {
+func (c *session) show(spec *eval.Spec, args [][]byte) {
+	if spec.Flags&(eval.Admin|eval.NoAuth) != 0 {
 		return
 	}
 	now := c.srv.cfg.Now().UnixMicro()

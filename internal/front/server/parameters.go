@@ -85,12 +85,12 @@ var runtimeParameters = []parameter{
 	numberOfCore("lfu-log-factor", eviction.DefaultLogFactor, 0, math.MaxInt32),
 	numberOfCore("lfu-decay-time", eviction.DefaultDecayMinutes, 0, math.MaxInt32),
 	{"notify-keyspace-events", always(""), func(_ *parameters, v string) string { // the core publishes the events
-		if _, ok := command.ParseEvents(v); !ok {
+		if _, ok := eval.ParseEvents(v); !ok {
 			return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 		}
 		return ""
 	}, func(v string) string {
-		classes, _ := command.ParseEvents(v)
+		classes, _ := eval.ParseEvents(v)
 		return classes.String()
 	}},
 	{command.ScriptTimeLimit, always(strconv.Itoa(command.DefaultScriptTimeLimit)), func(_ *parameters, v string) string { // the core enforces it

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/fanout"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -61,17 +61,17 @@ func (s *Server) setPause(value string) {
 }
 
 // holds reports whether a command has to wait. Commands of operators never wait, because one of them ends the pause.
-func (s *Server) holds(p *pause, spec *command.Spec, args [][]byte) bool {
-	return p != nil && spec.Flags&command.Admin == 0 && p.until.After(s.cfg.Now()) && (p.all || s.mayWrite(spec, args))
+func (s *Server) holds(p *pause, spec *eval.Spec, args [][]byte) bool {
+	return p != nil && spec.Flags&eval.Admin == 0 && p.until.After(s.cfg.Now()) && (p.all || s.mayWrite(spec, args))
 }
 
 // mayWrite reports whether a command may change data or publish a message. For a script it may have to ask a tablet.
-func (s *Server) mayWrite(spec *command.Spec, args [][]byte) (writes bool) {
+func (s *Server) mayWrite(spec *eval.Spec, args [][]byte) (writes bool) {
 	switch {
 	case !spec.IsWrite():
 		return spec.Name == "publish" || spec.Name == "spublish"
-	case spec.Flags&command.Nested != 0:
-		(&request.Command{Args: args, Spec: spec}).Each(func(inner *command.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
+	case spec.Flags&eval.Nested != 0:
+		(&request.Command{Args: args, Spec: spec}).Each(func(inner *eval.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
 		return writes
 	case spec.Public().Name == "eval":
 		return !declaresNoWrites(args[1])
@@ -124,7 +124,7 @@ func (p *infoText) writePause() {
 const pauseCheck = time.Second
 
 // waitForPause waits until no pause holds the command. It returns false if the client or the server has gone.
-func (c *session) waitForPause(spec *command.Spec, args [][]byte) bool {
+func (c *session) waitForPause(spec *eval.Spec, args [][]byte) bool {
 	c.blocked.Store(&blocked{}) // without a channel, because CLIENT UNBLOCK does not end a pause
 	c.srv.blocked.Add(1)
 	defer c.srv.blocked.Add(-1)

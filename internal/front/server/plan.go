@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
@@ -46,7 +47,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		b.inline = resp.AppendError(b.inline, c.srv.cfg.limits(true).Exceeded(cmd))
 		return
 	}
-	var spec *command.Spec
+	var spec *eval.Spec
 	if c.transaction.open {
 		spec, b.inline = command.CheckQueued(cmd.Args, b.inline)
 	} else {
@@ -73,7 +74,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		c.lastEntry = c.srv.table[spec]
 	}
 	k.entry = c.lastEntry
-	if !c.authenticated && spec.Flags&command.NoAuth == 0 {
+	if !c.authenticated && spec.Flags&eval.NoAuth == 0 {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, "NOAUTH Authentication required.")
 		return
@@ -152,7 +153,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 
 // pass waits if CLIENT PAUSE holds the last command of the batch. It returns the command's call, and false if the client or the
 // server has gone.
-func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*call, bool) {
+func (c *session) pass(b *batch, k *call, spec *eval.Spec, args [][]byte) (*call, bool) {
 	if pause := c.srv.pause.Load(); pause == nil || !c.srv.holds(pause, spec, args) {
 		return k, true
 	}
@@ -169,7 +170,7 @@ func (c *session) pass(b *batch, k *call, spec *command.Spec, args [][]byte) (*c
 }
 
 // planTablet adds a command on keys to the plan.
-func (c *session) planTablet(b *batch, k *call, spec *command.Spec, cmd resp.Command) {
+func (c *session) planTablet(b *batch, k *call, spec *eval.Spec, cmd resp.Command) {
 	to := request.Command{Args: cmd.Args, Spec: spec, Database: uint8(c.database.Load()), RESP3: c.proto == 3}
 	if cmd.Size > c.srv.cfg.MaxKey && spec.Name != "quord.store" { // a backup may have a longer key, which a script has made
 		if n := longestKey(to); n > c.srv.cfg.MaxKey {

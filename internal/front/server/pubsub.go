@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/topology"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
@@ -97,7 +97,7 @@ func (s *Server) ownTopics(k pubsub.Kind, pattern []resp.Value) []byte {
 	problem := ""
 	s.topics.names(k, func(name string) bool {
 		looked++
-		if len(pattern) > 0 && !command.MatchChannel(pattern[0].Text, []byte(name)) {
+		if len(pattern) > 0 && !eval.MatchChannel(pattern[0].Text, []byte(name)) {
 			if looked%1024 == 0 && time.Since(begun) > s.cfg.AdminTimeout {
 				problem = "ERR comparing all channels with the pattern takes too long"
 			}
@@ -131,8 +131,8 @@ func topicNames(subcommand string) handler {
 		if len(args) > 3 {
 			return resp.AppendError(out, fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try PUBSUB HELP.", args[1]))
 		}
-		if len(args) == 3 && len(args[2]) > command.MaxPattern {
-			return resp.AppendError(out, command.PatternTooLong(args[2]))
+		if len(args) == 3 && len(args[2]) > eval.MaxPattern {
+			return resp.AppendError(out, eval.PatternTooLong(args[2]))
 		}
 		names, problem := c.allTopics(subcommand, args[2:]...)
 		if problem != "" {

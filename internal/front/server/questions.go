@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/front/fanout"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
@@ -53,7 +53,7 @@ func (qs *questions) ask(condition request.Command) bool {
 			continue
 		}
 		if len(parts) > 1 {
-			part.Condition.Args = command.WithTicket(part.Condition.Args, rand.Text())
+			part.Condition.Args = eval.WithTicket(part.Condition.Args, rand.Text())
 		}
 		q := &question{Request: *fanout.AboutKeys(slots, part.Tablet, false, part.Condition), backend: qs.backend, answers: qs.answers}
 		q.Owner, qs.list[i], submit = q, q, append(submit, &q.Request)
@@ -81,7 +81,7 @@ func (qs *questions) attempted(cmd request.Command) {
 		return
 	}
 	q, condition := qs.list[0], cmd.Spec.Blocking.Condition(cmd.Args, 0, 0)
-	if slices.EqualFunc(q.Commands[0].Args[command.ConditionStart:], condition[command.ConditionStart:], bytes.Equal) {
+	if slices.EqualFunc(q.Commands[0].Args[eval.ConditionStart:], condition[eval.ConditionStart:], bytes.Equal) {
 		q.declined.Store(true)
 	}
 }
@@ -92,8 +92,8 @@ func (qs *questions) leave() {
 		q.left.Store(true)
 		if args := q.Commands[0].Args; q.answered.Load() {
 			q.decline()
-		} else if command.Ticket(args) != "" {
-			q.send(command.Withdraw(args))
+		} else if eval.Ticket(args) != "" {
+			q.send(eval.Withdraw(args))
 		}
 	}
 	qs.list = nil
@@ -123,7 +123,7 @@ func (q *question) told() bool { return q.answered.Load() && q.Failure == nil &&
 // decline passes an element on to the next client, if the leader has told the session of one.
 func (q *question) decline() {
 	if q.told() && !q.declined.Swap(true) {
-		q.send(command.Decline(q.Commands[0].Args))
+		q.send(eval.Decline(q.Commands[0].Args))
 	}
 }
 

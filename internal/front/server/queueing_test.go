@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // A command that changes the cluster may take hours, and cannot be undone with the rest of a transaction.
@@ -13,7 +14,7 @@ func TestCommandsOfOperatorsAreNotQueued(t *testing.T) {
 	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
 	barred := 0
 	for _, spec := range command.List() {
-		if !strings.HasPrefix(spec.Name, "quord.") || spec.Flags&command.Admin == 0 {
+		if !strings.HasPrefix(spec.Name, "quord.") || spec.Flags&eval.Admin == 0 {
 			continue
 		}
 		barred++

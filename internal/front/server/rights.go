@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -79,7 +79,7 @@ func (r *rights) note(refusal users.Refusal, name string) {
 }
 
 // refuse records the refusal of a command, and returns the text of its error.
-func (r *rights) refuse(e *entry, refusal command.Refusal, context string) (problem string) {
+func (r *rights) refuse(e *entry, refusal eval.Refusal, context string) (problem string) {
 	r.note(users.NewRefusal(refusal.Reason.String(), context, refusal.Object, []byte(r.name())), e.name)
 	return refusal.Reply("NOPERM ", r.name())
 }
@@ -115,11 +115,11 @@ func (r *rights) rejects(b *batch, k *call, args [][]byte) bool {
 
 // rejectsAfterPause is rejects for a call that CLIENT PAUSE has held since the user had a version. A transaction is encoded by then,
 // with the rights of its scripts.
-func (r *rights) rejectsAfterPause(b *batch, k *call, spec *command.Spec, args [][]byte, before *users.Version) bool {
+func (r *rights) rejectsAfterPause(b *batch, k *call, spec *eval.Spec, args [][]byte, before *users.Version) bool {
 	switch v := r.now(); {
 	case v == before || v.All() || v.Rights.String() == before.Rights.String():
 		return false
-	case spec.Flags&command.Nested == 0:
+	case spec.Flags&eval.Nested == 0:
 		return r.rejects(b, k, args)
 	}
 	k.rejected = true
@@ -145,7 +145,7 @@ var changedRules = map[acl.Reason]string{
 }
 
 // refusedSpec stands for a refused command in a transaction. Its flag keeps it from MONITOR.
-var refusedSpec = &command.Spec{Name: "refused", Flags: command.Admin}
+var refusedSpec = &eval.Spec{Name: "refused", Flags: eval.Admin}
 
 // recheck checks the commands of a transaction at EXEC. A refused one becomes a command of the session that answers with the error.
 // As in Redis, the others are executed.
@@ -166,7 +166,7 @@ func (r *rights) recheck(queue []queuedCommand) {
 }
 
 // restrictAll is restrict for the commands of a transaction, whose size it increases. It returns the text of an error, or "".
-func (r *rights) restrictAll(commands []command.TransactionCommand, size *int) (problem string) {
+func (r *rights) restrictAll(commands []eval.Command, size *int) (problem string) {
 	if r.now().All() {
 		return ""
 	}

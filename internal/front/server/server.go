@@ -18,7 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/users"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
@@ -29,7 +29,7 @@ type Server struct {
 	backend  Backend
 	fanout   fanout.Fanout
 	operator *operator.Operator
-	table    map[*command.Spec]*entry
+	table    map[*eval.Spec]*entry
 	unknown  *entry // counts commands that are not in the table
 	batches  sync.Pool
 	started  time.Time

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -67,7 +67,7 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 		return
 	}
 	i := slices.IndexFunc(b.calls, func(k call) bool {
-		if k.queue == nil && k.entry.spec.Flags&command.SkipSlowlog != 0 { // EXEC stands for its commands
+		if k.queue == nil && k.entry.spec.Flags&eval.SkipSlowlog != 0 { // EXEC stands for its commands
 			return false
 		}
 		return k.args != nil && !k.rejected && !secret(k.entry.spec) && (len(k.queue) == 0 || !secret(k.queue[0].entry.spec))
@@ -84,7 +84,7 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 }
 
 // secret reports whether the arguments of a command may hold a password.
-func secret(spec *command.Spec) bool { return spec.Flags&(command.Admin|command.NoAuth) != 0 }
+func secret(spec *eval.Spec) bool { return spec.Flags&(eval.Admin|eval.NoAuth) != 0 }
 
 // shownArgs returns copies of the arguments, shortened as in Redis. more is the number of further commands in the pipeline.
 func shownArgs(args [][]byte, more int) [][]byte {

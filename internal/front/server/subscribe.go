@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -76,7 +76,7 @@ func subscribe(k topicKind) handler {
 func (c *session) newTopics(k topicKind, names [][]byte) (topics []pubsub.Topic, problem string) {
 	limit := c.srv.cfg.MaxKey
 	if k.Kind == pubsub.Pattern {
-		limit = command.MaxPattern
+		limit = eval.MaxPattern
 	}
 	seen := map[string]bool{}
 	for _, name := range names {

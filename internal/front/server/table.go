@@ -9,11 +9,12 @@ import (
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // entry is a command of the table, with its handler and metrics.
 type entry struct {
-	spec *command.Spec
+	spec *eval.Spec
 	name string
 	// handle executes a command of the Session or the Cluster; nil for commands on tablets.
 	handle handler
@@ -100,19 +101,19 @@ var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true
 var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true}
 
 // newTable returns an entry for every command, and one more for unknown commands.
-func newTable() (map[*command.Spec]*entry, *entry, error) {
-	table := map[*command.Spec]*entry{}
-	add := func(parent, spec *command.Spec) error {
+func newTable() (map[*eval.Spec]*entry, *entry, error) {
+	table := map[*eval.Spec]*entry{}
+	add := func(parent, spec *eval.Spec) error {
 		e := &entry{spec: spec, name: spec.FullName()}
-		e.barrier = spec.Where == command.Cluster || barriers[e.name] || waitForGroups[e.name]
-		e.asksTablets = spec.Where == command.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
+		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
+		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.publishes = e.name == "publish" || e.name == "spublish"
-		e.confirms = spec.Flags&command.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
+		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
 		noElement := e.confirms || e.name == "client|reply" || e.name == "monitor" // the reply is no element of an array
-		e.immediate, e.unqueueable = immediate[e.name], noElement || spec.Flags&command.NoMulti != 0
+		e.immediate, e.unqueueable = immediate[e.name], noElement || spec.Flags&eval.NoMulti != 0
 		e.forSubscribers = e.confirms || e.name == "ping" || e.name == "quit" || e.name == "reset"
-		if spec.Where != command.Tablet && len(spec.Subcommands) == 0 {
+		if spec.Where != eval.Tablet && len(spec.Subcommands) == 0 {
 			e.handle = handlers[e.name]
 			switch {
 			case e.handle != nil, e.publishes, e.name == "exec": // see session.decide
@@ -127,7 +128,7 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 			default:
 				return fmt.Errorf("server: the command %q has no handler", e.name)
 			}
-			if spec.Where == command.Cluster && (spec.IsWrite() || operator.Handles(e.name)) || users.Handles(e.name) {
+			if spec.Where == eval.Cluster && (spec.IsWrite() || operator.Handles(e.name)) || users.Handles(e.name) {
 				e.handle = unlessSuperseded(e.handle)
 			}
 		} else if spec.Name == "command" {
@@ -146,7 +147,7 @@ func newTable() (map[*command.Spec]*entry, *entry, error) {
 			}
 		}
 	}
-	return table, &entry{spec: &command.Spec{Name: "unknown"}, name: "unknown"}, nil
+	return table, &entry{spec: &eval.Spec{Name: "unknown"}, name: "unknown"}, nil
 }
 
 func operate(c *session, args [][]byte, out []byte) []byte {
@@ -157,6 +158,6 @@ func describeCommands(_ *session, args [][]byte, out []byte) []byte {
 	return command.AppendCommand(out, args)
 }
 
-func helpOn(spec *command.Spec) handler {
+func helpOn(spec *eval.Spec) handler {
 	return func(_ *session, _ [][]byte, out []byte) []byte { return command.AppendHelp(out, spec) }
 }

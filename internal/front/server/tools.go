@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -43,7 +44,7 @@ func (c *session) aclCat(args [][]byte, out []byte) []byte {
 	case 2:
 		return appendNames(out, command.CategoryNames())
 	case 3:
-		category := command.CategoryOf(args[2])
+		category := eval.CategoryOf(args[2])
 		if category == 0 {
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown category '%.128s'", args[2]))
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/topology"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -81,7 +81,7 @@ type lastMoved struct {
 //
 // Only the present knowledge of this node sends a client away, not a guess or a cached topology. Of two replicas that name each
 // other as the leader, one would have to be in an older term than it was, so clients are not sent back and forth.
-func (c *session) replyMoved(b *batch, spec *command.Spec, args [][]byte) bool {
+func (c *session) replyMoved(b *batch, spec *eval.Spec, args [][]byte) bool {
 	first, last, _ := spec.KeyRange(args)
 	if c.transaction.open || first > last {
 		return false

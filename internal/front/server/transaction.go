@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"github.com/quorddb/quord/internal/front/fanout"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -86,7 +86,7 @@ func (c *session) queueCommand(b *batch, k *call, cmd resp.Command) {
 	switch {
 	case k.entry.unqueueable:
 		problem = "ERR Command not allowed inside a transaction"
-	case k.entry.spec.Flags&command.DenyOOM != 0 && c.srv.backend.OutOfMemory(): // the leader checks again at EXEC
+	case k.entry.spec.Flags&eval.DenyOOM != 0 && c.srv.backend.OutOfMemory(): // the leader checks again at EXEC
 		problem = "OOM command not allowed when used memory > 'maxmemory'."
 	case t.size+q.size() > limit:
 		problem = fmt.Sprintf("ERR the transaction takes more than %d bytes", limit)

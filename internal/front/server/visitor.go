@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -84,7 +85,7 @@ func mayRead(r *acl.Rights, key []byte) bool {
 	return allows("GET") || allows("TYPE")
 }
 
-func (v *Visitor) refusal(words ...string) command.Refusal {
+func (v *Visitor) refusal(words ...string) eval.Refusal {
 	args := make([][]byte, len(words))
 	for i, word := range words {
 		args[i] = []byte(word)

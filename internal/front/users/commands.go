@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -109,7 +110,7 @@ func (c call) dryRun(out []byte) ([]byte, error) {
 	if a == nil {
 		return resp.AppendError(out, fmt.Sprintf("ERR User '%.256s' not found", c.args[2])), nil
 	}
-	if spec := command.Resolve(tried); spec == nil || spec.Flags&command.Internal != 0 {
+	if spec := command.Resolve(tried); spec == nil || spec.Flags&eval.Internal != 0 {
 		return resp.AppendError(out, fmt.Sprintf("ERR Command '%.128s' not found", tried[0])), nil
 	}
 	spec, out := command.CheckQueued(tried, out)

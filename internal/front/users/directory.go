@@ -63,7 +63,7 @@ type Account struct {
 // Version is a user between two changes.
 type Version struct {
 	*acl.User
-	// Caller is the argument with which a script carries the rights (command.Spec.Restricted).
+	// Caller is the argument with which a script carries the rights (eval.Spec.Restricted).
 	Caller []byte
 	// Deleted is set for the last version of a deleted user, which has no rights.
 	Deleted bool

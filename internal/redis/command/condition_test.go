@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // A condition holds exactly if its command has a reply. Otherwise a client would miss data, or try its command again and again. The test
@@ -43,7 +44,7 @@ func TestConditionsAgreeWithTheirCommands(t *testing.T) {
 				}
 				args := bytes.Fields([]byte(waiting))
 				holds := string(do(command.Lookup(args[0]).Blocking.Condition(args, 0, 0))) != ":0\r\n"
-				if reply := do(args); holds == command.IsNothing(reply) {
+				if reply := do(args); holds == eval.IsNothing(reply) {
 					t.Fatalf("after %q, %s replies %q, and its condition is %t", lines, waiting, reply, holds)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"pgregory.net/rapid"
 )
@@ -168,7 +169,7 @@ func TestScanReturnsWhatWasThereThroughout(t *testing.T) {
 		}
 		touched := map[string]bool{}
 		found := map[string]int{}
-		o := command.ScanOptions{Count: 1}
+		o := eval.ScanOptions{Count: 1}
 		for calls := 0; ; calls++ {
 			if calls > 200 {
 				t.Fatal("the scan does not end")
@@ -212,7 +213,7 @@ func TestScanReturnsWhatWasThereThroughout(t *testing.T) {
 // One call on a large tablet must not delay other requests, so it examines a bounded number of keys and bytes.
 func TestScanIsBounded(t *testing.T) {
 	v := &memview.View{}
-	for i := range 3 * command.ScanBound {
+	for i := range 3 * eval.ScanBound {
 		v.Put(strconv.AppendInt(nil, int64(i), 10), record.Record{Kind: record.String})
 	}
 	seen := 0
@@ -221,7 +222,7 @@ func TestScanIsBounded(t *testing.T) {
 	if next, keys, err := command.ParseScanReply(reply); err != nil || next == 0 || len(keys) != 0 {
 		t.Errorf("next %d, %d keys, %v", next, len(keys), err)
 	}
-	if seen > command.ScanBound+1 {
+	if seen > eval.ScanBound+1 {
 		t.Errorf("one call has looked at %d keys", seen)
 	}
 
@@ -229,7 +230,7 @@ func TestScanIsBounded(t *testing.T) {
 	for i := range 64 {
 		long.Put(strconv.AppendInt(bytes.Repeat([]byte("x"), 100_000), int64(i), 10), record.Record{Kind: record.String})
 	}
-	if reply := evaluate(long, words("_scan 0 count 1000"), nil); len(reply) > command.ScanBytes+200_000 {
+	if reply := evaluate(long, words("_scan 0 count 1000"), nil); len(reply) > eval.ScanBytes+200_000 {
 		t.Errorf("one call has answered %d bytes", len(reply))
 	}
 }
@@ -241,7 +242,7 @@ func TestScanIsDoneInPieces(t *testing.T) {
 		keys.Put(strconv.AppendInt(bytes.Repeat([]byte("a"), 1000), int64(i), 10), record.Record{Kind: record.String})
 		values.Put(strconv.AppendInt(nil, int64(i), 10), record.Record{Kind: record.String, Value: make([]byte, 1<<20)})
 	}
-	pattern := "*" + strings.Repeat("a", command.MaxPattern-2) + "b"
+	pattern := "*" + strings.Repeat("a", eval.MaxPattern-2) + "b"
 	for name, c := range map[string]struct {
 		view *memview.View
 		args [][]byte
@@ -271,11 +272,11 @@ func TestScanIsDoneInPieces(t *testing.T) {
 
 // Long patterns are refused, because every node compares the pattern with every key.
 func TestLongPatternsAreRefused(t *testing.T) {
-	long := strings.Repeat("x", command.MaxPattern)
-	if _, problem := command.ParseScan(words("scan 0 match " + long)); problem != "" {
+	long := strings.Repeat("x", eval.MaxPattern)
+	if _, problem := eval.ParseScan(words("scan 0 match " + long)); problem != "" {
 		t.Error(problem)
 	}
-	_, problem := command.ParseScan(words("scan 0 match " + long + "x"))
+	_, problem := eval.ParseScan(words("scan 0 match " + long + "x"))
 	if want := "ERR the pattern has 1025 bytes; at most 1024 are allowed"; problem != want {
 		t.Errorf("%q, want %q", problem, want)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -42,7 +43,7 @@ func TestEveryKeyThatACommandUsesIsChecked(t *testing.T) {
 	checked := 0
 	try := func(v *memview.View, args [][]byte) {
 		s, seen := command.Resolve(args), spy{v, map[string]bool{}}
-		if s == nil || s.IsScript() || s.Flags&command.Internal != 0 {
+		if s == nil || s.IsScript() || s.Flags&eval.Internal != 0 {
 			return
 		}
 		run(seen, args)
@@ -80,7 +81,7 @@ func TestEveryKeyThatACommandUsesIsChecked(t *testing.T) {
 }
 
 // restricted evaluates a script with the rights of the user u.
-func restricted(t *testing.T, v command.View, rules string, args ...string) string {
+func restricted(t *testing.T, v eval.View, rules string, args ...string) string {
 	var plain [][]byte
 	for _, a := range args {
 		plain = append(plain, []byte(a))
@@ -150,7 +151,7 @@ func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
 	program := rightsOf(t, "~* &* +@read +@write")
 	for _, s := range command.List() {
 		allowed := s.CheckRights(program, [][]byte{[]byte(s.Name), []byte("invoice:")}).Reason == acl.Allowed
-		if s.Flags&command.Admin != 0 && allowed || s.Name == "quord.append" && !allowed {
+		if s.Flags&eval.Admin != 0 && allowed || s.Name == "quord.append" && !allowed {
 			t.Errorf("%s is allowed: %t", s.Name, allowed)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -58,36 +59,36 @@ func (v *scopeView) Clear() {
 }
 
 // scopeOf evaluates a command and returns the scope that it has used.
-func scopeOf(t *testing.T, view *memview.View, args [][]byte) command.Scope {
+func scopeOf(t *testing.T, view *memview.View, args [][]byte) eval.Scope {
 	t.Helper()
 	v := &scopeView{View: view, keys: map[string]bool{}}
 	evaluate(v, args, nil)
 	if v.wide || len(v.keys) > 1 {
-		return command.SeveralRecords
+		return eval.SeveralRecords
 	}
 	first, _, _ := command.Resolve(args).KeyRange(args)
 	for key := range v.keys {
-		if key != string(args[first]) && command.Resolve(args).Scope == command.SeveralRecords {
-			return command.SeveralRecords
+		if key != string(args[first]) && command.Resolve(args).Scope == eval.SeveralRecords {
+			return eval.SeveralRecords
 		}
 		if key != string(args[first]) {
 			t.Errorf("%s uses the record of %q, which is not its first key", gen.Format(args), key)
 		}
 	}
-	return command.OneRecord
+	return eval.OneRecord
 }
 
 // The code around the evaluation relies on the scope: for a command on one record, for example, a retry may be answered
 // with the stored record instead of a stored reply. A command that declares one record and uses two fails here.
 func TestCommandsKeepToTheirScope(t *testing.T) {
-	used := map[*command.Spec]command.Scope{}
-	note := func(s *command.Spec, view *memview.View, args [][]byte) {
+	used := map[*eval.Spec]eval.Scope{}
+	note := func(s *eval.Spec, view *memview.View, args [][]byte) {
 		if used[s] = max(used[s], scopeOf(t, view, args)); used[s] > s.Scope {
 			t.Fatalf("%s uses more than one record, which is its scope", gen.Format(args))
 		}
 	}
 	for _, s := range everything() {
-		if s.Eval == nil || s.Flags&command.Nested != 0 || s.IsScript() { // may use any records
+		if s.Eval == nil || s.Flags&eval.Nested != 0 || s.IsScript() { // may use any records
 			continue
 		}
 		for extra := range 5 {

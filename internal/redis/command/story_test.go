@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 var update = flag.Bool("update", false, "write the replies into the stories instead of comparing them")
@@ -58,10 +58,10 @@ func (s *story) tell(t *testing.T, line string) string {
 // transaction returns the internal command for a transaction in a story.
 func transaction(t *testing.T, words [][]byte) [][]byte {
 	t.Helper()
-	var tx command.Transaction
+	var tx eval.Transaction
 	for ; len(words) > 0 && string(words[0]) != ";"; words = words[1:] {
 		key, version, _ := bytes.Cut(words[0], []byte("="))
-		tx.Watched = append(tx.Watched, command.WatchedKey{Key: key, Version: uint64(number(t, version))})
+		tx.Watched = append(tx.Watched, eval.WatchedKey{Key: key, Version: uint64(number(t, version))})
 	}
 	for len(words) > 0 {
 		words = words[1:]
@@ -69,7 +69,7 @@ func transaction(t *testing.T, words [][]byte) [][]byte {
 		if n < 0 {
 			n = len(words)
 		}
-		tx.Commands = append(tx.Commands, command.TransactionCommand{Args: words[:n]})
+		tx.Commands = append(tx.Commands, eval.Command{Args: words[:n]})
 		words = words[n:]
 	}
 	return tx.Encode(true)

@@ -37,11 +37,12 @@ func evalStep(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendError(out, "ERR a step of a transaction needs a request of its own")
 }
 
-// EvaluateEverywhere is like Evaluate for a View that holds all keys. It also takes the commands that a tablet evaluates only
+// EvaluateEverywhere is like Execute for a View that holds all keys. It also takes the commands that a tablet evaluates only
 // in a transaction.
-func EvaluateEverywhere(v eval.View, s *eval.Spec, args [][]byte, out []byte) []byte {
+func EvaluateEverywhere(v eval.View, c *eval.Command, out []byte) []byte {
+	s, args := c.Spec, c.Args
 	if s.In(v.Format()) == nil || s.Inside == nil || s.Eval != nil || !s.CheckArity(len(args)) {
-		return Evaluate(v, s, args, out)
+		return Execute(v, c, out)
 	}
 	return s.Inside(v, args, out)
 }

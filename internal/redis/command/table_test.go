@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // everything returns all commands and subcommands for clients, and the internal commands.
-func everything() []*command.Spec {
-	var specs []*command.Spec
+func everything() []*eval.Spec {
+	var specs []*eval.Spec
 	for _, s := range command.List() {
 		specs = append(append(specs, s), s.Subcommands...)
 	}
@@ -32,23 +33,23 @@ func TestTableIsComplete(t *testing.T) {
 		if name != strings.ToLower(name) {
 			t.Errorf("%s is not in lower case", name)
 		}
-		if (s.Eval != nil) != (s.Where == command.Tablet) {
+		if (s.Eval != nil) != (s.Where == eval.Tablet) {
 			t.Errorf("%s: Eval and its place do not go together", name)
 		}
 		if (s.Eval != nil) != (s.Scope != 0) {
 			t.Errorf("%s: Eval and Scope do not go together", name)
 		}
-		write, read := s.IsWrite(), s.Flags&command.ReadOnly != 0
+		write, read := s.IsWrite(), s.Flags&eval.ReadOnly != 0
 		if write && read || s.Eval != nil && !write && !read {
 			t.Errorf("%s has to be either a write or a read", name)
 		}
-		if s.Eval != nil && s.Flags&command.Internal == 0 && s.First == 0 {
+		if s.Eval != nil && s.Flags&eval.Internal == 0 && s.First == 0 {
 			t.Errorf("%s is for a tablet and has no key to find it by", name)
 		}
 		if (s.First > 0) != (s.Step > 0) || (s.First > 0) != (s.KeyFlags != "") {
 			t.Errorf("%s: the description of its keys is half done", name)
 		}
-		if s.Split != command.None && s.Last >= 0 {
+		if s.Split != eval.None && s.Last >= 0 {
 			t.Errorf("%s is to be split and has no list of keys", name)
 		}
 		if (s.ReplacedBy != "") != (s.DeprecatedSince != "") {
@@ -91,7 +92,7 @@ func TestInternalCommandsAreNotForClients(t *testing.T) {
 		}
 	}
 	for _, s := range command.List() {
-		if s.Flags&command.Internal != 0 {
+		if s.Flags&eval.Internal != 0 {
 			t.Errorf("COMMAND shows %s", s.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -22,7 +23,7 @@ func words(line string) [][]byte {
 }
 
 // run executes a client's command as a node does and returns the reply.
-func run(v command.View, args [][]byte) string {
+func run(v eval.View, args [][]byte) string {
 	spec, refusal := command.Check(args, nil)
 	if spec == nil {
 		return string(refusal)
@@ -115,6 +116,6 @@ func cutReply(b []byte) (rest []byte, ok bool) {
 }
 
 // evaluate executes a command that a tablet knows.
-func evaluate(v command.View, args [][]byte, out []byte) []byte {
+func evaluate(v eval.View, args [][]byte, out []byte) []byte {
 	return command.Evaluate(v, command.Resolve(args), args, out)
 }

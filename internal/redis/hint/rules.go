@@ -3,24 +3,24 @@ package hint
 import (
 	"bytes"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// Kind is a class of commands with the same rule for merging; see command.HintKind.
-type Kind command.HintKind
+// Kind is a class of commands with the same rule for merging; see eval.HintKind.
+type Kind eval.HintKind
 
 // The kinds. Only None cannot be a hint.
 const (
 	None           = Kind(0)
-	Set            = Kind(command.SetHint)
-	Delete         = Kind(command.DeleteHint)
-	Increment      = Kind(command.IncrementHint)
-	Expire         = Kind(command.ExpireHint)
-	IncrementField = Kind(command.IncrementFieldHint)
-	SetFields      = Kind(command.SetFieldsHint)
-	EditMembers    = Kind(command.EditMembersHint)
+	Set            = Kind(eval.SetHint)
+	Delete         = Kind(eval.DeleteHint)
+	Increment      = Kind(eval.IncrementHint)
+	Expire         = Kind(eval.ExpireHint)
+	IncrementField = Kind(eval.IncrementFieldHint)
+	SetFields      = Kind(eval.SetFieldsHint)
+	EditMembers    = Kind(eval.EditMembersHint)
 )
 
 // KindOf returns the kind of a command, or None if it cannot be a hint. The key of a hint is its first argument after the name. The

@@ -15,10 +15,11 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // Command is one command for a tablet.
-type Command = command.Command
+type Command = eval.Command
 
 // NewCommand returns the command with this name and these arguments.
 func NewCommand(args ...[]byte) Command {
@@ -46,7 +47,7 @@ type Request struct {
 	// Copies is the number of replicas that must have a write on disk before the request ends; 0 means a majority. If fewer
 	// have it after a while, the write stands, and the replies are errors with the word of NoQuorum.
 	Copies uint8
-	// Yields is set for the first attempt of a command that waits for data (command.Blocking). If other clients have waited longer, or
+	// Yields is set for the first attempt of a command that waits for data (eval.Blocking). If other clients have waited longer, or
 	// if the leader is busy, the command is not executed, and the reply is NoData.
 	Yields bool
 	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 func exec(watched, key string) [][]byte {
-	t := command.Transaction{
-		Watched:  []command.WatchedKey{{Key: []byte(watched)}},
+	t := eval.Transaction{
+		Watched:  []eval.WatchedKey{{Key: []byte(watched)}},
 		Commands: []Command{{Args: bytes.Fields([]byte("set " + key + " v"))}},
 	}
 	return t.Encode(true)
@@ -22,7 +22,7 @@ func TestATransactionIsDecodedOnce(t *testing.T) {
 	clones, _ := Clone([]Command{c})
 	for _, c := range []Command{c, clones[0]} {
 		if n := testing.AllocsPerRun(10, func() {
-			if c.CheckNested() != nil || c.UsesOtherKeys() || c.Growth() != command.DataGrowth || !c.EachKey(func(uint8, []byte) bool { return true }) {
+			if c.CheckNested() != nil || c.UsesOtherKeys() || c.Growth() != eval.DataGrowth || !c.EachKey(func(uint8, []byte) bool { return true }) {
 				t.Error("the answers are not those for a SET")
 			}
 		}); n > 0 {

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidwall/btree"
-
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/tidwall/btree"
 )
 
 // uncompacted is a store that counts the records that reads visit. It keeps each deleted record, as a real one does until a compaction.
@@ -247,7 +247,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 		}
 	}
 	for _, s := range command.List() {
-		if s.Where == command.Tablet && s.Group != "module" && !tried[s.Name] {
+		if s.Where == eval.Tablet && s.Group != "module" && !tried[s.Name] {
 			t.Errorf("%s was not tried", s.Name)
 		}
 	}

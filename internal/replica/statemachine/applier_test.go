@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -47,7 +47,7 @@ func (r rangeWrites) Apply(m *ApplyContext, commands []request.Command) (replies
 }
 
 // run executes the step and returns everything that it has read.
-func (s *step) run(v command.View) []byte {
+func (s *step) run(v eval.View) []byte {
 	key := []byte(s.key)
 	var out []byte
 	var found [][]byte

@@ -12,7 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -26,7 +26,7 @@ func nodeID(i int) (id ident.NodeID) {
 	return id
 }
 
-var sameSpec = cmp.Options{cmp.Comparer(func(a, b *command.Spec) bool { return a == b }), cmpopts.IgnoreUnexported(request.Command{})}
+var sameSpec = cmp.Options{cmp.Comparer(func(a, b *eval.Spec) bool { return a == b }), cmpopts.IgnoreUnexported(request.Command{})}
 
 func words(args ...string) request.Command {
 	c := make([][]byte, len(args))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -27,7 +28,7 @@ func (u *CrossSlotUse) Take() (commands uint64, huge bool) {
 // be nil. written is the size of its changes in bytes.
 func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l *Lookups) bool {
 	// From format 2 on, a script or a transaction with a command on all keys counts, too.
-	scans := v.slots.all && f.Has(format.Transactions) && (c.Spec.IsScript() || c.Spec.Flags&command.Nested != 0)
+	scans := v.slots.all && f.Has(format.Transactions) && (c.Spec.IsScript() || c.Spec.Flags&eval.Nested != 0)
 	if !scans && (!v.crossSlot(c) || c.Spec == specVersions) {
 		return false
 	}

@@ -47,7 +47,7 @@ type Source interface {
 	TimeOf(slot uint16) int64
 	// Record returns the live record of a key, or nil. Unless its value is needed, it may lack that: then short is set.
 	Record(k txn.Key, needsValue bool) (r *record.Record, short bool)
-	// Version is like command.View.Version.
+	// Version is like eval.View.Version.
 	Version(k txn.Key) uint64
 	// Element and Scan read the elements of a key's collection.
 	Element(k txn.Key, name string) (value []byte, ok bool)
@@ -71,7 +71,7 @@ type DraftConfig struct {
 	// Format, MaxValue, ScriptLimit and Notify are those of ApplyContext.
 	Format                format.Number
 	MaxValue, ScriptLimit int
-	Notify                command.EventClasses
+	Notify                eval.EventClasses
 	// Memory is that of an Entry.
 	Memory uint64
 	// Cached is set if a client has a cache. The changes then name their writers.
@@ -98,7 +98,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory,
-		Notify: cfg.Notify &^ command.ExpiredEvent, // only the tablet of a key knows
+		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
 	}
 	if cfg.Cached {
 		d.writers, d.context.Changed = map[string]uint64{}, d.noteWriter
@@ -177,7 +177,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		}
 		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
 	}()
-	reply = command.EvaluateEverywhere(v, c.Spec, c.Args, nil)
+	reply = command.EvaluateEverywhere(v, c, nil)
 	if v.missing != nil {
 		v.undoCommand()
 		return command.AppendMissing(nil, *v.missing), true
@@ -269,7 +269,7 @@ func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 	return k, v.draft.cfg.Source.Use(k)
 }
 
-// Spend implements command.View.
+// Spend implements eval.View.
 func (v *draftView) Spend(n int) int {
 	work := v.writeView.Spend(n)
 	if guesses := v.draft.cfg.Source.Guesses(); guesses > v.guesses {
@@ -281,7 +281,7 @@ func (v *draftView) Spend(n int) int {
 	return work
 }
 
-// Get implements command.View. A key expires by the time of its own tablet, so the Source has left out the expired ones.
+// Get implements eval.View. A key expires by the time of its own tablet, so the Source has left out the expired ones.
 func (v *draftView) Get(key []byte) (record.Record, bool) {
 	_, now := v.use(key)
 	r, found := v.stored(key)
@@ -310,7 +310,7 @@ func (v *draftView) peek() (end func()) {
 	return func() { v.draft.store.peeking, v.latest.valid = false, false }
 }
 
-// Scan implements command.View. As for Get, a key expires by the time of its own tablet.
+// Scan implements eval.View. As for Get, a key expires by the time of its own tablet.
 func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
 	v.writeView.Scan(from, hash, func(s uint16, hash uint64, key []byte, r record.Record) bool {
 		if r.ExpireAt == 0 {
@@ -329,7 +329,7 @@ func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uin
 	})
 }
 
-// Now implements command.View.
+// Now implements eval.View.
 func (v *draftView) Now() int64 {
 	if v.fieldsTime != 0 {
 		return v.fieldsTime
@@ -337,7 +337,7 @@ func (v *draftView) Now() int64 {
 	return v.now
 }
 
-// Version implements command.View.
+// Version implements eval.View.
 func (v *draftView) Version(key []byte) uint64 {
 	k, _ := v.use(key)
 	if v.m.Swaps.at(v.selected) != 0 {
@@ -351,21 +351,21 @@ func (v *draftView) Version(key []byte) uint64 {
 	return v.draft.cfg.Source.Version(k)
 }
 
-// Put implements command.View.
+// Put implements eval.View.
 func (v *draftView) Put(key []byte, r record.Record) {
 	v.use(key)
 	defer v.peek()()
 	v.writeView.Put(key, r)
 }
 
-// Delete implements command.View.
+// Delete implements eval.View.
 func (v *draftView) Delete(key []byte) {
 	v.use(key)
 	defer v.peek()()
 	v.writeView.Delete(key)
 }
 
-// Take implements command.View. It reads all elements, because the other key gets a copy of them.
+// Take implements eval.View. It reads all elements, because the other key gets a copy of them.
 func (v *draftView) Take(key []byte) (record.Record, bool) {
 	r, found := v.Get(key)
 	if r.Elements.Number != 0 {
@@ -383,36 +383,36 @@ func (v *draftView) size() txn.Size {
 	return v.draft.cfg.Source.Size(uint8(v.db))
 }
 
-// Len implements command.View. The context counts only the changes of the batch.
+// Len implements eval.View. The context counts only the changes of the batch.
 func (v *draftView) Len() int64 { return int64(v.size().Keys) + v.writeView.Len() }
 
-// Expiring implements command.View.
+// Expiring implements eval.View.
 func (v *draftView) Expiring() int64 { return int64(v.size().Expiring) + v.writeView.Expiring() }
 
-// Clear implements command.View.
+// Clear implements eval.View.
 func (v *draftView) Clear() {
 	v.draft.cfg.Source.UseAll()
 	v.writeView.Clear()
 }
 
-// Swap implements command.View.
+// Swap implements eval.View.
 func (v *draftView) Swap(a, b uint8) {
 	v.draft.cfg.Source.UseAll()
 	v.writeView.Swap(a, b)
 }
 
-// Script implements command.View.
+// Script implements eval.View.
 func (v *draftView) Script(d script.Digest) (text []byte, kept bool) {
 	s := v.draft.script(d)
 	return s.Text, s.Keep
 }
 
-// StoreScript implements command.View. A script stays stored if the command is undone.
+// StoreScript implements eval.View. A script stays stored if the command is undone.
 func (v *draftView) StoreScript(d script.Digest, text []byte, keep bool) {
 	*v.draft.script(d) = draftScript{Script{text, keep}, d, true}
 }
 
-// Libraries implements command.View.
+// Libraries implements eval.View.
 func (v *draftView) Libraries() collection.Elements {
 	return draftLibraries{v.writeView.Libraries(), v.draft}
 }

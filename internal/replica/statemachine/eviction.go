@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -66,7 +66,7 @@ func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 			case found && r.Version <= chosen:
 				v.Delete(k)
 				if !r.Expired(v.now) {
-					v.Notify(command.EvictedEvent, "evicted", k)
+					v.Notify(eval.EvictedEvent, "evicted", k)
 				}
 				n++
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -83,7 +83,7 @@ func TestTheHeadKeepsTheFormat(t *testing.T) {
 
 // A replica that skips an entry of a newer version loses an acknowledged write.
 func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
-	transaction := command.Transaction{Commands: []command.TransactionCommand{{Args: commandOf("newset k v").Args}}}
+	transaction := eval.Transaction{Commands: []eval.Command{{Args: commandOf("newset k v").Args}}}
 	for name, apply := range map[string]func(*formatTablet) (Result, error){
 		"format":  func(f *formatTablet) (Result, error) { return f.apply(SetFormat, FormatCommands(format.Newest+1)...) },
 		"kind":    func(f *formatTablet) (Result, error) { return f.apply(RemoveStamps + 1) },
@@ -121,8 +121,8 @@ func TestAnUnknownCommandInAScriptGetsAnError(t *testing.T) {
 
 // Replicas compare their replies, and the texts of Go's runtime change between its versions.
 func TestAnInternalErrorNamesItsCauseOnlyInFormat1(t *testing.T) {
-	panics := request.Command{Args: [][]byte{[]byte("boom")}, Spec: &command.Spec{
-		Name: "boom", Arity: 1, Eval: func(_ command.View, args [][]byte, _ []byte) []byte { return args[len(args)] },
+	panics := request.Command{Args: [][]byte{[]byte("boom")}, Spec: &eval.Spec{
+		Name: "boom", Arity: 1, Eval: func(_ eval.View, args [][]byte, _ []byte) []byte { return args[len(args)] },
 	}}
 	for _, n := range []format.Number{format.Oldest, format.Number(2)} {
 		f := newFormatTablet()
@@ -152,9 +152,9 @@ func TestWatchNoticesAnExchangeOfKeysFromOneEntry(t *testing.T) {
 		other := commandOf("set k other")
 		other.Database = 1
 		must(commandOf("set k own"), other)
-		watch := command.Transaction{Watched: []command.WatchedKey{{Key: []byte("k"), Version: f.index}}}
+		watch := eval.Transaction{Watched: []eval.WatchedKey{{Key: []byte("k"), Version: f.index}}}
 		for pair := range strings.SplitSeq(swaps, ",") {
-			swap := command.Transaction{Commands: []command.TransactionCommand{{Args: commandOf("swapdb " + pair).Args}}}
+			swap := eval.Transaction{Commands: []eval.Command{{Args: commandOf("swapdb " + pair).Args}}}
 			must(request.NewCommand(swap.Encode(true)...))
 		}
 		if got := must(request.NewCommand(watch.Encode(true)...)); (got == "*-1\r\n") != aborts {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/ledger"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -89,7 +90,7 @@ func (v *writeView) Appended(key []byte) {
 		v.locked = v.locked || v.locks.Has(db, key)
 	}
 	v.m.noteChange(Change{Database: v.selected, Key: key, Kind: record.String, Grown: true})
-	v.Notify(command.StringEvent, "set", key)
+	v.Notify(eval.StringEvent, "set", key)
 }
 
 // ledgerPage is the size of the items from which a page of a backup takes no further leaf.

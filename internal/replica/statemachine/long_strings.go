@@ -1,7 +1,7 @@
 package statemachine
 
 import (
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -17,7 +17,7 @@ func (v *readView) WillCopy(key []byte, size, length int) {
 	if v.maxWork > 0 && v.work+size > v.maxWork {
 		v.fail(errSlow)
 	}
-	if v.r.Lend && v.r.Shared == nil && size >= longCopy || v.copies && size >= command.LongValue {
+	if v.r.Lend && v.r.Shared == nil && size >= longCopy || v.copies && size >= eval.LongValue {
 		v.r.Long = true
 		v.fail(errLong)
 	}

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -70,7 +70,7 @@ const slowCommand = 256 << 10
 
 // noteWork records the work of a command that is not a script.
 func (l *LongValues) noteWork(cmd *request.Command, work int) {
-	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&command.Fast != 0 || work < slowCommand && l.slots.Load() == nil {
+	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&eval.Fast != 0 || work < slowCommand && l.slots.Load() == nil {
 		return
 	}
 	cmd.EachKey(func(_ uint8, key []byte) bool {
@@ -80,7 +80,7 @@ func (l *LongValues) noteWork(cmd *request.Command, work int) {
 }
 
 // workHash returns the hash under which the work of a command on key is remembered.
-func workHash(spec *command.Spec, key []byte) uint64 {
+func workHash(spec *eval.Spec, key []byte) uint64 {
 	return record.HashOf(key) ^ xxh3.HashString(spec.FullName())
 }
 
@@ -95,7 +95,7 @@ func (l *LongValues) remember(hash uint64, size, least int) {
 }
 
 // SizeFor returns the last known size of the part of the value of key that a command reads, or 0 if it is short or unknown.
-func (l *LongValues) SizeFor(s *command.Spec, key []byte) int {
+func (l *LongValues) SizeFor(s *eval.Spec, key []byte) int {
 	hash := record.HashOf(key)
 	if s.WholeStrings {
 		return l.find(hash) + l.find(^hash)
@@ -167,7 +167,7 @@ func (l *LongValues) sizes(cmd request.Command) int {
 	size, work := 0, 0
 	cmd.EachKey(func(_ uint8, key []byte) bool {
 		size += l.SizeFor(cmd.Spec, key)
-		if cmd.Spec.Flags&command.Fast == 0 {
+		if cmd.Spec.Flags&eval.Fast == 0 {
 			work = max(work, l.find(workHash(cmd.Spec, key)))
 		}
 		return true

@@ -2,7 +2,7 @@ package statemachine
 
 import (
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -91,7 +91,7 @@ type ApplyContext struct {
 	writer  uint64 // for Change.Writer
 	ID      *RequestID
 	// Notify holds the classes of the events to add to Events. The effect of the entry must not depend on it.
-	Notify command.EventClasses
+	Notify eval.EventClasses
 	Events Events
 }
 

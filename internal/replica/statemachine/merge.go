@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -56,7 +56,7 @@ func (v *writeView) obstacle(h *hint.Hint) hint.Stop {
 		return hint.EntryFull
 	case v.locks.Has(c.Database, h.Key()):
 		return hint.Locked
-	case v.m.Full && c.Spec != nil && c.Spec.Flags&command.DenyOOM != 0:
+	case v.m.Full && c.Spec != nil && c.Spec.Flags&eval.DenyOOM != 0:
 		return hint.NoRoom
 	}
 	return hint.Complete

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -457,7 +457,7 @@ func TestWatchersSeeAHintAtItsMerge(t *testing.T) {
 	c.lead(30, "set c2 new")
 	var changed []string
 	c.applier.changed = func(ch Change) { changed = append(changed, string(ch.Key)) }
-	c.applier.Notify = command.StringEvent
+	c.applier.Notify = eval.StringEvent
 	versions := func() string {
 		return string(c.read(line("_versions c1"))) + "|" + string(c.read(line("_versions c2")))
 	}

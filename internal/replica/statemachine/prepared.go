@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -64,7 +64,7 @@ func (s *State) basis() txn.Basis {
 
 // IsStep reports whether commands are a step of a transaction over several tablets.
 func IsStep(commands []request.Command) bool {
-	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Flags&command.Step != 0 && len(commands[0].Args) == 2
+	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Flags&eval.Step != 0 && len(commands[0].Args) == 2
 }
 
 // step applies a step. logTime is the tablet time before the entry.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -74,11 +74,11 @@ func (v *readView) evaluatePreview(p *hint.Preview) (result hint.Previewed) {
 func CanPreview(c *request.Command) bool {
 	s := c.Spec
 	return hint.KindOf(c) != hint.None ||
-		s != nil && s.Eval != nil && !s.IsWrite() && s.Flags&command.Internal == 0 && s.CheckArity(len(c.Args)) && !s.UsesOtherKeys(c.Args)
+		s != nil && s.Eval != nil && !s.IsWrite() && s.Flags&eval.Internal == 0 && s.CheckArity(len(c.Args)) && !c.UsesOtherKeys()
 }
 
 func previewable(v *writeView, c *request.Command) bool {
-	return CanPreview(c) && c.Spec.EachKey(c.Database, c.Args, v.Holds)
+	return CanPreview(c) && c.EachKey(v.Holds)
 }
 
 // emptyStore is a kv.Reader without keys.

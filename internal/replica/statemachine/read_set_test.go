@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -22,9 +22,9 @@ func commands(texts ...string) (all []request.Command) {
 // An entry may change the reply to a read if it writes one of the keys, or may write any key, as a script does.
 func TestEntriesThatMayChangeReplies(t *testing.T) {
 	transaction := func(texts ...string) []request.Command {
-		var tx command.Transaction
+		var tx eval.Transaction
 		for _, c := range commands(texts...) {
-			tx.Commands = append(tx.Commands, command.TransactionCommand{Args: c.Args})
+			tx.Commands = append(tx.Commands, eval.Command{Args: c.Args})
 		}
 		return []request.Command{request.NewCommand(tx.Encode(true)...)}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/memstore"
@@ -43,7 +44,7 @@ func TestSeveralRecordsAreOfOneMoment(t *testing.T) {
 	}
 	write()
 	for _, spec := range command.List() {
-		if spec.Flags&command.ReadOnly == 0 || spec.Scope != command.SeveralRecords {
+		if spec.Flags&eval.ReadOnly == 0 || spec.Scope != eval.SeveralRecords {
 			continue
 		}
 		r := ReadContext{State: &disturbed{kv.View{Store: store, Version: store.Version()}, write}}
@@ -200,7 +201,7 @@ func TestAReadReadsALimitedAmount(t *testing.T) {
 func TestASessionReadsNoLongValuesToCopy(t *testing.T) {
 	p := newPart(t)
 	p.apply(Entry{Kind: Write, ID: RequestID{Number: 1}, Time: someTime, MaxValue: 1 << 20, Commands: []request.Command{
-		words("SET", "text", strings.Repeat("x", command.LongValue)),
+		words("SET", "text", strings.Repeat("x", eval.LongValue)),
 	}})
 	p.flush()
 	state := countedGets{Reader: p.store}

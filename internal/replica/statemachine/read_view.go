@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -61,7 +62,7 @@ func (v *readView) fail(err error) {
 	panic(err)
 }
 
-// Lend implements command.Lender.
+// Lend implements eval.Lender.
 func (v *readView) Lend(value []byte) bool {
 	if v.r.Lend {
 		v.lent = value
@@ -69,14 +70,14 @@ func (v *readView) Lend(value []byte) bool {
 	return v.r.Lend
 }
 
-// Select implements command.View.
+// Select implements eval.View.
 func (v *readView) Select(database uint8) {
 	v.selected, v.db = database, v.r.Databases.Stored(database)
 }
 
-// Get implements command.View.
+// Get implements eval.View.
 func (v *readView) Get(key []byte) (record.Record, bool) {
-	v.Spend(command.RecordWork)
+	v.Spend(eval.RecordWork)
 	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
@@ -104,7 +105,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 		v.expired.add(v.db, key)
 		return record.Record{}, false
 	}
-	if v.copies && len(r.Value) >= command.LongValue {
+	if v.copies && len(r.Value) >= eval.LongValue {
 		v.r.Long = true
 		v.fail(errLong)
 	}
@@ -112,31 +113,31 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	return r, true
 }
 
-// Scan implements command.View.
+// Scan implements eval.View.
 func (v *readView) Scan(s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
 	if err := v.scan(v.r.State, s, hash, fn); err != nil {
 		v.fail(err)
 	}
 }
 
-// Notify implements command.View. Reads change nothing.
-func (v *readView) Notify(command.EventClasses, string, []byte) {}
+// Notify implements eval.View. Reads change nothing.
+func (v *readView) Notify(eval.EventClasses, string, []byte) {}
 
-// Savepoint implements command.View. Reads change nothing.
+// Savepoint implements eval.View. Reads change nothing.
 func (v *readView) Savepoint() func() { return func() {} }
 
-// MaxValue implements command.View.
+// MaxValue implements eval.View.
 func (v *readView) MaxValue() int { return v.r.MaxValue }
 
-// Format implements command.View.
+// Format implements eval.View.
 func (v *readView) Format() format.Number { return format.Newest }
 
-// Full implements command.View.
+// Full implements eval.View.
 func (v *readView) Full() bool { return false }
 
 var errNoSizes = errors.New("the sizes are unknown")
 
-// Len implements command.View.
+// Len implements eval.View.
 func (v *readView) Len() int64 {
 	v.useAll()
 	v.slots.all = true
@@ -146,7 +147,7 @@ func (v *readView) Len() int64 {
 	return v.r.Sizes.Keys[v.db]
 }
 
-// Expiring implements command.View.
+// Expiring implements eval.View.
 func (v *readView) Expiring() int64 {
 	if v.r.Sizes == nil {
 		v.fail(errNoSizes)
@@ -154,31 +155,31 @@ func (v *readView) Expiring() int64 {
 	return v.r.Sizes.Expiring[v.db]
 }
 
-// Put implements command.View. It panics: a read command that writes is an error in the command table.
+// Put implements eval.View. It panics: a read command that writes is an error in the command table.
 func (v *readView) Put([]byte, record.Record) { panic("statemachine: a read command writes") }
 
-// Delete implements command.View. Like Put, it panics.
+// Delete implements eval.View. Like Put, it panics.
 func (v *readView) Delete([]byte) { panic("statemachine: a read command deletes") }
 
-// NoteExpired implements command.View.
+// NoteExpired implements eval.View.
 func (v *readView) NoteExpired(key []byte, at int64) {
 	if at > v.r.Recorded {
 		v.expired.add(v.db, key)
 	}
 }
 
-// Take implements command.View. Like Put, it panics.
+// Take implements eval.View. Like Put, it panics.
 func (v *readView) Take([]byte) (record.Record, bool) {
 	panic("statemachine: a read command takes a record")
 }
 
-// NewElements implements command.View. Like Put, it panics.
+// NewElements implements eval.View. Like Put, it panics.
 func (v *readView) NewElements([]byte) record.Elements {
 	panic("statemachine: a read command creates elements")
 }
 
-// Clear implements command.View. Like Put, it panics.
+// Clear implements eval.View. Like Put, it panics.
 func (v *readView) Clear() { panic("statemachine: a read command clears") }
 
-// Swap implements command.View. Like Put, it panics.
+// Swap implements eval.View. Like Put, it panics.
 func (v *readView) Swap(uint8, uint8) { panic("statemachine: a read command exchanges databases") }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -159,8 +160,8 @@ func checkCoverage(t *testing.T, of release, r *recording) {
 					continue
 				}
 				succeeded[c.Spec.FullName()] = true
-				if c.Spec.Flags&command.Nested != 0 && bytes.HasPrefix(reply, []byte("*1\r\n")) && reply[len("*1\r\n")] != '-' {
-					c.Each(func(s *command.Spec, _ uint8, _ [][]byte) { succeeded[s.FullName()] = true })
+				if c.Spec.Flags&eval.Nested != 0 && bytes.HasPrefix(reply, []byte("*1\r\n")) && reply[len("*1\r\n")] != '-' {
+					c.Each(func(s *eval.Spec, _ uint8, _ [][]byte) { succeeded[s.FullName()] = true })
 				}
 			}
 		}
@@ -186,7 +187,7 @@ func checkKnownCommands(t *testing.T, of release, r *recording) {
 	p.tablets[0].state.RaiseFormat(of.format)
 	number := uint64(0)
 	for _, container := range command.List() {
-		for _, s := range append([]*command.Spec{container}, container.Subcommands...) {
+		for _, s := range append([]*eval.Spec{container}, container.Subcommands...) {
 			args := [][]byte{[]byte("eval"), []byte("return redis.pcall(unpack(ARGV))"), []byte("0")}
 			args = append(args, bytes.Split([]byte(s.FullName()), []byte("|"))...)
 			number++
@@ -356,11 +357,11 @@ func (m meter) With(r slot.Range, l *slot.Layout) statemachine.Machine {
 }
 
 func (m meter) Apply(c *statemachine.ApplyContext, commands []request.Command) [][]byte {
-	ask := func(v command.View, _ [][]byte, out []byte) []byte {
+	ask := func(v eval.View, _ [][]byte, out []byte) []byte {
 		*m.work = v.Spend(0)
 		return out
 	}
-	probe := request.Command{Args: [][]byte{[]byte("probe")}, Spec: &command.Spec{Arity: 1, Eval: ask}}
+	probe := request.Command{Args: [][]byte{[]byte("probe")}, Spec: &eval.Spec{Arity: 1, Eval: ask}}
 	replies := m.Data.Apply(c, append(slices.Clip(commands), probe))
 	return replies[:min(len(replies), len(commands))]
 }

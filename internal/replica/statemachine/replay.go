@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/quorddb/quord/internal/redis/collection"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -13,7 +13,7 @@ import (
 // replay makes the changes of a committed batch. They go through a writeView, which keeps versions, sizes and the expiry index right. It
 // refuses nothing, because the Draft of the batch has made all refusals.
 func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
-	m.Notify &= command.ExpiredEvent // the coordinator publishes the others
+	m.Notify &= eval.ExpiredEvent // the coordinator publishes the others
 	v := d.newWriteView(m)
 	defer v.release()
 	v.now = c.Time

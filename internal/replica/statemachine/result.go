@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -129,7 +129,7 @@ func (a *Applier) encodeResult(commands []request.Command, replies [][]byte) []b
 // version of the record.
 func (a *Applier) valueReference(cmd request.Command, reply []byte) (key []byte, version uint64, ok bool) {
 	spec := cmd.Spec
-	if spec == nil || spec.Scope != command.OneRecord || spec.First == 0 || reply[0] != '$' {
+	if spec == nil || spec.Scope != eval.OneRecord || spec.First == 0 || reply[0] != '$' {
 		return nil, 0, false
 	}
 	first := cmd.Args[spec.First]

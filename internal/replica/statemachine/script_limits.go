@@ -50,14 +50,14 @@ func memoryOf(f format.Number, mib uint64) int {
 	return cmp.Or(int(mib)<<20, eval.DefaultMemory)
 }
 
-// Memory implements command.View.
+// Memory implements eval.View.
 func (v *writeView) Memory() eval.Memory { return v.m.bounds() }
 
 func (m *ApplyContext) bounds() eval.Memory {
 	return eval.Memory{Limit: m.Memory, Reply: cmp.Or(m.Memory, eval.MaxReply)}
 }
 
-// Memory implements command.View. A read changes nothing, so it has room for a longer reply than a low limit permits.
+// Memory implements eval.View. A read changes nothing, so it has room for a longer reply than a low limit permits.
 func (v *readView) Memory() eval.Memory {
 	if v.r.Known == nil {
 		return eval.FixedMemory
@@ -66,7 +66,7 @@ func (v *readView) Memory() eval.Memory {
 	return eval.Memory{Limit: limit, Reply: max(limit, eval.MaxReply)}
 }
 
-// Emit implements command.View. The effects of a command, such as its messages, may take as much memory as its changes.
+// Emit implements eval.View. The effects of a command, such as its messages, may take as much memory as its changes.
 func (v *writeView) Emit(words ...[]byte) {
 	v.view.Emit(words...)
 	if v.m.Memory > 0 && v.m.Tx.limit > 0 && len(v.emitted) > v.m.Tx.maxCommand {
@@ -95,9 +95,9 @@ func (v *writeView) exceeded(fixed int) string {
 	return v.Memory().Named(tooMuch(cmp.Or(v.m.Memory, fixed)))
 }
 
-// ScriptLimits implements command.View.
-func (v *writeView) ScriptLimits() command.ScriptLimits {
-	l := command.ScriptLimits{Milliseconds: cmp.Or(v.m.ScriptLimit, command.DefaultScriptTimeLimit)}
+// ScriptLimits implements eval.View.
+func (v *writeView) ScriptLimits() eval.ScriptLimits {
+	l := eval.ScriptLimits{Milliseconds: cmp.Or(v.m.ScriptLimit, command.DefaultScriptTimeLimit)}
 	long := v.m.Long
 	if long == nil {
 		return l
@@ -112,9 +112,9 @@ func (v *writeView) ScriptLimits() command.ScriptLimits {
 // sliceWork is about the work of a script between two calls of Interrupt.
 const sliceWork = 160_000
 
-// ScriptLimits implements command.View.
-func (v *readView) ScriptLimits() command.ScriptLimits {
-	l := command.ScriptLimits{Milliseconds: cmp.Or(int(v.r.Known.ScriptLimit()), command.DefaultScriptTimeLimit)}
+// ScriptLimits implements eval.View.
+func (v *readView) ScriptLimits() eval.ScriptLimits {
+	l := eval.ScriptLimits{Milliseconds: cmp.Or(int(v.r.Known.ScriptLimit()), command.DefaultScriptTimeLimit)}
 	if v.maxWork > 0 {
 		work := v.work
 		l.Interrupt = func() bool {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -28,7 +28,7 @@ func TestTheLimitOfScriptsTravelsInTheLog(t *testing.T) {
 		return string(r.Replies[0])
 	}
 	loop := words("EVAL", "for i = 1, 1500000 do end return 1", "0")
-	twice := command.Transaction{Commands: []command.TransactionCommand{{Args: loop.Args}, {Args: loop.Args}}}
+	twice := eval.Transaction{Commands: []eval.Command{{Args: loop.Args}, {Args: loop.Args}}}
 	for _, c := range []struct {
 		limit   uint64
 		command request.Command

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -82,7 +82,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 // ConcernsAllSlots reports whether the reply to a command, or its effect, depends on the slots of the tablet.
 func ConcernsAllSlots(commands []request.Command) bool {
 	for _, c := range commands {
-		if c.Spec != nil && c.Spec.Flags&command.Step == 0 && c.ConcernsAllKeys() {
+		if c.Spec != nil && c.Spec.Flags&eval.Step == 0 && c.ConcernsAllKeys() {
 			return true
 		}
 	}

@@ -4,19 +4,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // transaction returns the command for a transaction. Each of its commands is a line of words.
 func transaction(lines ...string) request.Command {
-	var tx command.Transaction
+	var tx eval.Transaction
 	for _, line := range lines {
 		var args [][]byte
 		for word := range strings.FieldsSeq(line) {
 			args = append(args, []byte(word))
 		}
-		tx.Commands = append(tx.Commands, command.TransactionCommand{Args: args})
+		tx.Commands = append(tx.Commands, eval.Command{Args: args})
 	}
 	return request.NewCommand(tx.Encode(true)...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -15,7 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// view is the common part of readView and writeView, which implement command.View.
+// view is the common part of readView and writeView, which implement eval.View.
 type view struct {
 	data     *Data
 	now      int64
@@ -28,7 +29,7 @@ type view struct {
 	slots    usedSlots
 	touches  touches
 	random   rand.PCG
-	work     int // see command.View.Spend
+	work     int // see eval.View.Spend
 	maxWork  int // of a read, see ReadClass; 0 means no limit
 	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
 	// effect; 0 means no limit.
@@ -38,8 +39,8 @@ type view struct {
 	locks  *txn.Locks
 	locked bool
 
-	missing  *command.Missing
-	compiled []script.Digest // see command.View.CountCompilation
+	missing  *eval.Missing
+	compiled []script.Digest // see eval.View.CountCompilation
 	emitted  []byte          // effects of the command, see command.AppendEffect
 }
 
@@ -65,7 +66,7 @@ func (v *view) prefetch(store kv.Reader, databases DatabaseOrder, commands []req
 	var last []byte
 	for ; n < len(commands) && n < kv.MaxPrefetch; n++ {
 		c := &commands[n]
-		if c.Spec == nil || c.Spec.Flags&command.Nested != 0 || !c.Spec.CheckArity(len(c.Args)) {
+		if c.Spec == nil || c.Spec.Flags&eval.Nested != 0 || !c.Spec.CheckArity(len(c.Args)) {
 			continue
 		}
 		i, end, step := c.Spec.KeyRange(c.Args)
@@ -109,7 +110,7 @@ func (u *usedSlots) note(s uint16) {
 func (v *view) crossSlot(c *request.Command) bool {
 	s := c.Spec
 	switch {
-	case s == nil || s.First == 0 && s.Flags&command.Nested == 0 || s.Split != command.None:
+	case s == nil || s.First == 0 && s.Flags&eval.Nested == 0 || s.Split != eval.None:
 		return false
 	case !v.slots.several && s.HasSeveralKeys():
 		c.EachKey(func(database uint8, key []byte) bool {
@@ -120,14 +121,14 @@ func (v *view) crossSlot(c *request.Command) bool {
 	return v.slots.several
 }
 
-// Spend implements command.View.
+// Spend implements eval.View.
 func (v *view) Spend(n int) int {
 	v.work += n
 	v.checkWork()
 	return v.work
 }
 
-// CountRead implements command.View, and counts also the elements that are read or looked up. Beyond the limit, it panics with errTooMuch.
+// CountRead implements eval.View, and counts also the elements that are read or looked up. Beyond the limit, it panics with errTooMuch.
 func (v *view) CountRead(bytes int) {
 	v.work += readWork + bytes
 	v.read += changeOverhead + bytes
@@ -137,11 +138,11 @@ func (v *view) CountRead(bytes int) {
 	v.checkWork()
 }
 
-// Random implements command.View.
+// Random implements eval.View.
 func (v *view) Random() uint64 { return v.random.Uint64() }
 
 // begin selects the database and the protocol of a command.
-func begin(v command.View, c *request.Command) {
+func begin(v eval.View, c *request.Command) {
 	v.Select(c.Database)
 	v.SetRESP3(c.RESP3)
 }
@@ -156,16 +157,16 @@ func (v *view) withEffects(reply []byte) []byte {
 	return both
 }
 
-// RESP3 implements command.View.
+// RESP3 implements eval.View.
 func (v *view) RESP3() bool { return v.resp3 }
 
-// SetRESP3 implements command.View.
+// SetRESP3 implements eval.View.
 func (v *view) SetRESP3(on bool) { v.resp3 = on }
 
-// Selected implements command.View.
+// Selected implements eval.View.
 func (v *view) Selected() uint8 { return v.selected }
 
-// Now implements command.View.
+// Now implements eval.View.
 func (v *view) Now() int64 { return v.now }
 
 // scanner reads a range of the state: a kv.Reader or a Tx.
@@ -194,7 +195,7 @@ func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash 
 		if bad != nil {
 			return false
 		}
-		v.work += command.RecordWork + len(value)
+		v.work += eval.RecordWork + len(value)
 		var rec record.Record
 		rec, bad = record.Decode(stored, value)
 		if bad != nil {
@@ -205,13 +206,13 @@ func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash 
 	return errors.Join(err, bad)
 }
 
-// Emit implements command.View.
+// Emit implements eval.View.
 func (v *view) Emit(words ...[]byte) { v.emitted = command.AppendEffect(v.emitted, words...) }
 
 // compileWork is the work of compiling one byte of a script.
 const compileWork = 50
 
-// CountCompilation implements command.View.
+// CountCompilation implements eval.View.
 func (v *view) CountCompilation(d script.Digest, bytes int) {
 	if !slices.Contains(v.compiled, d) {
 		v.compiled = append(v.compiled, d)
@@ -219,17 +220,17 @@ func (v *view) CountCompilation(d script.Digest, bytes int) {
 	}
 }
 
-// Refuse implements command.View.
-func (v *view) Refuse(m command.Missing) { v.missing = &m }
+// Refuse implements eval.View.
+func (v *view) Refuse(m eval.Missing) { v.missing = &m }
 
-// Holds implements command.View.
+// Holds implements eval.View.
 func (v *view) Holds(database uint8, key []byte) bool {
 	l := v.data.layout
 	return v.data.Slots().Contains(l.Slot(database, key)) && !l.Moves(database, key)
 }
 
-// KeepsTogether implements command.View.
+// KeepsTogether implements eval.View.
 func (v *view) KeepsTogether(database uint8) bool { return v.data.layout.Keeps(database) }
 
-// HoldsAll implements command.View.
+// HoldsAll implements eval.View.
 func (v *view) HoldsAll() bool { return v.data.first == 0 && v.data.last == slot.Count-1 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -132,12 +133,12 @@ var (
 )
 
 // Commands returns the commands of a request with an encoded message.
-func Commands(s *command.Spec, message []byte) []request.Command {
+func Commands(s *eval.Spec, message []byte) []request.Command {
 	return []request.Command{{Args: [][]byte{[]byte(s.Name), message}, Spec: s}}
 }
 
 // NewRequest returns the request that brings an encoded message to the leader of a tablet, whatever its slots.
-func NewRequest(tablet uint32, s *command.Spec, message []byte, owner request.Owner) *request.Request {
+func NewRequest(tablet uint32, s *eval.Spec, message []byte, owner request.Owner) *request.Request {
 	return &request.Request{Tablet: tablet, Layout: request.AnyLayout, Write: s.IsWrite(), Commands: Commands(s, message), Owner: owner}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -62,10 +63,10 @@ func (e *evaluation) wantDeclared() {
 		if e.items[i].problem != "" {
 			continue
 		}
-		if c.Spec.Flags&command.Nested != 0 && command.Watches(c.Args) {
+		if c.Spec.Flags&eval.Nested != 0 && command.Watches(c.Args) {
 			kind = txn.Version
 		}
-		c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+		c.EachKey(func(database uint8, key []byte) bool {
 			e.data.wantHead(e.data.key(txn.Key{Database: database, Name: string(key)}), kind)
 			return true
 		})
@@ -77,7 +78,7 @@ func (e *evaluation) heavy() bool {
 	scripts := false
 	for i := e.confirmed; i < len(e.items); i++ {
 		c := e.items[i].command
-		scripts = scripts || c.Spec.UsesOtherKeys(c.Args)
+		scripts = scripts || c.UsesOtherKeys()
 	}
 	return scripts || e.data.bytes > 1<<20
 }
@@ -138,7 +139,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		return true
 	}
 	at, room := e.circumstances(i)
-	if room != request.Accepted && it.command.Spec.Growth(it.command.Args) == command.DataGrowth && it.problem == "" {
+	if room != request.Accepted && it.command.Growth() == eval.DataGrowth && it.problem == "" {
 		if room != request.Busy {
 			it.reply, it.last = resp.AppendError(nil, request.NoRoom(room).Error()), false
 		}
@@ -170,7 +171,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 // tablet.
 func (e *evaluation) circumstances(i int) (at statemachine.Circumstances, room request.Outcome) {
 	c := e.items[i].command
-	c.Spec.EachKey(c.Database, c.Args, func(database uint8, key []byte) bool {
+	c.EachKey(func(database uint8, key []byte) bool {
 		p := e.data.byTablet[e.data.slots.TabletOf(database, key)]
 		if p != nil && p.first != nil {
 			if at.Time == 0 {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -110,7 +111,7 @@ func WroteAny(commands []request.Command, replies [][]byte) bool {
 		spec := commands[i].Spec
 		_, refused := command.ParseMissing(reply)
 		failed := isError(reply) && !spec.IsScript() // the error of a script does not undo what it has written
-		noData := command.IsNothing(reply) && (spec.Blocking != nil || spec.Flags&command.Nested != 0)
+		noData := eval.IsNothing(reply) && (spec.Blocking != nil || spec.Flags&eval.Nested != 0)
 		if !refused && !failed && !noData {
 			return true
 		}

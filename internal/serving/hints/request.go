@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -70,7 +70,7 @@ func waitsForAll(r *request.Request, c *request.Command) bool {
 	if !r.Write && r.Level.Kind != request.Leader {
 		return false
 	}
-	return (s.Flags&command.Internal == 0 || s.IsScript() || s.Flags&command.Nested != 0) && c.UsesOtherKeys()
+	return (s.Flags&eval.Internal == 0 || s.IsScript() || s.Flags&eval.Nested != 0) && c.UsesOtherKeys()
 }
 
 // blocks reports whether a request has to wait for the merge of a hint up to a position.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -27,7 +27,7 @@ type Host interface {
 type Config struct {
 	// MaxBytes bounds the memory of all copies.
 	MaxBytes int64
-	// MaxValue is the result of command.View.MaxValue.
+	// MaxValue is the result of eval.View.MaxValue.
 	MaxValue int
 }
 
@@ -47,7 +47,7 @@ type Keys struct {
 func New(cfg Config, host Host) *Keys { return &Keys{cfg: cfg, host: host} }
 
 // Count counts the keys of a command that a Sampler has picked. It retains no argument.
-func (k *Keys) Count(database uint8, spec *command.Spec, args [][]byte) {
+func (k *Keys) Count(database uint8, spec *eval.Spec, args [][]byte) {
 	if spec.First == 0 {
 		return
 	}
@@ -101,7 +101,7 @@ func (k *Keys) Read(out []byte, cmd *request.Command, age time.Duration) (_ []by
 func onlyKey(cmd *request.Command) (key []byte, ok bool) {
 	s := cmd.Spec
 	first, last, _ := s.KeyRange(cmd.Args)
-	if first != last || s.Flags&(command.ReadOnly|command.NeedsReplica) != command.ReadOnly || s.Eval == nil || s.Blocking != nil || cmd.UsesOtherKeys() {
+	if first != last || s.Flags&(eval.ReadOnly|eval.NeedsReplica) != eval.ReadOnly || s.Eval == nil || s.Blocking != nil || cmd.UsesOtherKeys() {
 		return nil, false
 	}
 	return cmd.Args[first], true

@@ -15,7 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// maxWork bounds the work of a read of a copy (see command.View.Spend). It suffices to read all of the largest one. A command that
+// maxWork bounds the work of a read of a copy (see eval.View.Spend). It suffices to read all of the largest one. A command that
 // takes more goes to the leader, which runs only a few long reads at a time.
 const maxWork = 16 << 20
 
@@ -24,9 +24,9 @@ const readWork = 64
 
 var errLeader = errors.New("hot: the leader has to answer")
 
-// view is the command.View of one read of a copy. It has only the methods for reading one key, and all others panic.
+// view is the eval.View of one read of a copy. It has only the methods for reading one key, and all others panic.
 type view struct {
-	command.View // nil
+	eval.View // nil
 
 	cmd      request.Command
 	key      []byte
@@ -56,22 +56,22 @@ func (v *value) evaluate(out []byte, cmd *request.Command, key []byte, now time.
 	return command.Evaluate(w, cmd.Spec, cmd.Args, out), true
 }
 
-// Get implements command.View.
+// Get implements eval.View.
 func (w *view) Get(key []byte) (record.Record, bool) {
 	if !bytes.Equal(key, w.key) {
 		panic(errLeader)
 	}
-	w.Spend(command.RecordWork + len(w.value.record.Value))
+	w.Spend(eval.RecordWork + len(w.value.record.Value))
 	return w.value.record, w.value.exists
 }
 
-// Elements implements command.View.
+// Elements implements eval.View.
 func (w *view) Elements(record.Elements) collection.Elements {
 	w.elements = elements{sorted: w.value.elements.sorted, view: w}
 	return &w.elements
 }
 
-// Spend implements command.View.
+// Spend implements eval.View.
 func (w *view) Spend(n int) (sum int) {
 	w.work += n
 	if w.work > maxWork {
@@ -80,26 +80,26 @@ func (w *view) Spend(n int) (sum int) {
 	return w.work
 }
 
-// CountRead implements command.View.
+// CountRead implements eval.View.
 func (w *view) CountRead(bytes int) { w.Spend(readWork + bytes) }
 
-// Now implements command.View. It is a little later than the tablet's time, by the way of the fetch to the leader.
+// Now implements eval.View. It is a little later than the tablet's time, by the way of the fetch to the leader.
 func (w *view) Now() int64 { return w.now }
 
-// Selected implements command.View.
+// Selected implements eval.View.
 func (w *view) Selected() uint8 { return w.cmd.Database }
 
-// RESP3 implements command.View.
+// RESP3 implements eval.View.
 func (w *view) RESP3() bool { return w.cmd.RESP3 }
 
-// Format implements command.View, as for all reads.
+// Format implements eval.View, as for all reads.
 func (w *view) Format() format.Number { return format.Newest }
 
-// Random implements command.View.
+// Random implements eval.View.
 func (w *view) Random() uint64 { return w.random.Uint64() }
 
-// Memory implements command.View.
+// Memory implements eval.View.
 func (w *view) Memory() eval.Memory { return eval.FixedMemory }
 
-// MaxValue implements command.View.
+// MaxValue implements eval.View.
 func (w *view) MaxValue() int { return w.maxValue }

@@ -2,7 +2,7 @@ package longread
 
 import (
 	"github.com/quorddb/quord/internal/redis/collection"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -18,11 +18,11 @@ func (l *Reads) VeryLong(g *tablet.Group, commands []request.Command) bool {
 func (l *Reads) mayTakeLong(g *tablet.Group, commands []request.Command, elements int64) bool {
 	total := int64(0)
 	for _, cmd := range commands {
-		if cmd.Spec.Flags&command.Nested == 0 {
+		if cmd.Spec.Flags&eval.Nested == 0 {
 			total += l.elementsRead(g, cmd.Spec, cmd.Database, cmd.Args, elements)
 			continue
 		}
-		cmd.Each(func(s *command.Spec, database uint8, args [][]byte) {
+		cmd.Each(func(s *eval.Spec, database uint8, args [][]byte) {
 			total += 1 + l.elementsRead(g, s, database, args, elements)
 		})
 	}
@@ -32,11 +32,11 @@ func (l *Reads) mayTakeLong(g *tablet.Group, commands []request.Command, element
 // elementsRead estimates how many elements a command reads, up to enough. 256 bytes count as another element. A command with several
 // keys may look up the elements of each in all others. The time of a fast command depends on the number of its arguments, and on the long
 // strings that it copies.
-func (l *Reads) elementsRead(g *tablet.Group, s *command.Spec, database uint8, args [][]byte, enough int64) int64 {
+func (l *Reads) elementsRead(g *tablet.Group, s *eval.Spec, database uint8, args [][]byte, enough int64) int64 {
 	switch {
-	case s.Flags&command.Internal != 0:
+	case s.Flags&eval.Internal != 0:
 		return 0
-	case s.Flags&command.Fast != 0:
+	case s.Flags&eval.Fast != 0:
 		read := int64(len(args))
 		s.EachKey(database, args, func(_ uint8, key []byte) bool {
 			read += int64(l.cfg.Long.SizeFor(s, key)) / 256

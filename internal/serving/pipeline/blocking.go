@@ -2,7 +2,7 @@ package pipeline
 
 import (
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -10,7 +10,7 @@ import (
 // (Questions). When one of them has data, a pop tries its first keys in their tablet (FirstKeys), and then all keys at the
 // coordinator. So the priorities of the keys hold, and the first queue needs no coordinator.
 
-// Question is the part of a condition (command.Blocking) for the leader of one tablet.
+// Question is the part of a condition (eval.Blocking) for the leader of one tablet.
 type Question struct {
 	Tablet    uint32
 	Condition request.Command
@@ -31,7 +31,7 @@ func Questions(slots *slot.Map, condition request.Command) (questions []Question
 		return []Question{{tablet, condition}}
 	}
 	for i, q := range questions {
-		questions[i].Condition.Args = command.ConditionOf(condition.Args, positions[q.Tablet])
+		questions[i].Condition.Args = eval.ConditionOf(condition.Args, positions[q.Tablet])
 	}
 	return questions
 }

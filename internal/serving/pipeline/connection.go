@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -225,10 +225,10 @@ func (p *Plan) AppendFailure(out, reply []byte) []byte {
 // harm: after a reply that asks for a retry, all writes are refused.
 func (p *Plan) willWrite() bool {
 	for cmd := range p.host.Following() {
-		if cmd.Spec == nil || cmd.Spec.Where != command.Tablet || !cmd.Spec.IsWrite() {
+		if cmd.Spec == nil || cmd.Spec.Where != eval.Tablet || !cmd.Spec.IsWrite() {
 			continue
 		}
-		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || cmd.Spec.Flags&command.PlainStore == 0) {
+		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || cmd.Spec.Flags&eval.PlainStore == 0) {
 			continue
 		}
 		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true) == nil {

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -97,7 +97,7 @@ func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched
 
 // staysAtTablet reports whether a command on one tablet must not join a request to the coordinator.
 func (p *Plan) staysAtTablet(cmd request.Command) bool {
-	return cmd.Spec.Flags&command.StaysAtTablet != 0 || p.alwaysWritable(&cmd)
+	return cmd.Spec.Flags&eval.StaysAtTablet != 0 || p.alwaysWritable(&cmd)
 }
 
 // alwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.

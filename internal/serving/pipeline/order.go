@@ -1,7 +1,7 @@
 package pipeline
 
 import (
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -55,14 +55,14 @@ type order struct {
 	scripts frontier
 	looks   int // the first wave after all second looks
 
-	spec *command.Spec // of the current command
+	spec *eval.Spec // of the current command
 	rank rank
 }
 
 // next makes cmd the current command. strict is Rules.Ordered.
 func (o *order) next(cmd *request.Command, strict bool) {
 	spec := cmd.Spec
-	if spec == o.spec && (o.rank <= storing && spec.Flags&command.Nested == 0 || o.rank == writing && !strict && spec.Flags&command.Serial == 0) {
+	if spec == o.spec && (o.rank <= storing && spec.Flags&eval.Nested == 0 || o.rank == writing && !strict && spec.Flags&eval.Serial == 0) {
 		return
 	}
 	o.spec, o.awaited = spec, o.all
@@ -71,7 +71,7 @@ func (o *order) next(cmd *request.Command, strict bool) {
 		o.rank = anywhere
 	case !spec.IsWrite():
 		o.rank = reading
-	case !strict && spec.Flags&command.PlainStore != 0:
+	case !strict && spec.Flags&eval.PlainStore != 0:
 		o.rank = storing
 	default:
 		o.rank = writing

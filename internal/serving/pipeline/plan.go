@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -162,7 +162,7 @@ func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) 
 		_, one = TabletOf(p.slots, *cmd)
 	}
 	if !one {
-		if cmd.Spec.Split == command.None && !p.rules.Coordinator {
+		if cmd.Spec.Split == eval.None && !p.rules.Coordinator {
 			return 0, false
 		}
 		tablet = Several
@@ -191,7 +191,7 @@ func (p *Plan) newCall() (Call, *call) {
 
 // assign decides who executes a command, and gives it its place or places.
 func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o Options) {
-	divisible := cmd.Spec.Split != command.None
+	divisible := cmd.Spec.Split != eval.None
 	switch {
 	case tablet != Several && !p.ordering:
 		k.place = p.place(tablet, p.floor, cmd, size, o)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -48,7 +48,7 @@ func (p *Plan) AppendReply(out []byte, c Call) []byte {
 
 // Gathered returns the size of the values that a divided MGET has received so far, in bytes. It is 0 for other commands.
 func (p *Plan) Gathered(c Call) (size int) {
-	if d := p.calls[c].divided; d != nil && d.cmd.Spec.Split == command.Gather {
+	if d := p.calls[c].divided; d != nil && d.cmd.Spec.Split == eval.Gather {
 		for _, part := range d.parts {
 			reply, _ := part.reply()
 			size += len(reply)
@@ -100,7 +100,7 @@ func (p place) value() []byte {
 // merge appends the reply to the command, combined from the replies of its parts, which have all succeeded.
 func (d *divided) merge(out []byte) []byte {
 	switch d.cmd.Spec.Split {
-	case command.Sum:
+	case eval.Sum:
 		var sum int64
 		for _, p := range d.parts {
 			reply, _ := p.reply()
@@ -111,9 +111,9 @@ func (d *divided) merge(out []byte) []byte {
 			sum += n
 		}
 		return resp.AppendInt(out, sum)
-	case command.Gather:
+	case eval.Gather:
 		return d.gather(out)
-	default: // command.All: every part replied OK
+	default: // eval.All: every part replied OK
 		return resp.AppendOK(out)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -15,7 +16,7 @@ import (
 // home of the script: it has the text if the cluster knows the script. So EVALSHA works with all keys and at every node.
 //
 // A plan sends the SHA1 instead of the text when its node has sent the text before. If a tablet does not have the text,
-// or not any more, it refuses the command (command.Missing), and the plan sends the text after all.
+// or not any more, it refuses the command (eval.Missing), and the plan sends the text after all.
 
 var (
 	specEval   = command.Lookup([]byte("eval"))
@@ -52,7 +53,7 @@ func (u *Uses) Count(d script.Digest) int {
 
 // sendHome counts a use of the script of EVAL or EVAL_RO in a tablet. The first two times, it sends the text to the home of the
 // script, unless the command is certain to store it there.
-func (p *Plan) sendHome(tablet uint32, sent *command.Spec, text []byte, o Options) (d script.Digest, use int) {
+func (p *Plan) sendHome(tablet uint32, sent *eval.Spec, text []byte, o Options) (d script.Digest, use int) {
 	d = script.DigestOf(text)
 	use = p.host.CountUse(d)
 	if home := Home(p.slots, d); use < 3 && (home != tablet || sent == specEvalRO || p.ordering) {
@@ -67,7 +68,7 @@ func (p *Plan) sendHome(tablet uint32, sent *command.Spec, text []byte, o Option
 
 // AddTransaction is AddTo for a transaction with these commands. It first sends their scripts to their homes, so the
 // cluster may know a script although a watched key prevents the transaction.
-func (p *Plan) AddTransaction(tablet uint32, cmd request.Command, commands []command.TransactionCommand, size int, o Options) Call {
+func (p *Plan) AddTransaction(tablet uint32, cmd request.Command, commands []eval.Command, size int, o Options) Call {
 	for _, c := range commands {
 		if spec := command.Resolve(c.Args); spec != nil && (spec.Public() == specEval || spec.Public() == specEvalRO) {
 			p.sendHome(tablet, spec.Public(), c.Args[1], o)

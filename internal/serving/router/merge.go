@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -37,7 +37,7 @@ func mergeable(req *request.Request, size int) bool {
 	for i := range req.Commands {
 		c := &req.Commands[i]
 		s := c.Spec
-		if s == nil || s.Blocking != nil || s.Flags&command.Internal != 0 && s.Flags&command.Nested == 0 && !s.IsScript() || s.ConcernsAllKeys(c.Args) ||
+		if s == nil || s.Blocking != nil || s.Flags&eval.Internal != 0 && s.Flags&eval.Nested == 0 && !s.IsScript() || c.ConcernsAllKeys() ||
 			repliesWithValue(c) {
 			return false
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -27,13 +27,13 @@ type promise struct {
 // claim holds the keys of which a client wants an element.
 type claim struct {
 	keys   []waitKey
-	rivals string // see command.Rivals
+	rivals string // see eval.Rivals
 	text   string // the arguments of the condition; equal conditions have the same
 }
 
 // claimOf returns the claim of a condition.
 func claimOf(t uint32, condition *request.Command) claim {
-	cl := claim{rivals: command.Rivals(condition.Args), text: string(bytes.Join(condition.Args[command.ConditionStart:], []byte{0}))}
+	cl := claim{rivals: eval.Rivals(condition.Args), text: string(bytes.Join(condition.Args[eval.ConditionStart:], []byte{0}))}
 	condition.EachKey(func(database uint8, key []byte) bool {
 		if k := (waitKey{t, database, string(key)}); !slices.Contains(cl.keys, k) {
 			cl.keys = append(cl.keys, k)
@@ -92,7 +92,7 @@ const maxSources = 16
 // source returns the key of which a client will take an element: the first one with an element that is not promised.
 func (w *Waits) source(t uint32, condition *request.Command, cl claim) waitKey {
 	for _, k := range cl.keys[:min(len(cl.keys)-1, maxSources)] {
-		one := request.NewCommand(command.ConditionOn(condition.Args, k.key)...)
+		one := request.NewCommand(eval.ConditionOn(condition.Args, k.key)...)
 		one.Database = condition.Database
 		ready, o := w.check(&wait{tablet: t, commands: []request.Command{one}})
 		if o == request.Done && ready > w.promised(claim{keys: []waitKey{k}, rivals: cl.rivals}) {

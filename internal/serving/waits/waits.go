@@ -1,7 +1,7 @@
 // Package waits holds the clients that wait for data at the tablets that this node leads.
 //
 // Clients that wait for data (BLPOP, XREAD BLOCK) wait at the leader of the tablet, whatever their node. Their node asks a
-// condition: how many clients could have a result now (command.Blocking)? The leader answers when the number is not 0. Then the
+// condition: how many clients could have a result now (eval.Blocking)? The leader answers when the number is not 0. Then the
 // node tries the command itself, through the log. So a wrong answer costs time, and never an element.
 //
 // When elements come, as many clients are told as there are elements, in the order in which they began to wait. Each of them has a
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -105,7 +106,7 @@ type Change struct {
 
 // Await answers a condition, at once or when it holds. The client has already waited for some time, and the answer comes after
 // another wait at the latest. A negative limit declines a promise, because the client has gone or takes no element
-// here. The limit command.Withdrawn ends the condition with the same ticket.
+// here. The limit eval.Withdrawn ends the condition with the same ticket.
 func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.Duration, waiter tablet.Waiter) request.Outcome {
 	if len(w.ends) >= Limit && limit >= 0 {
 		return request.Busy
@@ -114,9 +115,9 @@ func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.D
 		tablet: t, commands: commands[:1], claim: claimOf(t, &commands[0]), waiter: waiter,
 		since: w.now - waited, until: w.now + min(limit, maxWait),
 	}
-	ticket := command.Ticket(commands[0].Args)
+	ticket := eval.Ticket(commands[0].Args)
 	if limit < 0 {
-		if limit != command.Withdrawn {
+		if limit != eval.Withdrawn {
 			w.endPromise(q.claim)
 		} else if open := w.tickets[ticket]; open != nil {
 			w.answer(open, 0, request.Done)
@@ -146,7 +147,7 @@ func (q *wait) remember() {
 	for i, a := range cmd.Args {
 		args[i] = bytes.Clone(a)
 	}
-	command.HasWaited(args)
+	eval.HasWaited(args)
 	cmd.Args = args
 	q.commands = []request.Command{cmd}
 }

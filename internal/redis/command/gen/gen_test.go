@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // A failure must be reproducible from its seed.
@@ -33,7 +34,7 @@ func TestEveryDataCommandIsMadeUp(t *testing.T) {
 		made[name] = true
 	}
 	for _, s := range command.List() {
-		if s.Where == command.Tablet && s.Group != "module" && !made[s.Name] {
+		if s.Where == eval.Tablet && s.Group != "module" && !made[s.Name] {
 			t.Errorf("%s is missing", s.Name)
 		}
 	}

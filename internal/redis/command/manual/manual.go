@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 const introduction = `# Commands
@@ -75,7 +76,7 @@ func Page() string {
 	return b.String()
 }
 
-func writeRow(b *strings.Builder, s *command.Spec) {
+func writeRow(b *strings.Builder, s *eval.Spec) {
 	notes := differences[s.FullName()]
 	if s.ReplacedBy != "" {
 		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // missingOptions lists options of Valkey 9.1 that Quord lacks.
@@ -33,11 +34,11 @@ func writeMissingOptions(b *strings.Builder) {
 // writeMissingInScripts lists the commands that Valkey allows in scripts, and that a tablet cannot evaluate.
 func writeMissingInScripts(b *strings.Builder) {
 	var names []string
-	lacks := func(s *command.Spec) bool { return s.Flags&command.NoScript == 0 && s.Eval == nil && s.Inside == nil }
+	lacks := func(s *eval.Spec) bool { return s.Flags&eval.NoScript == 0 && s.Eval == nil && s.Inside == nil }
 	for _, s := range command.List() {
 		switch {
 		case s.Group == "module":
-		case len(s.Subcommands) == 0 && lacks(s), len(s.Subcommands) > 0 && !slices.ContainsFunc(s.Subcommands, func(sub *command.Spec) bool { return !lacks(sub) }):
+		case len(s.Subcommands) == 0 && lacks(s), len(s.Subcommands) > 0 && !slices.ContainsFunc(s.Subcommands, func(sub *eval.Spec) bool { return !lacks(sub) }):
 			names = append(names, s.Name)
 		default:
 			for _, sub := range s.Subcommands {

@@ -1,4 +1,4 @@
-// Package memview implements command.View in memory. It holds the data of one tablet for tests, and serves as the
+// Package memview implements eval.View in memory. It holds the data of one tablet for tests, and serves as the
 // reference for other Views.
 //
 // It copies all data that is stored in it and keeps the keys in order. Its size is limited only by memory, and the test
@@ -24,7 +24,7 @@ import (
 // DefaultMaxValue is the default limit of values.
 const DefaultMaxValue = 32 << 20
 
-// View is a command.View in memory. The zero value is empty, at time 0, and ready for use.
+// View is a eval.View in memory. The zero value is empty, at time 0, and ready for use.
 type View struct {
 	// Time is the result of Now in milliseconds since 1970. It must not decrease.
 	Time int64
@@ -48,9 +48,9 @@ type View struct {
 	// Emitted holds the words of Emit, in RESP.
 	Emitted []byte
 	// Events holds the events of Notify.
-	Events []command.Event
+	Events []eval.Event
 	// Missing describes the latest refused command.
-	Missing *command.Missing
+	Missing *eval.Missing
 
 	libraries   *elements
 	work        int
@@ -70,7 +70,7 @@ type database struct {
 	elements map[record.Elements]*elements
 }
 
-var _ command.View = (*View)(nil)
+var _ eval.View = (*View)(nil)
 
 type entry struct {
 	slot uint16
@@ -89,34 +89,34 @@ func (e *entry) compare(o *entry) int {
 
 func (v *View) database() *database { return &v.databases[v.selected] }
 
-// Select implements command.View.
+// Select implements eval.View.
 func (v *View) Select(database uint8) { v.selected = database }
 
-// Selected implements command.View.
+// Selected implements eval.View.
 func (v *View) Selected() uint8 { return v.selected }
 
-// Random implements command.View.
+// Random implements eval.View.
 func (v *View) Random() uint64 {
 	v.Source += 0x9e3779b97f4a7c15
 	return v.Source * v.Source >> 1 * 0xbf58476d1ce4e5b9
 }
 
-// RESP3 implements command.View.
+// RESP3 implements eval.View.
 func (v *View) RESP3() bool { return v.resp3 }
 
-// SetRESP3 implements command.View.
+// SetRESP3 implements eval.View.
 func (v *View) SetRESP3(on bool) { v.resp3 = on }
 
-// Swap implements command.View.
+// Swap implements eval.View.
 func (v *View) Swap(a, b uint8) {
 	v.Changes++
 	v.removed = uint64(v.Changes)
 	v.databases[a], v.databases[b] = v.databases[b], v.databases[a]
 }
 
-// Get implements command.View.
+// Get implements eval.View.
 func (v *View) Get(key []byte) (record.Record, bool) {
-	v.work += command.RecordWork
+	v.work += eval.RecordWork
 	e := v.database().byKey[string(key)]
 	if e == nil || e.rec.Expired(v.Time) {
 		return record.Record{}, false
@@ -125,7 +125,7 @@ func (v *View) Get(key []byte) (record.Record, bool) {
 	return e.rec, true
 }
 
-// Version implements command.View.
+// Version implements eval.View.
 func (v *View) Version(key []byte) uint64 {
 	d := v.database()
 	e := d.byKey[string(key)]
@@ -138,11 +138,11 @@ func (v *View) Version(key []byte) uint64 {
 	return e.rec.Version
 }
 
-// Put implements command.View.
+// Put implements eval.View.
 func (v *View) Put(key []byte, r record.Record) {
 	d := v.database()
 	v.Changes++
-	v.work += command.RecordWork + len(r.Value)
+	v.work += eval.RecordWork + len(r.Value)
 	r.Value, r.Version = bytes.Clone(r.Value), uint64(v.Changes)
 	if e := d.byKey[string(key)]; e != nil {
 		if e.rec.Elements != r.Elements {
@@ -161,7 +161,7 @@ func (v *View) Put(key []byte, r record.Record) {
 	d.order = slices.Insert(d.order, i, e)
 }
 
-// Delete implements command.View.
+// Delete implements eval.View.
 func (v *View) Delete(key []byte) {
 	e := v.remove(key)
 	if e != nil {
@@ -169,7 +169,7 @@ func (v *View) Delete(key []byte) {
 	}
 }
 
-// Take implements command.View.
+// Take implements eval.View.
 func (v *View) Take(key []byte) (record.Record, bool) {
 	e := v.remove(key)
 	if e == nil {
@@ -195,22 +195,22 @@ func (v *View) remove(key []byte) *entry {
 	return e
 }
 
-// Scan implements command.View.
+// Scan implements eval.View.
 func (v *View) Scan(s uint16, hash uint64, fn func(uint16, uint64, []byte, record.Record) bool) {
 	d := v.database()
 	i, _ := slices.BinarySearchFunc(d.order, &entry{slot: s, hash: hash}, (*entry).compare)
 	for _, e := range d.order[i:] {
-		v.work += command.RecordWork + len(e.rec.Value)
+		v.work += eval.RecordWork + len(e.rec.Value)
 		if !fn(e.slot, e.hash, e.key, e.rec) {
 			return
 		}
 	}
 }
 
-// Len implements command.View.
+// Len implements eval.View.
 func (v *View) Len() int64 { return int64(len(v.database().order)) }
 
-// Expiring implements command.View.
+// Expiring implements eval.View.
 func (v *View) Expiring() (n int64) {
 	for _, e := range v.database().order {
 		if e.rec.ExpireAt != 0 {
@@ -220,32 +220,32 @@ func (v *View) Expiring() (n int64) {
 	return n
 }
 
-// Clear implements command.View.
+// Clear implements eval.View.
 func (v *View) Clear() {
 	v.Changes++
 	v.removed = uint64(v.Changes)
 	*v.database() = database{}
 }
 
-// NoteExpired implements command.View.
+// NoteExpired implements eval.View.
 func (v *View) NoteExpired([]byte, int64) {}
 
-// Stamp implements command.View.
+// Stamp implements eval.View.
 func (v *View) Stamp(record.Stamp, []byte, []byte) {}
 
-// ScriptLimits implements command.View. The limit is low, so that tests reach it soon.
-func (v *View) ScriptLimits() command.ScriptLimits { return command.ScriptLimits{Milliseconds: 100} }
+// ScriptLimits implements eval.View. The limit is low, so that tests reach it soon.
+func (v *View) ScriptLimits() eval.ScriptLimits { return eval.ScriptLimits{Milliseconds: 100} }
 
-// CountRead implements command.View.
+// CountRead implements eval.View.
 func (v *View) CountRead(bytes int) { v.Reads, v.work = v.Reads+1, v.work+bytes }
 
-// Spend implements command.View.
+// Spend implements eval.View.
 func (v *View) Spend(n int) int {
 	v.work += n
 	return v.work
 }
 
-// Savepoint implements command.View. It copies all entries.
+// Savepoint implements eval.View. It copies all entries.
 func (v *View) Savepoint() (undo func()) {
 	var saved [record.Databases]database
 	for i := range v.databases {
@@ -298,31 +298,31 @@ func (v *View) Restored() *View {
 	return r
 }
 
-// Now implements command.View.
+// Now implements eval.View.
 func (v *View) Now() int64 { return v.Time }
 
-// MaxValue implements command.View.
+// MaxValue implements eval.View.
 func (v *View) MaxValue() int { return cmp.Or(v.Max, DefaultMaxValue) }
 
-// Memory implements command.View.
+// Memory implements eval.View.
 func (v *View) Memory() eval.Memory { return eval.FixedMemory }
 
-// Full implements command.View.
+// Full implements eval.View.
 func (v *View) Full() bool { return v.NoRoom }
 
-// Holds implements command.View.
+// Holds implements eval.View.
 func (v *View) Holds(_ uint8, key []byte) bool { return v.Elsewhere == nil || !v.Elsewhere(key) }
 
-// KeepsTogether implements command.View.
+// KeepsTogether implements eval.View.
 func (v *View) KeepsTogether(uint8) bool { return false }
 
-// HoldsAll implements command.View.
+// HoldsAll implements eval.View.
 func (v *View) HoldsAll() bool { return v.Elsewhere == nil }
 
-// Script implements command.View.
+// Script implements eval.View.
 func (v *View) Script(d script.Digest) (text []byte, kept bool) { return v.Scripts[d], true }
 
-// StoreScript implements command.View.
+// StoreScript implements eval.View.
 func (v *View) StoreScript(d script.Digest, text []byte, _ bool) {
 	if v.Scripts == nil {
 		v.Scripts = map[script.Digest][]byte{}
@@ -330,7 +330,7 @@ func (v *View) StoreScript(d script.Digest, text []byte, _ bool) {
 	v.Scripts[d] = bytes.Clone(text)
 }
 
-// Libraries implements command.View.
+// Libraries implements eval.View.
 func (v *View) Libraries() collection.Elements {
 	if v.libraries == nil {
 		v.libraries = &elements{view: v}
@@ -338,25 +338,25 @@ func (v *View) Libraries() collection.Elements {
 	return v.libraries
 }
 
-// Emit implements command.View.
+// Emit implements eval.View.
 func (v *View) Emit(words ...[]byte) { v.Emitted = command.AppendEffect(v.Emitted, words...) }
 
-// Notify implements command.View.
-func (v *View) Notify(_ command.EventClasses, name string, key []byte) {
-	v.Events = append(v.Events, command.Event{Database: v.selected, Name: name, Key: bytes.Clone(key)})
+// Notify implements eval.View.
+func (v *View) Notify(_ eval.EventClasses, name string, key []byte) {
+	v.Events = append(v.Events, eval.Event{Database: v.selected, Name: name, Key: bytes.Clone(key)})
 }
 
-// CountCompilation implements command.View.
+// CountCompilation implements eval.View.
 func (v *View) CountCompilation(script.Digest, int) {}
 
-// NoteScript implements command.View.
+// NoteScript implements eval.View.
 func (v *View) NoteScript(string, int) {}
 
-// Refuse implements command.View.
-func (v *View) Refuse(m command.Missing) { v.Missing = &m }
+// Refuse implements eval.View.
+func (v *View) Refuse(m eval.Missing) { v.Missing = &m }
 
-// ClearScripts implements command.View.
+// ClearScripts implements eval.View.
 func (v *View) ClearScripts() { v.Scripts = nil }
 
-// Format implements command.View.
+// Format implements eval.View.
 func (v *View) Format() format.Number { return cmp.Or(v.Rules, format.Newest) }
