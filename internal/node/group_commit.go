@@ -165,7 +165,7 @@ func (in *inbox) holdWrites(g *groupCommit) {
 }
 
 // maxGathers bounds the rounds of gatherWrites.
-const maxGathers = 2
+const maxGathers = 4
 
 // gatherWrites lets the loop poll again for as long as that brings more requests, which then share the next sync. Frames of peers do
 // not wait.
