@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,31 +14,31 @@ import (
 // A script that waits for LASTSAVE to change sees each backup, also two in quick succession. A node that stops leaves none half done.
 func TestOneBackupAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var lastSave int64
+		var lastSave atomic.Int64
 		s := NewSaver(func(ctx context.Context) error {
 			begun := time.Now()
 			select {
 			case <-time.After(100 * time.Millisecond):
-				lastSave = begun.Unix()
+				lastSave.Store(begun.Unix())
 			case <-ctx.Done():
 			}
 			return ctx.Err()
 		}, slog.New(slog.DiscardHandler))
 		go s.Run(t.Context())
 		begin := func() *Save {
-			j, err := s.Begin(lastSave)
+			j, err := s.Begin(lastSave.Load())
 			if err != nil {
 				t.Fatal(err)
 			}
 			return j
 		}
 		for range 3 {
-			before, j := lastSave, begin()
+			before, j := lastSave.Load(), begin()
 			if _, err := s.Begin(before); !errors.Is(err, ErrSaving) {
 				t.Errorf("a second backup: %v", err)
 			}
-			if err := j.Wait(t.Context()); err != nil || lastSave <= before {
-				t.Errorf("%v, and LASTSAVE has gone from %d to %d", err, before, lastSave)
+			if err := j.Wait(t.Context()); err != nil || lastSave.Load() <= before {
+				t.Errorf("%v, and LASTSAVE has gone from %d to %d", err, before, lastSave.Load())
 			}
 			if _, running := s.Running(); running || s.Cancel() != nil {
 				t.Error("a finished backup still runs")
