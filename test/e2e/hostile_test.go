@@ -104,7 +104,7 @@ func TestStrangersTakeNoPlaces(t *testing.T) {
 	must(t, err)
 	defer conn.Close()
 	begun := time.Now()
-	_, err = conn.Write([]byte(strings.Repeat("AUTH guess\r\n", 6)))
+	_, err = conn.Write([]byte("AUTH a\r\nAUTH b\r\nAUTH c\r\nAUTH d\r\nAUTH e\r\nAUTH f\r\n"))
 	must(t, err)
 	in := bufio.NewReader(conn)
 	for range 6 {
