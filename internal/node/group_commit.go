@@ -55,14 +55,15 @@ func (g *groupCommit) pause() time.Duration {
 	if g.syncTime < minSyncTime || g.idle < g.cycle/2 {
 		return 0
 	}
-	return min(g.syncTime/2, max(maxPause, g.syncTime/8))
+	return min(g.syncTime/2, max(usualPause, g.syncTime/8), maxPause)
 }
 
 const (
 	// minSyncTime is how long syncs have to take so that a pause is worth it.
 	minSyncTime = 500 * time.Microsecond
-	// maxPause bounds a pause, unless that is less than an eighth of a sync.
-	maxPause = 2 * time.Millisecond
+	// usualPause bounds a pause, unless that is less than an eighth of a sync. maxPause bounds it also after a disk has hung.
+	usualPause = 2 * time.Millisecond
+	maxPause   = 10 * time.Millisecond
 	// maxFailures bounds the number of syncs between two pauses, which doubles with each failure.
 	maxFailures = 8
 )

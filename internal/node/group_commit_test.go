@@ -83,3 +83,12 @@ func TestWritesDuringASyncWakeNobody(t *testing.T) {
 		t.Errorf("%d requests are held, and %d are left", len(g.held), len(in.reqs))
 	}
 }
+
+// After a disk has hung for an hour, the worker must not wait for clients for minutes.
+func TestAPauseIsShortAfterAHungDisk(t *testing.T) {
+	var g groupCommit
+	g.ended(time.Hour, time.Hour, time.Hour)
+	if pause := g.pause(); pause == 0 || pause > maxPause {
+		t.Errorf("the worker pauses for %v", pause)
+	}
+}
