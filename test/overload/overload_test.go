@@ -32,10 +32,8 @@ const (
 	slowSync = 50 * time.Millisecond
 )
 
-// memoryBound returns what the manual promises for --memory and a number of connections.
-func memoryBound(connections int) int64 {
-	return memory*5/4 + 64e6 + int64(max(connections-1000, 0))*24<<10
-}
+// memoryBound is the bound for --memory. It holds for any number of writers.
+const memoryBound int64 = memory*5/4 + 64e6
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -119,8 +117,8 @@ func TestAsManyWritersAsMaxClients(t *testing.T) {
 				peak, err := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", n.PID()), "VmHWM:")
 				must(t, err)
 				t.Logf("%s has taken %d MB", n.Name, peak<<10/1e6)
-				if bound := memoryBound(*maxClients / tc.nodes); peak<<10 > bound {
-					t.Errorf("%s has taken %d bytes, want at most %d", n.Name, peak<<10, bound)
+				if peak<<10 > memoryBound {
+					t.Errorf("%s has taken %d bytes, want at most %d", n.Name, peak<<10, memoryBound)
 				}
 			}
 		})
