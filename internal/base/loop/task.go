@@ -54,6 +54,7 @@ func (t *Task) Start(fn func()) {
 		go fn()
 		return
 	}
+	// A task ends by returning, so nothing has to stop the coroutine.
 	t.next, _ = iter.Pull(func(yield func(pause) bool) {
 		defer func() {
 			if cause := recover(); cause != nil { // package iter would repeat the panic in the driver, without this stack

@@ -69,7 +69,7 @@ func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 		return 0
 	}
 	if w.control == nil { // made once, because it is allocated
-		w.control = func(fd uintptr) { w.sent, _ = loop.Send(fd, w.text) }
+		w.control = func(fd uintptr) { w.sent, _ = loop.Send(fd, w.text) } // the next write reports an error
 	}
 	w.text, w.sent = text, 0
 	_ = to.Control(w.control) // fails only on a closed connection

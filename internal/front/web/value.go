@@ -63,7 +63,7 @@ func readValue(q *query) (any, error) {
 	if !known {
 		v := value{Type: string(kind.Text), Columns: []string{}, Rows: [][]string{}}
 		size, err := q.do("MEMORY", "USAGE", name)
-		v.Length, _ = size.Int()
+		v.Length, _ = size.Int() // 0 if the key has gone meanwhile
 		return v, err
 	}
 	length, err := q.do(r.length, name)

@@ -27,7 +27,7 @@ type Command struct {
 func (c *Command) Decode() {
 	c.decoded = nil
 	if c.Spec != nil && c.Spec.Flags&Nested != 0 {
-		c.decoded, _ = c.Transaction()
+		c.decoded, _ = c.Transaction() // the next call reports the error again
 	}
 }
 

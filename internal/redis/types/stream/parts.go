@@ -103,7 +103,7 @@ func addToGroup(x *collection.Stream, d *parts.Group) bool {
 	g, exists := x.Group(d.Name)
 	if !exists {
 		x.CreateGroup(d.Name, d.Last, d.Read)
-		g, _ = x.Group(d.Name)
+		g, _ = x.Group(d.Name) // it exists now
 	}
 	for _, given := range d.Consumers {
 		c, _ := g.Consumer(given.Name)
