@@ -76,6 +76,16 @@ func (t *Transport) sendKeepalives() {
 	defer ticker.Stop()
 	last := t.nanos()
 	for {
+		if len(*t.live.Load()) == 0 { // a node without others stays asleep
+			ticker.Stop()
+			select {
+			case <-t.published:
+			case <-t.ctx.Done():
+				return
+			}
+			ticker.Reset(t.cfg.PingEvery)
+			last = t.nanos()
+		}
 		select {
 		case <-ticker.C:
 		case <-t.ctx.Done():

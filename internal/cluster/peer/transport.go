@@ -42,6 +42,8 @@ type Transport struct {
 
 	// live holds the connections for Send. The map is immutable, so that Send needs no lock. It is replaced under mu.
 	live atomic.Pointer[map[ident.NodeID]*conn]
+	// published gets a value when a connection is added to live.
+	published chan struct{}
 	// distant holds the nodes of SetDistant. The map is immutable.
 	distant atomic.Pointer[map[ident.NodeID]bool]
 
@@ -67,6 +69,7 @@ func Open(cfg Config) (*Transport, error) {
 		id:        ident.NodeOf(cfg.Identity.Public().(ed25519.PublicKey)),
 		strangers: strangers{limit: cfg.MaxStrangers},
 		links:     map[ident.NodeID]*link{},
+		published: make(chan struct{}, 1),
 	}
 	var b [8]byte
 	rand.Read(b[:]) // never returns an error
@@ -228,6 +231,10 @@ func (t *Transport) publish(c *conn) bool {
 	live[c.peer.ID] = c
 	t.live.Store(&live)
 	c.stats.connects.Add(1)
+	select {
+	case t.published <- struct{}{}:
+	default:
+	}
 	return true
 }
 
