@@ -20,8 +20,8 @@ type lanes struct {
 // network. Tests have more.
 var laneCount = runtime.GOMAXPROCS(0) / 2
 
-// commandsPerLane is the number of commands that is worth a goroutine: they take a few times as long as to wake one.
-var commandsPerLane = 6
+// commandsPerLane is the number of commands that is worth a goroutine: they take longer than to wake one.
+var commandsPerLane = 4
 
 // startLanes starts the goroutines.
 func (n *Node) startLanes() core.Lanes {

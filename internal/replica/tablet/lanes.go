@@ -145,17 +145,37 @@ func (w *work) hasBacklog() bool {
 	return false
 }
 
+// share is the work of a group in a turn.
+type share struct {
+	group int // index in Turn.Groups
+	size  int // in commands
+	lane  *lane
+}
+
+const (
+	// groupCommands is the number of short commands that cost as much as a group's entry, head and flush.
+	groupCommands = 2
+	// commandBytes is the number of bytes that cost as much as a short command.
+	commandBytes = 4 << 10
+)
+
+// size estimates the work of the entries, in short commands.
+func (w *work) size() (n int) {
+	for _, e := range w.applying {
+		n += max(statemachine.CountCommands(e.GetData()), 1) + len(e.GetData())/commandBytes
+	}
+	return n + min(n, 1)*groupCommands
+}
+
 // distribute gives each group of the turn to one of the lanes. It depends only on the groups and their entries, so that a
 // run of the simulator can be repeated.
 func (t *Turn) distribute() {
 	t.order()
 	n, commands, busy := 1, 0, 0
-	if t.Lanes.Count > 1 {
-		for _, g := range t.Groups {
-			busy += min(len(g.work.applying), 1)
-			for _, e := range g.work.applying {
-				commands += max(statemachine.CountCommands(e.GetData()), 1)
-			}
+	if t.shares = t.shares[:0]; t.Lanes.Count > 1 {
+		for i, g := range t.Groups {
+			size := g.work.size()
+			t.shares, commands, busy = append(t.shares, share{group: i, size: size}), commands+size, busy+min(size, 1)
 		}
 		n = max(1, min(t.Lanes.Count, busy, commands/max(1, t.Lanes.Commands)))
 	}
@@ -170,17 +190,16 @@ func (t *Turn) distribute() {
 		t.active[0].groups = t.Groups
 		return
 	}
-	for _, g := range t.Groups {
-		least := t.active[0]
-		for _, l := range t.active[1:] {
-			if l.size < least.size {
-				least = l
-			}
-		}
-		least.own = append(least.own, g)
-		for _, e := range g.work.applying {
-			least.size += len(e.GetData()) + entryOverhead
-		}
+	// The turn lasts as long as its longest lane, so the large groups are placed first. Each lane keeps the order of the turn.
+	slices.SortStableFunc(t.shares, func(a, b share) int { return b.size - a.size })
+	for i := range t.shares {
+		s := &t.shares[i]
+		s.lane = slices.MinFunc(t.active, func(a, b *lane) int { return a.size - b.size })
+		s.lane.size += s.size
+	}
+	slices.SortFunc(t.shares, func(a, b share) int { return a.group - b.group })
+	for _, s := range t.shares {
+		s.lane.own = append(s.lane.own, t.Groups[s.group])
 	}
 	for _, l := range t.active {
 		l.groups = l.own

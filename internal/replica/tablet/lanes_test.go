@@ -46,8 +46,8 @@ func TestABacklogKeepsNoGroupWaiting(t *testing.T) {
 
 // The writes of many clients are few entries, and still work for several processors.
 func TestLanesCountCommands(t *testing.T) {
-	for commands, want := range map[int]int{1: 1, 3: 4, 20: 8} {
-		turn := Turn{Lanes: Lanes{Count: 8, Commands: 6}}
+	for commands, want := range map[int]int{1: 1, 4: 2, 10: 4, 40: 8} {
+		turn := Turn{Lanes: Lanes{Count: 8, Commands: 8 * (1 + groupCommands)}}
 		e := statemachine.Entry{Kind: statemachine.Write, Commands: slices.Repeat([]request.Command{request.NewCommand([]byte("INCR"), []byte("k"))}, commands)}
 		for range 8 {
 			g := &Group{}
@@ -57,5 +57,20 @@ func TestLanesCountCommands(t *testing.T) {
 		if turn.distribute(); len(turn.active) != want {
 			t.Errorf("eight entries of %d commands get %d lanes, want %d", commands, len(turn.active), want)
 		}
+	}
+}
+
+// A turn lasts as long as its longest lane.
+func TestLanesAreEven(t *testing.T) {
+	turn := Turn{Lanes: Lanes{Count: 2, Commands: 1}}
+	for _, commands := range []int{10, 10, 22} {
+		e := statemachine.Entry{Kind: statemachine.Write, Commands: slices.Repeat([]request.Command{request.NewCommand([]byte("INCR"), []byte("k"))}, commands)}
+		g := &Group{}
+		g.work.applying = []*pb.Entry{newEntry(1, 1, pb.EntryNormal, e.Encode())}
+		turn.Groups = append(turn.Groups, g)
+	}
+	turn.distribute()
+	if long, short := turn.active[0].groups, turn.active[1].groups; !slices.Equal(long, turn.Groups[2:]) || !slices.Equal(short, turn.Groups[:2]) {
+		t.Errorf("the lanes have %d and %d groups, want the largest alone, and the others in their order", len(long), len(short))
 	}
 }

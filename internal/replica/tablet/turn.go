@@ -52,6 +52,7 @@ type Turn struct {
 	Lanes Lanes
 
 	lanes     []*lane
+	shares    []share
 	active    []*lane // those of this turn; nil before the first call of Apply
 	readBytes int     // bytes of replies to reads
 	scratch   []byte
@@ -82,7 +83,7 @@ func (t *Turn) Reset(now time.Duration) {
 	}
 	*t = Turn{
 		Now: now, Out: t.Out, Groups: t.Groups[:0], scratch: t.scratch, entries: t.entries[:0], Write: kv.Write{Log: t.Write.Log[:0]},
-		Lanes: t.Lanes, lanes: t.lanes,
+		Lanes: t.Lanes, lanes: t.lanes, shares: t.shares,
 	}
 }
 
