@@ -42,17 +42,18 @@ var layout = map[string]struct {
 	kind kind
 	may  string
 }{
-	"internal/base/codec":    {pure, ""},
-	"internal/base/format":   {pure, ""},
-	"internal/base/duration": {pure, ""},
-	"internal/base/ident":    {pure, ""},
-	"internal/base/slot":     {pure, "codec"},
-	"internal/base/prefetch": {pure, ""},
-	"internal/base/admin":    {pure, ""},
-	"internal/base/eventlog": {pure, ""},
-	"internal/base/loop":     {shell, ""},
-	"internal/base/freeport": {support, ""},
-	"internal/base/seed":     {support, ""},
+	"internal/base/codec":      {pure, ""},
+	"internal/base/format":     {pure, ""},
+	"internal/base/duration":   {pure, ""},
+	"internal/base/ident":      {pure, ""},
+	"internal/base/slot":       {pure, "codec"},
+	"internal/base/prefetch":   {pure, ""},
+	"internal/base/admin":      {pure, ""},
+	"internal/base/eventlog":   {pure, ""},
+	"internal/base/loop":       {shell, "slowmotion"},
+	"internal/base/slowmotion": {pure, ""},
+	"internal/base/freeport":   {support, ""},
+	"internal/base/seed":       {support, ""},
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
@@ -107,7 +108,7 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
 	"internal/replica/statemachine": {pure, "codec collection command eval eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -123,7 +124,7 @@ var layout = map[string]struct {
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
-	"internal/serving/localread":    {pure, "eviction kv request slot statemachine tablet txn"},
+	"internal/serving/localread":    {pure, "eviction kv request slot slowmotion statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
 
@@ -144,7 +145,7 @@ var layout = map[string]struct {
 	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot socket topology types/stream users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot slowmotion socket topology types/stream users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
@@ -156,7 +157,7 @@ var layout = map[string]struct {
 		shell,
 		`acl admin audit authority config console core eval failover format hints hot ident jointoken kv ledger
 		loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
-		sentinel server slot statemachine store topology web wire`,
+		sentinel server slot slowmotion statemachine store topology web wire`,
 	},
 
 	"internal/sim/carts":  {pure, ""},

@@ -230,7 +230,7 @@ func (n *Node) storeConfig() store.Config {
 		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
 		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
 		Logger:         n.log,
-		BeforeSlowRead: n.loops.Main().Release,
+		BeforeSlowRead: n.loops.Release,
 		OnFailure:      func(err error) { n.broken <- err }, // called only once
 	}
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -83,6 +84,9 @@ func TestTheOnlyDiskHangs(t *testing.T) {
 			resume()
 			eventually(t, "the node is ready again", m.node.Ready)
 			first.must("before", "GETSET", "k", "after")
+			if !regexp.MustCompile(`the disk hangs.* waited=4s`).MatchString(m.log.String()) {
+				t.Error("the disk was not noticed after 4 s")
+			}
 		})
 	}
 }

@@ -149,7 +149,8 @@ func (r *round) owner(socket uint64) (string, bool) {
 	return "", false
 }
 
-// equip gives a node a clock that can be shifted, and a disk with sectors that can become unreadable.
+// equip gives a node a clock that can be shifted, and a disk with sectors that can become unreadable. Every second node gets
+// several loops, and the others have one, whatever the machine.
 func (r *round) equip(n *cluster.Node) error {
 	file := filepath.Join(r.cluster.Dir, n.Name+".clock")
 	if err := os.WriteFile(file, make([]byte, 8), 0o644); err != nil {
@@ -158,6 +159,7 @@ func (r *round) equip(n *cluster.Node) error {
 	n.Env = append(n.Env, "TESTCLOCK_SHIFT="+file, "TESTDISK_SECTORS="+sectorsOf(n))
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	n.Env = append(n.Env, [...]string{"GOMAXPROCS=8", "GOMAXPROCS=2"}[slices.Index(r.cluster.Nodes, n)%2])
 	r.clocks[n] = file
 	return nil
 }

@@ -27,6 +27,10 @@ type Config struct {
 	ReplaceAfter      time.Duration
 	// Flags are additional flags for every `quord serve`.
 	Flags []string
+	// In is the directory in which the cluster gets its own; default os.TempDir.
+	In string
+	// Env holds additional environment variables of every node.
+	Env []string
 	// Tags are the build tags of the binary.
 	Tags []string
 	// Release, if not empty, is the commit of an earlier release whose binary the nodes run; see Node.Use.
@@ -74,7 +78,7 @@ func New(cfg Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "quord-cluster-")
+	dir, err := os.MkdirTemp(cfg.In, "quord-cluster-")
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +138,7 @@ func (c *Cluster) Add() (*Node, error) {
 	name := "n" + strconv.Itoa(len(c.Nodes)+1)
 	n := &Node{
 		Name: name, Dir: filepath.Join(c.Dir, name), Log: filepath.Join(c.Dir, name+".log"), binary: c.binary, SyncDelay: c.cfg.SyncDelay,
+		Env: slices.Clone(c.cfg.Env),
 	}
 	if err := c.address(n); err != nil {
 		return nil, err

@@ -25,6 +25,7 @@ var groups = []group{
 	{"slow", "performance.md", slowSystems, writeSlow},
 	{"jobs", "performance.md", jobSystems, writeJobs},
 	{"syncs", "performance.md", syncSystems, writeSyncs},
+	{"cores", "performance.md", coreSystems, writeCores},
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},

@@ -56,7 +56,7 @@ func main() {
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the picture into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,disk,tablets,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()

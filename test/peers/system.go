@@ -94,13 +94,20 @@ type quord struct {
 	flags     []string
 	release   string // the commit of an earlier release, or empty
 	syncDelay time.Duration
+	tags, env []string
+	in        string // see cluster.Config.In
 	c         *cluster.Cluster
 }
 
 func (q *quord) Start(ctx context.Context, _ int) (err error) {
+	for _, tags := range [][]string{nil, q.tags} { // the time for the start does not include the builds of the verbs and the nodes
+		if _, err := cluster.Binary(tags...); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release, SyncDelay: q.syncDelay})
+	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release, SyncDelay: q.syncDelay, Tags: q.tags, Env: q.env, In: q.in})
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/slowmotion"
 )
 
 // Kind is the place of a task in a round.
@@ -25,10 +27,10 @@ const (
 
 const (
 	// Patience is the interval at which the driver is checked. It is replaced if two checks find it in the same step of a task.
-	Patience = 2 * time.Millisecond
+	Patience = 2 * time.Millisecond * slowmotion.Stretch
 	// maxSteps and maxTime bound the steps of one kind in a round, so that no number of clients starves the peers or the worker.
 	maxSteps = 256
-	maxTime  = 5 * time.Millisecond
+	maxTime  = 5 * time.Millisecond * slowmotion.Stretch
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 )
@@ -39,31 +41,37 @@ type Loop struct {
 	// step increases before and after each step of a task, so it is odd during one. The goroutine that makes it even is the driver.
 	step    atomic.Uint64
 	current atomic.Pointer[Task] // of the latest step
-	// spare is the number of processors without the driver's and those of slow steps. If a thread blocks while there is none, Go's
-	// scheduler takes its processor, and its monitor thread then runs every 20 us.
-	spare atomic.Int32
+	// spare is the number of drivers that may still wait on their thread, and so keep a processor. Slow steps count too, and the loops of
+	// a Set share it. While no processor is idle, new goroutines wait for Go's monitor thread, which then runs every 20 us.
+	spare *atomic.Int32
 	// These belong to the driver.
 	hot  bool // the latest wait was short
 	next Kind // of the round
 
-	mu      sync.Mutex
-	awake   [kinds]queue // guarded by mu
-	conns   []*Conn      // guarded by mu: by file descriptor
-	users   int          // guarded by mu: open connections, unfinished tasks, and one until Close
-	asleep  bool         // guarded by mu: the driver waits, and has not been interrupted
-	watch   *time.Timer  // guarded by mu: calls check
-	watched uint64       // guarded by mu: step at the latest check
-	idle    bool         // guarded by mu: the driver waits in Go's poller or has ended, so it needs no checks
+	mu        sync.Mutex
+	awake     [kinds]queue // guarded by mu
+	conns     []*Conn      // guarded by mu: by file descriptor
+	users     int          // guarded by mu: open connections, unfinished tasks, and one until Close
+	asleep    bool         // guarded by mu: the driver waits, and has not been interrupted
+	watch     *time.Timer  // guarded by mu: calls check
+	watched   uint64       // guarded by mu: step at the latest check
+	idle      bool         // guarded by mu: the driver waits in Go's poller or has ended, so it needs no checks
+	unwatched bool         // guarded by mu: see Set.Unwatch
 }
 
 // New starts a loop. It returns nil on a system without loops.
 func New() (*Loop, error) {
+	spare := new(atomic.Int32)
+	spare.Store(int32(runtime.GOMAXPROCS(0) - 1))
+	return newLoop(spare)
+}
+
+func newLoop(spare *atomic.Int32) (*Loop, error) {
 	p, err := newPoller()
 	if p == nil {
 		return nil, err
 	}
-	l := &Loop{poller: p, users: 1}
-	l.spare.Store(int32(runtime.GOMAXPROCS(0) - 1))
+	l := &Loop{poller: p, spare: spare, users: 1}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.watch = time.AfterFunc(Patience, l.check)
@@ -151,8 +159,9 @@ func (l *Loop) poll() bool {
 		return false
 	case busy:
 		events = l.poller.poll()
-	case l.hot && l.spare.Load() > 0:
+	case l.hot && l.takeSpare():
 		events, l.hot = l.poller.wait(hotFor)
+		l.spare.Add(1)
 	default:
 		l.setIdle(true)
 		begun := time.Now()
@@ -169,6 +178,12 @@ func (l *Loop) poll() bool {
 		}
 	}
 	return true
+}
+
+// takeSpare reports whether the driver may wait on its thread. If so, it has to give the processor back.
+func (l *Loop) takeSpare() bool {
+	n := l.spare.Load()
+	return n > 0 && l.spare.CompareAndSwap(n, n-1)
 }
 
 // due returns the number of steps that a kind has in this round. A task that yields waits for the next round, and so for the sockets.
@@ -239,6 +254,9 @@ func (l *Loop) replace(step uint64) bool {
 func (l *Loop) check() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.unwatched {
+		return
+	}
 	step, t := l.step.Load(), l.current.Load()
 	if step == l.watched && l.replace(step) && t != nil && t.kind != Worker {
 		t.Slow()

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -339,4 +340,59 @@ func TestClientsGetTheirOwnLoops(t *testing.T) {
 		}
 		s.Close()
 	}
+}
+
+// Connections that come and go between the lasting ones must not put all of these on the same loops.
+func TestANewClientGetsTheEmptiestLoop(t *testing.T) {
+	s, err := NewSet(5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	lasting := map[*Loop]int{}
+	for range 8 {
+		l := s.Next()
+		newTestPair(t, l)
+		lasting[l]++
+		short, _ := newTestPair(t, s.Next())
+		short.Close()
+	}
+	if counts := slices.Collect(maps.Values(lasting)); !slices.Equal(counts, []int{2, 2, 2, 2}) {
+		t.Errorf("the loops have %v lasting clients, want 2 each", counts)
+	}
+}
+
+// Heartbeats have to be read and written, however many clients are busy, and however long each one takes.
+func TestClientsDoNotStarveThePeers(t *testing.T) {
+	l := newTestLoop(t)
+	(&Set{all: []*Loop{l}}).Unwatch() // the bounds of a round have to suffice
+	near, far := newTestPair(t, l)
+	const clients = maxSteps
+	var begun atomic.Int64
+	var read <-chan struct{}
+	_, started := start(l, Worker, func(*Task) {
+		for range clients {
+			start(l, Client, func(*Task) {
+				if begun.Add(1) > clients {
+					return
+				}
+				for since := time.Now(); time.Since(since) < maxTime/4; {
+				}
+			})
+		}
+		_, _ = far.Write([]byte{1})
+		_, read = start(l, Reader, func(task *Task) {
+			ReadAs(near, task)
+			_, _ = near.Read(make([]byte, 1))
+			_, written := start(l, Writer, func(*Task) {
+				if n := begun.Swap(clients); n >= clients {
+					t.Errorf("a peer has waited for all %d clients", n)
+				}
+			})
+			task.Leave()
+			<-written
+		})
+	})
+	await(t, started, "the start")
+	await(t, read, "the peer")
 }

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -98,6 +99,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		g.applier.Notify = 0 // another replica has proposed the entry
 	}
 	g.applier.Term = raw.GetTerm()
+	slowmotion.Spend(slowmotion.Evaluation, len(e.Commands))
 	r, err := g.applier.Apply(raw.GetIndex(), &e, g.OnlyReplica())
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)

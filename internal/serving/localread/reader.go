@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -181,6 +182,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	if l.reader.Slow != nil {
 		l.reading.Shared = &l.reader.shared
 	}
+	slowmotion.Spend(slowmotion.LeaseRead, len(r.Commands))
 	replies, expired := l.machine.Read(&l.reading, r.Commands, r.Replies)
 	switch {
 	case l.reading.StaleVersion:
