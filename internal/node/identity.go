@@ -113,6 +113,9 @@ func writeDurably(dir, name string, b []byte) (err error) {
 	return errors.Join(d.Sync(), d.Close())
 }
 
+// ownKeys is the prefix of the stored keys that belong to the node, and not to a replica.
+const ownKeys = "n"
+
 var bootKey = []byte("nboot") // number of starts of the node (8 bytes, big endian)
 
 // nextBoot increments the boot counter durably and returns the number of this process: the counter, followed by

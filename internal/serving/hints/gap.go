@@ -33,10 +33,13 @@ type gap struct {
 }
 
 // noteDamage reports the lost hints, and finds the gaps that they leave. Both lists are in the order of positions.
-func (h *Hints) noteDamage(hints []*held, lost []uint64) {
+func (h *Hints) noteDamage(hints []*held, lost []uint64, uncounted bool) {
 	h.stats.Damaged, h.damage.unswept = uint64(len(lost)), true
-	h.cfg.Log.Error("stored hints are damaged; their writes are lost unless their other holder merges them",
-		"damaged_at_most", len(lost), "intact", len(hints))
+	count := "damaged_at_most"
+	if uncounted {
+		count = "damaged_estimate"
+	}
+	h.cfg.Log.Error("stored hints are damaged; their writes are lost unless their other holder merges them", count, len(lost), "intact", len(hints))
 	latest := map[hint.Stream]*held{}
 	for _, e := range hints {
 		before := cmp.Or(latest[e.stream], &held{})

@@ -75,7 +75,7 @@ type Stats struct {
 	// Taken counts the hints of this process's clients, Refused their writes for which there was no room, and Previews their reads without
 	// a leader.
 	Taken, Refused, Previews uint64
-	// Damaged counts the stored hints that this process could not read at its start. It is too high if the last ones are among them.
+	// Damaged counts the stored hints that this process could not read at its start. It is an estimate if the first or the last ones are among them.
 	Damaged uint64
 }
 
@@ -113,7 +113,7 @@ type Hints struct {
 }
 
 // New loads the hints from a store.
-func New(cfg Config, host Host, store kv.Reader) (*Hints, error) {
+func New(cfg Config, host Host, store kv.Salvager) (*Hints, error) {
 	if cfg.Bytes == 0 {
 		cfg.Bytes = MaxBytes
 	}

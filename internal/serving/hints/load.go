@@ -21,14 +21,16 @@ const (
 
 // loader collects the stored hints.
 type loader struct {
-	store kv.Reader
+	store kv.Salvager
 	hints []*held
 	lost  []uint64 // positions of the hints that cannot be read
 	cause error    // of the first scan, if it has met damage
+	// uncounted is set if more hints may be lost than lost has positions.
+	uncounted bool
 }
 
 // load reads the stored hints. Damage costs only the hints that it covers.
-func (h *Hints) load(store kv.Reader) error {
+func (h *Hints) load(store kv.Salvager) error {
 	l := loader{store: store}
 	if err := l.read(); err != nil {
 		return fmt.Errorf("read the stored hints: %w", err)
@@ -42,7 +44,7 @@ func (h *Hints) load(store kv.Reader) error {
 	}
 	if len(l.lost) > 0 {
 		h.position = max(h.position, l.lost[len(l.lost)-1])
-		h.noteDamage(l.hints, l.lost)
+		h.noteDamage(l.hints, l.lost, l.uncounted)
 	} else if l.cause != nil {
 		h.cfg.Log.Warn("the store is damaged beside the stored hints; all of them are intact", "error", l.cause)
 	}
@@ -50,17 +52,15 @@ func (h *Hints) load(store kv.Reader) error {
 	return nil
 }
 
-// read reads all hints. A scan cannot pass a damaged block, so it then scans from the other end too, and reads the positions between
-// the two one by one. It returns the scan's error if it cannot find the place of the damage or of the hints, because the node would then
-// ignore intact ones.
+// read reads all hints. A scan cannot pass a damaged block, so it then scans from the other end too, and salvages what lies between.
 func (l *loader) read() error {
 	lower, upper := kv.PrefixRange([]byte(storedPrefix))
 	low, high := uint64(0), uint64(math.MaxUint64) // the positions at which the scans have ended
 	until := func(last *uint64) func(key, sealed []byte) bool {
 		return func(key, sealed []byte) bool {
-			if len(key) == len(storedPrefix)+8 {
-				*last = binary.BigEndian.Uint64(key[len(storedPrefix):])
-				l.add(*last, sealed)
+			if position, ok := positionOf(key); ok {
+				*last = position
+				l.add(position, sealed)
 			}
 			return true
 		}
@@ -73,39 +73,51 @@ func (l *loader) read() error {
 	if err := l.store.Descend(storedKey(low+1), upper, until(&high)); !errors.Is(err, kv.ErrCorrupt) {
 		return err
 	}
-	if high == math.MaxUint64 {
-		high = l.endOfDamage(low, upper)
-		if high < math.MaxUint64 {
-			if err := l.store.Scan(storedKey(high), upper, until(new(uint64))); err != nil {
-				return err
-			}
+	return l.salvage(low, high)
+}
+
+func positionOf(key []byte) (uint64, bool) {
+	if len(key) != len(storedPrefix)+8 {
+		return 0, false
+	}
+	return binary.BigEndian.Uint64(key[len(storedPrefix):]), true
+}
+
+// salvage reads the hints between two positions one by one: those of which the store has a trace, and their neighbours, which may
+// be the damaged ones.
+func (l *loader) salvage(low, high uint64) error {
+	traces := []uint64{high}
+	err := l.store.Traces(storedKey(low+1), storedKey(high), func(key []byte) {
+		if position, ok := positionOf(key); ok {
+			traces = append(traces, position)
 		}
-	}
-	if low, err = l.search(low, high); err == nil && high < math.MaxUint64 {
-		high, err = l.search(high, low)
-	}
-	if err != nil || low+1 == high {
+	})
+	if err != nil {
 		return err
 	}
-	// A filter takes some unused positions for damaged ones, so these alone do not show where the hints are, unless they begin at 1.
-	if len(l.lost) == 0 || len(l.hints) == 0 && high == math.MaxUint64 && l.lost[0] != 1 {
-		return l.cause
+	slices.Sort(traces)
+	for _, next := range slices.Compact(traces) {
+		if err := l.between(low, next); err != nil || next == high {
+			return err
+		}
+		if _, err := l.get(next); err != nil {
+			return err
+		}
+		low = next
 	}
 	return nil
 }
 
-// endOfDamage returns the first position above low from which a scan succeeds, or math.MaxUint64.
-func (l *loader) endOfDamage(low uint64, upper []byte) uint64 {
-	high := uint64(math.MaxUint64)
-	for low+1 < high {
-		middle := low + (high-low)/2
-		if l.store.Scan(storedKey(middle), upper, func(_, _ []byte) bool { return true }) == nil {
-			high = middle
-		} else {
-			low = middle
-		}
+// between searches the positions between two others from both ends. If the searches do not meet, nothing proves that the rest is unused,
+// so its first position counts as lost.
+func (l *loader) between(low, high uint64) (err error) {
+	if low, err = l.search(low, high); err == nil && high < math.MaxUint64 {
+		high, err = l.search(high, low)
 	}
-	return high
+	if err == nil && low+1 < high {
+		l.lost, l.uncounted = append(l.lost, low+1), true
+	}
+	return err
 }
 
 // search reads the positions between two others, and returns the last one that it has read. It ends early where there are no hints.
@@ -119,19 +131,40 @@ func (l *loader) search(from, to uint64) (last uint64, _ error) {
 	last = from
 	for misses := 0; next(last) != to && misses < maxMisses && len(l.lost) < maxLost; {
 		last = next(last)
-		switch sealed, err := l.store.Get(storedKey(last)); {
-		case err == nil:
-			l.add(last, sealed)
-			misses = 0
-		case errors.Is(err, kv.ErrNotFound):
-			misses++
-		case errors.Is(err, kv.ErrCorrupt):
-			l.lost = append(l.lost, last)
-		default:
+		switch found, err := l.get(last); {
+		case err != nil:
 			return 0, err
+		case found == intact:
+			misses = 0
+		case found == absent:
+			misses++
 		}
 	}
 	return last, nil
+}
+
+// finding is what a position holds.
+type finding uint8
+
+const (
+	absent finding = iota
+	intact
+	unreadable
+)
+
+func (l *loader) get(position uint64) (finding, error) {
+	switch sealed, err := l.store.Get(storedKey(position)); {
+	case err == nil:
+		l.add(position, sealed)
+		return intact, nil
+	case errors.Is(err, kv.ErrNotFound):
+		return absent, nil
+	case errors.Is(err, kv.ErrCorrupt):
+		l.lost = append(l.lost, position)
+		return unreadable, nil
+	default:
+		return absent, err
+	}
 }
 
 func (l *loader) add(position uint64, sealed []byte) {

@@ -58,6 +58,15 @@ type Reader interface {
 	Descend(lower, upper []byte, fn func(key, value []byte) bool) error
 }
 
+// Salvager is a Reader that finds the keys which damage hides from a Scan.
+type Salvager interface {
+	Reader
+	// Traces calls fn for the keys in [lower, upper) that Get can read, and perhaps for deleted and damaged ones, in any order and
+	// perhaps repeatedly. It may miss only keys that lie between two damaged blocks of one file. upper must not be empty. The key is
+	// valid only during the call, and fn must not use the store.
+	Traces(lower, upper []byte, fn func(key []byte)) error
+}
+
 // Snapshot is the state at the moment of its creation. The caller must close it.
 type Snapshot interface {
 	Reader
@@ -162,7 +171,7 @@ type Pending interface{ Wait() error }
 
 // Store is the disk of one node.
 type Store interface {
-	Reader
+	Salvager
 	// Snapshot returns a snapshot of the current state.
 	Snapshot() (Snapshot, error)
 	// Version returns the number of the last Write that is completely visible. During Apply, Get may show a part of the

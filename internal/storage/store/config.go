@@ -31,6 +31,9 @@ type Config struct {
 	// OpenTables is the number of table files that are kept open (default 1000). Files that are being written are not
 	// counted.
 	OpenTables int
+	// Vital is the prefix of the keys without which the caller cannot start. If it is set, each table gets a parity, and Open mends
+	// the tables that hold such keys, logs or hard states.
+	Vital string
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon

@@ -19,19 +19,31 @@ var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, t
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer // nil after Close
+	store  *Store
+	name   string
+	parity *parity // nil without Config.Vital
 }
 
 // bufferTable returns f with a buffer if name is that of a table.
-func bufferTable(f vfs.File, name string) vfs.File {
-	if !strings.HasSuffix(name, ".sst") {
+func (s *Store) bufferTable(f vfs.File, name string) vfs.File {
+	if !strings.HasSuffix(name, tableSuffix) {
 		return f
 	}
 	buffer := tableBuffers.Get().(*bufio.Writer)
 	buffer.Reset(f)
-	return &tableFile{f, buffer}
+	t := &tableFile{File: f, buffer: buffer, store: s, name: name}
+	if s.cfg.Vital != "" {
+		t.parity = new(parity)
+	}
+	return t
 }
 
-func (f *tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
+func (f *tableFile) Write(p []byte) (int, error) {
+	if f.parity != nil {
+		f.parity.add(p) // first, because a Write may change p
+	}
+	return f.buffer.Write(p)
+}
 
 func (f *tableFile) Sync() error {
 	if err := f.buffer.Flush(); err != nil {
@@ -57,7 +69,9 @@ func (f *tableFile) SyncTo(length int64) (fullSync bool, err error) {
 func (f *tableFile) Close() error {
 	var err error
 	if f.buffer != nil {
-		err = f.buffer.Flush()
+		if err = f.buffer.Flush(); err == nil && f.parity != nil {
+			f.store.saveParity(f.name, f.parity)
+		}
 		f.buffer.Reset(nil)
 		tableBuffers.Put(f.buffer)
 		f.buffer = nil

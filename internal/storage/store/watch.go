@@ -34,7 +34,7 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 	if f, err = fs.watch(f, "create", name, err); err != nil {
 		return nil, err
 	}
-	return bufferTable(f, name), nil
+	return fs.store.bufferTable(f, name), nil
 }
 
 func (fs watchedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {

@@ -70,3 +70,16 @@ func (m *image) dropBad(lower, upper string) {
 		m.bad.Delete(key)
 	}
 }
+
+// Traces implements kv.Salvager.
+func (s *Store) Traces(lower, upper []byte, fn func(key []byte)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now.state.Ascend(string(lower), func(k string, _ []byte) bool {
+		if k < string(upper) {
+			fn([]byte(k))
+		}
+		return k < string(upper)
+	})
+	return nil
+}

@@ -162,6 +162,11 @@ func testBadSector(t *testing.T, h Harness) {
 	wantGet(t, s, "key8", long(8))
 	state(t, s, set("key4", "new"))
 	wantGet(t, s, "key4", "new")
+	traces := map[string]bool{}
+	err = s.Traces([]byte("key1"), []byte("key8"), func(key []byte) { traces[string(key)] = true })
+	if err != nil || !traces["key1"] || !traces["key4"] || !traces["key7"] || traces["key0"] || traces["key8"] {
+		t.Fatalf("traces: %v, %v", traces, err)
+	}
 	state(t, s, delRange("key", "kez"), set("key4", "newer"), set("key5", "5"))
 	h.Reopen(t)
 	wantGet(t, h.Store(), "key4", "newer")
