@@ -136,9 +136,7 @@ func (b *backend) change(ctx context.Context, change registry.Command, shown fun
 
 // changeHere changes the registry. It waits for a second until this node's copy shows the change.
 func (b *backend) changeHere(ctx context.Context, change registry.Command, shown func(*registry.Registry) bool) error {
-	_, err := ask(ctx, b.node.worker, func(c *core.Core, done func(struct{}, error)) {
-		c.Change(change, func(err error) { done(struct{}{}, err) })
-	})
+	err := b.propose(ctx, change)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for err == nil && ctx.Err() == nil {

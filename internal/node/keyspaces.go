@@ -124,11 +124,8 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 	if change.DryRun {
 		return "would change it: no key is in the way", nil
 	}
-	_, err = ask(ctx, b.node.worker, func(c *core.Core, done func(struct{}, error)) {
-		begin := registry.BeginLayout{Version: version, Kept: next, Ledger: change.Ledger}
-		c.Change(registry.Command{BeginLayout: &begin}, func(err error) { done(struct{}{}, err) })
-	})
-	if err != nil {
+	begin := registry.BeginLayout{Version: version, Kept: next, Ledger: change.Ledger}
+	if err := b.propose(ctx, registry.Command{BeginLayout: &begin}); err != nil {
 		return "", err
 	}
 	ended := version + 2

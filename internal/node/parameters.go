@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -38,6 +39,12 @@ func (b *backend) SetParameters(ctx context.Context, values map[string]string) e
 		b.awaitMembers(ctx)
 	}
 	return err
+}
+
+// RecordAttempt implements server.Backend.
+func (b *backend) RecordAttempt(ctx context.Context, attempt uint32) error {
+	values := map[string]string{registry.LatestAttempt: strconv.FormatUint(uint64(attempt), 10)}
+	return b.propose(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}})
 }
 
 // warnOfIgnored warns of each setting for a new cluster that differs from the parameter of the running one. Users of Redis

@@ -22,9 +22,7 @@ func (w *worker) configureFront() {
 // ChangeUsers implements server.Backend. It returns when the connected nodes know the change, or after membersKnow.
 func (b *backend) ChangeUsers(ctx context.Context, change acl.Change) error {
 	w := b.node.worker
-	_, err := ask(ctx, w, func(c *core.Core, done func(struct{}, error)) {
-		c.Change(registry.Command{ChangeUsers: &change}, func(err error) { done(struct{}{}, err) })
-	})
+	err := b.propose(ctx, registry.Command{ChangeUsers: &change})
 	outdated := errors.Is(err, registry.ErrStale)
 	if err != nil && !outdated {
 		return err

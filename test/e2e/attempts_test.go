@@ -91,6 +91,7 @@ func TestAStalledNodeUndoesNoRestoreOrImport(t *testing.T) {
 	const length = 3000
 	fill := fmt.Sprintf("for i = 1, %d do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end return 1", length)
 	must(t, client(t, from).Eval(ctx, fill, []string{"list"}).Err())
+	must(t, client(t, from).FunctionLoad(ctx, "#!lua name=l\nredis.register_function('f', function() return 1 end)").Err())
 	expect(ctx, t, from, 0, "1 key", "backup", dest)
 	for _, c := range []struct {
 		stallsAt string
@@ -99,11 +100,14 @@ func TestAStalledNodeUndoesNoRestoreOrImport(t *testing.T) {
 		{"QUORD.STORE", []string{"restore", dest}},
 		{`"name"`, []string{"restore", dest}}, // the record of its progress would keep the restore unfinished
 		{"RPUSH", []string{"import", "--from", from.Addr}},
+		{"register_function", []string{"import", "--from", from.Addr}},
 	} {
 		must(t, db.FlushAll(ctx).Err())
+		must(t, db.FunctionFlush(ctx).Err())
 		s := newStall(t, to.Nodes[0], c.stallsAt)
 		expect(ctx, t, nil, 0, "1 key", append(c.verb, "--addr", s.Addr().String())...)
 		s.resume(t)
+		must(t, db.FCall(ctx, "f", []string{"list"}).Err())
 		if n, err := db.LLen(ctx, "list").Result(); n != length {
 			t.Errorf("after %s, the list has %d elements, want %d: %v", c.verb[0], n, length, err)
 		}
@@ -122,4 +126,16 @@ func TestNoToolRepeatsUnansweredWritesWithoutAnAttempt(t *testing.T) {
 	const advice = "may still apply these writes"
 	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "QUORD.STORE").Addr().String())
 	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
+	expect(ctx, t, to, 0, "", "restore", "--abandon")
+	must(t, client(t, to).FlushAll(ctx).Err())
+	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "RECORD").Addr().String())
+
+	// Without INFO, the server does not say that it is Quord.
+	must(t, client(t, to).Do(ctx, "ACL", "SETUSER", "default", "-info").Err())
+	must(t, client(t, to).FlushAll(ctx).Err())
+	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
+	expect(ctx, t, to, 0, "1 key", "import", "--from", from.Addr)
+	if n, err := client(t, to).LLen(ctx, "list").Result(); n != 3000 {
+		t.Errorf("after an import without a failure, the list has %d elements: %v", n, err)
+	}
 }

@@ -15,7 +15,7 @@ var (
 	RestorableElements = define(three, "A script cannot store an element that is too long for a backup.")
 	ExactWatches       = define(three, "WATCH ignores changes of consumer groups, and FLUSHDB and SWAPDB of other databases.")
 	CommitNotices      = define(three, "A follower that clients read learns of a commit at once, not with the next heartbeat.")
-	Attempts           = define(three, "Tablets refuse the writes of a restore or an import that has gone on through another node.")
+	Attempts           = define(three, "Tablets, the coordinator and the registry refuse the writes of a restore or an import that has gone on through another node.")
 	OrderedStreams     = define(three, "A node's hints keep their order if different holders merge them.")
 	Payloads15         = define(three, "RESTORE takes the payloads of Redis 8.10.")
 )

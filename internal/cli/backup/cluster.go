@@ -32,6 +32,8 @@ type cluster struct {
 	client *client.Client
 	// job is set if each connection has to supersede the writes of the earlier ones.
 	job string
+	// doubt is set once a write of the job without an attempt has got no answer. It could undo any later one.
+	doubt error
 }
 
 // connect connects to the node of a login, and learns the other members.
@@ -89,6 +91,9 @@ func (c *cluster) close() {
 // try calls fn until it succeeds, the cluster refuses, or patience has passed since the first failure. After a failure it goes on with
 // the next node.
 func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error {
+	if c.doubt != nil {
+		return c.doubt
+	}
 	var until time.Time
 	for {
 		var err error
@@ -97,6 +102,10 @@ func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error 
 		}
 		if err == nil {
 			err = fn(c.client)
+			if c.job != "" && c.client.Attempt == 0 && client.MayBeLate(err) && ctx.Err() == nil {
+				c.doubt = client.Unfenced(err)
+				return c.doubt
+			}
 			again := errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed) || client.Code(err) == client.Superseded
 			if !again && ctx.Err() == nil {
 				return err
@@ -149,9 +158,6 @@ func (c *cluster) ask(ctx context.Context, into any, command ...any) error {
 func (c *cluster) exchange(ctx context.Context, commands [][]any) (replies []any, err error) {
 	err = c.try(ctx, func(node *client.Client) (err error) {
 		replies, err = node.Exchange(ctx, commands)
-		if c.job != "" && node.Attempt == 0 {
-			return client.Unfenced(err)
-		}
 		return err
 	})
 	return replies, err

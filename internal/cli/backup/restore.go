@@ -58,6 +58,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err != nil {
 		return nil, fmt.Errorf("%w\nnothing was written", err)
 	}
+	c.begin("restore")
 	if err := r.keepTogether(ctx, content.keyspaces); err != nil {
 		return nil, err
 	}

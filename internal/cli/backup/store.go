@@ -43,7 +43,6 @@ func (r *restoring) storeAll(ctx context.Context) (err error) {
 	if r.done.Chunk > 0 || r.done.Item > 0 {
 		fmt.Fprintf(r.Log, "quord: the restore continues after %d keys\n", r.done.Stored+r.done.Expired)
 	}
-	r.cluster.begin("restore")
 	if err := r.cluster.record(ctx, "RESTORE", r.done); err != nil {
 		return err
 	}

@@ -155,10 +155,15 @@ type unanswered struct{ error }
 
 func (e unanswered) Unwrap() error { return e.error }
 
+// MayBeLate reports whether an error is that of commands which were sent and have got no answer.
+func MayBeLate(err error) bool {
+	return errors.As(err, new(unanswered)) && (errors.Is(err, ErrUnreachable) || errors.Is(err, ErrClosed))
+}
+
 // Unfenced converts the error of writes to Quord that belong to no attempt. If the node may still apply them, they could undo their
 // repetition, so the result then matches neither ErrUnreachable nor ErrClosed.
 func Unfenced(err error) error {
-	if !errors.As(err, new(unanswered)) || !errors.Is(err, ErrUnreachable) && !errors.Is(err, ErrClosed) {
+	if !MayBeLate(err) {
 		return err
 	}
 	return fmt.Errorf("%v; the node may still apply these writes: restart it, if it runs, before you repeat the command. "+

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -27,12 +26,13 @@ type Deployment struct {
 	// is sent again, so only a caller that does not write may set it, before the first command.
 	Waits io.Writer
 
-	login   client.Login
-	servers map[string]*Server // by address
-	view    *view              // nil until the servers are found, and after an error
-	seeds   []string           // addresses of the nodes of a Redis Cluster, of which any can name the masters
-	cursors map[string]*Server // the server that has returned the cursor of a collection, by its key
-	attempt uint32             // see BeginAttempt
+	login    client.Login
+	servers  map[string]*Server // by address
+	view     *view              // nil until the servers are found, and after an error
+	seeds    []string           // addresses of the nodes of a Redis Cluster, of which any can name the masters
+	cursors  map[string]*Server // the server that has returned the cursor of a collection, by its key
+	attempt  uint32             // see BeginAttempt
+	unfenced bool
 }
 
 // Master is a server that holds keys.
@@ -89,22 +89,39 @@ func (d *Deployment) Refresh(ctx context.Context) ([]Master, error) {
 
 // BeginAttempt supersedes the earlier writes of a job, as client.Client.BeginAttempt does. It has no effect unless the server is Quord.
 func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
-	d.attempt = 0
+	d.attempt, d.unfenced = 0, false
 	masters, err := d.Refresh(ctx)
-	if err != nil || d.Sharded() {
+	if err != nil {
 		return err
 	}
-	c := masters[0].client(0)
-	err = c.BeginAttempt(ctx, job)
-	d.attempt = c.Attempt
-	d.join(masters)
+	if !d.Sharded() {
+		c := masters[0].client(0)
+		err = c.BeginAttempt(ctx, job)
+		d.attempt = c.Attempt
+		d.join(masters)
+	}
+	if err == nil && d.attempt == 0 {
+		d.unfenced, err = masters[0].isQuord(ctx)
+	}
 	return err
 }
 
-// Unfenced reports whether the servers that were last found are Quord, and writes belong to no attempt.
-func (d *Deployment) Unfenced() bool {
-	return d.attempt == 0 && d.view != nil && slices.ContainsFunc(d.view.masters, func(m Master) bool { return m.quord })
+// isQuord reports whether a server is Quord. If the user may not run INFO, it sends a command of all releases without its argument.
+// Other servers do not know that, and say so before they look at arguments or rights.
+func (m *Master) isQuord(ctx context.Context) (bool, error) {
+	if m.Version != "" {
+		return m.quord, nil
+	}
+	replies, err := m.ask(ctx, 0, [][]any{{"QUORD.LOOKUP"}})
+	if err != nil {
+		return false, err
+	}
+	refusal, _ := replies[0].(client.ReplyError)
+	return client.Code(refusal) == "NOPERM" || strings.Contains(string(refusal), "wrong number of arguments"), nil
 }
+
+// Unfenced reports whether BeginAttempt has found Quord, and has got no attempt.
+func (d *Deployment) Unfenced() bool { return d.unfenced }
 
 // join makes all further connections to masters join the attempt. A Sentinel knows none.
 func (d *Deployment) join(masters []Master) {

@@ -19,8 +19,7 @@ type Target struct {
 	// DryRun drops all writes.
 	DryRun bool
 
-	lacking  map[int]error // by database of the target; nil for those that it has
-	unfenced bool          // the target is Quord, and begin has got no attempt
+	lacking map[int]error // by database of the target; nil for those that it has
 }
 
 // place returns the database that gets the keys of a database of the source.
@@ -101,14 +100,12 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if t.DryRun {
 		return nil
 	}
-	err := t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
-	t.unfenced = t.Unfenced()
-	return err
+	return t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
 }
 
 // writeError converts the error of a write, so that the import does not try again if a late write could undo that.
 func (t *Target) writeError(err error) error {
-	if t.unfenced {
+	if t.Unfenced() {
 		return client.Unfenced(err)
 	}
 	return err

@@ -42,6 +42,8 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return refuse(ErrNotInitialised, "there is no cluster yet: it must be initialised first")
 	}
 	switch {
+	case c.IfAttempt != nil && *c.IfAttempt != r.parameters[LatestAttempt]:
+		return refuse(ErrAttempt, "an attempt has begun since this command was checked")
 	case c.Init != nil:
 		return r.init(c.Init, at)
 	case c.Admit != nil:

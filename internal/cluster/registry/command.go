@@ -12,7 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/acl"
 )
 
-// Command changes the registry. Exactly one field is set.
+// Command changes the registry. Exactly one field is set, apart from IfAttempt.
 type Command struct {
 	Init           *Init           `json:"init,omitempty"`
 	Admit          *Admit          `json:"admit,omitempty"`
@@ -38,6 +38,10 @@ type Command struct {
 	ChangeUsers  *acl.Change    `json:"change_users,omitempty"`
 
 	ChangeAuthorities *ChangeAuthorities `json:"change_authorities,omitempty"`
+
+	// IfAttempt, if not nil, has the command refused as ErrAttempt unless the parameter LatestAttempt has this value. It needs
+	// format.Attempts.
+	IfAttempt *string `json:"if_attempt,omitempty"`
 }
 
 // Init creates the cluster. It succeeds only once. The first member is up at once.

@@ -41,6 +41,8 @@ const (
 	ErrAmbiguous Kind = 15
 	// ErrJoinToken: the join token does not admit the node.
 	ErrJoinToken Kind = 16
+	// ErrAttempt: Command.IfAttempt does not hold.
+	ErrAttempt Kind = 17
 )
 
 var kindNames = [...]string{
@@ -48,7 +50,7 @@ var kindNames = [...]string{
 	ErrUnknown: "not a member", ErrRemoved: "removed from the cluster", ErrOtherKey: "another key", ErrTokenTaken: "token taken",
 	ErrOldBoot: "started again since", ErrTransition: "impossible change of state", ErrTooMany: "too many", ErrFormat: "format unknown",
 	ErrFixed: "setting is fixed", ErrStale: "ring has changed", ErrLast: "last member", ErrAmbiguous: "ambiguous",
-	ErrJoinToken: "join token refused",
+	ErrJoinToken: "join token refused", ErrAttempt: "another attempt",
 }
 
 // Error returns a short text for the kind.

@@ -9,6 +9,9 @@ const (
 	maxParameterLength = 1024
 )
 
+// LatestAttempt is the parameter that changes whenever an attempt of any job begins (QUORD.ATTEMPT).
+const LatestAttempt = "latest-attempt"
+
 // SetParameters sets parameters of CONFIG SET. The registry does not interpret them: the front end of the node that
 // proposes the command has checked them, and the front end of every node uses them.
 type SetParameters struct {

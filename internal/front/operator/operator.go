@@ -94,7 +94,10 @@ func withAdminTimeout[T any](c call, out []byte, fn func(ctx context.Context) (T
 // AppendFailure appends an error of the node.
 func (o *Operator) AppendFailure(out []byte, err error) []byte {
 	var f *request.Failure
+	var r Refusal
 	switch {
+	case errors.As(err, &r):
+		return resp.AppendError(out, string(r))
 	case errors.As(err, &f):
 		return resp.AppendError(out, f.Error())
 	case errors.Is(err, context.DeadlineExceeded):

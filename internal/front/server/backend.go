@@ -78,6 +78,8 @@ type Backend interface {
 	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node,
 	// and on the connected nodes that answer in time.
 	SetParameters(ctx context.Context, values map[string]string) error
+	// RecordAttempt makes the registry refuse the changes that were checked before an attempt began.
+	RecordAttempt(ctx context.Context, attempt uint32) error
 
 	// Identity describes this node, for INFO and HELLO.
 	Identity() Identity

@@ -269,6 +269,9 @@ func (n *fakeNode) evaluate(r *request.Request, c request.Command, out []byte) [
 	if string(c.Args[0]) == "_stored" && n.stored != nil {
 		return n.stored(c.Args[1], out)
 	}
+	if string(c.Args[0]) == "_attempt" { // only a tablet keeps attempts
+		return append(out, "+OK\r\n"...)
+	}
 	v := n.view(r.Tablet)
 	v.Select(c.Database)
 	v.SetRESP3(c.RESP3)
@@ -537,6 +540,8 @@ func (n *fakeNode) ChangeSettings(_ context.Context, s operator.Settings) error 
 	n.settings = append(n.settings, s)
 	return nil
 }
+
+func (n *fakeNode) RecordAttempt(context.Context, uint32) error { return nil }
 
 func (n *fakeNode) SetParameters(_ context.Context, values map[string]string) error {
 	n.mu.Lock()

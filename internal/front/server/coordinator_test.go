@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -148,4 +149,20 @@ func TestASplitWhileAClientWaits(t *testing.T) {
 	if len(n.withdrawn) != 2 {
 		t.Errorf("the session has withdrawn the questions %q, want 2", n.withdrawn)
 	}
+}
+
+// Only the attempt in the command lets the coordinator refuse a late change. BEGIN waits for the batch that it may have under way.
+func TestTheCoordinatorGetsTheAttempt(t *testing.T) {
+	s := newCoordinatedServer(t)
+	s.node.fail = func(r *request.Request) *request.Failure {
+		if c := r.Commands[0]; r.Coordinated {
+			s.requests = append(s.requests, fmt.Sprint(c.Spec.Name, " ", c.Attempt))
+		}
+		return nil
+	}
+	c := s.dial()
+	c.raw("QUORD.ATTEMPT JOIN 7\r\nFUNCTION FLUSH\r\nFLUSHALL\r\nSWAPDB 0 1\r\n", ":7\r\n"+strings.Repeat("+OK\r\n", 3))
+	s.wantCoordinated("_function 7", "_clearall 7", "_swap 7")
+	c.pipeline("QUORD.ATTEMPT BEGIN job")
+	s.wantCoordinated("_attempt 0")
 }

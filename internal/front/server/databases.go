@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -128,6 +130,7 @@ func (c *session) flushDatabases(args [][]byte, cmd request.Command, out []byte)
 	if !command.ValidFlush(args) {
 		return resp.AppendError(out, errSyntax)
 	}
+	cmd.Attempt = c.pipeline.Attempt
 	if !c.clusterAware && c.srv.backend.Rules().Coordinator { // a cluster client sends the command to every master
 		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 	}
@@ -144,6 +147,7 @@ func (c *session) swapDB(args [][]byte, out []byte) []byte {
 		return resp.AppendOK(out)
 	}
 	cmd := c.command([]byte("_swap"), strconv.AppendUint(nil, uint64(a), 10), strconv.AppendUint(nil, uint64(b), 10))
+	cmd.Attempt = c.pipeline.Attempt
 	if c.srv.backend.Rules().Coordinator {
 		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 	}
@@ -160,9 +164,8 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	switch {
 	case bytes.EqualFold(args[1], []byte("begin")):
 		attempt = 1 + rand.Uint32N(math.MaxUint32)
-		cmd := request.NewCommand([]byte("_attempt"), bytes.Clone(args[2]), strconv.AppendUint(nil, uint64(attempt), 10))
-		if reply := c.changeAll(cmd, c.srv.fanout.Tablets(), "told", nil); isError(reply) { // also of a tablet that has the old format
-			return resp.AppendError(out, "TRYAGAIN the attempt has not begun: "+string(reply[1:len(reply)-2]))
+		if problem := c.beginAttempt(args[2], attempt); problem != "" {
+			return resp.AppendError(out, "TRYAGAIN the attempt has not begun: "+problem)
 		}
 	case !ok || !bytes.EqualFold(args[1], []byte("join")):
 		return resp.AppendError(out, errSyntax+": QUORD.ATTEMPT BEGIN job | JOIN attempt")
@@ -171,14 +174,50 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, int64(attempt))
 }
 
-// unlessSuperseded makes a change of the whole cluster ask a tablet first whether the attempt of the connection is superseded.
+// beginAttempt supersedes the earlier attempts of a job wherever writes are decided, or returns the text of an error.
+func (c *session) beginAttempt(job []byte, attempt uint32) (problem string) {
+	cmd := request.NewCommand([]byte("_attempt"), bytes.Clone(job), strconv.AppendUint(nil, uint64(attempt), 10))
+	reply := c.changeAll(cmd, c.srv.fanout.Tablets(), "told", nil) // an error also of a tablet that has the old format
+	if !isError(reply) && c.srv.backend.Rules().Coordinator {
+		// The coordinator may have evaluated a write of an earlier attempt. It ends that batch before it answers.
+		reply = appendAnswer(nil, c.srv.fanout.ChangeTogether(request.NewCommand([]byte("_attempt"))))
+	}
+	if isError(reply) {
+		return string(reply[1 : len(reply)-2])
+	}
+	ctx, cancel := context.WithTimeout(c.srv.ctx, c.srv.cfg.AdminTimeout)
+	defer cancel()
+	if err := c.srv.backend.RecordAttempt(ctx, attempt); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// fence asks a tablet, and returns an error unless the attempt of the connection is the latest one of its job.
+func (c *session) fence() error {
+	ask := request.NewCommand([]byte("_attempt"))
+	ask.Attempt = c.pipeline.Attempt
+	if _, problem := fanout.Answer(c.srv.askSlot(0, ask)); problem != "" {
+		return operator.Refusal(problem)
+	}
+	return nil
+}
+
+// fenced returns the context for changes of the registry.
+func (c *session) fenced() context.Context {
+	if c.pipeline.Attempt == 0 {
+		return c.srv.ctx
+	}
+	return operator.WithFence(c.srv.ctx, c.fence)
+}
+
+// unlessSuperseded refuses a change of the whole cluster if the attempt of the connection is superseded. That may happen later, too, so
+// a change of the libraries carries the attempt, and one of the registry has the context of fenced.
 func unlessSuperseded(handle handler) handler {
 	return func(c *session, args [][]byte, out []byte) []byte {
 		if c.pipeline.Attempt != 0 {
-			ask := request.NewCommand([]byte("_attempt"))
-			ask.Attempt = c.pipeline.Attempt
-			if _, problem := fanout.Answer(c.srv.askSlot(0, ask)); problem != "" {
-				return resp.AppendError(out, problem)
+			if err := c.fence(); err != nil {
+				return resp.AppendError(out, err.Error())
 			}
 		}
 		return handle(c, args, out)

@@ -20,7 +20,7 @@ func (c *session) functionRead(args [][]byte, out []byte) []byte {
 func (c *session) functionWrite(args [][]byte, out []byte) []byte {
 	before, together := len(out), c.srv.backend.Rules().Coordinator
 	if together {
-		out = appendAnswer(out, c.srv.fanout.ChangeTogether(functionCommand("_function", args, c.proto)))
+		out = appendAnswer(out, c.srv.fanout.ChangeTogether(c.functionCommand("_function", args)))
 	} else {
 		out = c.askDecider("_function", args, out)
 	}
@@ -48,17 +48,20 @@ func (c *session) functionWrite(args [][]byte, out []byte) []byte {
 
 // askDecider sends FUNCTION to the tablet that decides about the libraries.
 func (c *session) askDecider(name string, args [][]byte, out []byte) []byte {
-	return appendAnswer(out, c.srv.askSlot(0, functionCommand(name, args, c.proto)))
+	return appendAnswer(out, c.srv.askSlot(0, c.functionCommand(name, args)))
 }
 
 // functionCommand returns the internal command with the arguments of FUNCTION.
-func functionCommand(name string, args [][]byte, proto uint8) request.Command {
+func (c *session) functionCommand(name string, args [][]byte) request.Command {
 	own := [][]byte{[]byte(name)} // the node may read a failed request after the session has reused its buffer
 	for _, a := range args[1:] {
 		own = append(own, bytes.Clone(a))
 	}
 	cmd := request.NewCommand(own...)
-	cmd.RESP3 = proto == 3
+	cmd.RESP3 = c.proto == 3
+	if cmd.Spec.IsWrite() {
+		cmd.Attempt = c.pipeline.Attempt
+	}
 	return cmd
 }
 

@@ -151,7 +151,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 }
 
 func operate(c *session, args [][]byte, out []byte) []byte {
-	return c.srv.operator.Handle(c.srv.ctx, uint8(c.database.Load()), args, out)
+	return c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), args, out)
 }
 
 func describeCommands(_ *session, args [][]byte, out []byte) []byte {

@@ -103,7 +103,7 @@ func (t *topics) subscribersWith(test func(*session, pubsub.Topic) bool) (found 
 
 // administer calls a function that may change users. If the session loses its own user, a channel or a feed, it ends after its reply.
 func (r *rights) administer(change func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(r.c.srv.ctx, r.c.srv.cfg.AdminTimeout)
+	ctx, cancel := context.WithTimeout(r.c.fenced(), r.c.srv.cfg.AdminTimeout)
 	defer cancel()
 	before := r.now()
 	r.changing.Store(true)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -37,6 +39,25 @@ func TestASupersededAttemptChangesNothing(t *testing.T) {
 	write(4294967295, "del k", "-SUPERSEDED")
 	write(3, "append k !", ":8")
 }
+
+// A node may stall after it has checked the attempt of a FUNCTION LOAD, so the coordinator checks it again.
+func TestTheCoordinatorRefusesASupersededAttempt(t *testing.T) {
+	c := newCarts(t)
+	c.lead(0, "_attempt import 7;_attempt import 3")
+	for attempt, want := range map[uint32]string{7: "-SUPERSEDED", 3: "$1\r\nl"} {
+		d := NewDraft(DraftConfig{Source: allSource{}, Store: c.store, Slots: slot.All, Format: format.Newest, MaxValue: 1000})
+		load := words("_function", "load", "#!lua name=l\nredis.register_function('f', function() end)")
+		load.Attempt = attempt
+		if reply, _ := d.Evaluate(&load, Circumstances{}); !strings.HasPrefix(string(reply), want) || d.libraries != (attempt == 3) {
+			t.Errorf("FUNCTION LOAD in attempt %d answers %q, want %q", attempt, reply, want)
+		}
+	}
+}
+
+// allSource is a Source without keys, for commands on all tablets.
+type allSource struct{ timedSource }
+
+func (allSource) UseAll() {}
 
 // A restore goes on while its tablets are split.
 func TestASplitKeepsTheAttempts(t *testing.T) {

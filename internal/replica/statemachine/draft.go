@@ -177,6 +177,9 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		}
 		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
 	}()
+	if c.Attempt != 0 && v.superseded(c.Attempt) {
+		return resp.AppendError(nil, command.ErrSuperseded), true
+	}
 	reply = command.EvaluateEverywhere(v, c, nil)
 	if v.missing != nil {
 		v.undoCommand()

@@ -15,7 +15,7 @@ import (
 // draftStore shows a Source as the store of a tablet with all slots. It implements kv.Reader.
 type draftStore struct {
 	source Source
-	local  kv.Reader // for the libraries of functions
+	local  kv.Reader // for the libraries of functions, and the attempts
 	// records holds the encoded records that were read, by their stored keys.
 	records map[string][]byte
 	// owners holds the keys of the large collections among them. That at index i has the number firstSourceNumber+i.
@@ -57,7 +57,7 @@ func (s *draftStore) Get(stored []byte) ([]byte, error) {
 				return kv.Seal(stored, value), nil
 			}
 		}
-	case stored[0] == prefixLibrary:
+	case stored[0] == prefixLibrary, bytes.Equal(stored, hintPrefix(0, storedAttempts)):
 		return s.local.Get(stored)
 	}
 	return nil, kv.ErrNotFound
