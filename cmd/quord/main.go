@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -79,7 +78,7 @@ func (a *app) report(cmd *cobra.Command, err error) int {
 	for line := range strings.Lines(err.Error()) {
 		fmt.Fprintf(a.err, "quord: %s\n", escaped(strings.TrimRight(line, "\n")))
 	}
-	if node.IsGone(err) { // it is wrong to start such a node, and a service manager must not repeat it
+	if errors.As(err, new(finalError)) {
 		return exitUsage
 	}
 	if !isUsage(err) {
@@ -88,6 +87,9 @@ func (a *app) report(cmd *cobra.Command, err error) int {
 	fmt.Fprintf(a.err, "quord: `%s --help` says what is allowed\n", cmd.CommandPath())
 	return exitUsage
 }
+
+// finalError is a failure after which a service manager must not start the node again.
+type finalError struct{ error }
 
 func isUsage(err error) bool {
 	var u usageError

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lmittmann/tint"
+	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -33,8 +34,8 @@ func (a *app) serve() *cobra.Command {
 			"An empty directory needs --init (a new cluster) or --join (a member's peer address). Without either, the node\n" +
 			"creates a cluster if all addresses are loopback. If the directory contains a node, that node continues.\n\n" +
 			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.\n\n" +
-			"Exit code 2 means that a restart is useless: the settings are wrong, or the node has left or was removed earlier.\n" +
-			"A crash ends the process with SIGABRT. SIGHUP has no effect.",
+			"Exit code 2 means that a restart is useless: the settings are wrong. A node that has left or was removed earlier exits\n" +
+			"with 1, or with 2 if it has --stay-down. A crash ends the process with SIGABRT. SIGHUP has no effect.",
 		Example: "  quord serve --init --dir ./data\n  quord serve --config /etc/quord/quord.yaml",
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) == 1 && slices.Contains([]string{".conf", ".yaml", ".yml"}, filepath.Ext(given[0])) {
@@ -47,7 +48,10 @@ func (a *app) serve() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.runNode(cmd.Context(), cfg)
+			if err = a.runNode(cmd.Context(), cfg); cfg.StayDown && node.IsGone(err) {
+				return finalError{err}
+			}
+			return err
 		},
 	}
 	config.Flags(cmd.Flags())

@@ -67,6 +67,7 @@ func TestRemove(t *testing.T) {
 	}
 
 	// The removed node starts again. It learns that it was removed and serves no clients.
+	c.Nodes[3].Env = append(c.Nodes[3].Env, "QUORD_STAY_DOWN=true")
 	must(t, c.Nodes[3].Start())
 	staysDown(t, c.Nodes[3], "removed")
 	gone(t, c, c.Nodes[0], dead)

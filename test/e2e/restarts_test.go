@@ -22,7 +22,7 @@ func unitRestarts(t *testing.T, code int) bool {
 	unit, err := os.ReadFile(filepath.Join(root, "deploy/systemd/quord.service"))
 	must(t, err)
 	excluded := regexp.MustCompile(`(?m)^RestartPreventExitStatus=(.*)$`).FindSubmatch(unit)
-	if !strings.Contains(string(unit), "\nRestart=on-failure\n") || excluded == nil {
+	if !strings.Contains(string(unit), "\nRestart=on-failure\n") || !strings.Contains(string(unit), " --stay-down\n") || excluded == nil {
 		t.Fatal("the unit has other rules for restarts than this test knows")
 	}
 	return code != 0 && !slices.Contains(strings.Fields(string(excluded[1])), strconv.Itoa(code))
@@ -62,6 +62,11 @@ func TestOnlyACrashIsFollowedByARestart(t *testing.T) {
 
 	verb(t, c, n, 0, "leave")
 	staysDown(t, n, "")
+	must(t, n.Start())
+	if code, err := n.WaitExit(ctx); code != 1 {
+		t.Errorf("without --stay-down, the exit code is %d, and scripts expect 1: %v", code, err)
+	}
+	n.Env = append(n.Env, "QUORD_STAY_DOWN=true")
 	must(t, n.Start()) // as after a reboot
 	staysDown(t, n, "with an empty data directory")
 }

@@ -88,6 +88,8 @@ type Serve struct {
 	Password string
 	// Insecure allows clients at non-loopback addresses without a password.
 	Insecure bool
+	// StayDown makes `quord serve` exit with 2 instead of 1 if the node has left or was removed.
+	StayDown bool
 	// Rescue gives all rights to clients on loopback, for a lost password.
 	Rescue bool
 	// RequireTLS refuses Redis clients without TLS unless they are on loopback.

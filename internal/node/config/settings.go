@@ -186,6 +186,10 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.Insecure, v) },
 	},
 	{
+		key: "stay-down", kind: "bool", def: "false", usage: "exit with 2 instead of 1 if the node has left or was removed, so that a service manager need not restart it",
+		set: func(s *Serve, v string) error { return setBool(&s.StayDown, v) },
+	},
+	{
 		key: "rescue", kind: "bool", def: "false", usage: "give all rights to clients on loopback, without a password: for a lost one",
 		set: func(s *Serve, v string) error { return setBool(&s.Rescue, v) },
 	},
