@@ -91,3 +91,44 @@ func TestBackupToS3(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "mistyped")
 	expect(ctx, t, from, 1, "signature", "backup", dest)
 }
+
+// BGSAVE sends an encrypted backup to S3, from which another cluster is restored. SAVE tells when the storage refuses it.
+func TestBackupToS3ByBGSAVE(t *testing.T) {
+	ctx := within(t, 5*time.Minute, "the backups to S3")
+	startS3(ctx, t) // first, because the nodes take its variables
+	key, err := age.GenerateX25519Identity()
+	must(t, err)
+	identity := filepath.Join(t.TempDir(), "key.txt")
+	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
+	const dest = "s3://backups/of/nodes"
+	flags := []string{"--backup-to", dest, "--backup-keep", "1", "--backup-recipient", key.Recipient().String()}
+	from := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4, Flags: flags}).Nodes[0]
+	to := newCluster(t, cluster.Config{Nodes: 1, Flags: []string{"--backup-to", "s3://backups/other"}}).Nodes[0]
+	db := client(t, from)
+	fillAllKinds(ctx, t, db)
+
+	must(t, db.Save(ctx).Err())
+	first, _, _ := strings.Cut(expect(ctx, t, nil, 0, "is intact", "verify-backup", dest, "--identity", identity), " is intact")
+	first = first[strings.LastIndex(first, dest):]
+	fillBlobs(ctx, t, db, "fixed:blob:", 10)
+	before := db.LastSave(ctx).Val()
+	must(t, db.BgSave(ctx).Err())
+	until(ctx, t, func() bool {
+		return db.LastSave(ctx).Val() > before && strings.Contains(db.Info(ctx, "persistence").Val(), "rdb_bgsave_in_progress:0")
+	}, func() string { return from.Tail(10) })
+	expect(ctx, t, nil, 1, "has no backup", "verify-backup", first)
+	expect(ctx, t, to, 1, "is encrypted", "restore", dest)
+	expect(ctx, t, to, 0, "restored 326 keys", "restore", dest, "--identity", identity)
+	if got, want := fixedKeys(ctx, t, to), fixedKeys(ctx, t, from); !slices.Equal(got, want) {
+		t.Errorf("the restored cluster has other keys: %d lines instead of %d", len(got), len(want))
+	}
+
+	must(t, to.Kill())
+	to.Env = append(to.Env, "AWS_SECRET_ACCESS_KEY=wrong")
+	must(t, to.Start())
+	must(t, to.WaitReady(ctx))
+	db = client(t, to)
+	if err := db.Save(ctx).Err(); err == nil || !strings.Contains(err.Error(), "signature") || db.LastSave(ctx).Val() != 0 {
+		t.Errorf("SAVE with a wrong secret: %v", err)
+	}
+}
