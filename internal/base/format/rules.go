@@ -18,6 +18,7 @@ var (
 	Attempts           = define(three, "Tablets, the coordinator and the registry refuse the writes of a restore or an import that has gone on through another node.")
 	OrderedStreams     = define(three, "A node's hints keep their order if different holders merge them.")
 	Payloads15         = define(three, "RESTORE takes the payloads of Redis 8.10.")
+	FatalDeliveries    = define(three, "The count of deliveries of a pending entry stays at its maximum, which XNACK FATAL of Redis has set. It became negative.")
 )
 
 // The rules of format 2.

@@ -442,7 +442,7 @@ func (r *claiming) claim(id collection.StreamID) {
 	case o.retries >= 0:
 		p.Deliveries = uint64(o.retries)
 	case !o.justID:
-		p.Deliveries++
+		countDelivery(r.view.Format(), &p)
 	}
 	if pending {
 		g.SavePending(&p, &p)
@@ -547,4 +547,11 @@ func evalXAutoClaim(v eval.View, args [][]byte, out []byte) []byte {
 		out = appendID(out, id)
 	}
 	return out
+}
+
+// countDelivery counts a delivery of a pending entry. The maximum marks a job that has failed for good.
+func countDelivery(f format.Number, p *collection.PendingEntry) {
+	if p.Deliveries != math.MaxInt64 || !f.Has(format.FatalDeliveries) {
+		p.Deliveries++
+	}
 }

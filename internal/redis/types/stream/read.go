@@ -303,7 +303,7 @@ func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *coll
 	for i := range read {
 		p := read[i]
 		p.DeliveredAt = r.view.Now()
-		p.Deliveries++
+		countDelivery(r.view.Format(), &p)
 		g.SavePending(&p, &read[i])
 	}
 }
