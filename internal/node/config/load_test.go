@@ -221,7 +221,7 @@ func TestEverySettingEverywhere(t *testing.T) {
 	sample := map[string]string{
 		"dir": "/d", "addr": "127.0.0.1:1", "peer-addr": "127.0.0.1:2", "http-addr": "127.0.0.1:3", "cluster-addr": "127.0.0.1:4", "advertise": "h", "init": "true",
 		"join": "h:1", "zone": "z", "weight": "2", "tokens": "17", "replicas": "7", "tablets": "2", "replace-after": "1s",
-		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "audit": "-", "audit-writes": "a,b",
+		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "stay-down": "true", "audit": "-", "audit-writes": "a,b",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
