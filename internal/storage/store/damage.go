@@ -46,6 +46,7 @@ func (s *Store) damagedTable(info pebble.DataCorruptionInfo) {
 	s.counts.corruptions.Add(1)
 	if s.damage.add(info.Path) {
 		s.cfg.Logger.Error("a table of the store is damaged", "dir", s.cfg.Dir, "path", info.Path, "cause", info.Details)
+		s.markDamaged(info.Path)
 	}
 }
 

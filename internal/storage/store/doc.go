@@ -55,6 +55,7 @@
 //	N.parity    restores a damaged sector of the table N.sst (vital.go). It may be missing, and earlier releases ignore it:
 //	            size of the table (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
 //	            sector, CRC32C (4) of all before it
+//	N.damaged   empty: a read has found N.sst damaged, so the next Open mends it
 //	...         Pebble's files
 //
 // # Keys and values in Pebble, format 1

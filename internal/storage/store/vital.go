@@ -17,11 +17,27 @@ import (
 
 // No other node can replace a node's votes or its counts of starts and writes, and it must not start without them. They share their
 // tables with other keys, and a damaged index or footer hides a whole table. So each table has a parity, from which Open restores the
-// vital ones. The files of parities are not synced, and their errors do not make the store fail: a table is complete without one.
+// vital ones, and those in which the last process has found damage. The files of parities are not synced, and their errors do not make the store fail: a table is complete without one.
 
-const tableSuffix, paritySuffix = ".sst", ".parity"
+const tableSuffix, paritySuffix, damagedSuffix = ".sst", ".parity", ".damaged"
 
 func parityName(table string) string { return strings.TrimSuffix(table, tableSuffix) + paritySuffix }
+
+func markName(table string) string { return strings.TrimSuffix(table, tableSuffix) + damagedSuffix }
+
+// markDamaged has the next Open mend a table. Its keys may have no other replica.
+func (s *Store) markDamaged(table string) {
+	if s.cfg.Vital == "" {
+		return
+	}
+	f, err := s.bareFS.Create(markName(table), vfs.WriteCategoryUnspecified)
+	if err == nil {
+		err = f.Close()
+	}
+	if err != nil {
+		s.cfg.Logger.Warn("the next start will not mend a damaged table", "path", table, "cause", err)
+	}
+}
 
 func (s *Store) tablePath(t *pebble.SSTableInfo) string {
 	return s.bareFS.PathJoin(s.cfg.Dir, t.BackingSSTNum.String()+tableSuffix)
@@ -47,7 +63,7 @@ func (fs watchedFS) Remove(name string) error {
 	return fs.FS.Remove(name)
 }
 
-// mendVital restores the tables that may hold the store's own keys, or vital ones. It runs before Pebble is opened for writing, so
+// mendVital restores the tables that may hold the store's own keys or vital ones, and the marked ones. It runs before Pebble is opened for writing, so
 // that no compaction meets the damage, and no cache keeps it.
 func (s *Store) mendVital() error {
 	if err := s.openPebble(toList); err != nil {
@@ -58,11 +74,17 @@ func (s *Store) mendVital() error {
 		return fmt.Errorf("list the tables: %w", err)
 	}
 	lower, upper := kv.PrefixRange(stateKey([]byte(s.cfg.Vital)))
+	names, err := s.bareFS.List(s.cfg.Dir)
+	if err != nil {
+		return fmt.Errorf("list it: %w", err)
+	}
+	slices.Sort(names)
 	needed := map[string]bool{}
 	for _, t := range slices.Concat(levels...) {
 		path := s.tablePath(&t)
 		needed[s.bareFS.PathBase(parityName(path))] = true
-		if !overlaps(&t, nil, []byte{statePrefix}) && !overlaps(&t, lower, upper) {
+		_, marked := slices.BinarySearch(names, s.bareFS.PathBase(markName(path)))
+		if !marked && !overlaps(&t, nil, []byte{statePrefix}) && !overlaps(&t, lower, upper) {
 			continue
 		}
 		sectors, err := s.mend(path, int64(t.Size))
@@ -73,9 +95,8 @@ func (s *Store) mendVital() error {
 			s.cfg.Logger.Error("a table of the store was damaged, and is mended from its parity", "path", path, "sectors", sectors)
 		}
 	}
-	names, err := s.bareFS.List(s.cfg.Dir)
 	for _, name := range names {
-		if strings.HasSuffix(name, paritySuffix) && !needed[name] {
+		if strings.HasSuffix(name, paritySuffix) && !needed[name] || strings.HasSuffix(name, damagedSuffix) {
 			err = errors.Join(err, s.bareFS.Remove(s.bareFS.PathJoin(s.cfg.Dir, name)))
 		}
 	}
