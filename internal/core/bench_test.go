@@ -41,6 +41,7 @@ func (w *writers) turn(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	w.core.Syncs().Begin()
 	for changes := w.core.Apply(); changes != nil; changes = w.core.Apply() {
 		if _, err := w.store.Apply(changes, false); err != nil {
 			b.Fatal(err)
@@ -50,7 +51,7 @@ func (w *writers) turn(b *testing.B) {
 	if err := p.Wait(); err != nil {
 		b.Fatal(err)
 	}
-	w.core.Persisted(func(ident.NodeID, []byte) {})
+	w.core.Syncs().Persisted(func(ident.NodeID, []byte) {})
 }
 
 // BenchmarkSet writes 100-byte values to one node with 1024 tablets. It measures the worker and the store, on a file

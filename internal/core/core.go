@@ -154,6 +154,7 @@ type Core struct {
 
 	out    *wire.Outbox // messages for other nodes
 	turn   Turn         // effects of the current turn
+	syncs  Syncs        // turns that are not on disk yet
 	groups tablet.Turn  // the raft groups' part of it
 	log    eventlog.Log // messages for the operator
 	fatal  error        // why the node has failed, or nil
@@ -185,7 +186,7 @@ func New(cfg Config, now Now) (*Core, error) {
 		rand: rand.New(rand.NewPCG(cfg.Seed, 0x636f7265)), out: wire.NewOutbox(), traces: map[uint64]*trace{}, lookups: map[uint64]uint32{},
 		turnBytes: maxTurnBytes, ready: readiness{why: errReplicasUnknown},
 	}
-	c.groups.Out, c.groups.Lanes = c.out, cfg.Lanes
+	c.groups.Out, c.groups.Lanes, c.syncs.core = c.out, cfg.Lanes, c
 	c.caches.origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes

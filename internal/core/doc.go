@@ -5,17 +5,18 @@
 // send, writes to persist, finished requests, log events. A Core holds no goroutine, socket, clock or random source of
 // its own, so production and the simulator run the same code.
 //
-// One goroutine, the worker in package node, owns a Core. It repeats this turn:
+// One goroutine, the worker in package node, owns a Core. It repeats this turn, where syncs is core.Syncs():
 //
 //	core.At(now); core.Submit, Receive, Tick, Membership ...         events go in
 //	t := core.Turn()                                                 collect the effects
-//	core.BeforeSync(send); apply t.Write; start the fsync if t.Sync  send the frames that need no fsync
+//	core.BeforeSync(send); apply t.Write                             send the frames that need no fsync
+//	if syncs.Needed(): syncs.Begin(); start the fsync                unless one is under way
 //	apply what core.Apply() returns, until it is nil                 committed entries, during the fsync
 //	core.Applied(); core.BeforeSync(send)                            answer the requests that were applied
 //	publish core.Published()                                         keyspace notifications, for example
-//	wait for the fsync if t.Sync
-//	core.Persisted(send)                                             send votes, acknowledgements and the like
-//	again while core.HasWork()
+//	wait for the fsync                                               further turns may run meanwhile (syncs.go)
+//	syncs.Persisted(send)                                            send votes, acknowledgements and the like
+//	again while core.HasWork() or syncs.Needed()
 //
 // Quord's own terms:
 //

@@ -29,12 +29,6 @@ func (c *Core) Corrupt(t uint32) (start uint64, installing, ok bool) {
 	return p.corrupt.Log().Start.Index, p.incoming != nil && p.incoming.installing, true
 }
 
-// Opening reports whether a split has created a tablet in this turn.
-func (c *Core) Opening(t uint32) bool {
-	p := c.tablet(t)
-	return p != nil && p.opening != nil
-}
-
 // RunDeferred answers as many deferred reads as a turn does.
 func (c *Core) RunDeferred() { c.runDeferred() }
 

@@ -128,7 +128,7 @@ func TestGateClosesBeforeATransfer(t *testing.T) {
 		}
 	})
 	c.Applied()
-	c.Persisted(func(ident.NodeID, []byte) {})
+	c.Syncs().Persisted(func(ident.NodeID, []byte) {})
 	c.Turn()
 	const transferType = 14 // raftpb.MsgTimeoutNow
 	transfers := 0

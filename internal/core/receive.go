@@ -124,10 +124,6 @@ func (c *Core) handleRaft(from ident.NodeID, m wire.Raft) {
 	if c.dropIfFull(p, m.Body) {
 		return
 	}
-	if p.opening != nil {
-		p.opening.Hold(from, m.Body)
-		return
-	}
 	if p.group == nil || !p.group.Initialized() {
 		if whole := c.overlapping(p, p.firstSlot()); whole != nil {
 			if whole.group != nil {

@@ -192,25 +192,19 @@ func TestASplitThatFailsTellsWhy(t *testing.T) {
 }
 
 // A node applies a split late. Meanwhile, the new tablet has removed its replica from the node and added another one there, whose leader
-// already sends heartbeats. The node must not stop because of them.
+// already sends appends. The node must not stop because of them.
 func TestASplitMeetsAMessageForALaterReplica(t *testing.T) {
-	const upper, later, heartbeatType = 8192, 99, 8
+	const upper, later, appendType = 8192, 99, 3
 	w := newCluster(t, sim.Config{Seed: 951, Tablets: 1}, 3)
 	f := w.Follower(0)
-	f.SlowDisk(50 * time.Millisecond)
 	w.nodes[0].Do(func(c *core.Core) { c.Split(0, false, func(admin.Split, error) {}) })
-	for step, end := 0, w.Now()+5*time.Second; !f.Core().Opening(upper); step++ {
+	for end := w.Now() + 5*time.Second; !f.Core().Replica(0).Splitting(); w.run(10 * time.Microsecond) {
 		if w.Now() > end {
-			t.Fatal("the follower has not applied the split during a sync")
+			t.Fatal("the follower has not got the split")
 		}
-		if step%1000 == 0 { // so that each of its turns has one
-			w.nodes[0].Ask("SET", keyIn(slot.Range{End: upper}), "v")
-		}
-		w.run(10 * time.Microsecond)
 	}
-	heartbeat := []byte{heartbeatType, 0, 1, later, 9, 0, 0, 0, 0, 0, 0}
 	out := wire.NewOutbox()
-	out.Raft(f.Node(), upper, false, heartbeat)
+	out.Raft(f.Node(), upper, false, []byte{appendType, 0, 1, later, 9, 0, 0, 0, 0, 0, 0})
 	out.BeforeSync(func(_ ident.NodeID, frame []byte) {
 		f.Do(func(c *core.Core) {
 			if err := c.Receive(w.Leader(0).Node(), frame); err != nil {

@@ -262,14 +262,12 @@ func (c *Core) divide(s *tablet.Split) {
 	c.publishSlots(p)
 	c.waits.Recheck(p.id)
 	p.usage.busySince, p.splitProblem = 0, ""
-	c.tablet(s.Tablet).opening = s
 	c.log.Debug("tablet split", "tablet", p.id, "new", s.Tablet)
 }
 
 // openSplit puts the replica of a new tablet into service.
 func (c *Core) openSplit(s *tablet.Split) {
 	p := c.namedTablet(s.Tablet)
-	p.opening = nil
 	c.cancelIncoming(p)
 	c.stopReplica(p) // it has no state: a leader of the new tablet has added it before this node applied the split
 	g, err := s.Open(c.groupConfig(s.Tablet), c.now.Mono)

@@ -46,7 +46,6 @@ type tabletState struct {
 	crossSlot    crossSlotLoad // commands on several of its slots
 	oversized    bool          // too large, but not split because nearly all data is in one slot
 	layoutAt     time.Duration // when this node last proposed a layout
-	opening      *tablet.Split // the applied split that creates this tablet's replica at the end of the turn, or nil
 
 	// Placement, if this node leads.
 	target     target // the wanted placement

@@ -12,19 +12,14 @@ import (
 // Turn holds the effects of the events since the last turn. The package comment says how to carry them out.
 type Turn struct {
 	Write kv.Write
-	// Sync is true if Write needs an fsync before Persisted is called.
+	// Sync is true if Write needs an fsync. See Syncs.
 	Sync bool
 
 	extra       kv.Write // writes of transfers, removals and the like; they precede the groups' writes
 	size        int      // approximate size of extra, in bytes, with kv.OpCost for each change
 	sync        bool     // extra needs an fsync
 	onPersisted []func() // called once the turn is persisted
-	groups      *tablet.Turn
 }
-
-// AwaitsFollowers reports whether this node has written entries in the turn as a leader that are not committed yet. The caller may ask from
-// Persisted until the next turn, and give the core events in between.
-func (t *Turn) AwaitsFollowers() bool { return t.groups.AwaitsFollowers() }
 
 // add adds a Write that does not come from a raft group to the next turn.
 func (t *Turn) add(w *kv.Write) {
@@ -35,10 +30,14 @@ func (t *Turn) add(w *kv.Write) {
 	}
 }
 
-// HasWork reports whether another turn has anything to do.
+// HasWork reports whether another turn may run, and has anything to do.
 func (c *Core) HasWork() bool {
-	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 || c.transfers.waiting(c.now.Mono) || c.out.Pending() ||
-		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.hints.HasWork() || c.router.HasWork()
+	if c.syncs.bytes >= maxUnsynced {
+		return false
+	}
+	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 ||
+		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() ||
+		c.syncs.first() && (c.transfers.waiting(c.now.Mono) || c.hints.HasWork() || c.out.Pending())
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.
@@ -52,12 +51,14 @@ func (c *Core) Turn() *Turn {
 	c.handleMembership()
 	c.backups.Step()
 	c.router.Admit(true)
-	c.stepTransfers()
+	first := c.syncs.first()
+	if first {
+		c.stepTransfers()
+	}
 	c.runDeferred()
 	c.hints.Step()
 	c.txn.step()
 	t := &c.turn
-	t.groups = &c.groups
 	c.groups.Reset(c.now.Mono)
 	n := min(len(c.dirty), maxDirty)
 	for i, p := range c.dirty[:n] {
@@ -84,9 +85,12 @@ func (c *Core) Turn() *Turn {
 	}
 	t.Write.Log = append(append(t.Write.Log[:0], t.extra.Log...), c.groups.Write.Log...)
 	t.Write.State = append(t.Write.State[:0], t.extra.State...)
-	t.extra, t.size, t.sync = kv.Write{}, 0, false
-	t.Sync = c.hints.Write(&t.Write) || t.Sync
+	c.syncs.bytes += turnCost + t.size + c.groups.Bytes
+	c.syncs.next = append(c.syncs.next, t.onPersisted...)
+	t.extra, t.size, t.sync, t.onPersisted = kv.Write{}, 0, false, nil
+	t.Sync = first && c.hints.Write(&t.Write) || t.Sync
 	t.Sync = c.members.Write(&t.Write, t.Sync)
+	c.syncs.needed = c.syncs.needed || t.Sync
 	return t
 }
 
@@ -144,6 +148,30 @@ func (c *Core) Applied() {
 	c.txn.step()
 	c.waits.Wake()
 	c.publishChanges()
+	c.syncs.bytes += c.groups.AppliedBytes()
+	for _, g := range c.groups.Groups {
+		if !g.Held() || g.HasWork() { // otherwise after its fsync
+			c.endTurn(g)
+		}
+	}
+	for _, s := range c.groups.Splits {
+		c.openSplit(s)
+	}
+}
+
+// endTurn reacts to the changes of a group in a turn, or at the end of an fsync.
+func (c *Core) endTurn(g *tablet.Group) {
+	p := c.tablet(g.Tablet())
+	if p.group != g {
+		return
+	}
+	c.copies.Release(&p.held, g) // this node's own replica may have more entries on disk
+	c.checkGroup(p)
+	c.measure(p)
+	c.evict(p)
+	if g.HasWork() {
+		c.touch(p)
+	}
 }
 
 // Publish publishes messages that a log entry has caused: keyspace notifications, and changed keys for clients' caches.
@@ -157,31 +185,4 @@ func (c *Core) Published() []pubsub.Message {
 	messages := c.published
 	c.published = nil
 	return messages
-}
-
-// Persisted reports that the turn's Write is on disk. It calls send for each frame that had to wait for that.
-func (c *Core) Persisted(send func(to ident.NodeID, frame []byte)) {
-	c.members.Persisted()
-	c.groups.Persisted()
-	c.hints.Persisted()
-	for _, g := range c.groups.Groups {
-		if p := c.tablet(g.Tablet()); p.group == g {
-			c.copies.Release(&p.held, g) // this node's own replica has the entries of the turn, too
-			c.checkGroup(p)
-			c.measure(p)
-			c.evict(p)
-			if g.HasWork() {
-				c.touch(p)
-			}
-		}
-	}
-	for _, s := range c.groups.Splits {
-		c.openSplit(s)
-	}
-	after := c.turn.onPersisted
-	c.turn.onPersisted = nil
-	for _, fn := range after {
-		fn()
-	}
-	c.out.AfterSync(send)
 }

@@ -25,8 +25,10 @@ type syncer struct {
 	task, worker *loop.Task
 	times        syncTimes
 	state        atomic.Uint32
+	// number increases at the beginning and at the end of each sync, like diskWait.number.
+	number atomic.Uint64
 	// These belong to the syncer in the state syncWanted, and otherwise to the worker.
-	pending kv.Pending
+	pending kv.Pending // nil between two syncs
 	err     error
 	took    time.Duration
 }
@@ -44,7 +46,9 @@ func (s *syncer) run() {
 			continue
 		}
 		begun := elapsed()
+		s.number.Add(1)
 		s.err = s.pending.Wait()
+		s.number.Add(1)
 		s.took = elapsed() - begun
 		s.times.add(s.took)
 		if s.state.CompareAndSwap(syncWanted, syncDone) {
@@ -68,9 +72,9 @@ func (s *syncer) close() {
 	s.task.Wake()
 }
 
-// write passes a Write to the store. If sync is true, the caller must call awaitSync before the next one.
+// write passes a Write to the store. If sync is true, it begins a sync, and the caller must call awaitSync before the next one.
 func (w *worker) write(changes *kv.Write, sync bool) error {
-	if changes.Empty() {
+	if changes.Empty() && !sync {
 		return nil
 	}
 	w.disk.lend(true)
@@ -82,6 +86,7 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	if err != nil || !sync {
 		return err
 	}
+	w.core.Syncs().Begin()
 	w.sync.pending = pending
 	if w.loop == nil || w.commits.syncTime >= quickSync { // the worker applies committed entries meanwhile
 		w.sync.task.Slow()
@@ -91,11 +96,9 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	return nil
 }
 
-// awaitSync returns when the current Write is durable. Meanwhile it passes new input to the core and sends messages
-// that do not depend on the disk: forwarded requests and replies to clients. It does not run a turn.
+// awaitSync returns at the end of the current sync. Meanwhile it passes new input to the core and sends messages that do not depend on the
+// disk: forwarded requests and replies to clients. On a slow disk it also runs turns, whose writes wait for the next sync.
 func (w *worker) awaitSync() error {
-	w.disk.number.Add(1)
-	defer w.disk.number.Add(1)
 	w.commits.late = false
 	defer w.inbox.setQuiet(false)
 	w.sync.begin()
@@ -103,7 +106,9 @@ func (w *worker) awaitSync() error {
 	for {
 		w.inbox.setQuiet(w.holdsWrites())
 		begun := elapsed()
-		if !w.inbox.signalled.Load() && w.sync.state.Load() != syncDone {
+		if w.overlaps() && w.core.HasWork() {
+			w.task.Yield()
+		} else if !w.inbox.signalled.Load() && w.sync.state.Load() != syncDone {
 			w.task.Park()
 		}
 		now := elapsed()
@@ -112,13 +117,34 @@ func (w *worker) awaitSync() error {
 			if w.holdsWrites() {
 				w.inbox.holdWrites(&w.commits)
 			}
-			w.commits.ended(now, w.sync.took, idle)
+			w.commits.ended(now, w.sync.took, idle, w.core.Syncs().Needed())
+			w.sync.pending = nil
 			return w.sync.err
 		}
-		if w.inbox.signalled.Load() {
-			w.handleInput(true)
-			w.configureFront()
-			w.core.BeforeSync(w.frames)
+		if err := w.goOn(w.overlaps()); err != nil {
+			return err
 		}
 	}
+}
+
+// overlaps reports whether the worker runs turns during a sync. That pays only if other nodes take part, and syncs take much longer than
+// turns. A disk that seems to hang gets no more writes.
+func (w *worker) overlaps() bool {
+	return len(w.members) > 0 && w.commits.syncTime >= minSyncTime && !w.commits.late
+}
+
+// goOn handles the input while a sync is needed or under way. If turns is true, it runs one.
+func (w *worker) goOn(turns bool) error {
+	if w.inbox.signalled.Load() {
+		w.handleInput(true)
+		w.configureFront()
+		w.core.BeforeSync(w.frames)
+	}
+	if !turns {
+		return nil
+	}
+	if w.tick(monotonic()); !w.core.HasWork() {
+		return nil
+	}
+	return w.turn(false)
 }

@@ -10,11 +10,12 @@ import (
 // the worker began each sync with the writes that arrived during the last one, the clients would take turns, half of them in each sync. So
 // it replies to the last writes first, and waits a moment for the next ones of these clients. All clients then share one sync.
 //
-// A leader's followers begin their syncs just after it, so their answers come just after the end of its own. If it had begun the next sync
-// by then, the clients would wait for that one, too. So it waits a moment for these answers.
+// That pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to write a batch
+// while the previous one is executed. After a pause in vain, the worker pauses less often.
 //
-// Each pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to write a batch while
-// the previous one is executed. After a pause in vain, the worker pauses less often.
+// In a cluster, a node does not know whom to expect. Clients return through other nodes, and the entries of a transaction come from several
+// leaders at almost the same time. Each one that just misses a sync waits for two. So if a write has lately come just after a sync was due, the
+// node begins its syncs a moment later. It runs turns meanwhile, so the pauses of a leader and of its followers pass at the same time.
 
 // groupCommit holds the writes for the next sync.
 type groupCommit struct {
@@ -24,9 +25,13 @@ type groupCommit struct {
 	current int                // number of writes since
 	// The averages of the last syncs: how long they took, how long the worker had nothing else to do meanwhile, and how long it was from the
 	// end of one to the end of the next.
-	syncTime, idle, cycle    time.Duration
-	endedAt                  time.Duration
-	forClients, forFollowers pauses
+	syncTime, idle, cycle time.Duration
+	endedAt               time.Duration
+	forClients            pauses
+	// dueAt is since when the next or the current sync could have run, or 0.
+	dueAt time.Duration
+	// gathers is the number of further syncs that a node of a cluster delays.
+	gathers int
 }
 
 // pauses tells whether a kind of pause has been worth it.
@@ -59,13 +64,18 @@ func (g *groupCommit) pause() time.Duration {
 }
 
 const (
-	// minSyncTime is how long syncs have to take so that a pause is worth it.
+	// minSyncTime is how long syncs have to take so that a pause, or a turn during a sync, is worth it.
 	minSyncTime = 500 * time.Microsecond
 	// usualPause bounds a pause, unless that is less than an eighth of a sync. maxPause bounds it also after a disk has hung.
 	usualPause = 2 * time.Millisecond
 	maxPause   = 10 * time.Millisecond
 	// maxFailures bounds the number of syncs between two pauses, which doubles with each failure.
 	maxFailures = 8
+	// moments is the number of moments in a sync. So many syncs are delayed after one that a write has followed within a moment: together,
+	// they cost the one sync that such a write loses.
+	moments = 8
+	// timerStep is the precision of timers. The worker polls during shorter pauses.
+	timerStep = time.Millisecond
 )
 
 // hold keeps the writes among new requests, and returns the others.
@@ -95,8 +105,11 @@ func (g *groupCommit) release(reqs []*request.Request) []*request.Request {
 	return reqs
 }
 
-// ended notes the end of a sync.
-func (g *groupCommit) ended(now, took, idle time.Duration) {
+// ended notes the end of a sync. needed says whether the next one is due.
+func (g *groupCommit) ended(now, took, idle time.Duration, needed bool) {
+	if g.dueAt, g.gathers = 0, max(g.gathers-1, 0); needed {
+		g.dueAt = now
+	}
 	g.syncTime += (took - g.syncTime) / 8
 	g.idle += (idle - g.idle) / 8
 	g.cycle += (min(now-g.endedAt, time.Second) - g.cycle) / 8
@@ -117,21 +130,40 @@ func (w *worker) awaitWrites() {
 	g.forClients.ended(w.inbox.await(0) >= clients/2)
 }
 
-// awaitFollowers takes input after a sync until awaits, which tells whether entries of the turn are uncommitted, returns false.
-func (w *worker) awaitFollowers(awaits func() bool) {
-	g := &w.commits
-	if g.pause() == 0 || !awaits() || !g.forFollowers.due() {
-		return
+// moment returns how long a node of a cluster may delay a sync.
+func (g *groupCommit) moment() time.Duration { return min(g.syncTime/moments, maxPause) }
+
+// wrote notes a turn that needs a sync, for the logs of so many groups.
+func (g *groupCommit) wrote(now time.Duration, groups int) {
+	if groups > 1 || g.dueAt > 0 && now < g.dueAt+g.moment() {
+		g.gathers = 1 + moments // and the current one
 	}
-	for end := elapsed() + g.pause(); awaits() && elapsed() < end; {
-		if w.handleInput(false) {
-			w.configureFront()
-			w.core.BeforeSync(w.frames)
+	if g.dueAt == 0 {
+		g.dueAt = now
+	}
+}
+
+// gathering returns how long a node of a cluster delays its next sync.
+func (g *groupCommit) gathering() time.Duration {
+	if g.syncTime < minSyncTime || g.idle < g.syncTime/2 || g.gathers == 0 {
+		return 0
+	}
+	return g.moment()
+}
+
+// gather runs turns until the next sync has been due for so long.
+func (w *worker) gather(pause time.Duration) error {
+	for end := w.commits.dueAt + pause; elapsed() < end; {
+		if pause < timerStep || w.core.HasWork() || w.inbox.signalled.Load() {
+			w.task.Yield()
 		} else {
 			w.sleep(end - elapsed())
 		}
+		if err := w.goOn(true); err != nil {
+			return err
+		}
 	}
-	g.forFollowers.ended(!awaits())
+	return nil
 }
 
 // await returns the number of requests in the inbox. From now on, requests wake the worker only when there are at least n.

@@ -27,7 +27,7 @@ func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
 	sync := func(clients int) {
 		w.commits.current = clients
 		w.commits.endedAt = 0
-		w.commits.ended(time.Minute, time.Minute, time.Minute)
+		w.commits.ended(time.Minute, time.Minute, time.Minute, false)
 	}
 	for range 20 { // each client returns, though not at once
 		sync(4)
@@ -87,8 +87,36 @@ func TestWritesDuringASyncWakeNobody(t *testing.T) {
 // After a disk has hung for an hour, the worker must not wait for clients for minutes.
 func TestAPauseIsShortAfterAHungDisk(t *testing.T) {
 	var g groupCommit
-	g.ended(time.Hour, time.Hour, time.Hour)
+	g.ended(time.Hour, time.Hour, time.Hour, false)
 	if pause := g.pause(); pause == 0 || pause > maxPause {
 		t.Errorf("the worker pauses for %v", pause)
+	}
+}
+
+// A node of a cluster delays its syncs only after a write has just missed one, and only for a few. A lone client loses nothing.
+func TestASyncIsDelayedAfterAWriteHasJustMissedOne(t *testing.T) {
+	const sync = 16 * time.Millisecond
+	g, now := groupCommit{syncTime: sync, idle: sync}, time.Second
+	// delayed runs syncs with a write at each of the times, and counts those that are delayed.
+	delayed := func(syncs int, writes ...time.Duration) (n int) {
+		for range syncs {
+			if pause := g.gathering(); pause > sync/moments {
+				t.Fatalf("a sync of %v is delayed by %v", sync, pause)
+			} else if pause > 0 {
+				n++
+			}
+			for _, at := range writes {
+				g.wrote(now+at, 1)
+			}
+			now += sync
+			g.ended(now, sync, sync, false)
+		}
+		return n
+	}
+	if n := delayed(20, 0) + delayed(20, 0, sync/2); n > 0 {
+		t.Errorf("%d syncs are delayed in vain", n)
+	}
+	if n := delayed(1, 0, sync/16) + delayed(20, 0); n != moments {
+		t.Errorf("%d syncs are delayed after a write has just missed one, want %d", n, moments)
 	}
 }

@@ -56,7 +56,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Gauge("quord_tablet_time_ahead_seconds", "Largest difference between the time of a tablet led by this node, which determines the expiry of keys, and the clocks of most nodes; negative if the tablet is behind.", f.TimeOffset.Seconds())
 	e.Gauge("quord_tablets_time_off", "Tablets led by this node whose time is off by more than an hour.", float64(f.TabletsOff))
 	e.Gauge("quord_clock_synchronised", "1 while the kernel reports this machine's clock as synchronised.", gauge(f.Synced))
-	e.Counter("quord_synced_writes_total", "Synced writes on this node's disk, over all starts.", float64(f.Sequence))
+	e.Counter("quord_synced_writes_total", "Synced writes on this node's disk, over all starts. Several may share an fsync.", float64(f.Sequence))
 }
 
 func gauge(is bool) float64 {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// The worker runs no turn while it waits for the disk, and a disk may hang for hours without an error. So another goroutine watches
-// these waits. During a long one it ends the requests that reach their deadline. After stallAfter the node is stalled: it is not ready,
+// A disk may hang for hours without an error. So another goroutine watches the worker's writes and syncs.
+// During a long one it stops further turns, and ends the requests that reach their deadline. After stallAfter the node is stalled: it is not ready,
 // refuses requests, tells the other members why, and closes its connections. The others then treat it as dead: they elect new leaders,
 // also for quiescent tablets, and replace its replicas after the grace period. When the wait ends, the node connects again.
 
@@ -29,7 +29,7 @@ var (
 	stalledFailure = &request.Failure{Outcome: request.Busy, Message: errStalled.Error() + "; nothing was applied. Use another node"}
 )
 
-// diskWait is the worker's wait for the disk, as other goroutines see it.
+// diskWait is the worker's wait inside the store, as other goroutines see it.
 type diskWait struct {
 	// number increases at the beginning and at the end of each wait, so it is odd during one.
 	number  atomic.Uint64
@@ -68,7 +68,7 @@ func (w *worker) visit(fn func(*core.Core)) {
 func (n *Node) watchDisk() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	var last uint64
+	var lastWrite, lastSync uint64
 	var waited time.Duration
 	for {
 		select {
@@ -76,13 +76,15 @@ func (n *Node) watchDisk() {
 		case <-n.worker.done:
 			return
 		}
-		if number := n.worker.disk.number.Load(); number == last && number%2 == 1 {
+		write, sync := n.worker.disk.number.Load(), n.worker.sync.number.Load()
+		if write == lastWrite && write%2 == 1 || sync == lastSync && sync%2 == 1 {
 			waited += watchEvery
 			n.duringWait(waited)
 		} else {
 			n.afterWait(waited)
-			last, waited = number, 0
+			waited = 0
 		}
+		lastWrite, lastSync = write, sync
 	}
 }
 

@@ -69,7 +69,7 @@ func TestTheOnlyDiskHangs(t *testing.T) {
 					}
 				})
 				eventually(t, "the worker waits", func() error {
-					if m.node.worker.disk.number.Load()%2 == 0 {
+					if w := m.node.worker; (w.disk.number.Load()|w.sync.number.Load())%2 == 0 {
 						return errors.New("not yet")
 					}
 					return nil
@@ -118,4 +118,33 @@ func TestStuckWorkerIsNamed(t *testing.T) {
 	ms[0].healthy(3)
 	eventually(t, "the node is ready again", ms[2].node.Ready)
 	ms[2].client().must("meanwhile", "GET", "k0")
+}
+
+// On a slow disk the worker runs turns during a sync, so a leader answers what the others have synced. Its hung sync is noticed all the same.
+func TestALeaderGoesOnDuringItsSync(t *testing.T) {
+	t.Parallel()
+	ms := []*machine{newMachine(t), newMachine(t), newMachine(t)}
+	ms[0].start("--init", "--tablets", "1")
+	ms[1].start("--join", ms[0].peer)
+	ms[2].start("--join", ms[0].peer)
+	ms[0].healthy(3)
+	eventually(t, "a write is answered while its leader's sync hangs", func() error {
+		for _, m := range ms {
+			w, leads := m.node.worker, false
+			w.do(t.Context(), func(c *core.Core) { leads, w.commits.syncTime = c.Replica(0).Leading(), 8*minSyncTime })
+			if !leads {
+				continue
+			}
+			c, resume := m.client(), m.hang(false)
+			got, err := c.do("SET", "k", "v")
+			w.do(t.Context(), func(c *core.Core) { leads = c.Replica(0).Leading() })
+			if got == "+OK" && leads {
+				m.unready("the disk of this node hangs")
+				return nil
+			}
+			resume() // the turns end after a quarter of a second, which a busy machine may need
+			return fmt.Errorf("the write got %q, %v", got, err)
+		}
+		return errors.New("no node leads")
+	})
 }

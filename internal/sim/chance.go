@@ -29,6 +29,7 @@ type machineChance struct {
 	dials    *rand.Rand // the intervals at which a process looks for missing connections
 	messages *rand.Rand // the time until subscribers get a published message
 	syncs    *rand.Rand // the duration of each sync
+	pace     *rand.Rand // the turns before and during a sync
 	power    *rand.Rand // the writes that survive a power cut
 	damage   *rand.Rand // the bits that flip on the disk
 }
@@ -37,7 +38,7 @@ func (w *World) newMachineChance(index int) machineChance {
 	of := func(purpose string) *rand.Rand { return w.generator("%s of machine %d", purpose, index) }
 	return machineChance{
 		starts: of("starts"), dials: of("dials"), messages: of("messages"),
-		syncs: of("syncs"), power: of("power"), damage: of("damage"),
+		syncs: of("syncs"), pace: of("pace"), power: of("power"), damage: of("damage"),
 	}
 }
 

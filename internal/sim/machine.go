@@ -38,6 +38,9 @@ type Machine struct {
 	CommandMemory uint32
 	// diskLatency bounds the duration of a sync.
 	diskLatency time.Duration
+	// held is set by HoldSyncs. endSync then ends the current sync.
+	held    bool
+	endSync func()
 	// retired is set when no process may run with this directory again: its node has left or was removed.
 	retired bool
 	// doubtful is set when the directory may lack writes that its node has reported, so that the process may end for

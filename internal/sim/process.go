@@ -13,8 +13,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Process is a node that runs on a machine. It takes turns like the worker of package node: while it waits for the
-// disk, it accepts events, and sends messages that need no disk, but it takes no turn.
+// Process is a node that runs on a machine. It takes turns like the worker of package node, and chooses at random
+// where that one follows the speed of its disk: whether it takes further turns before a sync, and during it.
 type Process struct {
 	m    *Machine
 	w    *World
@@ -26,11 +26,13 @@ type Process struct {
 	keepalives keepalives
 	busy       bool // has had an event since its last tick
 
-	waiting bool // waits for the disk
-	paused  bool // stopped by a signal, without noticing
-	woke    time.Duration
-	inbox   []func() // events that arrived during a pause
-	calls   []*Call  // accepted requests that have not ended
+	waiting   bool // waits for the disk
+	overlaps  bool // takes turns meanwhile
+	gathering bool // takes turns for a moment before it begins the sync
+	paused    bool // stopped by a signal, without noticing
+	woke      time.Duration
+	inbox     []func() // events that arrived during a pause
+	calls     []*Call  // accepted requests that have not ended
 }
 
 const (
@@ -128,19 +130,24 @@ func (p *Process) wake() {
 	p.turns()
 }
 
-// turns takes turns while there is work and the process does not wait for the disk.
+// turns takes turns while there is work, and begins the syncs that they need.
 func (p *Process) turns() {
 	c := p.core
-	if p.waiting {
-		c.BeforeSync(p.send)
-		return
-	}
-	for i := 0; p.m.proc == p && !p.waiting && c.HasWork(); i++ {
+	for i := 0; p.m.proc == p; i++ {
 		if i == maxTurns {
 			p.w.violate("%s takes turns without end", p.m.Name())
 			return
 		}
-		p.turn()
+		if c.HasWork() && (!p.waiting || p.overlaps) {
+			p.turn()
+		} else if p.waiting || p.gathering {
+			c.BeforeSync(p.send)
+			break
+		} else if !c.Syncs().Needed() {
+			break
+		} else {
+			p.write(&kv.Write{})
+		}
 	}
 	if p.m.proc == p {
 		p.adoptWatch()
@@ -148,7 +155,68 @@ func (p *Process) turns() {
 	}
 }
 
-// turn takes one turn, up to its wait for the disk.
+// write passes the Write of a turn to the disk, and begins a sync if one is due. It returns false if the process has ended.
+func (p *Process) write(w *kv.Write) bool {
+	sync := p.core.Syncs().Needed() && !p.waiting && !p.gathers()
+	if w.Empty() && !sync {
+		return true
+	}
+	pending, err := p.m.dir.disk.Apply(w, sync)
+	if err != nil {
+		p.diskRefuses(err)
+		return false
+	}
+	if sync {
+		p.beginSync(pending)
+	}
+	return true
+}
+
+// gathers reports whether the sync that is due waits a moment for further turns.
+func (p *Process) gathers() bool {
+	if r := p.m.chance.pace; !p.gathering && !p.m.held && r.IntN(8) == 0 {
+		p.gathering = true
+		p.w.after(between(r, 0, p.m.diskLatency/8), func() { p.post(func() { p.gathering = false }) })
+	}
+	return p.gathering
+}
+
+// beginSync lets the disk sync. The power may fail at the beginning of that time, or at its end, after further turns.
+func (p *Process) beginSync(pending kv.Pending) {
+	m := p.m
+	p.core.Syncs().Begin()
+	p.waiting, p.overlaps = true, m.held || m.chance.pace.IntN(4) > 0
+	lasts := between(m.chance.syncs, 50*time.Microsecond, m.diskLatency)
+	if m.cutIn > 0 {
+		if m.cutIn--; m.cutIn == 0 {
+			p.w.after([]time.Duration{usualLatency / 100, lasts - 1}[m.chance.pace.IntN(2)], m.Cut)
+		}
+	}
+	if m.held {
+		m.endSync = func() { p.synced(pending) }
+		return
+	}
+	p.w.after(lasts, func() { p.synced(pending) })
+}
+
+// HoldSyncs makes each further sync of the machine last until EndSync, or until release is called. Its process takes turns meanwhile.
+func (m *Machine) HoldSyncs() (release func()) {
+	m.held = true
+	return func() {
+		m.held = false
+		m.EndSync()
+	}
+}
+
+// EndSync ends the sync that HoldSyncs holds, if there is one.
+func (m *Machine) EndSync() {
+	if end := m.endSync; end != nil {
+		m.endSync = nil
+		end()
+	}
+}
+
+// turn takes one turn, without its wait for the disk.
 func (p *Process) turn() {
 	c := p.core
 	t := c.Turn()
@@ -157,13 +225,8 @@ func (p *Process) turn() {
 		return
 	}
 	c.BeforeSync(p.send)
-	var pending kv.Pending
-	if !t.Write.Empty() {
-		var err error
-		if pending, err = p.m.dir.disk.Apply(&t.Write, t.Sync); err != nil {
-			p.diskRefuses(err)
-			return
-		}
+	if !p.write(&t.Write) {
+		return
 	}
 	for changes := c.Apply(); changes != nil; changes = c.Apply() {
 		if _, err := p.m.dir.disk.Apply(changes, false); err != nil {
@@ -185,21 +248,12 @@ func (p *Process) turn() {
 	if !p.w.cfg.Unchecked {
 		p.w.watch.look(p)
 	}
-	if pending == nil || !t.Sync {
-		p.persisted(pending)
-		return
+	if !p.waiting {
+		p.persisted()
 	}
-	p.waiting = true
-	if p.m.cutIn > 0 {
-		p.m.cutIn--
-		if p.m.cutIn == 0 {
-			p.w.after(usualLatency/100, p.m.Cut)
-		}
-	}
-	p.w.after(between(p.m.chance.syncs, 50*time.Microsecond, p.m.diskLatency), func() { p.synced(pending) })
 }
 
-// synced continues a turn when its write is on disk.
+// synced ends a sync.
 func (p *Process) synced(pending kv.Pending) {
 	if p.m.proc != p {
 		return
@@ -209,21 +263,17 @@ func (p *Process) synced(pending kv.Pending) {
 		return
 	}
 	p.waiting = false
-	if p.persisted(pending) {
-		p.turns()
+	if err := pending.Wait(); err != nil {
+		p.diskRefuses(err)
+		return
 	}
+	p.persisted()
+	p.turns()
 }
 
-func (p *Process) persisted(pending kv.Pending) bool {
-	if pending != nil {
-		if err := pending.Wait(); err != nil {
-			p.diskRefuses(err)
-			return false
-		}
-	}
+func (p *Process) persisted() {
 	p.core.At(p.m.now())
-	p.core.Persisted(p.send)
-	return true
+	p.core.Syncs().Persisted(p.send)
 }
 
 // logEvents logs the node's events, and ends the process if the node has failed.

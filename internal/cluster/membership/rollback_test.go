@@ -23,6 +23,7 @@ func TestOutdatedDirectoryIsMarkedDuringASync(t *testing.T) {
 	n := w.nodes[1]
 	var before kv.Write
 	n.Write(&before, true)
+	n.BeginSync()
 	n.hear(w.nodes[0], Process{Boot: 99 << BootBits, SyncedAtStart: 1, Synced: 1 << 40})
 	n.Persisted()
 	if len(n.events) > 0 {
@@ -81,6 +82,7 @@ func TestAWriterGoesOnBesideANewerCopy(t *testing.T) {
 	n := w.nodes[1]
 	var write kv.Write
 	n.Write(&write, true)
+	n.BeginSync()
 	written := n.out.SyncedWrites
 	n.hear(w.nodes[0], Process{Boot: 99 << BootBits, SyncedAtStart: written, Synced: written})
 	n.Persisted()

@@ -42,7 +42,10 @@ type state struct {
 	syncedAtStart uint64 // number of synced Writes when this process started
 	sequence      uint64 // number of the newest synced Write
 
-	next, current write
+	next        write    // not in a Write of the node yet
+	written     []func() // the functions of the Writes since BeginSync
+	syncing     []func() // those of the Writes before it
+	syncingUpTo uint64   // sequence at BeginSync
 }
 
 // write is the membership's part of a Write of the node.
@@ -116,9 +119,8 @@ func (m *Membership) Write(w *kv.Write, sync bool) bool {
 	if sync && m.now >= m.guard.mergedAt+mergeReportsEvery {
 		m.mergeReports()
 	}
-	m.state.current, m.state.next = m.state.next, write{}
-	w.State = append(w.State, m.state.current.ops...)
-	m.state.current.sync = sync
+	w.State = append(w.State, m.state.next.ops...)
+	m.state.written, m.state.next = append(m.state.written, m.state.next.then...), write{}
 	if sync {
 		m.state.sequence++
 		w.State = append(w.State, kv.Op{Kind: kv.Set, Key: sequenceKey, Value: binary.BigEndian.AppendUint64(nil, m.state.sequence)})
@@ -126,15 +128,19 @@ func (m *Membership) Write(w *kv.Write, sync bool) bool {
 	return sync
 }
 
-// Persisted reports that the last Write is on disk, if it was a synced one.
+// BeginSync reports that an fsync of all Writes so far begins. Persisted must follow before the next call.
+func (m *Membership) BeginSync() {
+	s := &m.state
+	s.syncingUpTo, s.syncing, s.written = s.sequence, s.written, nil
+}
+
+// Persisted reports that the synced Writes before BeginSync are on disk.
 func (m *Membership) Persisted() {
-	if m.state.current.sync {
-		m.out.SyncedWrites = m.state.sequence
-	}
-	for _, fn := range m.state.current.then {
+	m.out.SyncedWrites = m.state.syncingUpTo
+	for _, fn := range m.state.syncing {
 		fn()
 	}
-	m.state.current = write{}
+	m.state.syncing = nil
 }
 
 // recordAdmitted persists that the registry has listed this node.

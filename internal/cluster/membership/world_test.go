@@ -200,6 +200,7 @@ func (n *node) turn() {
 	var w kv.Write
 	n.Write(&w, false)
 	n.write(&w)
+	n.BeginSync()
 	n.Persisted()
 	send := func(to ident.NodeID, data []byte) {
 		for _, o := range n.w.nodes {

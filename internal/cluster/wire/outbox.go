@@ -11,8 +11,8 @@ import (
 // message.
 const FrameSize = 4 << 20
 
-// Outbox collects the messages of one turn of the worker for each node. Early messages may be sent at once. Late
-// messages, such as votes and acknowledgements, rely on writes of this turn, and must wait until these are on disk.
+// Outbox collects the messages of the worker for each node. Early messages may be sent at once. Late
+// messages, such as votes and acknowledgements, rely on the writes so far, and must wait until these are on disk.
 type Outbox struct {
 	// SyncedWrites is the number of synced writes on this node's disk. Each frame begins with its value at the time of
 	// sending.
@@ -24,11 +24,20 @@ type Outbox struct {
 
 	boxes map[ident.NodeID]*box
 	order []*box // the boxes that hold messages
+	ended bool   // EndSync is running
 }
+
+// The parts of a box.
+const (
+	earlyPart   = iota
+	syncingPart // the late messages from before BeginSync
+	latePart
+	partsOfBox
+)
 
 type box struct {
 	to    ident.NodeID
-	parts [2]part
+	parts [partsOfBox]part
 	used  bool
 }
 
@@ -81,9 +90,11 @@ func (o *Outbox) part(to ident.NodeID, late bool) *part {
 		b.used = true
 		o.order = append(o.order, b)
 	}
-	p := &b.parts[0]
-	if late {
-		p = &b.parts[1]
+	p := &b.parts[earlyPart]
+	if late && o.ended {
+		p = &b.parts[syncingPart]
+	} else if late {
+		p = &b.parts[latePart]
 	}
 	if len(p.open) >= FrameSize {
 		p.full = append(p.full, p.open)
@@ -99,14 +110,30 @@ func (o *Outbox) part(to ident.NodeID, late bool) *part {
 func (o *Outbox) Pending() bool { return len(o.order) > 0 }
 
 // BeforeSync calls send with each early frame and removes these frames. send must not keep the frame.
-func (o *Outbox) BeforeSync(send func(to ident.NodeID, frame []byte)) { o.flush(0, send) }
+func (o *Outbox) BeforeSync(send func(to ident.NodeID, frame []byte)) { o.flush(earlyPart, send) }
 
-// AfterSync calls send with each late frame and removes these frames. The caller has synced the turn's writes before.
-// send must not keep the frame.
-func (o *Outbox) AfterSync(send func(to ident.NodeID, frame []byte)) {
-	o.flush(1, send)
+// BeginSync reports that an fsync of all writes so far begins. Later messages wait for the next one. EndSync must follow before the next call.
+func (o *Outbox) BeginSync() {
 	for _, b := range o.order {
-		b.used = len(b.parts[0].open) > 0 || len(b.parts[0].full) > 0
+		b.parts[syncingPart], b.parts[latePart] = b.parts[latePart], b.parts[syncingPart]
+	}
+}
+
+// AfterSync is BeginSync and EndSync, for a caller that has synced all its writes.
+func (o *Outbox) AfterSync(send func(to ident.NodeID, frame []byte)) {
+	o.BeginSync()
+	o.EndSync(func() {}, send)
+}
+
+// EndSync calls send with each late frame from before BeginSync, and removes these frames. First it calls add, whose late messages must rely
+// on no later write. send must not keep the frame.
+func (o *Outbox) EndSync(add func(), send func(to ident.NodeID, frame []byte)) {
+	o.ended = true
+	add()
+	o.ended = false
+	o.flush(syncingPart, send)
+	for _, b := range o.order {
+		b.used = len(b.parts[earlyPart].open) > 0 || len(b.parts[latePart].open) > 0 || len(b.parts[earlyPart].full)+len(b.parts[latePart].full) > 0
 	}
 	kept := o.order[:0]
 	for _, b := range o.order {

@@ -39,7 +39,8 @@
 //   - A crash may take back the changes of ordinary writes, but no others, and the log still has their entries (replay.go).
 //   - Only log entries change the descriptor. Each change raises its epoch. Replica ids are never reused.
 //   - A removed voter keeps running and voting until a majority of the remaining voters has its removal on disk.
-//   - Messages that make a promise (append and vote responses) are sent only after the fsync.
+//   - Messages that make a promise (append and vote responses) are sent only after the fsync of their own turn and all earlier ones. A
+//     replica counts its own vote and its own log only then, too (unsynced.go).
 //   - A leader serves reads only after it has applied an entry of its own term, and only under a read lease or after
 //     a majority has confirmed its leadership.
 //   - A follower learns that an entry is committed only after the leader has applied it, except while the voters change, during a split,

@@ -70,7 +70,11 @@ func (g *Group) leaveFastPath(now time.Duration) error {
 		if err != nil || node.BasicStatus().RaftState == raft.StateLeader {
 			break
 		}
-		node.Advance(node.Ready())
+		for _, m := range node.Ready().Messages { // the disk has this term and vote
+			for _, response := range m.GetResponses() {
+				err = errors.Join(err, node.Step(response))
+			}
+		}
 	}
 	if st := node.BasicStatus(); err != nil || st.RaftState != raft.StateLeader || st.GetTerm() != hard.Term {
 		return fmt.Errorf("tablet %d: the only voter does not lead: %w", g.cfg.Tablet, err)

@@ -228,6 +228,9 @@ func (g *Group) Waiting() int { return len(g.waiting) + g.reads.len() + len(g.lo
 
 // HasWork reports whether the group has work for a turn.
 func (g *Group) HasWork() bool {
+	if g.work.held {
+		return len(g.work.applying) > 0 || g.reads.due(g.head.applied.Index)
+	}
 	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() ||
 		g.reads.due(g.head.applied.Index) || g.notices.due(g)
 }

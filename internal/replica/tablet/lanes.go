@@ -125,7 +125,7 @@ func (t *Turn) order() {
 		}
 		w.waited++ // until apply
 		w.priority = w.waited
-		if len(w.applying) == len(w.ready.CommittedEntries) && !w.hasBacklog() {
+		if len(w.applying) == w.committed && !w.hasBacklog() {
 			w.priority += preference
 		}
 		uneven = uneven || w.priority != 1+preference

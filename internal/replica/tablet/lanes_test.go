@@ -10,7 +10,7 @@ import (
 )
 
 func (w *work) take(committed []*pb.Entry) {
-	w.ready.CommittedEntries, w.applying = committed, committed
+	w.committed, w.applying = len(committed), committed
 }
 
 // After a node was down, many of its replicas have a backlog of several turns. The others must be applied at once, and those with a

@@ -13,7 +13,7 @@ func (g *Group) newRawNode() (*raft.RawNode, error) {
 		ID: g.replica, ElectionTick: 4, HeartbeatTick: 1, Storage: raftStorage{g.log, &g.retention.needSnapshot}, Applied: g.head.applied.Index,
 		MaxSizePerMsg: maxAppend, MaxCommittedSizePerReady: maxApplyPerTurn, MaxUncommittedEntriesSize: maxUncommitted,
 		MaxInflightMsgs: maxInflight, MaxInflightBytes: maxInflightBytes, PreVote: true,
-		ReadOnlyOption: raft.ReadOnlySafe, DisableProposalForwarding: true, StepDownOnRemoval: true, Logger: silent{},
+		ReadOnlyOption: raft.ReadOnlySafe, DisableProposalForwarding: true, StepDownOnRemoval: true, AsyncStorageWrites: true, Logger: silent{},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("tablet %d: start raft: %w", g.cfg.Tablet, err)

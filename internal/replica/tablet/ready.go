@@ -1,6 +1,8 @@
 package tablet
 
 import (
+	"time"
+
 	"github.com/quorddb/quord/internal/storage/kv"
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -8,19 +10,21 @@ import (
 
 // work is the part of a turn that concerns one group.
 type work struct {
-	ready     raft.Ready
-	applying  []*pb.Entry // committed entries of ready that are not applied yet
-	inTurn    bool        // the output of ready is not written and applied yet
-	waited    int         // number of turns since one of applying was applied
-	priority  int         // see Turn.order
-	proposed  uint64      // entries proposed since the last turn
-	headBytes int         // size of the last encoded head
+	applying  []*pb.Entry   // committed entries of the last Ready that are not applied yet
+	committed int           // number of all its committed entries
+	ending    []*pb.Message // tell the library that the Ready is written and applied
+	inTurn    bool          // it is not written and applied yet
+	held      bool          // it ends only with its fsync; see hold
+	waited    int           // number of turns since one of applying was applied
+	priority  int           // see Turn.order
+	proposed  uint64        // entries proposed since the last turn
+	headBytes int           // size of the last encoded head
 }
 
 // Ready adds the group's work to the turn. After an error this replica cannot continue, because its log or its state
 // is unreadable.
 func (g *Group) Ready(t *Turn) error {
-	if g.work.inTurn { // the previous turn has left committed entries; the library waits until they are applied
+	if g.work.inTurn { // an earlier turn has left committed entries, or holds the group
 		t.Groups = append(t.Groups, g)
 		return nil
 	}
@@ -48,7 +52,7 @@ func (g *Group) Ready(t *Turn) error {
 		return nil
 	}
 	rd := g.takeReady()
-	g.work.ready, g.work.applying, g.work.inTurn, g.work.proposed = rd, rd.CommittedEntries, true, uint64(len(g.proposals.entries))
+	g.work.applying, g.work.committed, g.work.inTurn, g.work.proposed = rd.CommittedEntries, len(rd.CommittedEntries), true, uint64(len(g.proposals.entries))
 	t.Groups = append(t.Groups, g)
 	g.updateLeadership(t.Now, &rd)
 	if g.leading && g.led[0] != g.term {
@@ -84,6 +88,7 @@ func (g *Group) takeReady() raft.Ready {
 func (g *Group) send(t *Turn, messages []*pb.Message) {
 	for _, m := range messages {
 		if !isRemote(m.GetType()) {
+			g.sendResponses(t, m.GetResponses())
 			continue
 		}
 		to, ok := g.node(m.GetTo())
@@ -139,6 +144,7 @@ func (g *Group) persist(t *Turn, rd *raft.Ready) {
 		// A commit index that advances alone is not written: a restarted replica learns it again.
 		if hard.Term != g.log.hard.Term || hard.Vote != g.log.hard.Vote {
 			op.Hard, write, t.Sync = &hard, true, true
+			g.hold(t)
 		}
 		g.log.hard = hard
 	}
@@ -151,6 +157,9 @@ func (g *Group) persist(t *Turn, rd *raft.Ready) {
 		op.Append = t.entries[from:len(t.entries):len(t.entries)]
 		g.log.append(rd.Entries)
 		write, t.Sync = true, true
+		if g.fastPath.on {
+			g.hold(t)
+		}
 		// No entry may be on disk without the commit index that came with it, which is at least the index that its leader had
 		// applied. Otherwise a restarted replica might campaign with an outdated membership and ask removed replicas for votes
 		// (transition.go). The index is not needed if the head on disk will include it, or if no other replica can commit
@@ -163,4 +172,25 @@ func (g *Group) persist(t *Turn, rd *raft.Ready) {
 	if write {
 		t.Write.Log = append(t.Write.Log, op)
 	}
+}
+
+// endTurn lets the group take its next Ready, unless the last one has committed entries left or holds the group.
+func (g *Group) endTurn(now time.Duration) {
+	w := &g.work
+	if !w.inTurn || len(w.applying) > 0 || w.held {
+		return
+	}
+	w.inTurn = false
+	if g.fastPath.on {
+		g.fastPath.advance()
+		return
+	}
+	for _, m := range w.ending {
+		_ = g.raft.Step(m) // the library accepts its own messages
+	}
+	clear(w.ending)
+	w.ending = w.ending[:0]
+	g.proposals.refused = false // fewer bytes may be uncommitted
+	g.endTransition(now)
+	g.enterFastPath(now)
 }

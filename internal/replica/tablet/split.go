@@ -138,16 +138,9 @@ func (g *Group) Split(now time.Duration, c *statemachine.HalfCount) request.Outc
 // repeated before the next heartbeat. Other messages are dropped.
 func (g *Group) HoldForSplit(tablet uint32, from ident.NodeID, encoded []byte) {
 	_, upper := g.Slots().Halves()
-	if g.Initialized() && tablet == uint32(upper.First) && isVoteOrAppend(encoded) {
-		g.split.held = hold(g.split.held, from, encoded)
+	if g.Initialized() && tablet == uint32(upper.First) && isVoteOrAppend(encoded) && len(g.split.held) < maxHeld {
+		g.split.held = append(g.split.held, held{from, bytes.Clone(encoded)})
 	}
-}
-
-func hold(messages []held, from ident.NodeID, encoded []byte) []held {
-	if len(messages) >= maxHeld {
-		return messages
-	}
-	return append(messages, held{from, bytes.Clone(encoded)})
 }
 
 // Split is a new tablet: the upper half of the slots of another one.
@@ -161,9 +154,6 @@ type Split struct {
 	log    kv.Group
 	held   []held
 }
-
-// Hold keeps a message for the new tablet until the end of the turn. Some more messages are dropped, as if they had been lost.
-func (s *Split) Hold(from ident.NodeID, encoded []byte) { s.held = hold(s.held, from, encoded) }
 
 // replicasChanged is the problem of a Split that meets a change of the membership.
 const replicasChanged statemachine.SplitProblem = "its replicas have changed at the same time"

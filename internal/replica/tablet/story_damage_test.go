@@ -39,7 +39,8 @@ func shrinkingToOne(t *testing.T, seed uint64) (*world, *node) {
 	w.until("even", w.replicasEqual)
 	n := w.leader()
 	w.targets = []int{n.at}
-	w.until("joint", func() bool { return n.group.Descriptor().Joint })
+	last := n.group.log.last
+	w.until("the change is in the log", func() bool { return n.group.log.last > last })
 	return w, n
 }
 
@@ -58,7 +59,8 @@ func TestDamageIsNotForgottenInABatch(t *testing.T) {
 			Commands: []request.Command{words("EVALSHA", strings.Repeat("0", 40), "0")}, // an unknown script
 		},
 	} {
-		_, n := shrinkingToOne(t, 1)
+		w, n := shrinkingToOne(t, 1)
+		w.until("joint", func() bool { return n.group.Descriptor().Joint })
 		n.corrupt(t, key("hurt"))
 
 		g := n.group

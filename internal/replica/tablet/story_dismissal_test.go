@@ -123,11 +123,8 @@ func TestADamagedHeadDoesNotHideTheEndOfATransition(t *testing.T) {
 		leader := w.nodes[0]
 		w.targets = []int{0, 1, 3}
 		w.until("a transition", func() bool { return leader.group.Descriptor().Joint })
-		end := uint64(0)
-		w.until("its end is committed", func() bool {
-			end = leader.group.plan.transitionEnd.Index
-			return !leader.group.Descriptor().Joint
-		})
+		end := leader.group.plan.transitionEnd.Index
+		w.until("its end is committed", func() bool { return !leader.group.Descriptor().Joint })
 		for _, i := range []int{1, 3} {
 			n := w.nodes[i]
 			w.until("it has an entry from after the end", func() bool { return n.group.log.last > end })

@@ -131,6 +131,8 @@ func TestNoVoteWithinALease(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.nodes[2].apply(&turn)
+		turn.Applied()
+		turn.BeginSync()
 		turn.Persisted()
 		return slices.ContainsFunc(w.nodes[2].late, func(p parcel) bool {
 			m, err := decodeMessage(p.encoded)
@@ -372,7 +374,7 @@ func commitIsWritten(t *testing.T, size int) {
 	}
 	turn := Turn{Out: (*nodeOutbox)(n), Now: w.now}
 	n.must(g.Ready(&turn))
-	if len(g.work.ready.CommittedEntries) == 0 {
+	if g.log.hard.Commit <= g.Applied() {
 		t.Fatal("nothing is to be applied: nothing is tested")
 	}
 	if op := turn.Write.Log[0]; len(op.Append) != entries || op.Hard == nil || op.Hard.Commit != m.commit {
@@ -416,7 +418,7 @@ func TestALeaderThatIsBackAtOnceIsKnown(t *testing.T) {
 	}
 }
 
-// A follower is told to lead while its turn waits for the disk. It has applied and truncated entries that the library
+// A follower is told to lead in the midst of its turn. It has applied and truncated entries that the library
 // does not consider applied yet. The library reads these entries, and would panic if they were gone.
 func TestALeaderIsMadeInTheMidstOfATurn(t *testing.T) {
 	w := grown(t, 1, 3, 3)
@@ -434,12 +436,15 @@ func TestALeaderIsMadeInTheMidstOfATurn(t *testing.T) {
 	}
 	app, now := pb.MsgApp, pb.MsgTimeoutNow
 	step(&pb.Message{Type: &app, Index: &last, LogTerm: &logTerm, Commit: &next, Entries: []*pb.Entry{newEntry(next, term, pb.EntryNormal, nil)}})
-	if err := g.Ready(&turn); err != nil {
-		t.Fatal(err)
-	}
+	n.must(g.Ready(&turn))
+	_, err := n.store.Apply(&turn.Write, false)
+	n.must(err)
+	turn.Applied() // the next turn applies the entry
+	turn.Reset(n.mono())
+	n.must(g.Ready(&turn))
 	if _, err := turn.Apply(); err != nil || g.Applied() != next {
 		t.Fatalf("applied up to %d, want %d: %v", g.Applied(), next, err)
 	}
 	step(&pb.Message{Type: &now})
-	turn.Persisted()
+	turn.Applied()
 }

@@ -60,6 +60,8 @@ func (n *node) grants(candidate, term uint64) bool {
 	turn := Turn{Out: (*nodeOutbox)(n), Now: n.mono()}
 	n.must(g.Ready(&turn))
 	n.apply(&turn)
+	turn.Applied()
+	turn.BeginSync()
 	turn.Persisted()
 	for _, p := range n.late {
 		if m, err := decodeMessage(p.encoded); err == nil && m.GetType() == pb.MsgVoteResp && !m.GetReject() {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/storage/kv"
-	"go.etcd.io/raft/v3"
 )
 
 // Outbox sends the raft messages of a turn. A late message makes a promise and must be sent only after the fsync.
@@ -16,14 +15,15 @@ type Outbox interface {
 // Turn is the common work of all groups of a node in one round of its worker:
 //
 //	for each group with work: Ready   collects messages and log entries
-//	send the early messages; begin to write Turn.Write, with an fsync if Turn.Sync is set
+//	send the early messages; write Turn.Write
+//	BeginSync                         and begin an fsync, if Turn.Sync is set
 //	while Apply: write Turn.State     the changes of committed entries, without an fsync
 //	Applied                           answers writes and reads, now that the new state is visible
-//	wait for the disk
+//	wait for the disk                 further turns may run meanwhile; the next fsync covers them (unsynced.go)
 //	Persisted                         afterwards send the late messages
 //
 // Committed entries are thus applied and answered while the disk writes new ones. Turn.State may be lost in a crash:
-// it follows from entries that a majority has on disk, or that are in Turn.Write, which reaches the disk first. A
+// it follows from entries that a majority has on disk, or that are in a Turn.Write, which reaches the disk first. A
 // restart applies them again (replay.go).
 //
 // A group may have work left after the turn. The worker then starts another one.
@@ -51,6 +51,7 @@ type Turn struct {
 	// Lanes is kept by Reset.
 	Lanes Lanes
 
+	promises  promises
 	lanes     []*lane
 	shares    []share
 	active    []*lane // those of this turn; nil before the first call of Apply
@@ -83,11 +84,12 @@ func (t *Turn) Reset(now time.Duration) {
 	}
 	*t = Turn{
 		Now: now, Out: t.Out, Groups: t.Groups[:0], scratch: t.scratch, entries: t.entries[:0], Write: kv.Write{Log: t.Write.Log[:0]},
-		Lanes: t.Lanes, lanes: t.lanes, shares: t.shares,
+		Lanes: t.Lanes, lanes: t.lanes, shares: t.shares, promises: t.promises,
 	}
 }
 
-// Applied answers the writes and reads that were waiting for the state written in this turn.
+// Applied answers the writes and reads that were waiting for the state written in this turn. A group with committed entries left
+// continues in the next turn.
 func (t *Turn) Applied() {
 	for _, l := range t.active {
 		for i := range l.done {
@@ -105,23 +107,14 @@ func (t *Turn) Applied() {
 			}
 			t.readBytes += g.serveRead(t.Now, rd)
 		}
+		g.endTurn(t.Now)
 	}
 }
 
-// Persisted records that the turn's Write is on disk. A group with committed entries left continues in the next turn.
-func (t *Turn) Persisted() {
-	for _, g := range t.Groups {
-		if g.work.inTurn && len(g.work.applying) == 0 {
-			rd := g.work.ready
-			g.work.ready, g.work.inTurn = raft.Ready{}, false
-			if g.fastPath.on {
-				g.fastPath.advance()
-				continue
-			}
-			g.raft.Advance(rd)
-			g.proposals.refused = false // fewer bytes may be uncommitted
-			g.endTransition(t.Now)
-			g.enterFastPath(t.Now)
-		}
+// AppliedBytes returns the size of the changes and replies of the entries that the turn has applied.
+func (t *Turn) AppliedBytes() (n int) {
+	for _, l := range t.active {
+		n += l.bytes
 	}
+	return n
 }

@@ -43,6 +43,7 @@ func BenchmarkSet(b *testing.B) {
 			b.Fatal(err)
 		}
 		turn.Applied()
+		turn.BeginSync()
 		turn.Persisted()
 	}
 	for !g.Serving() || !g.fastPath.on {

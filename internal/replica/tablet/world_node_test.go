@@ -457,6 +457,7 @@ func (n *node) work() {
 	n.flush(&n.early)
 	pending, err := n.store.Apply(&write, sync)
 	n.must(err)
+	n.turn.BeginSync()
 	n.apply(&n.turn)
 	n.w.check(n)
 	n.turn.Applied()

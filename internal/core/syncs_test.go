@@ -1,0 +1,138 @@
+package core_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/sim"
+)
+
+// aWhile is long enough for a write, and too short for an election.
+const aWhile = 30 * time.Millisecond
+
+// oneTablet returns a cluster with one tablet, its leader, and the other nodes.
+func oneTablet(t *testing.T, nodes int) (w *world, leader *sim.Machine, followers []*sim.Machine) {
+	t.Helper()
+	w = newCluster(t, sim.Config{Seed: 1, Tablets: 1}, nodes)
+	w.run(5 * time.Second)
+	leader = w.Leader(0)
+	w.must(leader, "SET", "k", "before")
+	w.run(aWhile)
+	for _, n := range w.nodes {
+		if n != leader {
+			followers = append(followers, n)
+		}
+	}
+	return w, leader, followers
+}
+
+// eachWaitsForItsSync sends two writes to a node, the second one during the sync of the first at the node that is held. Each must end with
+// its own sync there. between runs after the first sync.
+func (w *world) eachWaitsForItsSync(at, held *sim.Machine, key string, between func()) {
+	w.t.Helper()
+	defer held.HoldSyncs()()
+	var calls []*sim.Call
+	for _, value := range []string{"1", "2"} {
+		calls = append(calls, at.Ask("SET", key, value))
+		w.run(aWhile)
+	}
+	for i, c := range calls {
+		if c.Over() {
+			w.t.Fatalf("write %d is answered before its own sync", i+1)
+		}
+		held.EndSync()
+		if w.run(aWhile); !c.OK() {
+			w.t.Fatalf("write %d is not answered after its sync", i+1)
+		}
+		if i == 0 {
+			between()
+		}
+	}
+}
+
+// A follower takes entries during a sync. It acknowledges them only after the next one, or a power cut could lose an acknowledged write.
+func TestAnAcknowledgementWaitsForItsOwnSync(t *testing.T) {
+	w, leader, followers := oneTablet(t, 3)
+	defer followers[0].Pause()()
+	w.eachWaitsForItsSync(leader, followers[1], "k", func() {})
+}
+
+// A leader counts its own log only as far as it has synced it.
+func TestALeadersOwnMatchWaitsForItsOwnSync(t *testing.T) {
+	w, leader, followers := oneTablet(t, 3)
+	defer followers[0].Pause()()
+	w.eachWaitsForItsSync(leader, leader, "k", func() {})
+}
+
+// Nobody sees a write of the only replica before its sync.
+func TestTheOnlyReplicaShowsNothingBeforeItsSync(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1})
+	n := w.nodes[0]
+	w.run(15 * time.Second) // until the fast path is on
+	w.must(n, "SET", "k", "before")
+	w.eachWaitsForItsSync(n, n, "k", func() { w.script(n, "GET k -> $1 1") })
+}
+
+// A hint that arrives during a sync is answered after the next one.
+func TestAHintWaitsForItsOwnSync(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 1}, 3)
+	n := w.nodes[0]
+	w.part(n)
+	w.script(n, "SET cart:k before -> +OK")
+	w.eachWaitsForItsSync(n, n, "cart:k", func() {})
+	w.merged()
+}
+
+// Clients do not wait for a leader's slow disk if a majority of the others has their writes. These survive the loss of its power.
+func TestALeaderAnswersDuringItsSync(t *testing.T) {
+	w, leader, followers := oneTablet(t, 3)
+	release := leader.HoldSyncs()
+	for i := range 5 {
+		c := leader.Ask("INCR", "n")
+		if w.run(aWhile); !c.OK() || !leader.Syncing() {
+			t.Fatalf("write %d waits for the leader's disk", i+1)
+		}
+	}
+	leader.Cut()
+	release()
+	leader.Start()
+	w.settled(time.Minute)
+	w.script(leader, "GET n -> $1 5")
+	w.script(followers[0], "INCR n -> :6")
+	w.repaired(time.Minute)
+}
+
+// A write that wants all three replicas does wait for the leader's disk.
+func TestAllCopiesIncludeTheLeadersSync(t *testing.T) {
+	w, leader, _ := oneTablet(t, 3)
+	release := leader.HoldSyncs()
+	c := leader.AskCopies(3, []string{"SET", "k", "v"})
+	if w.run(aWhile); c.Over() {
+		t.Fatal("the write is answered before the third sync")
+	}
+	release()
+	if w.run(aWhile); !c.OK() {
+		t.Fatalf("the write got %q", c.Reply())
+	}
+}
+
+// A node whose disk hangs keeps only a few megabytes for its next sync.
+func TestTurnsDuringASyncAreBounded(t *testing.T) {
+	w, leader, _ := oneTablet(t, 3)
+	release := leader.HoldSyncs()
+	const size, writes = 256 << 10, 40
+	value := strings.Repeat("v", size)
+	for i := range writes {
+		c := leader.Ask("SET", fmt.Sprint("k", i), value)
+		if !w.Until(aWhile, c.Over) {
+			release()
+			if w.answered(time.Second, c); i == 0 || !c.OK() {
+				t.Fatalf("write %d got %q", i+1, c.Reply())
+			}
+			return
+		}
+	}
+	t.Fatalf("%d MiB wait for one sync", size*writes>>20)
+}

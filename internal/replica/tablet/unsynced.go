@@ -1,0 +1,78 @@
+package tablet
+
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// Further turns may run before the Write of a turn is on disk. For the library, an entry is in the log as soon as its turn has ended. What
+// needs the disk are promises: those to other replicas (needsSync), and those of a replica to itself, which are its own vote and its own
+// acknowledgement as a leader. So a leader may commit an entry before it has synced it, but only if a majority of the others has.
+//
+// Two kinds of Ready hold their group, which then takes no other one until the fsync:
+//
+//   - A new term or vote. Otherwise a candidate could lead with the votes of the others, forget the term in a crash, and lead it again with
+//     other entries.
+//   - Entries on the fast path, which are committed by the fsync.
+
+// promise is something that a replica learns when a Write is on disk.
+type promise struct {
+	group   *Group
+	message *pb.Message // from the replica to itself; nil ends its hold
+}
+
+// promises are those that wait for an fsync. Their number is bounded by that of the turns between two fsyncs.
+type promises struct {
+	next, syncing []promise
+	kept          []*Group // the result of Persisted
+}
+
+// hold keeps the group from taking another Ready until the turn is on disk.
+func (g *Group) hold(t *Turn) {
+	g.work.held = true
+	t.promises.next = append(t.promises.next, promise{group: g})
+}
+
+// sendResponses distributes the responses that the library wants delivered after a write of the log.
+func (g *Group) sendResponses(t *Turn, responses []*pb.Message) {
+	for i, m := range responses {
+		switch {
+		case m.GetTo() != g.replica:
+			g.send(t, responses[i:i+1])
+		case raft.IsLocalMsgTarget(m.GetFrom()):
+			g.work.ending = append(g.work.ending, m)
+		default:
+			t.promises.next = append(t.promises.next, promise{g, m})
+		}
+	}
+}
+
+// Held reports whether the replica's turn ends only with its fsync.
+func (g *Group) Held() bool { return g.work.held }
+
+// BeginSync reports that an fsync of all turns so far begins. Persisted must follow before the next call.
+func (t *Turn) BeginSync() {
+	p := &t.promises
+	p.syncing, p.next = p.next, p.syncing
+}
+
+// Persisted records that the turns before BeginSync are on disk. It returns the groups that have waited for that, perhaps more than once.
+// The result is valid until the next call.
+func (t *Turn) Persisted() []*Group {
+	p := &t.promises
+	clear(p.kept)
+	p.kept = p.kept[:0]
+	for _, due := range p.syncing {
+		g := due.group
+		if due.message != nil {
+			_ = g.raft.Step(due.message) // fails only if the replica has been removed since
+		} else {
+			g.work.held = false
+			g.endTurn(t.Now)
+		}
+		p.kept = append(p.kept, g)
+	}
+	clear(p.syncing)
+	p.syncing = p.syncing[:0]
+	return p.kept
+}
