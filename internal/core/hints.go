@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
@@ -31,6 +32,10 @@ type hintHost struct{ core *Core }
 func (h hintHost) Slots() *slot.Map { return h.core.Slots() }
 
 func (h hintHost) Submit(r *request.Request) { h.core.router.Submit(r) }
+
+func (h hintHost) Enqueue(r *request.Request, since time.Duration) {
+	h.core.router.EnqueueSince(r, since)
+}
 
 func (h hintHost) Origin(id ident.NodeID) (live, merges bool) {
 	n, live := h.core.members.Node(id)

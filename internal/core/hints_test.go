@@ -122,6 +122,33 @@ func TestOnlyTheFirstHintWaits(t *testing.T) {
 	w.merged()
 }
 
+// More writers than a tablet takes at a time wait like those of other keyspaces. Without a leader, all their writes become hints.
+func TestThousandsOfWritersToOneCart(t *testing.T) {
+	const writers = 3000
+	w := newCarts(t, sim.Config{Seed: 4, Tablets: 1}, 3)
+	n := w.Follower(0)
+	write := func() {
+		t.Helper()
+		var all []*sim.Call
+		for range writers {
+			all = append(all, direct(n, request.Level{}, line("INCR", "cart:n")))
+		}
+		for _, c := range all {
+			if got := w.reply(c); !strings.HasPrefix(got, ":") {
+				t.Fatalf("a write has failed: %q", got)
+			}
+		}
+	}
+	write()
+	if s := n.Core().Hints().Stats(); s.Taken > 0 {
+		t.Errorf("with a leader: %+v", s)
+	}
+	w.part(n)
+	write()
+	w.merged()
+	w.script(n, "GET cart:n -> $4 6000")
+}
+
 func TestAnElectionCausesNoHints(t *testing.T) {
 	w := newCarts(t, sim.Config{Seed: 3, Tablets: 1}, 3)
 	n := w.Follower(0)

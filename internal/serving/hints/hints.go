@@ -35,6 +35,8 @@ type Host interface {
 	Slots() *slot.Map
 	// Submit passes a request to the router.
 	Submit(*request.Request)
+	// Enqueue is like Submit for a client's write, which waits with those of other clients. Its timeout has begun at since.
+	Enqueue(r *request.Request, since time.Duration)
 	// Origin reports whether another node is connected, and whether its latest status has hints of its own clients.
 	Origin(ident.NodeID) (live, merges bool)
 	// Members returns all members, also those that are down.

@@ -63,6 +63,8 @@ func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }
 func (n *node) TabletTime(uint32) (int64, int64) { return 0, start + n.now.Milliseconds() }
 
+func (n *node) Enqueue(r *request.Request, _ time.Duration) { n.Submit(r) }
+
 func (n *node) Submit(r *request.Request) {
 	if hint.IsMerge(r.Commands) {
 		n.merges = append(n.merges, r)

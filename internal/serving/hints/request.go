@@ -138,10 +138,15 @@ func (j *job) advance() {
 // route passes the request to the router.
 func (j *job) route(mayGiveUp bool) {
 	j.routed = *j.req
-	j.routed.Owner, j.routed.Deadline = j, j.deadline
+	j.routed.Owner = j
 	if mayGiveUp {
 		j.routed.GiveUp = Patience
 	}
+	if j.routed.Write { // it waits as long as the tablet makes progress
+		j.all.host.Enqueue(&j.routed, j.deadline-j.all.cfg.Timeout)
+		return
+	}
+	j.routed.Deadline = j.deadline
 	j.all.host.Submit(&j.routed)
 }
 
@@ -154,6 +159,7 @@ func (j *job) Ended(routed *request.Request) {
 		return
 	}
 	h.divide()
+	j.deadline = max(j.deadline, routed.Deadline)
 	q := h.queue(r.Tablet)
 	q.leaderless, q.clock = true, clock{}
 	h.waiting = append(h.waiting, j)

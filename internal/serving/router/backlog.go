@@ -42,13 +42,16 @@ type queuedWrite struct {
 }
 
 // Enqueue is like Submit for a write of a client, which begins with a later call of Admit.
-func (r *Router) Enqueue(req *request.Request) {
+func (r *Router) Enqueue(req *request.Request) { r.EnqueueSince(req, r.now) }
+
+// EnqueueSince is like Enqueue for a write that has waited elsewhere. Its timeout has begun at since.
+func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 	if r.Pending() >= MaxPending {
 		req.End(nil, tooMany)
 		return
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
-	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: r.now, size: size, alone: !mergeable(req, size)})
+	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, size: size, alone: !mergeable(req, size)})
 	r.noteQueued(t)
 }
 

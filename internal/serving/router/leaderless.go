@@ -11,20 +11,51 @@ import (
 
 // noLeader notes that an attempt has found no leader.
 func (q *pendingRequest) noLeader() {
-	if q.req.GiveUp > 0 && q.giveUpAt == 0 {
-		q.giveUpAt = q.router.now + q.req.GiveUp
+	if !q.leaderless {
+		q.leaderless, q.leaderlessAt = true, q.router.now
 	}
+}
+
+// withoutLeaderFor returns for how long a request has found no leader.
+func (q *pendingRequest) withoutLeaderFor() time.Duration {
+	if !q.leaderless {
+		return 0
+	}
+	return q.router.now - q.leaderlessAt
 }
 
 // givesUp reports whether a request that pauses ends with request.NoLeader.
 func (q *pendingRequest) givesUp() bool {
-	return q.giveUpAt > 0 && q.router.now >= q.giveUpAt && !(q.req.Write && q.maybeExecuted)
+	return q.req.GiveUp > 0 && q.withoutLeaderFor() >= q.req.GiveUp && !(q.req.Write && q.maybeExecuted)
+}
+
+// giveUpQueued lets the writes in the backlogs give up when the writes before them have found no leader for long enough. Those may be unable
+// to give up, and make no room.
+func (r *Router) giveUpQueued() {
+	var longest map[*route]time.Duration
+	for _, q := range r.waiting {
+		if q.state != ended && q.req.Write && q.leaderless && q.route.backlog.len() > 0 {
+			if longest == nil {
+				longest = map[*route]time.Duration{}
+			}
+			longest[q.route] = max(longest[q.route], q.withoutLeaderFor())
+		}
+	}
+	if longest == nil {
+		return
+	}
+	r.endQueued(func(t *route, w *queuedWrite) *request.Failure {
+		if w.req.GiveUp > 0 && longest[t] >= w.req.GiveUp {
+			return request.NoLeader
+		}
+		return nil
+	})
 }
 
 // noteRefusal notes what a refusal says about the leader.
 func (q *pendingRequest) noteRefusal(o request.Outcome) {
 	if o == request.Busy {
-		q.giveUpAt = 0
+		q.leaderless = false
 		return
 	}
 	q.noLeader()

@@ -59,3 +59,36 @@ func TestRequestsGiveUpOnlyWithoutALeader(t *testing.T) {
 		}
 	}
 }
+
+// Writes that may give up share an entry, and do so together. They do not wait for room behind writes that cannot.
+func TestQueuedWritesGiveUp(t *testing.T) {
+	impatient := func(r *request.Request) { r.GiveUp = giveUp }
+	for _, before := range []int{1, maxAdmitted} {
+		n := newFollower(t)
+		var others []*client
+		for range before {
+			others = append(others, n.enqueue(func(r *request.Request) { r.Named = true }, "a"))
+		}
+		first, second, patient := n.enqueue(impatient, "b"), n.enqueue(impatient, "c"), n.enqueue(nil, "d")
+		sent, keys := n.admitted()
+		if before == 1 && keys != "a|b c|d" {
+			t.Errorf("the requests are %q", keys)
+		}
+		for _, m := range sent {
+			n.HandleResponse(a, &wire.Response{ID: m.ID, Outcome: request.NoMajority})
+		}
+		for ; first.ends == 0; n.pass(3 * time.Millisecond) {
+			for _, s := range n.take() {
+				if m, ok := s.m.(*wire.Request); ok {
+					n.HandleResponse(s.to, &wire.Response{ID: m.ID, Outcome: request.NoMajority})
+				}
+			}
+		}
+		if first.Failure != request.NoLeader || second.Failure != request.NoLeader || n.now < giveUp || n.now > giveUp+2*lastBackoff {
+			t.Errorf("behind %d writes: %v and %v after %v", before, first.Failure, second.Failure, n.now)
+		}
+		if patient.ends+others[0].ends > 0 {
+			t.Errorf("behind %d writes: a write has ended that must not give up", before)
+		}
+	}
+}

@@ -30,7 +30,7 @@ const (
 
 // mergeable reports whether a write may share its entry. The others have properties that hold for a whole entry.
 func mergeable(req *request.Request, size int) bool {
-	if req.Named || req.Yields || req.Coordinated || req.Copies != 0 || req.Deadline != 0 || req.GiveUp != 0 || req.Layout == request.AnyLayout ||
+	if req.Named || req.Yields || req.Coordinated || req.Copies != 0 || req.Deadline != 0 || req.Layout == request.AnyLayout ||
 		size > maxMergedBytes/4 {
 		return false
 	}
@@ -64,8 +64,8 @@ func sharers(writes []queuedWrite) int {
 	for ; !first.alone && n < len(writes); n++ {
 		w := &writes[n]
 		commands, size = commands+len(w.req.Commands), size+w.size
-		if w.alone || w.req.Known() != first.req.Known() || commands > maxMergedCommands || size > maxMergedBytes ||
-			w.since-first.since > maxMergedSpan {
+		if w.alone || w.req.Known() != first.req.Known() || w.req.GiveUp != first.req.GiveUp ||
+			commands > maxMergedCommands || size > maxMergedBytes || (w.since-first.since).Abs() > maxMergedSpan {
 			break
 		}
 	}
@@ -88,7 +88,10 @@ func (r *Router) merge(t *route, parts []queuedWrite) *request.Request {
 		m = &merged{router: r}
 	}
 	first := parts[0].req
-	m.Request = request.Request{Tablet: first.Tablet, TabletEnd: first.TabletEnd, Layout: first.Layout, Write: true, Owner: m, Commands: m.Commands[:0]}
+	m.Request = request.Request{
+		Tablet: first.Tablet, TabletEnd: first.TabletEnd, Layout: first.Layout, Write: true, GiveUp: first.GiveUp,
+		Owner: m, Commands: m.Commands[:0],
+	}
 	m.route, m.parts = t, append(m.parts[:0], parts...)
 	for i := range parts {
 		m.Commands = append(m.Commands, parts[i].req.Commands...)

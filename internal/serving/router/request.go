@@ -60,10 +60,11 @@ type pendingRequest struct {
 	// What earlier attempts have shown.
 	maybeExecuted bool            // one of them may have been executed
 	refusal       request.Outcome // of the last attempt that was refused
-	giveUpAt      time.Duration   // see leaderless.go; 0 while there may be a leader
-	refuser       ident.NodeID    // the node that has just refused, so another one is asked next
-	named         int             // how many times in a row a leader that a refusal named was asked at once
-	rotation      int             // how many nodes were chosen without a known leader
+	leaderless    bool            // they have found no leader since leaderlessAt; see leaderless.go
+	leaderlessAt  time.Duration
+	refuser       ident.NodeID // the node that has just refused, so another one is asked next
+	named         int          // how many times in a row a leader that a refusal named was asked at once
+	rotation      int          // how many nodes were chosen without a known leader
 }
 
 // underWay reports whether a node has the request and has not answered.

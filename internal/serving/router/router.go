@@ -188,12 +188,13 @@ func (r *Router) Tick() {
 		r.expire(t)
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			if q := w.request; q.state == remote && q.attempt == w.attempt {
-				q.maybeExecuted, q.giveUpAt = true, 0
+				q.maybeExecuted, q.leaderless = true, false
 				q.route.drop(q.asked)
 				r.retryLater(q)
 			}
 		}
 	}
+	r.giveUpQueued()
 	r.endWaits()
 	r.tickForwarded()
 }
