@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -11,35 +10,23 @@ import (
 	"github.com/quorddb/quord/internal/node/config"
 )
 
-// tuneCollector limits the heap to its share of --memory and of the connections, and to three quarters of the memory that this process
+// tuneCollector limits the heap to its share of --memory, and to three quarters of the memory that this process
 // may use. Below it, the heap may grow to a multiple of the live data before a garbage collection. GOGC and GOMEMLIMIT override both.
 func tuneCollector(ctx context.Context, cfg config.Serve) {
 	if os.Getenv("GOGC") == "" {
 		go followLoad(ctx, node.ProcessTime, debug.SetGCPercent)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
-		afterEachCollection(ctx, func() { debug.SetMemoryLimit(heapLimit(cfg, runtime.NumGoroutine())) })
+		debug.SetMemoryLimit(heapLimit(cfg))
 	}
 }
 
-// A connection has a goroutine, and takes up to connectionBytes with its stack and its smallest buffer. The share of --memory has room
-// for includedGoroutines. Without more room for further ones, the collector would run without a pause, and free nothing.
-const connectionBytes, includedGoroutines = 24 << 10, 1000
-
-func heapLimit(cfg config.Serve, goroutines int) int64 {
-	limit := node.HeapLimit(cfg.Memory) + connectionBytes*int64(max(goroutines-includedGoroutines, 0))
+func heapLimit(cfg config.Serve) int64 {
+	limit := node.HeapLimit(cfg.Memory)
 	if cfg.Machine > 0 {
 		limit = min(limit, int64(cfg.Machine)/4*3)
 	}
 	return limit
-}
-
-// afterEachCollection calls fn now, and after each garbage collection until ctx ends.
-func afterEachCollection(ctx context.Context, fn func()) {
-	if ctx.Err() == nil {
-		fn()
-		runtime.AddCleanup(new(*byte), func(fn func()) { afterEachCollection(ctx, fn) }, fn)
-	}
 }
 
 const (

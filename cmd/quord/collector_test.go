@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -35,20 +34,11 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 	})
 }
 
-// Thousands of connections do not keep the collector running, and never lift its limit beyond the machine.
-func TestTheHeapHasRoomForConnections(t *testing.T) {
-	cfg := config.Serve{Memory: 256 << 20, Machine: 1 << 30}
-	base := node.HeapLimit(cfg.Memory)
-	for goroutines, want := range map[int]int64{50: base, 1000: base, 11_000: base + 10_000*24<<10, 1_000_000: 768 << 20} {
-		if got := heapLimit(cfg, goroutines); got != want {
-			t.Errorf("the limit for %d goroutines is %d, want %d", goroutines, got, want)
-		}
-	}
-	var calls atomic.Int32
-	afterEachCollection(t.Context(), func() { calls.Add(1) })
-	for deadline := time.Now().Add(time.Minute); calls.Load() < 3; runtime.GC() {
-		if time.Now().After(deadline) {
-			t.Fatalf("the limit was set %d times in a minute of collections", calls.Load())
+// The collector's limit follows --memory, and never exceeds the machine.
+func TestTheLimitOfTheHeap(t *testing.T) {
+	for machine, want := range map[config.Size]int64{0: node.HeapLimit(256 << 20), 1 << 30: node.HeapLimit(256 << 20), 256 << 20: 192 << 20} {
+		if got := heapLimit(config.Serve{Memory: 256 << 20, Machine: machine}); got != want {
+			t.Errorf("the limit on a machine of %d bytes is %d, want %d", machine, got, want)
 		}
 	}
 }

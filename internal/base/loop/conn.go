@@ -79,6 +79,21 @@ func ReadAs(conn net.Conn, t *Task) {
 	}
 }
 
+// Quiet reports whether a read of a connection would wait. If so, t is woken when that changes. Nobody may read meanwhile. Quiet returns
+// false unless t's loop has adopted conn.
+func Quiet(conn net.Conn, t *Task) bool {
+	c, ok := conn.(*Conn)
+	if !ok || t.loop != c.loop {
+		return false
+	}
+	c.in.waiter.Store(t)
+	if !c.in.ready.Load() && c.failure(&c.in) == nil {
+		return true
+	}
+	c.in.waiter.Store(nil)
+	return false
+}
+
 // notify passes an event to the waiters. It may be one of an earlier socket with the same descriptor, which costs a system call. Loop.mu
 // is held.
 func (c *Conn) notify(e event) {

@@ -21,6 +21,6 @@
 //
 // # Concurrency
 //
-// A loop has one goroutine, the driver, and one more for each task that runs beside it. Loop.mu is a leaf. A Conn takes side.use before
+// A loop has one goroutine, the driver, and one more for each task that runs beside it. Loop.mu and stacks.mu are leaves. A Conn takes side.use before
 // Conn.fdMu or side.mu.
 package loop

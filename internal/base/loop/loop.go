@@ -38,6 +38,7 @@ const (
 // Loop is one thread's tasks and sockets.
 type Loop struct {
 	poller *poller
+	stacks stacks
 	// step increases before and after each step of a task, so it is odd during one. The goroutine that makes it even is the driver.
 	step    atomic.Uint64
 	current atomic.Pointer[Task] // of the latest step
@@ -120,6 +121,7 @@ func (l *Loop) drive() {
 		l.next = 0
 	}
 	l.setIdle(true)
+	l.stacks.close()
 	l.poller.close()
 }
 

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -395,4 +396,47 @@ func TestClientsDoNotStarveThePeers(t *testing.T) {
 	})
 	await(t, started, "the start")
 	await(t, read, "the peer")
+}
+
+// Thousands of tasks that wait for their sockets have no stacks, and each goes on when its input comes.
+func TestRestingTasksShareStacks(t *testing.T) {
+	const tasks = 4 * maxSpareStacks
+	l, before := newTestLoop(t), runtime.NumGoroutine()
+	var resting, ended sync.WaitGroup
+	var fars []net.Conn
+	for range tasks {
+		near, far := newTestPair(t, l)
+		fars = append(fars, far)
+		task, first := l.NewTask(Client), true
+		resting.Add(1)
+		ended.Add(1)
+		task.Repeat(func() bool {
+			if first {
+				first = false
+				defer resting.Done()
+			}
+			if Quiet(near, task) {
+				return false
+			}
+			defer ended.Done()
+			task.Yield() // so that many need a stack at the same time
+			if n, err := near.Read(make([]byte, 2)); n != 1 {
+				t.Errorf("a task has read %d bytes: %v", n, err)
+			}
+			return true
+		})
+	}
+	resting.Wait()
+	if added := runtime.NumGoroutine() - before; added > tasks/10 {
+		t.Errorf("%d resting tasks have %d goroutines", tasks, added)
+	}
+	for _, far := range fars {
+		if _, err := far.Write([]byte{1}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ended.Wait()
+	if added := runtime.NumGoroutine() - before; added > maxSpareStacks+tasks/10 {
+		t.Errorf("%d goroutines are left", added)
+	}
 }

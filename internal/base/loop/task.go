@@ -19,6 +19,9 @@ type Task struct {
 	next  func() (pause, bool)
 	yield func(pause) bool
 	step  uint64 // Loop.step during the current step; 0 beside the loop
+
+	repeated func() bool // see Repeat
+	stack    *stack      // runs repeated; nil between its calls
 }
 
 // The states of a task.
@@ -35,12 +38,14 @@ const (
 	parks pause = iota
 	yields
 	flushes
+	rests // the function of Repeat has returned false
+	ends  // it has returned true
 )
 
 // slowSteps is the number of steps that a task takes beside the loop after a slow one.
 const slowSteps = 16
 
-// NewTask returns a task. The caller must call Start or Run, once.
+// NewTask returns a task. The caller must call Start, Repeat or Run, once.
 func (l *Loop) NewTask(kind Kind) *Task {
 	if !l.addUser() {
 		return &Task{token: make(chan struct{}, 1)}
@@ -56,14 +61,32 @@ func (t *Task) Start(fn func()) {
 	}
 	// A task ends by returning, so nothing has to stop the coroutine.
 	t.next, _ = iter.Pull(func(yield func(pause) bool) {
-		defer func() {
-			if cause := recover(); cause != nil { // package iter would repeat the panic in the driver, without this stack
-				panic(fmt.Sprintf("%v\n\n%s", cause, debug.Stack()))
-			}
-		}()
+		defer keepTrace()
 		t.yield = yield
 		fn()
 	})
+	t.loop.push(t, t.kind)
+}
+
+// keepTrace adds the stack to a panic, which package iter would repeat in the driver without it. It is deferred.
+func keepTrace() {
+	if cause := recover(); cause != nil {
+		panic(fmt.Sprintf("%v\n\n%s", cause, debug.Stack()))
+	}
+}
+
+// Repeat is like Start with a function that parks after each call of fn, until fn returns true. But the task rests between the calls: it
+// has no stack then. So thousands of tasks that mostly wait take little memory, and little time of the garbage collector.
+func (t *Task) Repeat(fn func() (ended bool)) {
+	if t.loop == nil {
+		go func() {
+			for !fn() {
+				t.Park()
+			}
+		}()
+		return
+	}
+	t.repeated = fn
 	t.loop.push(t, t.kind)
 }
 
@@ -84,9 +107,15 @@ func (t *Task) Run(fn func()) {
 // resume runs the task until its next pause.
 func (t *Task) resume(step uint64) {
 	t.step = step
+	if t.next == nil {
+		t.loop.stacks.lend(t)
+	}
 	why, alive := t.next()
+	if why == rests || why == ends {
+		t.loop.stacks.takeBack(t)
+	}
 	switch {
-	case !alive:
+	case !alive, why == ends:
 		t.loop.dropUser()
 	case why == flushes:
 		t.loop.push(t, Writer)

@@ -93,6 +93,28 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
+// Quiet reports whether Read would wait for the client. If so, the session's task is woken when that changes. It may return false in any case.
+func (r *Reader) Quiet() bool {
+	if r.used && !r.settle() {
+		return false
+	}
+	if l, ok := r.conn.(socket.Layer); ok && !l.Drained() {
+		return false
+	}
+	return loop.Quiet(r.socket, r.cfg.Task)
+}
+
+// settle frees the memory for reading ahead, and reports whether it could.
+func (r *Reader) settle() bool {
+	a := r.ahead
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.reading && a.unread() == 0 {
+		r.freeAll()
+	}
+	return !r.used
+}
+
 // take moves input from memory to p. If there is none, it waits for the goroutine, and returns 0 when that has ended.
 func (r *Reader) take(p []byte) (n int) {
 	a := r.ahead

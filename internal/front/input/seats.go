@@ -18,6 +18,7 @@ const seatLease = time.Second
 // Any goroutine may use Seats. Its lock comes before that of a loop.
 type Seats struct {
 	limit int
+	full  atomic.Bool // all seats are taken
 
 	mu     sync.Mutex
 	taken  []*Seat     // guarded by mu: oldest first
@@ -35,14 +36,26 @@ type Seat struct {
 // NewSeats returns a number of seats, at least one.
 func NewSeats(n int) *Seats { return &Seats{limit: max(n, 1)} }
 
-// Take parks the calling task until it has a seat.
-func (s *Seats) Take(task *loop.Task) *Seat {
+// Full reports whether a session would probably have to wait.
+func (s *Seats) Full() bool { return s.full.Load() }
+
+// Ask returns a seat for the calling task. Unless it is granted at once, the task is woken when it is.
+func (s *Seats) Ask(task *loop.Task) *Seat {
 	seat := &Seat{task: task}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.queue = append(s.queue, seat)
 	s.admit(seat)
-	s.mu.Unlock()
-	for !seat.granted.Load() {
+	return seat
+}
+
+// Granted reports whether the turn has come.
+func (s *Seat) Granted() bool { return s.granted.Load() }
+
+// Take parks the calling task until it has a seat.
+func (s *Seats) Take(task *loop.Task) *Seat {
+	seat := s.Ask(task)
+	for !seat.Granted() {
 		task.Park()
 	}
 	return seat
@@ -60,6 +73,7 @@ func (s *Seats) Give(seat *Seat) {
 
 // admit gives the free and the expired seats to the first in the queue. It wakes all of them but the caller. s.mu is held.
 func (s *Seats) admit(caller *Seat) {
+	defer func() { s.full.Store(len(s.taken) == s.limit) }()
 	now := time.Now()
 	for len(s.queue) > 0 {
 		if len(s.taken) == s.limit {

@@ -25,11 +25,13 @@ type Conn struct {
 
 	next    [1]byte // the first byte that the latest Read had no room for
 	hasNext atomic.Bool
-	owed    int // bytes that WriteNow has encrypted without reporting them
+	drained bool // the latest Read has left package tls without text, and without an error
+	owed    int  // bytes that WriteNow has encrypted without reporting them
 }
 
 // Read waits for input. Then it returns the text of all complete records that have arrived, as far as p has room.
 func (c *Conn) Read(p []byte) (n int, err error) {
+	c.drained = false
 	switch {
 	case len(p) == 0:
 		return 0, nil
@@ -47,10 +49,11 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 		n += more
 	}
 	if err == nil {
-		more, _ := c.Conn.Read(c.next[:])
+		var more int
+		more, err = c.Conn.Read(c.next[:])
 		c.hasNext.Store(more > 0)
 	}
-	c.under.polling = false
+	c.under.polling, c.drained = false, errors.Is(err, errNoInput) && !c.hasNext.Load()
 	return n, nil // the next Read has the same error
 }
 
@@ -61,6 +64,9 @@ func (c *Conn) Buffered() int {
 	}
 	return 0
 }
+
+// Drained implements socket.Layer.
+func (c *Conn) Drained() bool { return c.drained }
 
 // WriteNow writes as much of p as the socket takes, and returns the number of bytes. It reports no error. After a short
 // write, the next call must be a Write of the rest of p, or of at least its first 16 KiB: a part of it is encrypted already.

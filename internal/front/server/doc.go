@@ -66,7 +66,7 @@
 //     ended with a Failure: after a timeout, the request may still be in a queue of the node.
 //   - pipeline.Connection has the rules for timeouts and failures within a pipeline. They also hold for the commands that the
 //     session executes itself (failures.go).
-//   - A connection can block only itself. It has one goroutine, a second one while messages are sent, and a third one that reads
+//   - A connection can block only itself. It has one task, a goroutine while messages are sent, and another that reads
 //     ahead while the client does not read (package input). The memory for
 //     commands, replies and messages of all connections is bounded (budget). A connection waits while there is no memory, and slow clients are disconnected.
 //   - A client with the password can always connect, even if attackers without it use up connections or guess
@@ -74,7 +74,7 @@
 //
 // # Concurrency
 //
-// Serve runs on the goroutine of its caller. Each session has one goroutine, and Close waits for it. The session waits
+// Serve runs on the goroutine of its caller. Each session has one task, which has a stack only while it works, and Close waits for it. The session waits
 // for the goroutine that sends its messages. At most one more goroutine counts the keys for INFO. Lock order:
 // keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, Budget.mu,
 // Throttle.mu, slowlog.mu and spikes.mu are leaves: no other lock is taken under them. No lock is

@@ -219,12 +219,15 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 	if evicted != nil {
 		evicted.evict()
 	}
-	c.task.Start(func() {
-		defer s.running.Done()
-		c.serve()
+	c.task.Repeat(func() bool {
+		if !c.serve() {
+			return false
+		}
 		s.mu.Lock()
 		s.removeSession(c)
 		s.mu.Unlock()
+		s.running.Done()
+		return true
 	})
 }
 

@@ -8,6 +8,8 @@ type Layer interface {
 	Socket() net.Conn
 	// Buffered returns more than 0 if the layer holds input that Read has not returned.
 	Buffered() int
+	// Drained reports whether Read can return only after the socket has. It is for the goroutine that reads.
+	Drained() bool
 }
 
 // Below returns the socket of a connection that may be a Layer.

@@ -1,6 +1,9 @@
 package resp
 
-import "sync/atomic"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Pool bounds the memory with which many Readers read pipelines: the part of each buffer between minBuffer and maxIdle. When it is used
 // up, a Reader takes its pipeline in pieces of minBuffer, and the rest waits in the source. A buffer still grows for a single long command.
@@ -28,4 +31,38 @@ func (p *Pool) resized(from, to int) {
 	if p != nil {
 		p.used.Add(int64(part(to) - part(from)))
 	}
+}
+
+// memory is what a Reader needs for short commands. Readers that wait for their next command share it.
+type memory struct {
+	buf   []byte
+	argv  [][]byte
+	spans []span
+}
+
+var spareMemory = sync.Pool{New: func() any { return &memory{buf: make([]byte, minBuffer)} }}
+
+// lendMemory gives the smallest buffer away, unless a command has begun. It follows makeRoom.
+func (r *Reader) lendMemory() {
+	if len(r.buf) > minBuffer || r.Partial() {
+		return
+	}
+	if m := r.shell; m != nil && r.buf != nil {
+		m.buf, m.argv, m.spans = r.buf, r.argv, r.spans
+		spareMemory.Put(m)
+	}
+	r.shell, r.buf, r.argv, r.spans = nil, nil, nil, nil
+}
+
+// borrowMemory gives a Reader without a buffer the smallest one.
+func (r *Reader) borrowMemory() {
+	if r.buf != nil {
+		return
+	}
+	m := spareMemory.Get().(*memory)
+	r.shell, r.buf = m, m.buf
+	if r.argv == nil && r.spans == nil {
+		r.argv, r.spans = m.argv, m.spans[:0]
+	}
+	*m = memory{}
 }

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 )
@@ -83,5 +84,38 @@ func TestReadersShareAPool(t *testing.T) {
 	}
 	if used := pool.used.Load(); used != 0 {
 		t.Errorf("%d bytes are in use without a reader", used)
+	}
+}
+
+// A Reader whose read is put off keeps a command that has begun, and otherwise no memory.
+func TestAWaitingReaderLendsItsBuffer(t *testing.T) {
+	var sources [2]bytes.Buffer
+	var readers [2]*Reader
+	for i := range readers {
+		readers[i] = NewReader(&sources[i], Limits{})
+		readers[i].Later = func(int) bool { return sources[i].Len() == 0 }
+	}
+	for _, step := range []struct {
+		reader   int
+		in, want string
+		size     int
+	}{
+		{0, "", "", 0},
+		{0, "GET a\r\n", "GET a", 0},
+		{1, "*2\r\n$3\r\nGET\r\n$1\r\n", "", minBuffer},
+		{0, "SET c d\r\n", "SET c d", 0},
+		{1, "b\r\n", "GET b", 0},
+	} {
+		r, got := readers[step.reader], ""
+		sources[step.reader].WriteString(step.in)
+		err := r.Fill()
+		for ; err == nil; err = r.Fill() {
+			if cmd, ok, _ := r.Next(); ok {
+				got = string(bytes.Join(cmd.Args, []byte(" ")))
+			}
+		}
+		if err != ErrLater || got != step.want || r.BufferSize() != step.size {
+			t.Errorf("after %q: %q, %v, a buffer of %d bytes; want %q and %d", step.in, got, err, r.BufferSize(), step.want, step.size)
+		}
 	}
 }

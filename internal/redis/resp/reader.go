@@ -24,6 +24,9 @@ const (
 // ErrMemory is returned by Fill when the Reader's Reserve function refused the memory for a command.
 var ErrMemory = errors.New("resp: no memory left for requests")
 
+// ErrLater is returned by Fill when the Reader's Later function has put off the read.
+var ErrLater = errors.New("resp: the read is put off")
+
 // Command is one command from a client.
 type Command struct {
 	// Args holds the name and the arguments. They alias the Reader's buffer and are valid until the next Fill.
@@ -49,6 +52,10 @@ type Reader struct {
 	// Waiting, if set, returns the number of bytes that the source has ready. The Reader calls it after a read that
 	// filled a buffer of maxIdle bytes, and grows the buffer only for bytes that are ready.
 	Waiting func() int
+	// Later, if set, is called before each read of Fill, which returns ErrLater if it returns true. Between two commands, the Reader
+	// then has no buffer until the next Fill, unless it keeps one for pipelines. enough is the number of bytes with which the read would
+	// leave the Reader Narrow, or 0.
+	Later func(enough int) bool
 	// Pool, if set before the first Fill, is shared with other Readers.
 	Pool *Pool
 
@@ -60,7 +67,9 @@ type Reader struct {
 	idle     int // consecutive Fills that used little of the buffer
 	err      error
 
-	abandoned bool // the next Fill allocates a new buffer
+	abandoned bool    // the next Fill allocates a new buffer
+	putOff    bool    // the latest Fill has made room, and returned ErrLater
+	shell     *memory // empty; it has brought the buffer
 
 	argv [][]byte // arguments of all commands since the last Fill
 
@@ -317,10 +326,16 @@ func (r *Reader) Fill() error {
 	if r.err != nil {
 		return r.err
 	}
-	if err := r.makeRoom(); err != nil {
-		r.err = err
-		return err
+	if !r.putOff {
+		if r.err = r.makeRoom(); r.err != nil {
+			return r.err
+		}
 	}
+	if r.putOff = r.Later != nil && r.Later(r.enough()); r.putOff {
+		r.lendMemory()
+		return ErrLater
+	}
+	r.borrowMemory()
 	for range 100 {
 		n, err := r.src.Read(r.buf[r.w:])
 		r.w += n
@@ -344,6 +359,15 @@ func (r *Reader) Fill() error {
 
 // Narrow reports whether the last Fill has filled a buffer that may still grow for a pipeline.
 func (r *Reader) Narrow() bool { return r.w == len(r.buf) && r.w < maxIdle && r.need <= r.w }
+
+// enough returns the argument of Later.
+func (r *Reader) enough() int {
+	size := max(len(r.buf), minBuffer)
+	if size >= maxIdle || r.need > size {
+		return 0
+	}
+	return size - r.w
+}
 
 // Widen follows a Fill after which the Reader is Narrow, before Next. It adds the bytes that are Waiting, as far as the Pool allows.
 // It keeps no error: the next Fill has the same one.
@@ -377,7 +401,7 @@ func (r *Reader) makeRoom() error {
 	size := len(r.buf)
 	switch {
 	case size == 0:
-		size = minBuffer
+		return nil // see borrowMemory
 	case r.need > size:
 		// The buffer grows with the received bytes, to at most twice their size.
 		size = max(size, min(r.need, max(2*unread, maxIdle)))
@@ -426,6 +450,10 @@ func (r *Reader) makeRoom() error {
 	}
 	r.abandoned = false
 	r.Pool.resized(len(r.buf), size)
+	if size == minBuffer && unread == 0 {
+		r.buf, r.r, r.w = nil, 0, 0 // see borrowMemory
+		return nil
+	}
 	buf := make([]byte, size)
 	copy(buf, r.buf[r.r:r.w])
 	r.buf, r.r, r.w = buf, 0, unread
