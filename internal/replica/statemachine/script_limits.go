@@ -19,6 +19,8 @@ type RunningScripts struct {
 	Memory atomic.Uint64
 	// large is lua.Limits.Large for the scripts in log entries, which several goroutines may apply.
 	large sync.Mutex
+	// largeRead is the same for the scripts of reads. They must not hold up the log.
+	largeRead sync.Mutex
 	// Progress is called at least every few thousand steps of a script in a log entry, on the goroutine that applies it. It may be nil.
 	Progress func()
 }
@@ -123,6 +125,15 @@ func (v *readView) ScriptLimits() eval.ScriptLimits {
 			}
 			return v.err != nil
 		}
+		l.Large = (*slowerClass)(v)
+	} else if v.r.Known != nil {
+		l.Large = &v.r.Known.Running.largeRead
 	}
 	return l
 }
+
+// slowerClass is the lua.Limits.Large of a read in a class with a bound. Only the class Slow may wait for other scripts.
+type slowerClass readView
+
+func (v *slowerClass) Lock()   { (*readView)(v).fail(errSlow) }
+func (v *slowerClass) Unlock() {}

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // The limit of the entry holds, and not that of the node that applies it.
@@ -49,6 +50,35 @@ func TestTheLimitOfScriptsTravelsInTheLog(t *testing.T) {
 	}
 }
 
+// Scripts of reads take much memory one at a time, or a few of them would kill a node that survives one.
+func TestLargeReadScriptsTakeTurns(t *testing.T) {
+	m, long := newMeteredTablet(t), &LongValues{}
+	for script, large := range map[string]bool{"local s = ('x'):rep(5e6) return redis.call('get', 'k')": true, "return redis.call('get', 'k')": false} {
+		var held bool
+		r := ReadContext{Known: long, State: watchedReader{m.store, func() {
+			if held = !long.Running.largeRead.TryLock(); !held {
+				long.Running.largeRead.Unlock()
+			}
+		}}}
+		replies, _ := NewData(slot.All).Read(&r, []request.Command{words("EVAL_RO", script, "0")}, nil)
+		if held != large || replies[0][0] == '-' || !long.Running.largeRead.TryLock() {
+			t.Fatalf("%q answers %q; it has held the lock: %v", script, replies[0], held)
+		}
+		long.Running.largeRead.Unlock()
+	}
+}
+
+// watchedReader calls a function before each Get.
+type watchedReader struct {
+	kv.Reader
+	before func()
+}
+
+func (w watchedReader) Get(key []byte) ([]byte, error) {
+	w.before()
+	return w.Reader.Get(key)
+}
+
 // A read has the same reply in the first class that suffices as without a class.
 func TestReadsFindTheirClass(t *testing.T) {
 	m := newMeteredTablet(t)
@@ -65,6 +95,7 @@ func TestReadsFindTheirClass(t *testing.T) {
 		{words("EVAL_RO", "return redis.call('llen', 'l')", "0"), Quick},
 		{words("EVAL_RO", "return #select(2, pcall(redis.pcall, 'lrange', 'l', 0, -1))", "0"), Medium},
 		{words("EVAL_RO", "for i = 1, 5e6 do end return 1", "0"), Slow},
+		{words("EVAL_RO", "return #select(2, pcall(string.rep, 'x', 5e6))", "0"), Slow},
 	} {
 		read := func(class ReadClass) (reply string, tooSlow bool) {
 			r := ReadContext{State: m.store, Class: class}
