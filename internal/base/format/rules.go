@@ -19,6 +19,7 @@ var (
 	OrderedStreams     = define(three, "A node's hints keep their order if different holders merge them.")
 	Payloads15         = define(three, "RESTORE takes the payloads of Redis 8.10.")
 	FatalDeliveries    = define(three, "The count of deliveries of a pending entry stays at its maximum, which XNACK FATAL of Redis has set. It became negative.")
+	GrowingBounds      = define(three, "RESTORE takes a collection above `--max-value`. Its bound, and those of BITOP and ZREMRANGE, follow `command-memory-limit`.")
 )
 
 // The rules of format 2.

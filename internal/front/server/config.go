@@ -37,7 +37,7 @@ type Config struct {
 	MaxBatch, MaxBatchBytes int
 	// MaxOutput is the number of bytes of replies that a session collects before it writes; default 16 MiB. Later
 	// commands wait until the client has received these replies. The reply to an MGET over several tablets may be 16
-	// times as long.
+	// times as long, or take eval.MemoryLimit if that is set higher.
 	MaxOutput int
 	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
 	// connection that needs more waits, and clients that send too slowly are disconnected. It includes the commands
@@ -161,12 +161,15 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// maxPayload bounds the payload of RESTORE, unless MaxValue is higher. With its key it fits into one request to a tablet.
+const maxPayload = 48<<20 - 128<<10
+
 // limits returns the limits of the protocol reader, before and after authentication.
 func (c *Config) limits(authenticated bool) resp.Limits {
 	if !authenticated {
 		return resp.BeforeAuth()
 	}
-	return resp.Limits{MaxBulk: c.MaxValue, MaxCommand: 2*c.MaxValue + c.MaxBatchBytes, MaxSkip: maxSkip}
+	return resp.Limits{MaxBulk: c.MaxValue, MaxPayload: maxPayload, MaxCommand: 2*c.MaxValue + c.MaxBatchBytes, MaxSkip: maxSkip}
 }
 
 // ErrClosed is returned by Serve after Close.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
@@ -91,8 +92,9 @@ func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
 
 // merge returns the reply to a command that has failed or was divided.
 func (b *batch) merge(c pipeline.Call) []byte {
-	if bound := b.srv.cfg.mergeBound(); b.plan.Gathered(c) > bound {
-		b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf("ERR the values take more than %d bytes; ask for fewer keys at a time", bound))
+	if bound := b.srv.mergeBound(); b.plan.Gathered(c) > bound {
+		b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf(
+			"ERR the values take more than %d bytes (CONFIG SET %s); ask for fewer keys at a time", bound, eval.MemoryLimit))
 		return b.merged
 	}
 	b.merged = b.plan.AppendReply(b.merged[:0], c)

@@ -22,7 +22,7 @@ const (
 	scanWidth       = 16
 	scanTabletBound = 512
 	scanLookBound   = 8192
-	// keysBound is the maximum size of a reply to KEYS, in bytes.
+	// keysBound is the maximum size of a reply to KEYS in bytes, unless eval.MemoryLimit is set higher.
 	keysBound = 64 << 20
 )
 
@@ -194,9 +194,9 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 					open = append(open, position{asked[i].tablet, next})
 				}
 			}
-			if len(keys) > keysBound {
+			if bound := max(keysBound, c.srv.params.Load().commandMemory); len(keys) > bound {
 				return resp.AppendError(out,
-					fmt.Sprintf("ERR KEYS would answer more than %d bytes; SCAN goes through any number of keys", keysBound))
+					fmt.Sprintf("ERR KEYS would answer more than %d bytes (CONFIG SET %s); SCAN goes through any number of keys", bound, eval.MemoryLimit))
 			}
 		}
 	}

@@ -270,10 +270,47 @@ func TestLongAnswersAreRefused(t *testing.T) {
 	if got := c.do(append([]string{"MGET"}, keys[:15]...)...); len(got) < 15<<20 {
 		t.Errorf("15 MiB: %.200s", got)
 	}
-	c.want("(error) ERR the values take more than 16777216 bytes; ask for fewer keys at a time", append([]string{"MGET"}, keys...)...)
+	c.want("(error) ERR the values take more than 16777216 bytes (CONFIG SET command-memory-limit); ask for fewer keys at a time", append([]string{"MGET"}, keys...)...)
 	c.want("(error) ERR the values take more than 53477376 bytes in one tablet; ask for fewer keys at a time",
 		append([]string{"MGET"}, slices.Repeat(keys[:1], 52)...)...)
 	c.want("(error) ERR at most 1024 commands are described at a time", append([]string{"COMMAND", "DOCS"}, slices.Repeat([]string{"set"}, 1025)...)...)
+	c.want(`"OK"`, "CONFIG", "SET", "command-memory-limit", "18mb")
+	if got := c.do(append([]string{"MGET"}, keys...)...); len(got) < 17<<20 {
+		t.Errorf("with more memory: %.200s", got)
+	}
+}
+
+// A program that needs all names at once is told the setting that permits it.
+func TestTheBoundOfKeysHasASetting(t *testing.T) {
+	const keys, length = 1100, 60 << 10
+	c := newTestServer(t, Config{}, newFakeNode(t, 16)).dial()
+	for i := range keys + 50 {
+		c.want(`"OK"`, "SET", strconv.Itoa(i)+strings.Repeat("k", length), "v")
+	}
+	c.wantPrefix("(error) ERR KEYS would answer more than 67108864 bytes (CONFIG SET command-memory-limit)", "KEYS", "*")
+	c.want(`"OK"`, "CONFIG", "SET", "command-memory-limit", "80mb")
+	c.send([]byte("KEYS *\r\n"))
+	if v, err := c.in.Read(); err != nil || len(v.Elems) != keys+50 {
+		t.Errorf("with more memory: %d keys, %v", len(v.Elems), err)
+	}
+}
+
+// What DUMP returns, RESTORE takes, although the payload is longer than any value.
+func TestAPayloadMayExceedMaxValue(t *testing.T) {
+	c := newTestServer(t, Config{MaxValue: 1 << 10, MaxBatchBytes: 1 << 10}, newFakeNode(t, 16)).dial()
+	for i := range 100 {
+		c.do("RPUSH", "l", strconv.Itoa(i)+strings.Repeat("x", 1000))
+	}
+	c.send([]byte("DUMP l\r\n"))
+	payload, err := c.in.Read()
+	if err != nil || len(payload.Text) < 100_000 {
+		t.Fatalf("a payload of %d bytes: %v", len(payload.Text), err)
+	}
+	c.want(`"OK"`, "restore", "copy", "0", string(payload.Text), "REPLACE")
+	c.want("(integer) 100", "LLEN", "copy")
+	c.wantPrefix("(error) ERR an argument of 1025 bytes is over the limit of 1024", "RESTORE", "k", "0", "x", strings.Repeat("x", 1025))
+	c.wantPrefix("(error) ERR an argument of 1025 bytes is over the limit of 1024", "RPUSH", "k", "0", strings.Repeat("x", 1025))
+	c.wantPrefix("(error) ERR a payload of 50200577 bytes is over the limit of 50200576", "RESTORE", "k", "0", strings.Repeat("x", maxPayload+1))
 }
 
 // Many short commands with long replies must not exceed the memory for replies.

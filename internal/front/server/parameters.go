@@ -31,6 +31,8 @@ type parameters struct {
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
 	maxMemory uint64
 	policy    string
+	// commandMemory is eval.MemoryLimit if it is set, or 0. It raises the bounds of the replies that a session puts together.
+	commandMemory int
 	// ownEvents keeps the keyspace notifications of other nodes from cluster-aware clients.
 	ownEvents bool
 
@@ -103,11 +105,12 @@ var runtimeParameters = []parameter{
 		}
 		return ""
 	}, strings.ToLower},
-	{eval.MemoryLimit, always("0"), func(_ *parameters, v string) string { // the core enforces it
+	{eval.MemoryLimit, always("0"), func(p *parameters, v string) string { // the core enforces it
 		n, problem := memoryValue(v)
 		if n != 0 && (n < eval.MinMemory || n > eval.MaxMemory) {
 			return fmt.Sprintf("argument must be 0, or between %dmb and %dgb inclusive", eval.MinMemory>>20, eval.MaxMemory>>30)
 		}
+		p.commandMemory = int(n)
 		return problem
 	}, bytesOf},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users

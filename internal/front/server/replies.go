@@ -18,7 +18,9 @@ const freeReplies = 16 << 10
 
 // mergeBound is the maximum size of a reply to an MGET over several tablets, in bytes. command.MaxReply bounds the
 // reply of one tablet.
-func (c *Config) mergeBound() int { return min(16*c.MaxOutput, int(c.MaxReplies)) }
+func (s *Server) mergeBound() int {
+	return max(min(16*s.cfg.MaxOutput, int(s.cfg.MaxReplies)), s.params.Load().commandMemory)
+}
 
 // Hold implements pipeline.Host.
 func (b *batch) Hold(r *request.Request) int {

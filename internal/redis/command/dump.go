@@ -96,14 +96,24 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	if v.Format().Has(format.Payloads15) {
 		newest = rdb.Redis810
 	}
-	value, err := rdb.ParseUpTo(newest, args[3], v.MaxValue())
+	// A collection may take as much as DUMP returns. A string stays a value.
+	limit, memory := v.MaxValue(), v.Memory()
+	grown := v.Format().Has(format.GrowingBounds) && memory.Reply > limit && rdb.StringLen(args[3]) == 0
+	if grown {
+		limit = memory.Reply
+	}
+	value, err := rdb.ParseUpTo(newest, args[3], limit)
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)
+	case errors.Is(err, rdb.ErrTooLarge) && grown:
+		return resp.AppendError(out, memory.Named(fmt.Sprintf("ERR the value takes more than %d bytes", limit)))
 	case errors.Is(err, rdb.ErrTooLarge):
 		return resp.AppendError(out, eval.WithMaxValue(v, eval.ErrTooLong))
 	case err != nil:
 		return resp.AppendError(out, errFormat)
+	case grown && value.HasElementAbove(maxElement-len(args[1])):
+		return resp.AppendError(out, errLongElement)
 	}
 	existed := eval.Remove(v, args[1])
 	if at != 0 && at <= v.Now() {

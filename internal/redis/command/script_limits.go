@@ -52,6 +52,8 @@ func limitsOfScripts(v eval.View) lua.Limits {
 // maxElement is the size of an element and its key that a backup can restore with one request. Clients cannot send a longer one.
 const maxElement = 48<<20 - 128<<10
 
+var errLongElement = fmt.Sprintf("ERR an element with its key may take at most %d bytes, or no backup could restore it", maxElement)
+
 // storesTooMuch reports whether a command of a script may store an element of more than maxElement bytes. Strings are restored in pieces.
 func storesTooMuch(s *eval.Spec, args [][]byte) bool {
 	if s.Flags&eval.DenyOOM == 0 || s.Categories&eval.StringCategory != 0 || len(args) < 3 {

@@ -1,6 +1,9 @@
 package eval
 
-import "github.com/quorddb/quord/internal/redis/record"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/record"
+)
 
 // MemoryLimit is the name of the parameter of CONFIG SET that bounds the memory of a script or a command. The other constants are its values
 // in bytes. With the value 0, the smallest member of the cluster decides.
@@ -29,6 +32,15 @@ func (m Memory) Named(problem string) string {
 		return problem
 	}
 	return problem + " (CONFIG SET " + MemoryLimit + ")"
+}
+
+// Growing returns a bound that is least up to the default of MemoryLimit, and grows with it. named is like Memory.Named for this bound.
+func Growing(v View, least int) (bound int, named func(problem string) string) {
+	m := v.Memory()
+	if !v.Format().Has(format.GrowingBounds) {
+		m = FixedMemory
+	}
+	return max(least, int(int64(least)*int64(m.Limit)/DefaultMemory)), m.Named
 }
 
 // Peeker is a View for which a record costs less without its value, like that of the coordinator.

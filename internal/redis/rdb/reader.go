@@ -27,8 +27,9 @@ const (
 type reader struct {
 	b []byte
 	// left is how many bytes further texts may take.
-	left int
-	err  error
+	left    int
+	longest int // of the texts so far
+	err     error
 	// source has the bytes after b, if they are those of a file.
 	source *source
 	// templates are those of a file, by id.
@@ -178,6 +179,6 @@ func (r *reader) reserve(n uint64) bool {
 		r.fail(ErrTooLarge)
 		return false
 	}
-	r.left -= int(n)
+	r.left, r.longest = r.left-int(n), max(r.longest, int(n))
 	return true
 }

@@ -102,6 +102,7 @@ type Value struct {
 	encoding byte
 	body     []byte
 	limit    int
+	longest  int
 	text     []byte
 	stream   *StreamInfo
 }
@@ -154,10 +155,23 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
 	case len(r.b) > 0 || v.Len == 0 && v.Kind != String && v.Kind != Stream:
 		return nil, ErrFormat
 	}
+	v.longest = r.longest
 	return v, nil
 }
 
 func (v *Value) reader() *reader { return &reader{b: v.body, left: v.limit} }
+
+// HasElementAbove reports whether an element, or a field with its value, may take more than n bytes.
+func (v *Value) HasElementAbove(n int) bool {
+	if v.Kind == Hash && 2*v.longest > n {
+		for f := range v.Fields() {
+			if len(f.Name)+len(f.Value) > n {
+				return true
+			}
+		}
+	}
+	return v.longest > n
+}
 
 // Text returns the value of a string.
 func (v *Value) Text() []byte { return v.text }

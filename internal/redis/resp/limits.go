@@ -10,6 +10,8 @@ type Limits struct {
 	MaxBulk int
 	// MaxCommand is the maximum total length of a command's arguments in bytes; default and minimum MaxBulk.
 	MaxCommand int
+	// MaxPayload replaces MaxBulk for the payload of RESTORE, which may hold many values, if it is higher.
+	MaxPayload int
 	// MaxSkip is the maximum length of an argument over MaxBulk that the Reader skips; a longer one is a protocol
 	// error. Default and minimum MaxBulk.
 	MaxSkip int
@@ -45,6 +47,8 @@ func (l Limits) Exceeded(c Command) string {
 	switch {
 	case c.count > l.MaxArgs:
 		return fmt.Sprintf("ERR a command of %d arguments is over the limit of %d: send several shorter ones", c.count, l.MaxArgs)
+	case c.restore && l.MaxPayload > l.MaxBulk && c.Oversize > l.MaxPayload:
+		return fmt.Sprintf("ERR a payload of %d bytes is over the limit of %d bytes for one request: `quord import` moves keys of any size", c.Oversize, l.MaxPayload)
 	case c.Oversize > l.MaxBulk:
 		return fmt.Sprintf("ERR an argument of %d bytes is over the limit of %d bytes for a value (--max-value)", c.Oversize, l.MaxBulk)
 	}

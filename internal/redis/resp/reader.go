@@ -36,6 +36,7 @@ type Command struct {
 	Oversize int
 	// count and total are the number and the total length of the arguments of a skipped command.
 	count, total int
+	restore      bool // it was skipped for the payload of RESTORE
 	// Size is the total length of Args in bytes.
 	Size int
 }
@@ -74,16 +75,17 @@ type Reader struct {
 	argv [][]byte // arguments of all commands since the last Fill
 
 	// State of a partially received command. Its bytes start at buf[r].
-	left  int // number of missing arguments; 0: no command has begun
-	off   int // parse position, relative to r
-	bulk  int // length of the current argument; -1: its header has not been read
-	skip  int // bytes to skip before parsing continues (the rest of an oversize argument and its CRLF)
-	over  int // length of the longest skipped argument
-	count int // number of all arguments
-	total int // total length of the arguments so far
-	kept  int // total length of the kept arguments
-	spans []span
-	need  int // number of bytes, relative to r, that the next step needs; 0: unknown
+	left    int  // number of missing arguments; 0: no command has begun
+	off     int  // parse position, relative to r
+	bulk    int  // length of the current argument; -1: its header has not been read
+	skip    int  // bytes to skip before parsing continues (the rest of an oversize argument and its CRLF)
+	over    int  // length of the longest skipped argument
+	count   int  // number of all arguments
+	total   int  // total length of the arguments so far
+	kept    int  // total length of the kept arguments
+	restore bool // see Command
+	spans   []span
+	need    int // number of bytes, relative to r, that the next step needs; 0: unknown
 }
 
 // span is the range of an argument, relative to r.
@@ -184,7 +186,7 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 		}
 		r.left, r.off = int(n), used
 		r.bulk, r.over, r.kept, r.need = -1, 0, 0, 0
-		r.spans, r.count, r.total = r.spans[:0], int(n), 0
+		r.spans, r.count, r.total, r.restore = r.spans[:0], int(n), 0, false
 		if r.count > r.lim.MaxArgs {
 			r.over = 1
 		}
@@ -206,7 +208,7 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 			}
 			r.off += used
 			r.total += int(n)
-			if r.over > 0 || n > int64(r.lim.MaxBulk) || r.kept+int(n) > r.lim.MaxCommand {
+			if r.over > 0 || (n > int64(r.lim.MaxBulk) || r.kept+int(n) > r.lim.MaxCommand) && !r.fitsRestore(b, int(n)) {
 				// The whole command is refused, so the Reader keeps none of its arguments.
 				r.over = max(r.over, int(n))
 				r.r += r.off
@@ -237,7 +239,7 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 	r.need = 0
 	if over := r.over; over > 0 {
 		r.over = 0
-		return Command{Oversize: over, count: r.count, total: r.total}, true, nil
+		return Command{Oversize: over, count: r.count, total: r.total, restore: r.restore}, true, nil
 	}
 	start := len(r.argv)
 	for _, s := range r.spans {
@@ -246,6 +248,18 @@ func (r *Reader) array() (cmd Command, done bool, err error) {
 	r.r += r.off
 	r.off = 0
 	return Command{Args: r.argv[start:len(r.argv):len(r.argv)], Size: r.kept}, true, nil
+}
+
+// fitsRestore reports whether the command that begins b is RESTORE, and has room for its next argument of n bytes.
+func (r *Reader) fitsRestore(b []byte, n int) bool {
+	const payload = 3 // RESTORE key ttl payload
+	if len(r.spans) < payload || !bytes.EqualFold(b[r.spans[0].start:r.spans[0].end], []byte("restore")) {
+		return false
+	}
+	if r.restore = len(r.spans) == payload; r.restore {
+		return n <= r.lim.MaxPayload
+	}
+	return n <= r.lim.MaxBulk && r.kept+n-(r.spans[payload].end-r.spans[payload].start) <= r.lim.MaxCommand
 }
 
 // admit checks the announced length of an argument.

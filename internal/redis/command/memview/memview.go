@@ -30,6 +30,8 @@ type View struct {
 	Time int64
 	// Max is the result of MaxValue; 0 means DefaultMaxValue.
 	Max int
+	// Limit is the value of eval.MemoryLimit; 0 means eval.FixedMemory.
+	Limit int
 	// Rules is the result of Format; 0 means the newest format.
 	Rules format.Number
 	// NoRoom is the result of Full.
@@ -305,7 +307,9 @@ func (v *View) Now() int64 { return v.Time }
 func (v *View) MaxValue() int { return cmp.Or(v.Max, DefaultMaxValue) }
 
 // Memory implements eval.View.
-func (v *View) Memory() eval.Memory { return eval.FixedMemory }
+func (v *View) Memory() eval.Memory {
+	return eval.Memory{Limit: v.Limit, Reply: cmp.Or(v.Limit, eval.MaxReply)}
+}
 
 // Full implements eval.View.
 func (v *View) Full() bool { return v.NoRoom }

@@ -265,7 +265,7 @@ func (r bitRange) find(b []byte, bit byte) int64 {
 }
 
 // maxBitOpBytes bounds the bytes that one BITOP reads. Every replica reads them before it goes on with its log, which
-// takes about 100 ms for the maximum.
+// takes about 100 ms for this maximum. It grows with the memory of a command (eval.Growing).
 const maxBitOpBytes = 256 << 20
 
 // Reading a string in pieces counts up to 1/pieceShare more than its bytes.
@@ -300,14 +300,15 @@ func evalBitOp(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	var value []byte
 	read := 0
+	most, named := eval.Growing(v, maxBitOpBytes)
 	for i, key := range args[3:] {
 		s, _, ok := longstring.Open(v, key)
 		if !ok {
 			return resp.AppendError(out, eval.ErrWrongType)
 		}
-		if read += s.Len(); read > maxBitOpBytes {
-			return resp.AppendError(out, "ERR the strings have more than "+strconv.Itoa(maxBitOpBytes)+
-				" bytes together; combine fewer at a time")
+		if read += s.Len(); read > most {
+			return resp.AppendError(out, named("ERR the strings have more than "+strconv.Itoa(most)+" bytes together")+
+				"; combine fewer at a time")
 		}
 		if s.HasPieces() { // maxBitOpBytes bounds the bytes of the strings, however they are stored
 			v.CountRead(-s.Len() / pieceShare)

@@ -277,7 +277,7 @@ func evalZRemRangeByLex(v eval.View, args [][]byte, out []byte) []byte {
 // The members of a range are deleted one by one, which takes seconds for millions, but all members of a set are deleted together. All
 // replicas must decide alike, so these values are part of the log format.
 const (
-	// maxRemoved is the maximum number of members that a command removes from a larger set.
+	// maxRemoved is the maximum number of members that a command removes from a larger set, with the default memory (eval.Growing).
 	maxRemoved = 1 << 20
 	// manyMembers is the number up to which a set is not worth the time to count the members of the range first.
 	manyMembers = 1 << 16
@@ -299,13 +299,13 @@ func removeRange(v eval.View, name string, args [][]byte, r sortedRange, out []b
 	if z.Len() > manyMembers {
 		removed = z.Rank(to) - z.Rank(from)
 	}
-	switch {
+	switch most, named := eval.Growing(v, maxRemoved); {
 	case removed == z.Len():
 		v.Delete(args[1])
 		eval.NotifyRemoval(v, eval.SortedSetEvent, name, args[1], 0)
 		return resp.AppendInt(out, int64(removed))
-	case removed > maxRemoved:
-		return resp.AppendError(out, fmt.Sprintf("ERR at most %d members of a larger set can be removed at once, and these are %d", maxRemoved, removed))
+	case removed > most:
+		return resp.AppendError(out, named(fmt.Sprintf("ERR at most %d members of a larger set can be removed at once, and these are %d", most, removed)))
 	}
 	removed = z.RemoveRange(from, to)
 	z.Save()
