@@ -3,7 +3,10 @@ package main
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/node"
@@ -14,7 +17,13 @@ import (
 // may use. Below it, the heap may grow to a multiple of the live data before a garbage collection. GOGC and GOMEMLIMIT override both.
 func tuneCollector(ctx context.Context, cfg config.Serve) {
 	if os.Getenv("GOGC") == "" {
-		go followLoad(ctx, node.ProcessTime, debug.SetGCPercent)
+		g := &growth{set: debug.SetGCPercent, load: busyPercent, heap: busyPercent}
+		go followLoad(ctx, node.ProcessTime, g.setForLoad)
+		afterEachCollection(ctx, func() {
+			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+			metrics.Read(heap)
+			g.setForHeap(heapPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
+		})
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(heapLimit(cfg))
@@ -29,6 +38,43 @@ func heapLimit(cfg config.Serve) int64 {
 	return limit
 }
 
+// afterEachCollection calls fn now, and after each garbage collection until ctx ends.
+func afterEachCollection(ctx context.Context, fn func()) {
+	if ctx.Err() == nil {
+		fn()
+		runtime.AddCleanup(new(*byte), func(fn func()) { afterEachCollection(ctx, fn) }, fn)
+	}
+}
+
+// growth gives the collector the lower one of the percentages for the load and for the heap.
+type growth struct {
+	set func(percent int) int
+
+	mu                  sync.Mutex
+	load, heap, current int // guarded by mu
+}
+
+func (g *growth) setForLoad(percent int) { g.change(&g.load, percent) }
+func (g *growth) setForHeap(percent int) { g.change(&g.heap, percent) }
+
+func (g *growth) change(which *int, percent int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	*which = percent
+	if want := min(g.load, g.heap); want != g.current { // a change stops all goroutines
+		g.current = want
+		g.set(want)
+	}
+}
+
+// heapPercent returns by how much a heap may grow. A collection takes time for the bytes with pointers, which it scans, and none for long
+// values. So the copies that a large command holds for a moment do not earn four times as much garbage.
+func heapPercent(live, scanned uint64) int {
+	const leastGarbage, perScanned, step = 128 << 20, 8, 25
+	percent := 100 * max(leastGarbage, perScanned*scanned) / max(live, 1)
+	return int(min(max(percent/step*step, step), busyPercent))
+}
+
 const (
 	// The live data is small compared with the caches, and most garbage comes from requests. So a busy node lets the heap grow to
 	// five times the live data, and an idle one to twice.
@@ -39,7 +85,7 @@ const (
 )
 
 // followLoad sets the percentage for the garbage collector until ctx ends. used returns the processor time of this process.
-func followLoad(ctx context.Context, used func() time.Duration, set func(percent int) int) {
+func followLoad(ctx context.Context, used func() time.Duration, set func(percent int)) {
 	percent, last := busyPercent, used()
 	set(percent)
 	ticker := time.NewTicker(loadEvery)

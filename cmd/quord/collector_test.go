@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -17,9 +18,8 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var used atomic.Int64
 		var percents []int
-		go followLoad(ctx, func() time.Duration { return time.Duration(used.Load()) }, func(percent int) int {
+		go followLoad(ctx, func() time.Duration { return time.Duration(used.Load()) }, func(percent int) {
 			percents = append(percents, percent)
-			return 0
 		})
 		for _, share := range []float64{0.5, 0.001, 0.002, 0.04} {
 			synctest.Wait()
@@ -39,6 +39,28 @@ func TestTheLimitOfTheHeap(t *testing.T) {
 	for machine, want := range map[config.Size]int64{0: node.HeapLimit(256 << 20), 1 << 30: node.HeapLimit(256 << 20), 256 << 20: 192 << 20} {
 		if got := heapLimit(config.Serve{Memory: 256 << 20, Machine: machine}); got != want {
 			t.Errorf("the limit on a machine of %d bytes is %d, want %d", machine, got, want)
+		}
+	}
+}
+
+// A large command does not multiply a node's memory by five, and a heap that is costly to scan is collected as rarely as ever.
+func TestLongValuesEarnLittleGarbage(t *testing.T) {
+	var got int
+	g := &growth{set: func(percent int) int { got = percent; return 0 }, load: busyPercent}
+	for _, c := range []struct {
+		live, scanned uint64 // in MiB
+		load, want    int
+	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {1000, 500, busyPercent, 400}, {1000, 500, idlePercent, 100}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 25}} {
+		g.setForLoad(c.load)
+		if g.setForHeap(heapPercent(c.live<<20, c.scanned<<20)); got != c.want {
+			t.Errorf("%+v: the heap may grow by %d %%", c, got)
+		}
+	}
+	var calls atomic.Int32
+	afterEachCollection(t.Context(), func() { calls.Add(1) })
+	for deadline := time.Now().Add(time.Minute); calls.Load() < 3; runtime.GC() {
+		if time.Now().After(deadline) {
+			t.Fatalf("the heap was measured %d times in a minute of collections", calls.Load())
 		}
 	}
 }
