@@ -25,8 +25,7 @@ type syncer struct {
 	task, worker *loop.Task
 	times        syncTimes
 	state        atomic.Uint32
-	// number increases at the beginning and at the end of each sync, like diskWait.number.
-	number atomic.Uint64
+	number       waitNumber // of the syncs
 	// These belong to the syncer in the state syncWanted, and otherwise to the worker.
 	pending kv.Pending // nil between two syncs
 	err     error

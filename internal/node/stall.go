@@ -31,12 +31,41 @@ var (
 
 // diskWait is the worker's wait inside the store, as other goroutines see it.
 type diskWait struct {
-	// number increases at the beginning and at the end of each wait, so it is odd during one.
-	number  atomic.Uint64
+	number  waitNumber
 	stalled atomic.Bool
 
 	mu   sync.Mutex
 	lent bool // guarded by mu: the worker is inside the store, so the holder of mu may use the core
+}
+
+// waitNumber increases at the beginning and at the end of each wait, so it is odd during one.
+type waitNumber struct {
+	n       atomic.Uint64
+	sleeper atomic.Pointer[chan struct{}] // gets a value at the next increase
+}
+
+// Load returns the number.
+func (w *waitNumber) Load() uint64 { return w.n.Load() }
+
+// Add increases the number.
+func (w *waitNumber) Add(delta uint64) {
+	w.n.Add(delta)
+	if c := w.sleeper.Load(); c != nil && w.sleeper.CompareAndSwap(c, nil) {
+		*c <- struct{}{}
+	}
+}
+
+// awaitDisk returns when the numbers of the write and the sync are no longer these, or the worker has ended.
+func (w *worker) awaitDisk(write, sync uint64) {
+	changed := make(chan struct{}, 2) // room for both
+	w.disk.number.sleeper.Store(&changed)
+	w.sync.number.sleeper.Store(&changed)
+	if w.disk.number.Load() == write && w.sync.number.Load() == sync {
+		select {
+		case <-changed:
+		case <-w.done:
+		}
+	}
 }
 
 // lend begins or ends a wait in which the worker takes no input.
@@ -64,7 +93,7 @@ func (w *worker) visit(fn func(*core.Core)) {
 	}
 }
 
-// watchDisk watches the worker's waits for the disk, until the node stops.
+// watchDisk watches the worker's waits for the disk, until the node stops. It sleeps while the node writes nothing.
 func (n *Node) watchDisk() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
@@ -83,6 +112,11 @@ func (n *Node) watchDisk() {
 		} else {
 			n.afterWait(waited)
 			waited = 0
+		}
+		if write == lastWrite && sync == lastSync && waited == 0 {
+			ticker.Stop()
+			n.worker.awaitDisk(write, sync)
+			ticker.Reset(watchEvery)
 		}
 		lastWrite, lastSync = write, sync
 	}

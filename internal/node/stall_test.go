@@ -60,6 +60,12 @@ func TestTheOnlyDiskHangs(t *testing.T) {
 			m.start("--init")
 			first, second := m.client(), m.client()
 			first.must("+OK", "SET", "k", "before")
+			eventually(t, "the watcher of an idle disk sleeps", func() error {
+				if w := m.node.worker; w.disk.number.sleeper.Load() == nil || w.sync.number.sleeper.Load() == nil {
+					return errors.New("it ticks")
+				}
+				return nil
+			})
 			resume := m.hang(inApply)
 			var wg sync.WaitGroup
 			for _, c := range []*client{first, second} {

@@ -33,6 +33,9 @@ const (
 	maxTime  = 5 * time.Millisecond * slowmotion.Stretch
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
+	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
+	coldAfter = 20 * time.Millisecond
+	warmUp    = 4
 )
 
 // Loop is one thread's tasks and sockets.
@@ -47,6 +50,7 @@ type Loop struct {
 	spare *atomic.Int32
 	// These belong to the driver.
 	hot  bool // the latest wait was short
+	cold int  // number of waits until it can be hot
 	next Kind // of the round
 
 	mu        sync.Mutex
@@ -168,7 +172,7 @@ func (l *Loop) poll() bool {
 		l.setIdle(true)
 		begun := time.Now()
 		events = l.poller.park()
-		l.hot = time.Since(begun) < hotFor
+		l.waited(time.Since(begun))
 		l.setIdle(false)
 	}
 	l.mu.Lock()
@@ -180,6 +184,14 @@ func (l *Loop) poll() bool {
 		}
 	}
 	return true
+}
+
+// waited notes the length of a wait in Go's poller.
+func (l *Loop) waited(d time.Duration) {
+	if l.cold = max(l.cold-1, 0); d >= coldAfter {
+		l.cold = warmUp
+	}
+	l.hot = d < hotFor && l.cold == 0
 }
 
 // takeSpare reports whether the driver may wait on its thread. If so, it has to give the processor back.

@@ -440,3 +440,14 @@ func TestRestingTasksShareStacks(t *testing.T) {
 		t.Errorf("%d goroutines are left", added)
 	}
 }
+
+// A thread that waits in the kernel keeps Go's monitor thread busy, which is most of an idle node's processor time.
+func TestAFewEventsDoNotMakeALoopHot(t *testing.T) {
+	var l Loop
+	l.waited(time.Second)
+	for i := 1; i <= warmUp; i++ {
+		if l.waited(0); l.hot != (i == warmUp) {
+			t.Errorf("after %d short waits, hot is %v", i, l.hot)
+		}
+	}
+}
