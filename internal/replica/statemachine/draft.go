@@ -201,6 +201,9 @@ func (d *Draft) Undo(to Mark) {
 	d.tx.err = err
 }
 
+// Release frees the data and the changes. Afterwards only Scripts, Events and Failure may be called.
+func (d *Draft) Release() { d.tx, d.store = Tx{}, draftStore{} }
+
 // Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
 func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
 

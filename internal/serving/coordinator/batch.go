@@ -215,6 +215,7 @@ func (b *batch) fetched() {
 	switch {
 	case b.passes > 0 && b.confirmed == b.evaluated, (b.passes >= maxPasses || tooLarge) && b.executed() > 0:
 		b.decide()
+		b.shed()
 		return
 	case (b.passes >= maxPasses || tooLarge) && len(b.items) > b.confirmed+1:
 		b.cut(b.confirmed + 1)
@@ -246,6 +247,21 @@ func (b *batch) fetched() {
 			b.c.work = true
 		}
 	})
+}
+
+// shed frees the data of a large batch whose changes are encoded. The replicas on this node are about to need as much memory.
+func (b *batch) shed() {
+	if b.phase < preparing || b.data.bytes+b.draft.Bytes() <= maxCache {
+		return
+	}
+	b.c.cache = cache{} // it gets no changes
+	b.draft.Release()
+	for _, p := range b.data.parts {
+		p.changes = txn.Changes{}
+		for _, d := range p.keys {
+			d.pages = nil
+		}
+	}
 }
 
 // passed goes on after a pass.

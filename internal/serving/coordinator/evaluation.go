@@ -162,6 +162,9 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		reply = resp.AppendError(nil, memory.Named(fmt.Sprintf(
 			"ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", cmp.Or(memory.Limit, maxReply)>>20)))
 	}
+	if cap(reply)-len(reply) > maxReplies { // it has grown by doubling, and stays until the commit
+		reply = append(make([]byte, 0, len(reply)), reply...)
+	}
 	_, it.last = command.ParseMissing(reply)
 	it.reply, it.parts = reply, u.parts
 	return complete
