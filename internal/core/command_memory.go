@@ -2,12 +2,14 @@ package core
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // commandMemory returns the memory of a script or a command in MiB, and whether the smallest member decides it. It does unless the format
@@ -46,4 +48,28 @@ func (c *Core) adoptMemory(r *registry.Registry) {
 	}
 	c.log.Warn("a script or a command may take more memory than this node has, and would kill it again at each start",
 		"allowed_mib", mib, "survives_mib", own, "remedy", remedy)
+}
+
+// sizeShare is the part of a command's memory that its arguments may take. On its way through the connection, the log, the peers and the
+// store, a node holds about thirteen copies of them, and it has six times the memory of a command.
+const sizeShare = 3
+
+// checkArguments returns the failure of a client's write that a replica may not survive, or nil. limit is the value of eval.MemoryLimit in
+// bytes, or 0 if it bounds nothing.
+func checkArguments(commands []request.Command, limit int) *request.Failure {
+	if limit == 0 {
+		return nil
+	}
+	most := max(limit/sizeShare, eval.MinMemory)
+	for i := range commands {
+		size := 0
+		for _, arg := range commands[i].Args {
+			size += len(arg)
+		}
+		if size > most {
+			return &request.Failure{Outcome: request.Invalid, Message: eval.Memory{Limit: limit}.Named(fmt.Sprintf(
+				"a write of %d bytes needs too much memory on each replica: the bound is %d bytes", size, most))}
+		}
+	}
+	return nil
 }

@@ -74,6 +74,23 @@ func TestTheSmallestMemberLimitsCommands(t *testing.T) {
 	ask(done)
 }
 
+// A value that would kill the smallest member does not enter the log, at whichever node it arrives.
+func TestTheSmallestMemberLimitsValues(t *testing.T) {
+	w := newRing(t, 365, 3)
+	small := w.nodes[2]
+	small.Kill()
+	small.CommandMemory = 27
+	small.Start()
+	w.settled(time.Minute)
+	value := strings.Repeat("x", 9<<20)
+	got := w.plain(w.nodes[0], "SET", "k", value)
+	if !strings.HasPrefix(got, "-ERR ") || !strings.Contains(got, "the bound is 9437184 bytes (CONFIG SET command-memory-limit)") {
+		t.Fatalf("a long value: %.200q", got)
+	}
+	w.want("its effect", w.plain(w.nodes[0], "EXISTS", "k"), ":0\r\n")
+	w.want("a shorter value", w.plain(w.nodes[0], "SET", "k", value[4:]), "+OK\r\n")
+}
+
 // moveDueJobs moves all due jobs of a sorted set to a list and returns them, as the queues of Laravel do.
 const moveDueJobs = `local due = redis.call('zrangebyscore', KEYS[1], '-inf', ARGV[1])
 redis.call('zremrangebyrank', KEYS[1], 0, #due - 1)

@@ -37,7 +37,13 @@ func (c *Core) TryRead(mono time.Duration, r *request.Request) bool {
 func (c *Core) HasReplica(t uint32) bool { return c.local.HasReplica(t) }
 
 func (c *Core) submit(r *request.Request) {
+	var tooLarge *request.Failure
+	if r.Write && r.Tablet != System {
+		tooLarge = checkArguments(r.Commands, int(c.heavy.Long.Memory())<<20)
+	}
 	switch {
+	case tooLarge != nil:
+		r.End(nil, tooLarge)
 	case c.fatal != nil:
 		r.End(nil, &request.Failure{Outcome: request.Busy, Message: errStopped.Error()})
 	case c.tablet(r.Tablet) == nil:

@@ -50,9 +50,9 @@ func HeapLimit(memory config.Size) int64 {
 // values, for its changes and for a reply, and the store and the stored result copy them.
 const commandFactor = 6
 
-// commandMemory returns the registry.Joiner.CommandMemory of a node. It is never too little to store a value of --max-value.
+// commandMemory returns the registry.Joiner.CommandMemory of a node.
 func commandMemory(cfg *config.Serve) uint32 {
-	bytes := max((cfg.Machine-cfg.Memory)/commandFactor, cfg.MaxValue+cfg.MaxValue/8+config.MiB, eval.MinMemory)
+	bytes := max((cfg.Machine-cfg.Memory)/commandFactor, eval.MinMemory)
 	if cfg.Machine == 0 || bytes >= eval.MaxMemory {
 		return 0
 	}
