@@ -51,8 +51,8 @@ func (c *Core) adoptMemory(r *registry.Registry) {
 }
 
 // sizeShare is the part of a command's memory that its arguments may take. On its way through the connection, the log, the peers and the
-// store, a node holds about thirteen copies of them, and it has six times the memory of a command.
-const sizeShare = 3
+// store, a node holds up to twenty copies of them, and it has six times the memory of a command.
+const sizeShare = 4
 
 // checkArguments returns the failure of a client's write that a replica may not survive, or nil. limit is the value of eval.MemoryLimit in
 // bytes, or 0 if it bounds nothing.
