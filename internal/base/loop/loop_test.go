@@ -451,3 +451,14 @@ func TestAFewEventsDoNotMakeALoopHot(t *testing.T) {
 		}
 	}
 }
+
+// A reply may be ready before its session parks, on a loop and without one.
+func TestAnEarlyWakeUpCounts(t *testing.T) {
+	for _, l := range []*Loop{newTestLoop(t), nil} {
+		_, done := start(l, Client, func(task *Task) {
+			task.Wake()
+			task.Park()
+		})
+		await(t, done, "a task that was woken before it parked")
+	}
+}
