@@ -81,7 +81,9 @@ func TestTheOnlyDiskHangs(t *testing.T) {
 					return nil
 				})
 			}
-			wg.Wait()
+			if wg.Wait(); t.Failed() {
+				return // Ready would wait for the worker
+			}
 			m.unready("the disk of this node hangs")
 			first.must("-"+stalledFailure.Error(), "SET", "k", "refused")
 			if s, err := (&backend{node: m.node}).Status(t.Context()); s.Healthy || !strings.Contains(fmt.Sprint(s.Why, err), "the disk of this node hangs") {
