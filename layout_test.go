@@ -68,7 +68,7 @@ var layout = map[string]struct {
 	"internal/redis/lua/elementary":  {pure, ""},
 	"internal/redis/lua":             {pure, "lua/elementary"},
 	"internal/redis/script":          {pure, "lua resp"},
-	"internal/redis/pages":           {pure, "codec prefetch"},
+	"internal/redis/pages":           {pure, "codec kv prefetch"},
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
@@ -108,7 +108,7 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
 	"internal/replica/statemachine": {pure, "codec collection command eval eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv pages request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -131,7 +131,7 @@ var layout = map[string]struct {
 	"internal/core": {
 		pure,
 		`admin collection command coordinator copies cut eval eventlog eviction failover format heavy hint hints
-		ident kv localread longread membership participant pipeline placement policy pubsub quorum record
+		ident kv localread longread membership pages participant pipeline placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,
 	},

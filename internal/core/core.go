@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/replica/recovery"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -73,6 +75,8 @@ type Config struct {
 	Behind func() bool
 	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.
 	AccessBytes int
+	// PageBytes is the size of the cache for the pages of collections that change often; 0 means a small one.
+	PageBytes int
 	// HintBytes is hints.Config.Bytes.
 	HintBytes int
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
@@ -125,6 +129,7 @@ type Core struct {
 	balance   balance           // placement of the tablets led here
 	transfers transfers         // snapshots being sent and received
 	disk      diskSpace         // free disk space
+	pages     pages.Cache       // of all replicas
 	limit     dataLimit         // CONFIG SET maxmemory
 	repairs   repairs           // repairs of damaged replicas
 	backups   *cut.Node         // cuts and snapshots for backups
@@ -190,6 +195,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.caches.origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
+	c.pages.Bytes = cmp.Or(cfg.PageBytes, 256<<10)
 	c.transfers.init()
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {

@@ -7,13 +7,16 @@
 //	Tree     elements by key, or by index
 //	File     the pages of one collection that are in memory, with their changes
 //	Journal  the changes of files, to undo them, and their size and checksum
+//	Cache    the files that a node keeps for their next changes
 //
-// A replica keeps its files from command to command, and writes each changed page once, with the head of the tablet.
+// A replica keeps its files from command to command, and writes each changed page once, with the head of the tablet. If the page
+// changes again and again, it writes only a recipe for it (stored.go).
 //
 // # Invariants
 //
 //   - The bytes and numbers of all pages follow from the operations alone. So do the counted work, and the sizes and the
 //     checksum of a Journal. None depends on which pages are in memory, or on when they were written.
+//   - After a Flush the store has all changes, and no byte that it has got changes. A file that is kept is only a cache.
 //   - No page is empty. A page that shrinks below three quarters of its limit is merged with a neighbour if both fit into one.
 //   - An element that exceeds the limit of a page has a leaf of its own, so changes of its neighbours do not copy it.
 //   - An operation that needs a missing page does nothing. The Home reports the damage.

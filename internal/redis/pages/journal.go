@@ -92,7 +92,7 @@ func (c *change) revert(saved []byte) {
 	case overwritten:
 		copy(p.node[c.at:], saved)
 	}
-	p.stamp = c.before.stamp
+	p.stamp, p.recipe = c.before.stamp, nil
 }
 
 // OnRollback has fn called if the changes are undone to an earlier point, in its order among them.
@@ -120,6 +120,12 @@ func (j *Journal) Settle() {
 func (j *Journal) Reset() {
 	j.Settle()
 	j.Totals = Totals{}
+	j.BeginCommand()
+}
+
+// Flushed is like Reset, after a Flush of all files. It also frees the memory of a large command.
+func (j *Journal) Flushed() {
+	*j = Journal{epoch: j.epoch, command: j.command, version: j.version}
 	j.BeginCommand()
 }
 

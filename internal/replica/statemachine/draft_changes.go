@@ -25,7 +25,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 		}
 	}
 	for _, f := range d.tx.pages.all {
-		d.tx.settlePages([]byte(f.prefix))
+		d.tx.settlePages([]byte(f.Prefix))
 	}
 	c.Stamps, c.Stamped = d.stamps()
 	heads, edits := d.lastChanges()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -57,12 +59,13 @@ func drawPagedWrite(t *rapid.T) []string {
 	return drawCollectionWrite(t)
 }
 
-// Replicas end their turns after different entries. Their replies, refusals, checksums and stored bytes must not show it. The limit of
+// Replicas end their turns after different entries, and keep different pages. Their replies, refusals, checksums and stored bytes must not show it. The limit of
 // a command is so low that many are undone in the middle of a change.
 func TestPagesDoNotDependOnTurns(t *testing.T) {
 	refused, settled := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		eager, lazy := newPart(t), newPart(t)
+		eager.applier.KeepPages(&pages.Cache{Bytes: rapid.SampledFrom([]int{64 << 20, 64 << 20, 100 << 10}).Draw(t, "cache")})
 		for range rapid.IntRange(10, 60).Draw(t, "entries") {
 			limit := rapid.SampledFrom([]int{maxCommandBytes, maxCommandBytes, 3000, 30_000}).Draw(t, "limit")
 			eager.applier.maxChanged, lazy.applier.maxChanged = limit, limit
@@ -172,6 +175,56 @@ func TestADamagedOrMissingPageIsNoticed(t *testing.T) {
 		p.do(commandOf("lpop l"))
 		if _, err := p.applier.Flush(nil); !errors.Is(err, kv.ErrCorrupt) || !errors.Is(r.Corruption, kv.ErrCorrupt) {
 			t.Errorf("the write has the error %v, the read %v", err, r.Corruption)
+		}
+	}
+}
+
+// A page that a replica keeps must not outlive its changes, if these are discarded, nor its place, if it is deleted or moved.
+func TestKeptPagesAreDiscardedWithTheirChanges(t *testing.T) {
+	for name, discard := range map[string]func(p *part){
+		"a failed Flush": func(p *part) {
+			stored := *p.state
+			p.do(commandOf("lset l 500 lost"))
+			p.applier.tx.fail(kv.ErrCorrupt)
+			if _, err := p.applier.Flush(nil); err == nil {
+				t.Fatal("Flush returns no error")
+			}
+			*p.state = stored
+			p.applier.Restore(p.state)
+			p.do(commandOf("lset l 501 next"))
+		},
+		"DEL":     func(p *part) { p.do(commandOf("del l")) },
+		"FLUSHDB": func(p *part) { p.do(commandOf("_clear")) },
+		"a move": func(p *part) {
+			for _, rename := range []string{"rename l other", "rename other l"} {
+				p.do(commandOf(rename))
+				p.apply(Entry{Kind: MoveElements})
+				p.flush()
+				p.do(commandOf("lset other 500 moved"))
+				p.flush()
+			}
+			p.do(commandOf("lset l 501 back"))
+		},
+	} {
+		p, want := longList(t), longList(t)
+		p.applier.KeepPages(&pages.Cache{Bytes: 1 << 20})
+		for _, p := range []*part{p, want} {
+			p.do(commandOf("lset l 499 kept"))
+			p.flush()
+		}
+		prefix := record.AppendElements(nil, 0, slot.Of([]byte("l")), 1)
+		if f := p.applier.tx.pages.shelf.Remove(prefix); f != nil {
+			p.applier.tx.pages.shelf.Put(f)
+		} else {
+			t.Fatal("the replica keeps no page")
+		}
+		discard(p)
+		discard(want)
+		if !maps.Equal(p.content(), want.content()) {
+			t.Errorf("after %s, the kept pages have changed the data", name)
+		}
+		if p.state.Keys.Total() == 0 && p.applier.tx.pages.shelf.Remove(prefix) != nil {
+			t.Errorf("after %s, the pages are still kept", name)
 		}
 	}
 }

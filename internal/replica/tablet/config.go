@@ -6,11 +6,12 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/eviction"
+	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Accesses, Long, Changed, Events, Readers and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Accesses, Pages, Long, Changed, Events, Readers and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -25,6 +26,8 @@ type Config struct {
 	Lookups *statemachine.Lookups
 	// Accesses notes which keys are used; it may be nil.
 	Accesses *eviction.Tracker
+	// Pages keeps the pages of collections that change often; it may be nil.
+	Pages *pages.Cache
 	// Long records the sizes of long values; it may be nil.
 	Long *statemachine.LongValues
 	// Changed is told of changed collections; it may be nil.
@@ -34,6 +37,12 @@ type Config struct {
 	// Readers reports whether clients of this node read at followers; it may be nil. See notices.
 	Readers func() bool
 	Timing  Timing
+}
+
+func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {
+	a := statemachine.NewApplier(c.Tablet, c.Machine, c.Store, s, c.Long, c.Changed)
+	a.KeepPages(c.Pages)
+	return a
 }
 
 // Timing holds the timeouts and intervals of a group. A zero field means its default.

@@ -128,7 +128,7 @@ func open(cfg Config, stored kv.Group, h *head, replica uint64, now time.Duratio
 	cfg.Machine = h.state.MachineFor(cfg.Machine)
 	g := &Group{
 		cfg: cfg, replica: replica, head: h, headKey: headKey(cfg.Tablet),
-		applier: statemachine.NewApplier(cfg.Tablet, cfg.Machine, cfg.Store, &h.state, cfg.Long, cfg.Changed),
+		applier: cfg.newApplier(&h.state),
 		waiting: map[waitKey]Waiter{}, retention: retention{truncateAt: truncateThreshold},
 	}
 	if stored.Last < h.applied.Index {

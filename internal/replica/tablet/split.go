@@ -188,7 +188,7 @@ func (g *Group) finishSplit(l *lane, s *Split) error {
 	g.split.applied++
 	upper := s.head.state.MachineFor(g.cfg.Machine)
 	g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)
-	g.applier = statemachine.NewApplier(g.cfg.Tablet, g.cfg.Machine, g.cfg.Store, &g.head.state, g.cfg.Long, g.cfg.Changed)
+	g.applier = g.cfg.newApplier(&g.head.state)
 	retired, err := Retired(g.cfg.Store, s.Tablet)
 	if err != nil {
 		return err

@@ -81,6 +81,18 @@ type Op struct {
 	New   bool
 	Key   []byte
 	Value []byte
+	// If Make is not nil, the Value of a Set is a recipe: Make returns the value for it, on any goroutine. A store calls it only if it
+	// needs the value, which is worth it for a key that is soon set again. The caller may append to a recipe, so its capacity counts as
+	// memory. All operations of a store have the same function.
+	Make func(key, recipe []byte) []byte
+}
+
+// Made returns the value of a Set, which it makes from a recipe if necessary, or the upper bound of a DeleteRange.
+func (o *Op) Made() []byte {
+	if o.Make != nil {
+		return o.Make(o.Key, o.Value)
+	}
+	return o.Value
 }
 
 // Check returns an error that wraps ErrInvalid if no store accepts the change.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"runtime"
@@ -203,4 +204,37 @@ func TestReadersSortAndPrefetchBesideWrites(t *testing.T) {
 	}
 	done.Store(true)
 	readers.Wait()
+}
+
+// Nobody sees a recipe in place of its value: no read, no snapshot, no checkpoint and no record of the journal. Its room counts as memory,
+// and only the first read pays for it.
+func TestARecipeStaysInTheMemtable(t *testing.T) {
+	key, made := []byte("key"), 0
+	recipe := func(text string) []kv.Op {
+		makeValue := func(_, recipe []byte) []byte { made++; return bytes.ToUpper(recipe) }
+		return []kv.Op{{Kind: kv.Set, Key: key, Value: append(make([]byte, 0, 1000), text...), Make: makeValue}}
+	}
+	l := new(memtable)
+	l.apply(recipe("old"), 1, 0)
+	l.apply(recipe("new"), 2, 1)
+	if made > 0 || l.bytes.Load() < 2000 {
+		t.Errorf("two recipes count %d bytes, and were made %d times", l.bytes.Load(), made)
+	}
+	for number, want := range map[uint64]string{1: "OLD", now: "NEW"} {
+		if _, value, _ := (memtables{l}).between(ascending, nil, nil, number).next(); string(value) != want {
+			t.Errorf("a scan shows %q, want %q", value, want)
+		}
+		made = 0
+		for range 2 {
+			if value, _ := l.get(key, number); string(value) != want || made != 1 {
+				t.Errorf("a read shows %q after %d calls, want %q", value, made, want)
+			}
+		}
+	}
+	if want := int64(len("keyOLDNEW") + 2*itemCost); l.bytes.Load() != want {
+		t.Errorf("the values count %d bytes, want %d", l.bytes.Load(), want)
+	}
+	if record := appendWrite(nil, &kv.Write{State: recipe("new")}); !bytes.HasSuffix(record, []byte("NEW")) {
+		t.Errorf("the journal gets %q", record)
+	}
 }

@@ -164,6 +164,7 @@ type cursor struct {
 type change struct {
 	key   string
 	value []byte
+	make  func(key, recipe []byte) []byte // not nil if value is a recipe
 }
 
 // A memtable may have tens of thousands of buckets, and most scans end early. So a cursor looks up firstWindow neighbouring buckets first,
@@ -224,6 +225,9 @@ func (c *cursor) next() {
 		c.fill()
 	}
 	c.ok, c.key, c.value = true, c.read[0].key, c.read[0].value
+	if makeValue := c.read[0].make; makeValue != nil {
+		c.value = makeValue(bytesOf(c.key), c.value)
+	}
 	c.read = c.read[1:]
 }
 
@@ -320,7 +324,11 @@ func (c *cursor) visit(key string, it *item) bool {
 		c.upper, c.bounded = key, true
 	}
 	if it = it.at(c.number); it != nil {
-		c.read = append(c.read, change{key, it.value})
+		next := change{key: key, value: it.value}
+		if it.recipe {
+			next.make = c.table.shard(c.bucket).make
+		}
+		c.read = append(c.read, next)
 	}
 	return true
 }

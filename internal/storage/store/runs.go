@@ -188,7 +188,7 @@ func (s *Store) absorbRun(ops []kv.Op, number uint64) (others []kv.Op) {
 func longestRun(ops []kv.Op) (from, to int) {
 	for start, i := 0, 0; i < len(ops); i++ {
 		op := &ops[i]
-		if op.Kind != kv.Set || len(op.Key) == 0 || len(op.Key)+len(op.Value) > maxPair {
+		if op.Kind != kv.Set || op.Make != nil || len(op.Key) == 0 || len(op.Key)+len(op.Value) > maxPair {
 			start = i + 1
 			continue
 		}

@@ -31,7 +31,7 @@ func appendWrite(dst []byte, w *kv.Write) []byte {
 	for i := range w.State {
 		op := &w.State[i]
 		dst = append(dst, byte(op.Kind))
-		dst = codec.AppendBlob(codec.AppendBlob(dst, op.Key), op.Value)
+		dst = codec.AppendBlob(codec.AppendBlob(dst, op.Key), op.Made())
 	}
 	return dst
 }

@@ -259,7 +259,7 @@ func clone(w *kv.Write) *kv.Write {
 	for i := range c.State {
 		op := &c.State[i]
 		op.Key = bytes.Clone(op.Key)
-		op.Value = append([]byte{}, op.Value...)
+		op.Value, op.Make = append([]byte{}, op.Made()...), nil
 	}
 	return c
 }

@@ -36,6 +36,8 @@ func (d *deriver) changes(index uint64) (ops []kv.Op) {
 			ops = append(ops, del(key()))
 		case n < 7:
 			ops = append(ops, set(key(), ""))
+		case n < 11:
+			ops = append(ops, recipe(key(), fmt.Sprint(index, n)))
 		default:
 			ops = append(ops, set(key(), fmt.Sprint(index, n)))
 		}
@@ -52,7 +54,7 @@ func (d *deriver) step(w *kv.Write, derived, truncate bool) {
 		switch op.Kind {
 		case kv.Set:
 			_, exists := next[string(op.Key)]
-			next[string(op.Key)], ops[i].New = string(op.Value), !exists
+			next[string(op.Key)], ops[i].New = string(op.Made()), !exists
 		case kv.Delete:
 			delete(next, string(op.Key))
 		case kv.DeleteRange:

@@ -20,6 +20,13 @@ type tb interface {
 func set(key, value string) kv.Op { return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)} }
 func del(key string) kv.Op        { return kv.Op{Kind: kv.Delete, Key: []byte(key)} }
 
+// recipe is like set, with a recipe for the value.
+func recipe(key, value string) kv.Op {
+	op := set(key, key+value)
+	op.Make = func(key, recipe []byte) []byte { return recipe[len(key):] }
+	return op
+}
+
 func delRange(lower, upper string) kv.Op {
 	return kv.Op{Kind: kv.DeleteRange, Key: []byte(lower), Value: []byte(upper)}
 }

@@ -88,7 +88,7 @@ func (m *model) apply(w *kv.Write) {
 	for _, op := range w.State {
 		switch op.Kind {
 		case kv.Set:
-			m.state[string(op.Key)] = string(op.Value)
+			m.state[string(op.Key)] = string(op.Made())
 		case kv.Delete:
 			delete(m.state, string(op.Key))
 		case kv.DeleteRange:
@@ -319,7 +319,9 @@ func (w *world) refuse(rt *rapid.T) {
 }
 
 func stateOp(rt *rapid.T) kv.Op {
-	switch rapid.IntRange(0, 5).Draw(rt, "kind") {
+	switch rapid.IntRange(0, 6).Draw(rt, "kind") {
+	case 3:
+		return recipe(key(rt), rapid.StringN(0, 4, 8).Draw(rt, "recipe"))
 	case 0:
 		return del(key(rt))
 	case 1:

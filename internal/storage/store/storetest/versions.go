@@ -46,7 +46,11 @@ func testReadersSeeWholeWrites(t *testing.T, h Harness) {
 			ops = append(ops, delRange("key", "kez"), set("deletion", value))
 		} else {
 			for k := range keys {
-				ops = append(ops, set(string(key(k)), value))
+				if k%2 == 0 {
+					ops = append(ops, set(string(key(k)), value))
+				} else {
+					ops = append(ops, recipe(string(key(k)), value))
+				}
 			}
 		}
 		if _, err := s.Apply(&kv.Write{State: ops}, false); err != nil {
