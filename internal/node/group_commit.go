@@ -63,6 +63,10 @@ func (g *groupCommit) pause() time.Duration {
 	return min(g.syncTime/2, max(usualPause, g.syncTime/8), maxPause)
 }
 
+// alternates reports whether a node without others begins the next sync before it executes the writes of the last one. That needs a sync
+// beside the loop, and a worker that is too busy to pause.
+func (g *groupCommit) alternates() bool { return g.syncTime >= minSyncTime && g.pause() == 0 }
+
 const (
 	// minSyncTime is how long syncs have to take so that a pause, or a turn during a sync, is worth it.
 	minSyncTime = 500 * time.Microsecond

@@ -120,3 +120,20 @@ func TestASyncIsDelayedAfterAWriteHasJustMissedOne(t *testing.T) {
 		t.Errorf("%d syncs are delayed after a write has just missed one, want %d", n, moments)
 	}
 }
+
+// A busy node executes one batch during the sync of the next. An idle one waits for its clients instead, and a quick sync runs on the loop.
+func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
+	const slow = 4 * minSyncTime
+	for _, c := range []struct {
+		commits groupCommit
+		want    bool
+	}{
+		{groupCommit{syncTime: slow, idle: slow, cycle: 3 * slow}, true},
+		{groupCommit{syncTime: slow, idle: slow, cycle: slow + slow/2}, false},
+		{groupCommit{syncTime: quickSync / 2, cycle: slow}, false},
+	} {
+		if got := c.commits.alternates(); got != c.want {
+			t.Errorf("the worker alternates: %t, with %+v", got, c.commits)
+		}
+	}
+}
