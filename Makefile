@@ -11,6 +11,9 @@ export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
 COMMIT := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
 LDFLAGS := -X main.commit=$(COMMIT)
 
+# The profile lets the compiler inline more. With fused multiply-add, that might change the rounding of a command's result.
+PGO = $(if $(filter amd64v1 amd64v2,$(shell go env GOARCH)$(shell go env GOAMD64)),cmd/quord/amd64.pgo,off)
+
 ARGS ?=
 
 # The stages of `make test` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
@@ -48,7 +51,7 @@ help: ## lists what can be done
 .PHONY: build
 build: lab ## builds bin/quord, bin/quordsim and bin/lab
 	@mkdir -p bin
-	go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord ./cmd/quordsim
+	go build -pgo $(PGO) -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord ./cmd/quordsim
 
 .PHONY: lab
 lab: ## builds bin/lab: the experiments of the papers on the ring
@@ -289,7 +292,12 @@ bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes benc
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server \
 		strace=strace node=nodejs npm=npm
 	@tools/conda.sh kvrocks 2.14 kvrocks
-	go -C test run ./peers $(ARGS)
+	QUORD_BINARY="$${QUORD_BINARY:-$(CURDIR)/bin/quord}" go -C test run ./peers $(ARGS)
+
+.PHONY: profile
+profile: packages ## renews the profile that guides the compiler, before a release; takes two minutes
+	cd test/e2e/programs && npm ci --no-audit --no-fund
+	dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && cd test && go build -o "$$dir" ./profile && "$$dir/profile" ../cmd/quord/amd64.pgo
 
 .PHONY: idle
 idle: ## what a ring of three costs that nobody uses, with 1, 1024 and 16384 tablets; takes minutes

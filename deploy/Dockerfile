@@ -7,7 +7,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY cmd cmd
 COPY internal internal
-RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.release=$VERSION" -o /image/usr/local/bin/quord ./cmd/quord
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -pgo "$([ "$TARGETARCH" = amd64 ] && echo cmd/quord/amd64.pgo || echo off)" \
+    -ldflags "-s -w -X main.release=$VERSION" -o /image/usr/local/bin/quord ./cmd/quord
 RUN install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data && \
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
 

@@ -28,7 +28,11 @@ func environment(system, arch string) []string {
 func (r *release) compile(target string) (binary, error) {
 	system, arch, _ := strings.Cut(target, "/")
 	b := binary{system: system, arch: arch, dir: filepath.Join(r.work, system+"_"+arch)}
-	_, err := output(environment(system, arch), "go", "build", "-trimpath", "-buildvcs=false", "-o", filepath.Join(b.dir, "quord"),
+	profile := "off" // see PGO in the Makefile
+	if arch == "amd64" {
+		profile = product + "/amd64.pgo"
+	}
+	_, err := output(environment(system, arch), "go", "build", "-trimpath", "-buildvcs=false", "-pgo", profile, "-o", filepath.Join(b.dir, "quord"),
 		"-ldflags", fmt.Sprintf("-s -w -X main.release=%s -X main.commit=%s", r.version, r.commit), product)
 	if err != nil {
 		return b, err
