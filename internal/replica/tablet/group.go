@@ -29,6 +29,7 @@ type Group struct {
 	raft      *raft.RawNode
 	fastPath  fastPath
 	retention retention
+	inflow    inflow
 	work      work
 	proposals proposals
 
@@ -232,7 +233,7 @@ func (g *Group) HasWork() bool {
 		return len(g.work.applying) > 0 || g.reads.due(g.head.applied.Index)
 	}
 	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() ||
-		g.reads.due(g.head.applied.Index) || g.notices.due(g)
+		g.reads.due(g.head.applied.Index) || g.notices.due(g) || len(g.inflow.appends) > 0
 }
 
 func (g *Group) hasReady() bool {

@@ -33,6 +33,9 @@ func (g *Group) Ready(t *Turn) error {
 			return err
 		}
 	}
+	if err := g.inflow.release(g, t.Now); err != nil {
+		return err
+	}
 	g.proposeAll()
 	if g.needsReadIndex() {
 		g.lease.renew = false

@@ -56,6 +56,15 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 			g.lease.heardResponse(m.GetFrom(), m.ext.sent, now)
 		}
 	}
+	if m.GetType() == pb.MsgApp {
+		g.inflow.add(m, len(encoded))
+		return g.inflow.release(g, now)
+	}
+	return g.step(now, m)
+}
+
+// step passes a message of another node to the library.
+func (g *Group) step(now time.Duration, m *message) error {
 	if err := g.leaveFastPath(now); errors.Is(err, errMidTurn) {
 		return nil // the sender repeats it, as if it had been lost
 	} else if err != nil {

@@ -22,7 +22,7 @@ type Config struct {
 	// disables both).
 	ValueCacheBytes int64
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
-	// each changed key stays in memory until then. If these take ChangesBytes, they trigger one too (default three times
+	// each changed key stays in memory until then, and so do the log entries. If these take ChangesBytes, they trigger one too (default three times
 	// CheckpointBytes). Writes wait when there is three times as much of either.
 	CheckpointBytes, ChangesBytes int64
 	// MemTableBytes is the size of Pebble's memtables (default 8 MiB). Up to four of them exist at a time, in addition

@@ -17,6 +17,7 @@ type group struct {
 	now    kv.Group
 	exists bool
 	tail   []kv.Entry
+	bytes  int64 // of the data in tail; guarded by applyMu
 
 	// next, nextExists and staged belong to the running Apply.
 	next       kv.Group
@@ -36,11 +37,25 @@ const noFork = ^uint64(0)
 // tailStart returns the index of the last entry before the tail.
 func (g *group) tailStart() uint64 { return g.now.Last - uint64(len(g.tail)) }
 
+// cutTail removes the first n entries of the tail.
+func (g *group) cutTail(n uint64) {
+	n = min(n, uint64(len(g.tail)))
+	g.bytes -= dataBytes(g.tail[:n])
+	g.tail = append([]kv.Entry(nil), g.tail[n:]...)
+}
+
+func dataBytes(entries []kv.Entry) (n int64) {
+	for i := range entries {
+		n += int64(len(entries[i].Data))
+	}
+	return n
+}
+
 // follow applies op to the group. e is the effect of op.
 func (g *group) follow(op *kv.LogOp, e *kv.Effect) {
 	g.changed = true
 	if op.Destroy || op.Reset != nil {
-		g.tail, g.fork, g.now.Last = nil, 0, 0
+		g.tail, g.bytes, g.fork, g.now.Last = nil, 0, 0, 0
 		if op.Reset != nil {
 			g.now.Last = op.Reset.Index
 		}
@@ -51,14 +66,14 @@ func (g *group) follow(op *kv.LogOp, e *kv.Effect) {
 			g.fork = min(g.fork, first)
 			start := g.tailStart()
 			keep := max(first-1, start) - start
+			g.bytes -= dataBytes(g.tail[keep:])
 			g.tail = g.tail[:keep:keep] // captures share the entries after it
 		}
-		g.tail = append(g.tail, op.Append...)
+		g.tail, g.bytes = append(g.tail, op.Append...), g.bytes+dataBytes(op.Append)
 		g.now.Last = e.After.Last
 	}
 	if start := g.tailStart(); e.After.Start.Index > start && len(g.tail) > 0 {
-		cut := min(e.After.Start.Index-start, uint64(len(g.tail)))
-		g.tail = append([]kv.Entry(nil), g.tail[cut:]...)
+		g.cutTail(e.After.Start.Index - start)
 	}
 	g.now, g.exists = e.After, e.Exists
 }
@@ -104,6 +119,11 @@ func (c *groupCapture) fill(b *pebble.Batch) {
 	_ = d.Finish()
 }
 
+// batchBytes returns at least the bytes that fill adds.
+func (c *groupCapture) batchBytes() int64 {
+	return int64((2*pointDeletes+len(c.tail)+1)*(opOverhead+logKeyLen+entryOverhead)+hardLen) + dataBytes(c.tail)
+}
+
 // live returns the range of entries in the log.
 func (c *groupCapture) live() kv.Span {
 	if !c.exists {
@@ -121,8 +141,7 @@ func (g *group) wrote(c *groupCapture) bool {
 	}
 	valid := min(c.now.Last+1, g.fork) // entries below this index are the same in Pebble
 	if start := g.tailStart(); c.exists && g.exists && valid > start+1 {
-		cut := min(valid-1-start, uint64(len(g.tail)))
-		g.tail = append([]kv.Entry(nil), g.tail[cut:]...)
+		g.cutTail(valid - 1 - start)
 	}
 	return !g.exists && !g.changed && g.stored.Len() == 0
 }
@@ -168,7 +187,10 @@ func (s *Store) publish(ops []kv.LogOp) {
 	s.groupMu.Lock()
 	defer s.groupMu.Unlock()
 	for i := range ops {
-		s.groups[ops[i].Group].follow(&ops[i], &s.effects[i])
+		g := s.groups[ops[i].Group]
+		before := g.bytes
+		g.follow(&ops[i], &s.effects[i])
+		s.entryBytes.Add(g.bytes - before)
 	}
 }
 

@@ -238,3 +238,34 @@ func TestARecipeStaysInTheMemtable(t *testing.T) {
 		t.Errorf("the journal gets %q", record)
 	}
 }
+
+// A leader keeps its log for a follower that lags, and a checkpoint copies all of it. So these entries count as memory until they are gone.
+func TestLogEntriesCountAsMemory(t *testing.T) {
+	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), CheckpointBytes: 1 << 20, ChangesBytes: 64 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close() //nolint:errcheck // nothing has to be durable
+	s.checkpointer.running.Lock()
+	entry := func(index, term uint64) []kv.Entry {
+		return []kv.Entry{{Index: index, Term: term, Data: make([]byte, 20<<10)}}
+	}
+	for i, step := range []struct {
+		op  kv.LogOp
+		due bool
+	}{
+		{kv.LogOp{Append: entry(1, 1)}, false},
+		{kv.LogOp{Append: entry(1, 2)}, false},
+		{kv.LogOp{Append: entry(2, 2)}, true},
+		{kv.LogOp{Truncate: &kv.Position{Index: 1, Term: 2}}, false},
+		{kv.LogOp{Reset: &kv.Position{Index: 5, Term: 2}, Append: entry(6, 2)}, false},
+	} {
+		if _, err := s.Apply(&kv.Write{Log: []kv.LogOp{step.op}}, false); err != nil || s.checkpointDue(1) != step.due {
+			t.Errorf("step %d: a checkpoint is due: %t, want %t (%v)", i, s.checkpointDue(1), step.due, err)
+		}
+	}
+	s.checkpointer.running.Unlock()
+	if err := s.checkpointNow(); err != nil || s.entryBytes.Load() != 0 {
+		t.Errorf("%d bytes count after a checkpoint (%v)", s.entryBytes.Load(), err)
+	}
+}

@@ -1,0 +1,49 @@
+package tablet
+
+import (
+	"slices"
+	"time"
+)
+
+// A follower may store entries faster than it applies them, and keeps them in memory in between. So while it is far behind, the leader's
+// appends wait before the library. The follower does not acknowledge them, and the leader sends no more than its window.
+
+const (
+	// maxUnapplied is the size of the entries in memory from which appends wait, if some of them can be applied.
+	maxUnapplied = 4 * maxApplyPerTurn
+	// The waiting appends have room for a leader's window and its retries. Further ones are lost, and sent again.
+	maxWaitingAppends, maxWaitingBytes = 2 * maxInflight, 2 * maxInflightBytes
+)
+
+// inflow holds the appends that wait, oldest first.
+type inflow struct {
+	appends []waitingAppend
+	bytes   int
+}
+
+type waitingAppend struct {
+	*message
+	size int
+}
+
+// add adds an append whose encoding has a size.
+func (f *inflow) add(m *message, size int) {
+	if len(f.appends) < maxWaitingAppends && f.bytes < maxWaitingBytes {
+		f.appends, f.bytes = append(f.appends, waitingAppend{m, size}), f.bytes+size
+	}
+}
+
+// release passes the appends to the library, unless the replica is far behind. Then it has work, and its turns call release again.
+func (f *inflow) release(g *Group, now time.Duration) error {
+	if g.log.bytes > maxUnapplied && g.log.hard.Commit > g.head.applied.Index && !g.corruption.stuck {
+		return nil
+	}
+	for len(f.appends) > 0 {
+		next := f.appends[0]
+		f.appends, f.bytes = slices.Delete(f.appends, 0, 1), f.bytes-next.size
+		if err := g.step(now, next.message); err != nil {
+			return err
+		}
+	}
+	return nil
+}
