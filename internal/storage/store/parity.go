@@ -22,7 +22,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type parity struct {
 	size    int64
 	stripes [parityStripes][sectorBytes]byte // the XOR of every second sector
-	sums    []uint32                   // of each sector
+	sums    []uint32                         // of each sector
 }
 
 // add appends bytes to the file that p describes.
