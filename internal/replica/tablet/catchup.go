@@ -66,18 +66,19 @@ func (g *Group) advanceRounds(to uint64) uint64 {
 	return to
 }
 
-// StoredBy returns how many other voters have the log on disk up to an index, as far as this leader knows.
+// StoredBy returns how many voters have the log on disk up to an index, as far as this leader knows, less one for the leader. Its own sync
+// may end after those of the others.
 func (g *Group) StoredBy(index uint64) (n int) {
 	if g.fastPath.on || !g.leading {
 		return 0
 	}
 	d := &g.head.descriptor
 	g.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr progress) {
-		if r, ok := d.Replica(id); ok && id != g.replica && r.Role == Voter && pr.Match >= index {
+		if r, ok := d.Replica(id); ok && r.Role == Voter && pr.Match >= index {
 			n++
 		}
 	})
-	return n
+	return max(n-1, 0)
 }
 
 // Stored appends to dst, for each voter including this leader, the index up to which it has the log on disk, as far as this
