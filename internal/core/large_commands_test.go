@@ -79,7 +79,7 @@ func TestTheSmallestMemberLimitsValues(t *testing.T) {
 	w := newRing(t, 365, 3)
 	small := w.nodes[2]
 	small.Kill()
-	small.CommandMemory = 36
+	small.CommandMemory = 48
 	small.Start()
 	w.settled(time.Minute)
 	value := strings.Repeat("x", 9<<20)

@@ -10,7 +10,7 @@ var (
 	NeededValues       = define(three, "A command on keys of several tablets fetches only the long values that it reads.")
 	TrimsBySize        = define(three, "`MAXLEN ~` also trims a few large entries of a stream, and `MAXLEN ~ 0` all of them.")
 	SortedIntegers     = define(three, "A small set of integers is returned in ascending order, also within transactions and scripts that write.")
-	CommandMemory      = define(three, "`command-memory-limit` bounds a script or a command and its reply, also across tablets. By default the smallest member survives it.")
+	CommandMemory      = define(three, "`command-memory-limit` bounds a script or a command and its reply, also across tablets. By default the smallest member survives it: below 1 GiB, a value of 32 MiB is refused.")
 	WholeResults       = define(three, "KEYS in a script returns all keys or an error, and RANDOMKEY finds a key behind many expired ones.")
 	RestorableElements = define(three, "A script cannot store an element that is too long for a backup.")
 	ExactWatches       = define(three, "WATCH ignores changes of consumer groups, and FLUSHDB and SWAPDB of other databases.")
