@@ -111,7 +111,12 @@ func (c *Conn) notify(e event) {
 func (s *side) becomeReady(l *Loop) {
 	s.ready.Store(true)
 	if t := s.waiter.Load(); t != nil && t.wakes() {
-		l.awake[t.kind].push(t)
+		kind := t.kind
+		if kind == Client && t.selfReliant {
+			kind = prompt
+		}
+		t.selfReliant = true
+		l.awake[kind].push(t)
 	}
 }
 

@@ -6,7 +6,8 @@
 //	ask the kernel which sockets are ready, and wake their tasks; sleep there if no task is awake
 //	resume the tasks that are awake, kind by kind: Client, Reader, Worker, Writer
 //
-// So the commands of all clients reach the worker together, and each peer gets one write for all of them.
+// So the commands of all clients reach the worker together, and each peer gets one write for all of them. A client that needed no
+// worker the last time does not wait for the steps of all other clients.
 //
 // # Nothing blocks the loop
 //

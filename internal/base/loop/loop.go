@@ -14,8 +14,10 @@ type Kind uint8
 
 // The kinds, in their order.
 const (
+	// prompt is a Client whose latest input needed no other task, as a read does. Its steps come first, and also between those of others.
+	prompt Kind = iota
 	// Client serves one client.
-	Client Kind = iota
+	Client
 	// Reader reads from a peer.
 	Reader
 	// Worker takes the input of all clients and peers.
@@ -31,6 +33,10 @@ const (
 	// maxSteps and maxTime bound the steps of one kind in a round, so that no number of clients starves the peers or the worker.
 	maxSteps = 256
 	maxTime  = 5 * time.Millisecond * slowmotion.Stretch
+	// checkEvery is the number of steps after which a round checks the time, and looks for prompt clients if one has come within promptFor
+	// rounds. The replies to the writes of a whole sync would delay them for long.
+	checkEvery = 4
+	promptFor  = 256
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
@@ -52,6 +58,8 @@ type Loop struct {
 	hot  bool // the latest wait was short
 	cold int  // number of waits until it can be hot
 	next Kind // of the round
+	// promptLeft is the number of rounds for which prompt clients are expected.
+	promptLeft int
 
 	mu        sync.Mutex
 	awake     [kinds]queue // guarded by mu
@@ -118,11 +126,11 @@ func (l *Loop) dropUser() {
 func (l *Loop) drive() {
 	for l.poll() {
 		for l.next < kinds {
-			if l.next++; !l.serve(l.next - 1) {
+			if l.next++; !l.serve(l.next-1, l.due(l.next-1)) {
 				return
 			}
 		}
-		l.next = 0
+		l.next, l.promptLeft = 0, max(l.promptLeft-1, 0)
 	}
 	l.setIdle(true)
 	l.stacks.close()
@@ -130,13 +138,23 @@ func (l *Loop) drive() {
 }
 
 // serve runs the steps of one kind in a round. It returns false if another goroutine has taken over.
-func (l *Loop) serve(kind Kind) bool {
+func (l *Loop) serve(kind Kind, steps int) bool {
 	var begun time.Time
-	for i := range l.due(kind) {
+	if kind == prompt && steps > 0 {
+		l.promptLeft = promptFor
+	}
+	for i := range steps {
 		if i == 1 {
 			begun = time.Now()
-		} else if i > 0 && i%4 == 0 && time.Since(begun) > maxTime {
-			break
+		} else if i > 0 && i%checkEvery == 0 {
+			if time.Since(begun) > maxTime {
+				break
+			}
+			if kind == Client && l.promptLeft > 0 {
+				if l.notify(l.poller.poll()); !l.serve(prompt, min(l.due(prompt), checkEvery)) {
+					return false
+				}
+			}
 		}
 		t := l.pop(kind)
 		if t == nil {
@@ -175,6 +193,12 @@ func (l *Loop) poll() bool {
 		l.waited(time.Since(begun))
 		l.setIdle(false)
 	}
+	l.notify(events)
+	return true
+}
+
+// notify wakes the tasks that wait for events.
+func (l *Loop) notify(events []event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asleep = false
@@ -183,7 +207,6 @@ func (l *Loop) poll() bool {
 			l.conns[e.fd].notify(e)
 		}
 	}
-	return true
 }
 
 // waited notes the length of a wait in Go's poller.
@@ -219,6 +242,7 @@ func (l *Loop) pop(kind Kind) *Task {
 func (l *Loop) push(t *Task, kind Kind) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	t.selfReliant = false
 	l.awake[kind].push(t)
 	l.interrupt()
 }

@@ -462,3 +462,45 @@ func TestAnEarlyWakeUpCounts(t *testing.T) {
 		await(t, done, "a task that was woken before it parked")
 	}
 }
+
+// A read must not wait while all the writers of a sync get their replies.
+func TestAPromptClientDoesNotWaitForTheRound(t *testing.T) {
+	l := newTestLoop(t)
+	(&Set{all: []*Loop{l}}).Unwatch()
+	near, far := newTestPair(t, l)
+	const writers, firstReads = 10 * checkEvery, 3
+	var steps atomic.Int64
+	answered := make(chan int64, firstReads+1)
+	start(l, Client, func(task *Task) {
+		ReadAs(near, task)
+		for b := make([]byte, 1); ; {
+			if _, err := near.Read(b); err != nil {
+				return
+			}
+			answered <- steps.Load()
+		}
+	})
+	// idle returns when the reader waits for its socket: a worker's step follows those of all clients.
+	idle := func() {
+		_, done := start(l, Worker, func(task *Task) { task.Yield() })
+		await(t, done, "a round")
+	}
+	for range firstReads {
+		idle()
+		_, _ = far.Write([]byte{1})
+		<-answered
+	}
+	idle()
+	start(l, Worker, func(*Task) {
+		for range writers {
+			start(l, Client, func(*Task) {
+				if steps.Add(1) == 1 {
+					_, _ = far.Write([]byte{1}) // loopback delivers it during the call
+				}
+			})
+		}
+	})
+	if n := <-answered; n == writers {
+		t.Errorf("a read has waited for all %d writers", n)
+	}
+}

@@ -15,6 +15,8 @@ type Task struct {
 	state atomic.Uint32
 	slow  atomic.Int32  // number of further steps that run beside the loop
 	token chan struct{} // replaces state without a loop
+	// selfReliant is set if its socket has woken the task last. It is guarded by Loop.mu.
+	selfReliant bool
 
 	next  func() (pause, bool)
 	yield func(pause) bool
