@@ -204,7 +204,9 @@ func copyPages(kind record.Kind, roots []byte, from, to Elements) {
 func (z *SortedSet) addPaged(member []byte, score float64) {
 	order := &z.paged.order
 	var b, old [8]byte
+	leaf := order.Expect(z.orderKey(score, member)[1:])
 	_, found := z.paged.main.Exchange(z.memberKey(member), appendScore(b[:0], score), old[:])
+	order.Space.Prefetch(leaf)
 	if found {
 		order.Delete(z.orderKey(DecodeScore(old[:]), member)[1:])
 	} else {
@@ -234,7 +236,13 @@ func (z *SortedSet) popPaged(highest bool) (member []byte, score float64) {
 		z.removePaged(z.Index(z.length-1), Last)
 	} else {
 		z.paged.order.Scan(First, Last, take)
-		z.removePaged(First, z.Index(1))
+		next, leaf := z.Index(1), uint64(0)
+		if z.length > 1 && next != nil { // a pop is mostly followed by another
+			member, _ := memberAfter(next)
+			leaf = z.paged.main.Expect(z.memberKey(member))
+		}
+		z.removePaged(First, next)
+		z.paged.space.Prefetch(leaf)
 	}
 	if key == nil {
 		return nil, 0 // the set is damaged, so the command has no effect

@@ -1,6 +1,10 @@
 package pages
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/quorddb/quord/internal/base/prefetch"
+)
 
 // pageTable finds the pages of a file by their numbers, with linear probing. Each step of each descent asks it, and a Go map takes
 // several times as long. Pages with neighbouring numbers share a place, so that the places stay in the processor's cache. The zero value is
@@ -37,6 +41,13 @@ func (t *pageTable) find(number uint64) *page {
 		return &pages[number%perPlace]
 	}
 	return nil
+}
+
+// prefetch prefetches what find reads last. The table is not empty.
+func (t *pageTable) prefetch(number uint64) {
+	if pages := t.place(number / perPlace).pages; pages != nil {
+		prefetch.Value(&pages[number%perPlace])
+	}
 }
 
 // add adds a page that the table does not have.

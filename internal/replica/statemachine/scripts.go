@@ -59,12 +59,23 @@ func (v *writeView) Script(d script.Digest) (text []byte, kept bool) {
 	if b == nil {
 		return nil, false
 	}
-	value, err := kv.Unseal(k, b)
-	if err != nil {
-		v.m.Tx.fail(err)
-		return nil, false
+	if !v.verified.has(d, b) {
+		if _, err := kv.Unseal(k, b); err != nil {
+			v.m.Tx.fail(err)
+			return nil, false
+		}
+		v.verified[d[0]%byte(len(v.verified))] = b
 	}
-	return value[1:], value[0] == 1
+	return b[1 : len(b)-sealSize], b[0] == 1
+}
+
+// verifiedScripts holds stored scripts whose checksums were right, by their digests. A script may be longer than all that it writes.
+type verifiedScripts [4][]byte
+
+// has reports whether it has this very memory, which never changes.
+func (s *verifiedScripts) has(d script.Digest, sealed []byte) bool {
+	known := s[d[0]%byte(len(s))]
+	return len(known) > 0 && len(known) == len(sealed) && &known[0] == &sealed[0]
 }
 
 // storedScript is a script that a new one may replace.
