@@ -53,6 +53,7 @@ type Machine struct {
 	ended    error  // why the last process ended by itself
 	refused  string // the latest refusal by another node
 	cutIn    int    // the power fails during this sync, counted from now; 0 means never
+	cutLate  bool   // at the end of that sync, after further turns
 	identity uint64 // counts the machine's directories so far
 	received uint64 // bytes of frames
 }
@@ -274,7 +275,7 @@ func (m *Machine) SlowDisk(latency time.Duration) { m.diskLatency = latency }
 func (m *Machine) Syncing() bool { return m.proc != nil && m.proc.waiting }
 
 // CutAt plans a power failure during the given sync, counted from now. 0 cancels it.
-func (m *Machine) CutAt(sync int) { m.cutIn = sync }
+func (m *Machine) CutAt(sync int) { m.cutIn, m.cutLate = sync, m.chance.pace.IntN(2) == 1 }
 
 // Received returns the bytes of all frames that have arrived.
 func (m *Machine) Received() uint64 { return m.received }

@@ -189,7 +189,11 @@ func (p *Process) beginSync(pending kv.Pending) {
 	lasts := between(m.chance.syncs, 50*time.Microsecond, m.diskLatency)
 	if m.cutIn > 0 {
 		if m.cutIn--; m.cutIn == 0 {
-			p.w.after([]time.Duration{usualLatency / 100, lasts - 1}[m.chance.pace.IntN(2)], m.Cut)
+			at := usualLatency / 100
+			if m.cutLate {
+				at = lasts - 1
+			}
+			p.w.after(at, m.Cut)
 		}
 	}
 	if m.held {

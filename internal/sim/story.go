@@ -210,7 +210,7 @@ func (s *Story) about(f []string) (string, error) {
 		m.Cut()
 	case "power-at":
 		n, err := strconv.Atoi(arg(f, 2))
-		m.cutIn = n
+		m.cutIn, m.cutLate = n, false
 		return "", err
 	case "falls":
 		return s.falls(m, arg(f, 2))

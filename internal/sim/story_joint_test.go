@@ -10,7 +10,7 @@ import (
 
 // In the golden story of an interrupted change of replicas, the leader's power fails. Here the power of each
 // participant fails: the leader, a follower that stays, the one that is removed, the new replica, and all at once. It
-// fails at each sync in turn, until the change ends earlier. Each time the change must finish, and all acknowledged
+// fails at the beginning and at the end of each sync in turn, until the change ends earlier. Each time the change must finish, and all acknowledged
 // writes must survive.
 func TestAChangeIsCutForEach(t *testing.T) {
 	for _, who := range []string{"leader", "who stays", "who goes", "who comes", "all"} {
@@ -18,12 +18,15 @@ func TestAChangeIsCutForEach(t *testing.T) {
 			t.Parallel()
 			var states []string // the leader's states at the power failures
 			for sync := 1; ; sync++ {
-				state, cut := cutChange(t, who, sync)
+				early, cut := cutChange(t, who, sync, false)
 				if !cut {
 					break
 				}
-				if !slices.Contains(states, state) {
-					states = append(states, state)
+				late, _ := cutChange(t, who, sync, true)
+				for _, state := range []string{early, late} {
+					if state != "" && !slices.Contains(states, state) {
+						states = append(states, state)
+					}
 				}
 				if sync == 100 {
 					t.Fatal("the change does not end without 100 syncs")
@@ -71,7 +74,7 @@ func tell(t *testing.T, s *Story, commands ...string) (last string) {
 
 // cutChange continues the change until the victim's given sync, and then cuts the victim's power. It returns the
 // leader's last known state of the change; cut is false if the change ended before.
-func cutChange(t *testing.T, who string, sync int) (state string, cut bool) {
+func cutChange(t *testing.T, who string, sync int, late bool) (state string, cut bool) {
 	t.Helper()
 	s, parts, number := changing(t)
 	// The change of voters shows which follower is removed.
@@ -90,7 +93,7 @@ func cutChange(t *testing.T, who string, sync int) (state string, cut bool) {
 	if who == "all" {
 		victim = parts["leader"]
 	}
-	victim.cutIn = sync
+	victim.cutIn, victim.cutLate = sync, late
 	over := false
 	if !s.w.Until(10*sec, func() bool {
 		if !victim.Running() {

@@ -32,7 +32,7 @@ func (r *run) together(ctx context.Context) error {
 			heal := w.network.split(func(*Machine) bool { return chance.IntN(2) == 0 })
 			w.after(between(chance, 100*ms, 5*sec), heal)
 		case what == 3:
-			m.cutIn = 1 + chance.IntN(3)
+			m.CutAt(1 + chance.IntN(3))
 		}
 		if err := r.pass(ctx, between(chance, 0, between(chance, ms, 2*sec))); err != nil || r.broken() {
 			return err
