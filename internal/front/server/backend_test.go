@@ -78,7 +78,7 @@ type fakeNode struct {
 	record    bool                        //
 	leave     func(context.Context) error // implementation of Leave
 	lookups   []string                    // modes of the calls of Lookup
-	inSubmit  map[uint32]bool             // tablets with a request in flight
+	inSubmit  map[sender]bool             // tablets with a request of a batch in flight
 	parked    []*request.Request          // conditions that do not hold yet
 	withdrawn []string                    // tickets of conditions
 	hub       *pubsub.Hub                 // of a node without others
@@ -87,8 +87,14 @@ type fakeNode struct {
 	active    sync.WaitGroup
 }
 
+// sender is a session's batch with a tablet. The requests of different sessions have no order.
+type sender struct {
+	batch  request.Owner
+	tablet uint32
+}
+
 func newFakeNode(t testing.TB, tablets int) *fakeNode {
-	n := &fakeNode{slots: slot.Uniform(tablets), inSubmit: map[uint32]bool{}, views: map[uint32]*memview.View{}, parameters: map[string]string{}, hub: pubsub.New(ident.NodeID{})}
+	n := &fakeNode{slots: slot.Uniform(tablets), inSubmit: map[sender]bool{}, views: map[uint32]*memview.View{}, parameters: map[string]string{}, hub: pubsub.New(ident.NodeID{})}
 	n.violation = func(msg string) { t.Error(msg) }
 	return n
 }
@@ -302,10 +308,10 @@ func (n *fakeNode) Submit(reqs []*request.Request) {
 		if isCondition(r) || n.rules.Coordinator || r.Layout == request.AnyLayout && strings.HasSuffix(r.Commands[0].Spec.Name, "script") {
 			continue // these do not depend on the order of the tablet's commands
 		}
-		if n.inSubmit[r.Tablet] && n.hold == nil {
+		if n.inSubmit[sender{r.Owner, r.Tablet}] && n.hold == nil {
 			n.violation(fmt.Sprintf("two requests of tablet %d at the same time", r.Tablet))
 		}
-		n.inSubmit[r.Tablet] = true
+		n.inSubmit[sender{r.Owner, r.Tablet}] = true
 	}
 	hold := n.hold
 	n.mu.Unlock()
@@ -329,7 +335,7 @@ func (n *fakeNode) Submit(reqs []*request.Request) {
 
 func (n *fakeNode) end(r *request.Request) {
 	n.mu.Lock()
-	delete(n.inSubmit, r.Tablet)
+	delete(n.inSubmit, sender{r.Owner, r.Tablet})
 	if n.moved(r) {
 		n.mu.Unlock()
 		r.End(nil, &request.Failure{Outcome: request.Moved, Message: "the tablet was split"})
