@@ -126,9 +126,9 @@ func (m team) publish() error {
 	return nil
 }
 
-// cache requires an invalidation for each write of a key that a client tracks.
+// cache requires an invalidation for each write of a key that a client tracks. One that crosses a read may come twice.
 func (m team) cache() error {
-	invalidated := make(chan struct{}, teamRounds+1) // and one for the end
+	invalidated := make(chan struct{}, 2*teamRounds+1) // and one for the end
 	o := m.second.Options()
 	reader, err := rueidis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{o.Addr}, TLSConfig: o.TLSConfig, ForceSingleClient: true, PipelineMultiplex: -1,
@@ -143,15 +143,17 @@ func (m team) cache() error {
 		if err := m.first.Set(m.ctx, m.key, round, 0).Err(); err != nil {
 			return err
 		}
-		if round > 0 {
-			select {
-			case <-invalidated:
-			case <-m.ctx.Done():
-				return fmt.Errorf("round %d has no invalidation", round)
+		for got, wait := int64(-1), round > 0; got != int64(round); wait = true {
+			if wait {
+				select {
+				case <-invalidated:
+				case <-m.ctx.Done():
+					return fmt.Errorf("round %d has no invalidation; the latest read gave %d", round, got)
+				}
 			}
-		}
-		if got, err := reader.DoCache(m.ctx, reader.B().Get().Key(m.key).Cache(), time.Hour).AsInt64(); got != int64(round) || err != nil {
-			return fmt.Errorf("round %d: the cache has %d, %v", round, got, err)
+			if got, err = reader.DoCache(m.ctx, reader.B().Get().Key(m.key).Cache(), time.Hour).AsInt64(); err != nil {
+				return fmt.Errorf("round %d: %w", round, err)
+			}
 		}
 	}
 	return nil
