@@ -33,8 +33,10 @@ func TestHangingFsync(t *testing.T) {
 	must(t, os.WriteFile(hang, nil, 0o644))
 	began := time.Now()
 	own := client(t, victim)
-	if err := own.Set(ctx, led, "first", 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "UNCERTAIN ") {
-		t.Errorf("a write at the node got %v", err)
+	// If its syncs were slow before, the node goes on during this one, and answers a write that both followers have on disk.
+	first := own.Set(ctx, led, "first", 0).Err()
+	if first != nil && !strings.HasPrefix(first.Error(), "UNCERTAIN ") {
+		t.Errorf("a write at the node got %v", first)
 	}
 	t.Logf("the write ended after %v", time.Since(began))
 	var page []byte
@@ -59,6 +61,9 @@ func TestHangingFsync(t *testing.T) {
 		t.Errorf("/metrics: %d, %v", code, err)
 	}
 	rdb := client(t, other)
+	if got, err := rdb.Get(ctx, led).Result(); first == nil && got != "first" {
+		t.Errorf("the others have %q, %v for a write that the node has acknowledged", got, err)
+	}
 	for i := range 100 {
 		must(t, rdb.Set(ctx, fmt.Sprint("k", i), "meanwhile", 0).Err())
 	}
