@@ -43,7 +43,7 @@ func (t *pageTable) find(number uint64) *page {
 	return nil
 }
 
-// prefetch prefetches what find reads last. The table is not empty.
+// prefetch prefetches the state of a page, without its content. The table is not empty.
 func (t *pageTable) prefetch(number uint64) {
 	if pages := t.place(number / perPlace).pages; pages != nil {
 		prefetch.Value(&pages[number%perPlace])

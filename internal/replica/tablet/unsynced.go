@@ -5,8 +5,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Further turns may run before the Write of a turn is on disk. For the library, an entry is in the log as soon as its turn has ended. What
-// needs the disk are promises: those to other replicas (needsSync), and those of a replica to itself, which are its own vote and its own
+// Further turns may run before the Write of a turn is on disk. For the library, an entry is in the log as soon as its turn has ended. Only
+// promises need the disk: those to other replicas (needsSync), and those of a replica to itself, which are its own vote and its own
 // acknowledgement as a leader. So a leader may commit an entry before it has synced it, but only if a majority of the others has.
 //
 // Two kinds of Ready hold their group, which then takes no other one until the fsync:
@@ -21,7 +21,7 @@ type promise struct {
 	message *pb.Message // from the replica to itself; nil ends its hold
 }
 
-// promises are those that wait for an fsync. Their number is bounded by that of the turns between two fsyncs.
+// promises holds the promises that wait for an fsync. Their number is bounded by that of the turns between two fsyncs.
 type promises struct {
 	next, syncing []promise
 	kept          []*Group // the result of Persisted

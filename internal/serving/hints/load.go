@@ -143,7 +143,7 @@ func (l *loader) search(from, to uint64) (last uint64, _ error) {
 	return last, nil
 }
 
-// finding is what a position holds.
+// finding is the content of a position.
 type finding uint8
 
 const (
