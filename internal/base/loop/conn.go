@@ -79,7 +79,7 @@ func ReadAs(conn net.Conn, t *Task) {
 	}
 }
 
-// Quiet reports whether a read of a connection would wait. If so, t is woken when that changes. Nobody may read meanwhile. Quiet returns
+// Quiet reports whether a read of a connection would wait. If so, t is woken when that changes. No read may run meanwhile. Quiet returns
 // false unless t's loop has adopted conn.
 func Quiet(conn net.Conn, t *Task) bool {
 	c, ok := conn.(*Conn)

@@ -19,7 +19,7 @@ type Target struct {
 	// DryRun drops all writes.
 	DryRun bool
 
-	lacking map[int]error // by database of the target; nil for those that it has
+	lacking map[int]error // by database of the target; nil if the database exists
 }
 
 // place returns the database that gets the keys of a database of the source.

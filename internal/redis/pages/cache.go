@@ -2,8 +2,8 @@ package pages
 
 import "sync"
 
-// Cache keeps flushed files for the next changes of their collections. The store has all that they hold, so it may drop any of them: it drops
-// those that were used least recently. All replicas of a node share one, also on several goroutines.
+// Cache keeps flushed files for the next changes of their collections. The store has all their pages, so the cache may drop any file: it drops
+// the least recently used ones. All replicas of a node share one, also on several goroutines.
 type Cache struct {
 	// Bytes bounds the memory of the files. It must not change after the first use.
 	Bytes int

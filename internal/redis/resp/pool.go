@@ -33,7 +33,7 @@ func (p *Pool) resized(from, to int) {
 	}
 }
 
-// memory is what a Reader needs for short commands. Readers that wait for their next command share it.
+// memory holds a Reader's buffers for short commands. Readers that wait for their next command share it.
 type memory struct {
 	buf   []byte
 	argv  [][]byte

@@ -26,7 +26,7 @@ type waitingAppend struct {
 	size int
 }
 
-// add adds an append whose encoding has a size.
+// add queues an append, or drops it if the queue is full. size is its encoded length.
 func (f *inflow) add(m *message, size int) {
 	if len(f.appends) < maxWaitingAppends && f.bytes < maxWaitingBytes {
 		f.appends, f.bytes = append(f.appends, waitingAppend{m, size}), f.bytes+size

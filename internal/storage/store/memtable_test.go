@@ -206,7 +206,7 @@ func TestReadersSortAndPrefetchBesideWrites(t *testing.T) {
 	readers.Wait()
 }
 
-// Nobody sees a recipe in place of its value: no read, no snapshot, no checkpoint and no record of the journal. Its room counts as memory,
+// Reads, snapshots, checkpoints and the journal get the value of a recipe, never the recipe. Its room counts as memory,
 // and only the first read pays for it.
 func TestARecipeStaysInTheMemtable(t *testing.T) {
 	key, made := []byte("key"), 0

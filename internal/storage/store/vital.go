@@ -88,7 +88,7 @@ func (s *Store) mendVital() error {
 			continue
 		}
 		sectors, err := s.mend(path, int64(t.Size))
-		if err != nil { // its readers find out what is lost
+		if err != nil { // its readers find the lost keys
 			s.cfg.Logger.Error("a table of the store cannot be mended", "path", path, "cause", err)
 		} else if sectors > 0 {
 			s.counts.corruptions.Add(1)
