@@ -78,7 +78,7 @@ var layout = map[string]struct {
 	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, ""},
 	"internal/redis/hyperloglog":     {pure, ""},
-	"internal/redis/eval":            {pure, "acl codec collection format parts rdb record resp script"},
+	"internal/redis/eval":            {pure, "acl codec collection format parts rdb record resp script slot"},
 	"internal/redis/types/str":       {pure, "eval format hyperloglog longstring parts rdb record resp"},
 	"internal/redis/types/hash":      {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/list":      {pure, "collection eval parts rdb record resp"},

@@ -184,7 +184,7 @@ func (c *Core) tickLayout() {
 	}
 	c.layouts.counts = slices.DeleteFunc(c.layouts.counts, func(n *keyCount) bool { return n.ended })
 	l, g := c.members.Registry().Layout(), c.system.group
-	if c.layouts.settles || l == nil || !l.Changing || g == nil || !g.Serving() || c.now.Mono < c.layouts.again {
+	if c.layouts.settles || l == nil || !l.Changing || l.Moving || g == nil || !g.Serving() || c.now.Mono < c.layouts.again {
 		return
 	}
 	c.layouts.settles = true

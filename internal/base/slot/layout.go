@@ -48,15 +48,15 @@ const (
 	MaxKeptSize = 1024 // bytes of all prefixes
 )
 
-// Layout tells the slot of every key: that of its keyspace, if the keys of this are kept together, and otherwise that of
-// Redis Cluster. It is immutable. The nil Layout keeps none together, and has version 0.
+// Layout tells the slot of every key: that of its keyspace, if the keys of this are kept together, or that of its family, and
+// otherwise that of Redis Cluster. It is immutable. The nil Layout keeps none together, and has version 0.
 type Layout struct {
 	// Version increases with each change.
 	Version uint64 `json:"version"`
 	// Kept are the keyspaces whose keys are kept together: longer prefixes before shorter ones, then databases. A key belongs
 	// to the first one that holds it.
 	Kept []Keyspace `json:"kept"`
-	// Next replaces Kept after a change that is under way (Changing). Until then, keys that get another slot are not served.
+	// Next replaces Kept after a change that is under way (Changing). Until then, no tablet serves keys that get another slot.
 	Next     []Keyspace `json:"next,omitempty"`
 	Changing bool       `json:"changing,omitempty"`
 	// Ledgers need format 2. Adding joins them after the change that is under way; until then its keys are not served.
@@ -64,6 +64,12 @@ type Layout struct {
 	Adding  *Ledger  `json:"adding,omitempty"`
 	// Writable are the always-writable keyspaces, in the order of Kept. They need format 2.
 	Writable []Writable `json:"writable,omitempty"`
+	// Moving is set if the change is a move, see moving.go. Begun counts the moves so far; one that turns counts again. Both need format 3.
+	Moving bool   `json:"moving,omitempty"`
+	Begun  uint64 `json:"begun,omitempty"`
+	// Families change only by a move, which replaces them by NextFamilies.
+	Families     *Families `json:"families,omitempty"`
+	NextFamilies *Families `json:"next_families,omitempty"`
 }
 
 // Number returns the version, and 0 for nil.
@@ -74,17 +80,28 @@ func (l *Layout) Number() uint64 {
 	return l.Version
 }
 
-// Slot returns the slot of a key in a database.
+// AllKept returns the keyspaces whose keys are kept together, and none for nil. The caller must not modify them.
+func (l *Layout) AllKept() []Keyspace {
+	if l == nil {
+		return nil
+	}
+	return l.Kept
+}
+
+// Slot returns the slot of a key in a database. During a move that is its old place.
 func (l *Layout) Slot(database uint8, key []byte) uint16 {
-	if l == nil || len(l.Kept) == 0 {
+	if l == nil {
 		return Of(key)
 	}
-	return SlotIn(l.Kept, database, key)
+	return SlotIn(l.Kept, l.Families, database, key)
 }
 
 // Moves reports whether a change that is under way gives the key another slot, or to a ledger.
 func (l *Layout) Moves(database uint8, key []byte) bool {
-	return l != nil && l.Changing && (SlotIn(l.Kept, database, key) != SlotIn(l.Next, database, key) || l.Adding.Holds(key))
+	if l == nil || !l.Changing || l.Moving {
+		return l.HasTwoPlaces(database, key)
+	}
+	return l.Slot(database, key) != SlotIn(l.Next, l.Families, database, key) || l.Adding.Holds(key)
 }
 
 // Keeps reports whether the keys of a database are kept together, or may soon be. Such a database cannot be exchanged.
@@ -93,11 +110,16 @@ func (l *Layout) Keeps(database uint8) bool {
 	return l != nil && (slices.ContainsFunc(l.Kept, keeps) || slices.ContainsFunc(l.Next, keeps))
 }
 
-// SlotIn returns the slot of a key if these keyspaces are kept together.
-func SlotIn(kept []Keyspace, database uint8, key []byte) uint16 {
+// SlotIn returns the slot of a key if these keyspaces and families are kept together.
+func SlotIn(kept []Keyspace, families *Families, database uint8, key []byte) uint16 {
 	for i := range kept {
 		if k := &kept[i]; k.Holds(database, key) {
 			return k.Slot()
+		}
+	}
+	if families != nil {
+		if s, length := families.find(key); length > 0 {
+			return s
 		}
 	}
 	return Of(key)
@@ -170,8 +192,8 @@ func DecodeKept(r *codec.Reader) []Keyspace {
 }
 
 // Append appends the encoded layout: the version, then bits (1: during a change, 2: with ledgers, 4: the last one is being added,
-// 8: with always-writable keyspaces), both as uvarint, then the keyspaces (AppendKept), during a change the next ones, then the ledgers,
-// then the always-writable keyspaces. Nothing follows version 0, which is that of nil.
+// 8: with always-writable keyspaces, 16: a move has ever begun, 32: the change is a move), both as uvarint, then the keyspaces (AppendKept),
+// during a change the next ones, then the ledgers, the always-writable keyspaces, and appendMoves. Nothing follows version 0, which is that of nil.
 func (l *Layout) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, l.Number())
 	if l.Number() == 0 {
@@ -194,6 +216,13 @@ func (l *Layout) Append(dst []byte) []byte {
 		dst[bits] |= bitWritable
 		dst = appendWritable(dst, l.Writable)
 	}
+	if l.Moving {
+		dst[bits] |= bitMoving
+	}
+	if l.Begun > 0 {
+		dst[bits] |= bitBegun
+		dst = l.appendMoves(dst)
+	}
 	return dst
 }
 
@@ -214,7 +243,10 @@ func DecodeLayout(r *codec.Reader) *Layout {
 	if bits&bitWritable != 0 {
 		l.decodeWritable(r)
 	}
-	if bits >= 2*bitWritable || bits&(bitLedgers|bitAdding) == bitAdding {
+	if l.Moving = bits&bitMoving != 0; bits&bitBegun != 0 {
+		l.decodeMoves(r)
+	}
+	if bits >= 2*bitMoving || bits&(bitLedgers|bitAdding) == bitAdding || bits&(bitBegun|bitMoving) == bitMoving {
 		r.Fail()
 	}
 	return l

@@ -57,6 +57,7 @@ func FuzzLayout(f *testing.F) {
 		f.Add(l.Append(nil))
 	}
 	f.Add((*Layout)(nil).WithPhase(kept[0], Open).WithPhase(kept[2], Draining).Append(nil))
+	f.Add(moving(f, moving(f, nil, kept, families(f, "queue", "que")).Arrived(), nil, families(f, "bull:a:")).Append(nil))
 	f.Add([]byte("\x01\x02\x00"))
 	f.Add([]byte("\x01\x00\x02\x00\x01a\x00\x02ab"))
 	f.Fuzz(func(t *testing.T, b []byte) {

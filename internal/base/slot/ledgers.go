@@ -94,6 +94,8 @@ const (
 	bitLedgers
 	bitAdding
 	bitWritable
+	bitBegun
+	bitMoving
 )
 
 // appendLedgers appends their number (uvarint), then for each its id (16 bytes) and its prefix (length as uvarint, bytes).

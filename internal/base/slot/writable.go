@@ -150,10 +150,14 @@ func (l *Layout) CheckTogether(next []Keyspace) error {
 	}
 	for _, k := range slices.Concat(l.Kept, next) {
 		if w := l.WritableWithin(k); w != nil && slices.Contains(l.Kept, k) != slices.Contains(next, k) {
-			return fmt.Errorf("the slots of %s cannot change while %s is always writable, or its hints are waiting: first use `quord keyspace set --writable leader`", k, w.Keyspace)
+			return writableConflict(k, w)
 		}
 	}
 	return nil
+}
+
+func writableConflict(k Keyspace, w *Writable) error {
+	return fmt.Errorf("the slots of %s cannot change while %s is always writable, or its hints are waiting: first use `quord keyspace set --writable leader`", k, w.Keyspace)
 }
 
 // appendWritable appends their number (uvarint), then for each its phase and its database (1 byte each), and its prefix (length as

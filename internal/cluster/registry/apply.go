@@ -72,6 +72,16 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.beginLayout(c.BeginLayout)
 	case c.EndLayout != nil:
 		return r.endLayout(c.EndLayout)
+	case c.BeginMove != nil:
+		return r.beginMove(c.BeginMove)
+	case c.TurnMove != nil:
+		return r.turnMove(c.TurnMove)
+	case c.NoteMove != nil:
+		return r.noteMove(c.NoteMove)
+	case c.EndMove != nil:
+		return r.endMove(c.EndMove)
+	case c.AdoptLayout != nil:
+		return r.adoptLayout(c.AdoptLayout)
 	case c.Writable != nil:
 		return r.setWritable(c.Writable)
 	case c.SettleWritable != nil:

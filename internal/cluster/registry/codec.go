@@ -39,6 +39,8 @@ type encoded struct {
 
 	Layout    *slot.Layout `json:"layout,omitempty"`
 	Withdrawn Withdrawn    `json:"withdrawn,omitzero"`
+	Move      Move         `json:"move,omitzero"`
+	Released  []string     `json:"released,omitempty"`
 
 	Policies policy.Policies `json:"policies,omitempty"`
 	Users    acl.Users       `json:"users,omitzero"`
@@ -62,7 +64,7 @@ func decodeSlots(first []uint16, tablets int) (*slot.Map, error) {
 
 // Encode returns the encoded registry. Equal registries have equal bytes.
 func (r *Registry) Encode() []byte {
-	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.policies, r.users, r.authorities}
+	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.move, r.released, r.policies, r.users, r.authorities}
 	if r.slots != nil && !r.slots.Equal(slot.Uniform(r.settings.Tablets)) {
 		e.Slots = r.slots.First()
 	}
@@ -99,7 +101,7 @@ func Decode(b []byte) (*Registry, error) {
 
 // registry returns the registry, or an error if it breaks an invariant.
 func (e *encoded) registry() (*Registry, error) {
-	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Policies, e.Users, e.Authorities}
+	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Move, e.Released, e.Policies, e.Users, e.Authorities}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
@@ -128,7 +130,8 @@ func (c Command) Encode() ([]byte, error) {
 
 // DecodeCommand decodes the bytes of Command.Encode. It does not validate the values; Apply does.
 func DecodeCommand(b []byte) (Command, error) {
-	if len(b) > maxUsersCommand || len(b) > MaxCommand && !bytes.HasPrefix(b, []byte(`{"change_users":`)) {
+	if users, layout := bytes.HasPrefix(b, []byte(`{"change_users":`)), bytes.HasPrefix(b, []byte(`{"adopt_layout":`)); len(b) > MaxCommand &&
+		(!users || len(b) > maxUsersCommand) && (!layout || len(b) > maxLayoutCommand) {
 		return Command{}, fmt.Errorf("decode command: %d bytes: want at most %d", len(b), MaxCommand)
 	}
 	var c Command
@@ -170,7 +173,7 @@ func (r *Registry) validate() error {
 		return err
 	}
 	if r.cluster.IsZero() {
-		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List) != 0 || r.layout != nil || r.withdrawn != (Withdrawn{}) {
+		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List)+len(r.released) != 0 || r.move != (Move{}) || r.layout != nil || r.withdrawn != (Withdrawn{}) {
 			return errors.New("members or settings without a cluster")
 		}
 		return nil
@@ -195,6 +198,9 @@ func (r *Registry) validate() error {
 	}
 	if err := checkLayout(r.layout); err != nil {
 		return err
+	}
+	if refusal := checkReleased(r.released); refusal != nil {
+		return refusal
 	}
 	if err := r.policies.Check(r.settings.Replicas); err != nil {
 		return err

@@ -31,7 +31,7 @@
 //
 // A registry and a command are each one JSON object, in UTF-8, without trailing bytes. Member identifiers are
 // hexadecimal, keys base64, durations nanoseconds, times milliseconds of the system tablet's time. Unknown fields,
-// encodings longer than MaxEncoded (commands: MaxCommand, except for users), and registries with a newer Settings.Format are refused. The
+// encodings longer than MaxEncoded (commands: MaxCommand, except for users and layouts), and registries with a newer Settings.Format are refused. The
 // encoding is canonical: members ascend by identifier, removed ones by the time of their removal, and equal registries
 // have equal bytes. The changes between two registries are a JSON object, too (changes.go).
 //

@@ -57,7 +57,8 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 	case slices.Equal(l.Kept, c.Kept) && c.Ledger == nil:
 		return nil
 	}
-	next := &slot.Layout{Version: l.Version + 1, Kept: l.Kept, Next: slices.Clone(c.Kept), Changing: true, Ledgers: l.Ledgers, Adding: c.Ledger, Writable: l.Writable}
+	next := new(l)
+	next.Version, next.Next, next.Changing, next.Adding = l.Version+1, slices.Clone(c.Kept), true, c.Ledger
 	if err := errors.Join(next.CheckLedgers(), next.CheckWritable(), l.CheckTogether(c.Kept)); err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}
@@ -68,11 +69,11 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 
 func (r *Registry) endLayout(c *EndLayout) *Error {
 	l := r.layout
-	if l == nil || !l.Changing || l.Version != c.Version {
+	if l == nil || !l.Changing || l.Moving || l.Version != c.Version { // the withdrawal of a move would lose the keys that have moved
 		return refuse(ErrStale, "the change of the keyspaces with version %d has ended already", c.Version)
 	}
 	r.revision++
-	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next, Ledgers: l.NextLedgers(), Writable: l.Writable}
+	next := &slot.Layout{Version: l.Version + 1, Kept: l.Next, Ledgers: l.NextLedgers(), Writable: l.Writable, Begun: l.Begun, Families: l.Families}
 	if c.Misplaced > 0 {
 		next.Kept, next.Ledgers, r.withdrawn = l.Kept, l.Ledgers, Withdrawn{next.Version, c.Misplaced}
 	}
@@ -91,5 +92,5 @@ func checkLayout(l *slot.Layout) error {
 	if err := slot.CheckKept(l.Kept); err != nil {
 		return err
 	}
-	return errors.Join(slot.CheckKept(l.Next), l.CheckLedgers(), l.CheckWritable())
+	return errors.Join(slot.CheckKept(l.Next), l.CheckLedgers(), l.CheckWritable(), l.CheckMove())
 }

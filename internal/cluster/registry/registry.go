@@ -30,6 +30,8 @@ type Registry struct {
 	parameters map[string]string
 	layout     *slot.Layout // never changed in place
 	withdrawn  Withdrawn
+	move       Move
+	released   []string // never changed in place
 	policies   policy.Policies
 	users      acl.Users
 

@@ -35,5 +35,8 @@ func (c *Command) maxEncoded() int {
 	if c.ChangeUsers != nil {
 		return maxUsersCommand
 	}
+	if c.AdoptLayout != nil {
+		return maxLayoutCommand
+	}
 	return MaxCommand
 }

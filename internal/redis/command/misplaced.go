@@ -51,7 +51,7 @@ func evalMisplaced(v eval.View, args [][]byte, out []byte) []byte {
 			last = cursor
 			looked++
 			switch {
-			case slot.SlotIn(kept, uint8(db), key) == at && (len(ledger) == 0 || !bytes.HasPrefix(key, ledger)):
+			case slot.SlotIn(kept, v.Layout().Learned(), uint8(db), key) == at && (len(ledger) == 0 || !bytes.HasPrefix(key, ledger)):
 			case r.Expired(now):
 				expired++
 			default:

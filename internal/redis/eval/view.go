@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -88,6 +89,8 @@ type View interface {
 	HoldsAll() bool
 	// KeepsTogether reports whether all keys of a database are in one slot, so that it cannot be exchanged with another one.
 	KeepsTogether(database uint8) bool
+	// Layout returns the layout that tells the slots of the keys.
+	Layout() *slot.Layout
 	// Script returns the text of a script, or nil if the tablet does not know it. kept is that of StoreScript.
 	Script(d script.Digest) (text []byte, kept bool)
 	// StoreScript stores the text of a script. If the tablet has too many, it forgets others, first of all those that it need

@@ -25,7 +25,7 @@ func (a *Applier) setLayout(e *Entry) error {
 	if !r.Done() {
 		return ErrEntry
 	}
-	if len(l.AllWritable()) > 0 && !a.state.Format().Has(format.AlwaysWritable) {
+	if len(l.AllWritable()) > 0 && !a.state.Format().Has(format.AlwaysWritable) || l.MovesBegun() > 0 && !a.state.Format().Has(format.MovedKeys) {
 		return nil // the leader proposes it again, after the format
 	}
 	if l.Number() > a.state.layout.Number() && a.state.Locks() == nil {

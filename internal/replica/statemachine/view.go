@@ -232,5 +232,8 @@ func (v *view) Holds(database uint8, key []byte) bool {
 // KeepsTogether implements eval.View.
 func (v *view) KeepsTogether(database uint8) bool { return v.data.layout.Keeps(database) }
 
+// Layout implements eval.View.
+func (v *view) Layout() *slot.Layout { return v.data.layout }
+
 // HoldsAll implements eval.View.
 func (v *view) HoldsAll() bool { return v.data.first == 0 && v.data.last == slot.Count-1 }

@@ -320,6 +320,9 @@ func (v *View) Holds(_ uint8, key []byte) bool { return v.Elsewhere == nil || !v
 // KeepsTogether implements eval.View.
 func (v *View) KeepsTogether(uint8) bool { return false }
 
+// Layout implements eval.View.
+func (v *View) Layout() *slot.Layout { return nil }
+
 // HoldsAll implements eval.View.
 func (v *View) HoldsAll() bool { return v.Elsewhere == nil }
 
