@@ -15,5 +15,5 @@ func (c *Core) Rules() pipeline.Rules {
 }
 
 func rulesOf(s registry.Settings) *pipeline.Rules {
-	return &pipeline.Rules{Coordinator: s.Has(format.Transactions), Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines}
+	return &pipeline.Rules{Coordinator: s.Has(format.Transactions), Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, OneLook: s.Has(format.OneLook)}
 }

@@ -22,6 +22,8 @@ type Pipeline struct {
 	// Redirected counts the requests that ended because of a split, Supplied those for the text of a script, and Divided
 	// the commands with keys in several tablets.
 	Redirected, Supplied, Divided int
+	// Rounds counts how often requests were sent together.
+	Rounds int
 
 	p        *Process
 	plan     *pipeline.Plan
@@ -89,6 +91,7 @@ func (q *Pipeline) step() {
 		return
 	}
 	q.open = len(q.sent)
+	q.Rounds++
 	var submit []*request.Request
 	for _, r := range q.sent {
 		if r.Supplies() {
@@ -136,6 +139,9 @@ func (q *Pipeline) Slots() *slot.Map { return q.p.core.Slots() }
 
 // Rules implements pipeline.Host.
 func (q *Pipeline) Rules() pipeline.Rules { return q.p.core.Rules() }
+
+// Floors implements pipeline.Host.
+func (q *Pipeline) Floors() *pipeline.Floors { return &q.p.floors }
 
 // Now implements pipeline.Host.
 func (q *Pipeline) Now() time.Duration { return q.p.m.now().Mono }

@@ -22,6 +22,7 @@ type Process struct {
 	// messages is nil in a world without subscribers.
 	messages *messaging
 	scripts  pipeline.Uses
+	floors   pipeline.Floors
 
 	keepalives keepalives
 	busy       bool // has had an event since its last tick

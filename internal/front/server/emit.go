@@ -92,17 +92,21 @@ func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
 
 // merge returns the reply to a command that has failed or was divided.
 func (b *batch) merge(c pipeline.Call) []byte {
-	if bound := b.srv.mergeBound(); b.plan.Gathered(c) > bound {
-		b.merged = resp.AppendError(b.merged[:0], fmt.Sprintf(
-			"ERR the values take more than %d bytes (CONFIG SET %s); ask for fewer keys at a time", bound, eval.MemoryLimit))
-		return b.merged
-	}
-	b.merged = b.plan.AppendReply(b.merged[:0], c)
+	b.merged = b.appendReply(b.merged[:0], c)
 	b.largest = max(b.largest, len(b.merged))
 	if len(b.merged) > freeReplies {
 		b.reserve(len(b.merged), nil, true)
 	}
 	return b.merged
+}
+
+// appendReply appends the reply to a command after finish.
+func (b *batch) appendReply(out []byte, c pipeline.Call) []byte {
+	if bound := b.srv.mergeBound(); b.plan.Gathered(c) > bound {
+		return resp.AppendError(out, fmt.Sprintf(
+			"ERR the values take more than %d bytes (CONFIG SET %s); ask for fewer keys at a time", bound, eval.MemoryLimit))
+	}
+	return b.plan.AppendReply(out, c)
 }
 
 // drop frees the long replies of a call after they were written.

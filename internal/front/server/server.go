@@ -21,6 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/hot"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Server serves clients on any number of listeners.
@@ -63,6 +64,7 @@ type Server struct {
 	monitors      monitors
 	purges        purges
 	scripts       sentScripts
+	floors        pipeline.Floors
 	slowlog       slowlog
 	spikes        spikes
 	rates         rates

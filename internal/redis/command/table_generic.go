@@ -51,12 +51,12 @@ var genericCommands = []eval.Spec{
 	},
 	{
 		Name: "ttl", Summary: "Returns the seconds until a key expires.", Since: "1.0.0", Complexity: eval.Constant,
-		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
+		Arity: 2, Flags: eval.ReadOnly | eval.Fast | eval.UsesTime, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(evalTTL),
 	},
 	{
 		Name: "pttl", Summary: "Returns the milliseconds until a key expires.", Since: "2.6.0", Complexity: eval.Constant,
-		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
+		Arity: 2, Flags: eval.ReadOnly | eval.Fast | eval.UsesTime, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(evalPTTL),
 	},
 	{
@@ -128,8 +128,8 @@ var genericCommands = []eval.Spec{
 		Complexity: "Depends on the subcommand.", Arity: -2,
 		Subcommands: []*eval.Spec{
 			objectCommand("encoding", "Returns the encoding that Redis gives to such a value.", "2.2.3", 0, evalObjectEncoding),
-			objectCommand("freq", "Returns the logarithmic count of a key's accesses, under an LFU policy.", "4.0.0", eval.NeedsReplica, evalObjectFreq),
-			objectCommand("idletime", "Returns the seconds since a key's latest access, under an LRU policy.", "2.2.3", eval.NeedsReplica, evalObjectIdleTime),
+			objectCommand("freq", "Returns the logarithmic count of a key's accesses, under an LFU policy.", "4.0.0", eval.NeedsReplica|eval.UsesTime, evalObjectFreq),
+			objectCommand("idletime", "Returns the seconds since a key's latest access, under an LRU policy.", "2.2.3", eval.NeedsReplica|eval.UsesTime, evalObjectIdleTime),
 			objectCommand("refcount", "Returns the number of references that Redis has to such a value.", "2.2.3", 0, evalObjectRefCount),
 			eval.HelpFor("6.2.0"),
 		},

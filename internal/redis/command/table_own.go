@@ -161,6 +161,10 @@ var internalCommands = []eval.Spec{
 		Flags: eval.ReadOnly | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalVersions,
 	},
 	{
+		Name: "_look", Summary: "Returns the applied index and the versions of keys.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -2, Format: format.OneLook.Since,
+		Flags: eval.ReadOnly | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalLook,
+	},
+	{
 		Name: "_loadscript", Summary: "Stores the text of a script.", Since: "0.1.0", Complexity: eval.Constant,
 		Arity: -2, Flags: eval.Write | eval.Internal | eval.StaysAtTablet, Scope: eval.OneRecord, Eval: evalLoadScript,
 	},

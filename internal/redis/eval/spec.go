@@ -308,6 +308,8 @@ const (
 	NeedsReplica
 	// StaysAtTablet: the coordinator cannot execute it, so a pipeline keeps its order by waves.
 	StaysAtTablet
+	// UsesTime: the reply may change with the time alone, while nothing expires. Every such read with keys has the flag.
+	UsesTime
 )
 
 // flagNames holds the names for COMMAND INFO, in the order of the bits.

@@ -29,7 +29,7 @@ func (u *CrossSlotUse) Take() (commands uint64, huge bool) {
 func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l *Lookups) bool {
 	// From format 2 on, a script or a transaction with a command on all keys counts, too.
 	scans := v.slots.all && f.Has(format.Transactions) && (c.Spec.IsScript() || c.Spec.Flags&eval.Nested != 0)
-	if !scans && (!v.crossSlot(c) || c.Spec == specVersions) {
+	if !scans && (!v.crossSlot(c) || c.Spec == specVersions || c.Spec == specLook) {
 		return false
 	}
 	if l != nil {
@@ -41,5 +41,5 @@ func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l
 	return true
 }
 
-// specVersions is divided by tablets, for WATCH and for the second look of MGET.
-var specVersions = command.Find([]byte("_versions"))
+// These commands are divided by tablets, for WATCH and for the looks of MGET.
+var specVersions, specLook = command.Find([]byte("_versions")), command.Find([]byte("_look"))

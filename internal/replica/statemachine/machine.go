@@ -186,6 +186,8 @@ type ReadContext struct {
 	Accesses *eviction.Accesses
 	// Found and Missed are set by Read to what it has added to Lookups.
 	Found, Missed uint64
+	// Applied is that of eval.Looker.
+	Applied uint64
 	// Removed is State.Removed. It is unknown if Sizes is nil.
 	Removed uint64
 	// Locks are those of the State. Read sets Locked if a command has used a locked key; the replies are then only a hint.

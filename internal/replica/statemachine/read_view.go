@@ -25,6 +25,7 @@ type readView struct {
 	copies  bool   // the command would copy the values that it reads
 
 	lookedUp, missed uint64 // keys, and those that do not exist
+	expiredVersion   uint64 // of the latest expired record that Get has found
 }
 
 // maxReadBytes is the maximum size of the records and elements that one read may read: about 14 million short ones, which takes some
@@ -103,6 +104,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	if r.Expired(v.now) {
 		v.missed++
 		v.expired.add(v.db, key)
+		v.expiredVersion = r.Version
 		return record.Record{}, false
 	}
 	if v.copies && len(r.Value) >= eval.LongValue {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -70,13 +71,38 @@ func (v *writeView) version(key []byte, watched bool) uint64 {
 
 // Version implements command.View.
 func (v *readView) Version(key []byte) uint64 {
+	if r, found := v.peek(key); found {
+		return watchedVersion(&r, v.r.Swaps.at(v.selected))
+	}
+	return v.absentVersion()
+}
+
+// Applied implements eval.Looker.
+func (v *readView) Applied() uint64 { return v.r.Applied }
+
+// Look implements eval.Looker.
+func (v *readView) Look(key []byte) (version uint64, expiring bool) {
+	v.expiredVersion = 0
+	switch r, found := v.peek(key); {
+	case found:
+		return max(r.Version, v.r.Swaps.at(v.selected)), r.PartsExpireAt != 0
+	case v.expiredVersion != 0:
+		return eval.ExpiredVersions + v.expiredVersion, false
+	}
+	return v.absentVersion(), false
+}
+
+// peek is like Get for a key that no client has read.
+func (v *readView) peek(key []byte) (record.Record, bool) {
 	lookedUp, missed, off := v.lookedUp, v.missed, v.touches.off
 	v.touches.off = true
 	r, found := v.Get(key)
-	v.lookedUp, v.missed, v.touches.off = lookedUp, missed, off // no client has read the key
-	if found {
-		return watchedVersion(&r, v.r.Swaps.at(v.selected))
-	}
+	v.lookedUp, v.missed, v.touches.off = lookedUp, missed, off
+	return r, found
+}
+
+// absentVersion returns the version of the key that Get has just missed.
+func (v *readView) absentVersion() uint64 {
 	if v.r.Sizes == nil { // the version of an absent key needs State.Removed
 		v.fail(errNoSizes)
 	}

@@ -211,6 +211,9 @@ type evaluation struct {
 
 func (g *Group) newEvaluation(now time.Duration, rd *read) evaluation {
 	r := g.readContext(now)
+	if g.Serving() { // a follower may apply an entry before its leader
+		r.Applied = g.Applied()
+	}
 	recorded := rd.expiry != 0 && rd.expiry <= g.head.state.Time
 	if recorded {
 		r.Time = g.head.state.Time

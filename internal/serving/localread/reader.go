@@ -85,6 +85,7 @@ type localRead struct {
 	generation uint64 // of the lease when the read began
 	machine    *statemachine.Data
 	locks      *publishedLocks
+	applied    uint64 // by the leader before the read; 0 without a lease
 	at         time.Duration
 
 	class   statemachine.ReadClass
@@ -112,6 +113,7 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 		return false
 	}
 	lives := g.generation.Load()
+	applied := g.applied.Load() // before the lease: a former leader may apply an entry before the new one
 	leased := mono < time.Duration(g.expiry.Load())
 	if !leased && !g.Permits(r.Level, mono) || int64(r.Level.Replicas) > g.majority.Load() { // others have to answer, too
 		return false
@@ -130,6 +132,9 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 	l := localReads.Get().(*localRead)
 	defer l.release()
 	l.locks = locks
+	if leased {
+		l.applied = uint64(applied)
+	}
 	l.reader, l.lease, l.generation, l.machine, l.at = rd, g, lives, machine, mono
 	l.count++
 	if rd.Slow != nil {
@@ -177,7 +182,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
 		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class, Accesses: l.reader.Accesses.Accesses(),
-		Seed: uint64(l.at) ^ l.count<<40,
+		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied,
 	}
 	if l.reader.Slow != nil {
 		l.reading.Shared = &l.reader.shared

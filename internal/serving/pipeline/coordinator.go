@@ -21,6 +21,8 @@ type Rules struct {
 	Divide bool
 	// Ordered makes every write wait for all earlier commands of its pipeline.
 	Ordered bool
+	// OneLook is set if the tablets know _look. Then Floors may save the second look, and a transaction that only reads is divided.
+	OneLook bool
 }
 
 // Several stands for the tablet of a command whose keys lie in several.

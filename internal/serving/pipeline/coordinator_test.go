@@ -33,6 +33,7 @@ func coordinated(tablets int) (*cluster, func(commands string) []string) {
 func (c *cluster) outside(line string) {
 	cmd := parse(line)
 	c.view.Elsewhere = nil
+	c.view.Select(0)
 	command.Evaluate(&c.view, cmd.Spec, cmd.Args, nil)
 }
 
@@ -147,15 +148,15 @@ func TestWritesThatWaitForAFailedOne(t *testing.T) {
 // With a coordinator, every reply equals that of a single tablet, and the writes take effect in the promised order. Splits,
 // partial replies, lost scripts and a shortage of memory do not change that.
 func TestSeveralTabletsActAsOne(t *testing.T) {
-	for seed := range uint64(260) {
+	for seed := range uint64(390) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
-		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0}
+		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
 			lines := make([]string, 1+r.IntN(30))
-			kinds := 3 + r.IntN(12)
+			kinds := 3 + r.IntN(14)
 			for i := range lines {
 				lines[i] = []string{
 					fmt.Sprintf("SET %s %d", key(), i), fmt.Sprintf("RPUSH list%s %d", key(), i), "GET " + key(),
@@ -163,6 +164,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 					"EVAL " + incrKey + " 1 " + key(), "EVAL_RO " + getKey + " 1 " + key(), "EVAL " + incrLast + " 0 x " + key(),
 					"EVAL " + incrBoth + " 1 " + key() + " " + key(), "EXISTS " + key() + " " + key(), "DEL " + key() + " " + key(),
 					fmt.Sprintf("MSET %s 1 %s 2 %s 3", key(), key(), key()), "RENAME " + key() + " " + key(),
+					"GET " + key() + " & LLEN list" + key() + " & GET " + key(), "MGET " + key() + " " + key() + " & SCARD set" + key(),
 				}[r.IntN(kinds)]
 			}
 			done := map[int]bool{} // the numbered writes that have taken effect

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -32,33 +33,43 @@ type divided struct {
 	cmd     request.Command
 	options Options
 	parts   []part
-	looks   *looks // not nil until a second look has confirmed the replies
+	looks   *looks // not nil until the replies are confirmed
+}
+
+// split returns how the replies of the parts are combined.
+func (d *divided) split() eval.Split {
+	if d.cmd.Spec.Flags&eval.Nested != 0 {
+		return eval.Gather
+	}
+	return d.cmd.Spec.Split
 }
 
 // part is the command for one tablet: the name, then its keys, each with the arguments that follow it.
 type part struct {
 	place
-	keys []int32 // the numbers of its keys in the whole command
+	keys []int32 // the numbers of its keys in the whole command, or of its commands in the whole transaction
 }
 
-// placeDivided places the parts of a command, and the second look if it has to be atomic.
+// placeDivided places the parts of a command, and its looks if it has to be atomic.
 func (p *Plan) placeDivided(k *call, cmd *request.Command, o Options) {
 	d := &divided{cmd: *cmd, options: o}
 	k.divided = d
-	if p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !p.alwaysWritable(cmd) {
+	if cmd.Spec.Flags&eval.Nested != 0 || p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !p.alwaysWritable(cmd) {
 		d.looks = &looks{}
 	}
 	p.order.next(cmd, p.rules.Ordered)
 	d.parts = p.divide(k, *cmd, nil)
 	if d.looks != nil {
-		p.placeSecondLook(d)
+		p.beginLooks(d)
 	}
 }
 
 // divide places one command for each tablet with keys of cmd, which is the command of k or a part of it. For a part, numbers holds
 // its part.keys.
 func (p *Plan) divide(k *call, cmd request.Command, numbers []int32) []part {
-	l, o := k.divided.looks, k.divided.options
+	if cmd.Spec.Flags&eval.Nested != 0 {
+		return p.divideReads(k, cmd, numbers)
+	}
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
 	n := (last-first)/step + 1
 	type piece struct {
@@ -101,11 +112,17 @@ func (p *Plan) divide(k *call, cmd request.Command, numbers []int32) []part {
 	}
 	for i, piece := range pieces {
 		cmd.Args = piece.args
-		if l != nil {
-			versions := versionsOf(cmd)
-			l.first = append(l.first, p.placeInOrder(k, piece.tablet, &versions, piece.size, o))
-		}
-		parts[i].place = p.placeInOrder(k, piece.tablet, &cmd, piece.size, o)
+		parts[i].place = p.placePart(k, piece.tablet, &cmd, piece.args[1:], piece.size)
 	}
 	return parts
+}
+
+// placePart places a part of the command of k. If that has looks, the first look at keys precedes the part.
+func (p *Plan) placePart(k *call, tablet uint32, cmd *request.Command, keys [][]byte, size int) place {
+	d := k.divided
+	if l := d.looks; l != nil {
+		look := p.lookAt(cmd.Database, keys)
+		l.first = append(l.first, p.placeInOrder(k, tablet, &look, size, d.options))
+	}
+	return p.placeInOrder(k, tablet, cmd, size, d.options)
 }

@@ -26,14 +26,14 @@
 // # Several tablets
 //
 // From format 2 on, the coordinator executes the commands whose keys lie in several tablets, and the scripts that a tablet has
-// refused for a key of another one (Rules). MGET, EXISTS and TOUCH are divided, and confirmed by a second look at the versions of
-// their keys. Most writes wait for the earlier commands on all tablets.
+// refused for a key of another one (Rules). MGET, EXISTS, TOUCH and transactions that only read are divided, and confirmed by one or two
+// looks at the versions of their keys. Most writes wait for the earlier commands on all tablets.
 //
 // # Invariants
 //
 //   - Two commands on the same key execute in the order in which they were added, also if the tablet is split meanwhile.
 //     Across tablets, order.go states which commands wait for which.
-//   - If a command is divided over tablets without a second look, each part is atomic. If only some parts of a write are known to be applied,
+//   - If a command is divided over tablets without looks, each part is atomic. If only some parts of a write are known to be applied,
 //     the reply is UNCERTAIN. TRYAGAIN and CLUSTERDOWN mean that no part was applied.
 //   - No pipeline has both an applied write and the reply TRYAGAIN or CLUSTERDOWN. After a failure, the pipeline writes no
 //     more to that tablet. Connection has the reasons.
@@ -42,5 +42,5 @@
 // The files: plan groups the commands; run has the requests and their ends; divide cuts a command by tablets, and
 // reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts; connection has
 // the rules for failures and timeouts; order makes writes wait for other tablets; coordinator chooses the commands for
-// the coordinator; look makes divided reads atomic; blocking divides the commands that wait for data.
+// the coordinator; look makes divided reads atomic, and floors saves most second looks; reads divides transactions; blocking divides the commands that wait for data.
 package pipeline

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -29,9 +30,11 @@ type cluster struct {
 	view      memview.View
 	scripts   map[uint32]map[script.Digest][]byte
 	uses      Uses
+	floors    Floors
 	effects   []string
 	sent      []string // a line for each step, with its requests
 
+	single bool       // a request ends with the reply to its first command
 	chance *rand.Rand // if not nil, requests end in any order, and with replies to some commands only
 	// before, if not nil, is called before each request, and may end it with a failure.
 	before func(q *request.Request) *request.Failure
@@ -64,6 +67,7 @@ func newCluster(tablets int) *cluster {
 func (c *cluster) Ended(*request.Request)       {}
 func (c *cluster) Now() time.Duration           { return c.now }
 func (c *cluster) Rules() Rules                 { return c.rules }
+func (c *cluster) Floors() *Floors              { return &c.floors }
 func (c *cluster) More() bool                   { return c.more }
 func (c *cluster) Slots() *slot.Map             { return c.slots }
 func (c *cluster) CountUse(d script.Digest) int { return c.uses.Count(d) }
@@ -103,7 +107,7 @@ func (c *cluster) serve(q *request.Request) {
 	}
 	elsewhere := func(key []byte) bool { return !q.Coordinated && c.slots.TabletOf(0, key) != q.Tablet }
 	if !q.Coordinated && Outdated(c.slots, q) && slices.ContainsFunc(q.Commands, func(cmd request.Command) bool {
-		return cmd.Spec.First == 0 || slices.ContainsFunc(cmd.Spec.Keys(cmd.Args), elsewhere)
+		return cmd.ConcernsAllKeys() || !cmd.EachKey(func(_ uint8, key []byte) bool { return !elsewhere(key) })
 	}) {
 		q.Failure = &request.Failure{Outcome: request.Moved, Message: "split"}
 		return
@@ -117,7 +121,8 @@ func (c *cluster) serve(q *request.Request) {
 	for _, cmd := range q.Commands {
 		v.Missing, v.Emitted = nil, nil
 		undo := v.Savepoint()
-		reply := command.Evaluate(v, cmd.Spec, cmd.Args, nil)
+		v.Select(cmd.Database)
+		reply := command.Execute(v, &cmd, nil)
 		if v.Missing != nil {
 			undo()
 			q.Replies = append(q.Replies, command.AppendMissing(nil, *v.Missing))
@@ -127,19 +132,38 @@ func (c *cluster) serve(q *request.Request) {
 		if c.after != nil {
 			c.after(cmd)
 		}
-		if c.chance != nil && c.chance.IntN(4) == 0 {
+		if c.single || c.chance != nil && c.chance.IntN(4) == 0 {
 			return
 		}
 	}
 }
 
-// parse returns the command with the words of a line. A tilde stands for a space within a word.
+// parse returns the command with the words of a line. A tilde stands for a space within a word, and & joins the commands of a transaction.
 func parse(line string) request.Command {
+	if strings.Contains(line, " & ") {
+		return parseTransaction(line)
+	}
 	var args [][]byte
 	for word := range strings.FieldsSeq(line) {
 		args = append(args, []byte(strings.ReplaceAll(word, "~", " ")))
 	}
 	return request.NewCommand(args...)
+}
+
+func parseTransaction(line string) request.Command {
+	var t eval.Transaction
+	write, database := false, uint8(0)
+	for text := range strings.SplitSeq(line, " & ") {
+		switch cmd := parse(text); cmd.Spec.Name {
+		case "select":
+			database = cmd.Args[1][0] - '0'
+		case "watch":
+			t.Watched = append(t.Watched, eval.WatchedKey{Key: cmd.Args[1]})
+		default:
+			t.Commands, write = append(t.Commands, eval.Command{Args: cmd.Args, Database: database}), write || cmd.Spec.IsWrite()
+		}
+	}
+	return request.NewCommand(t.Encode(write)...)
 }
 
 // run executes commands together, and returns their replies, each in one line.
@@ -150,7 +174,13 @@ func (c *cluster) run(lines ...string) []string {
 	for i, line := range lines {
 		var ok bool
 		cmd := parse(line)
-		if calls[i], ok = p.Add(&cmd, len(line), Options{}); !ok {
+		if cmd.Spec.Flags&eval.Nested != 0 {
+			tablet, one := TabletOf(c.slots, cmd)
+			if !one {
+				tablet = Several
+			}
+			calls[i] = p.AddTo(tablet, cmd, len(line), Options{})
+		} else if calls[i], ok = p.Add(&cmd, len(line), Options{}); !ok {
 			calls[i] = -1
 		}
 	}

@@ -27,6 +27,8 @@ type Host interface {
 	Slots() *slot.Map
 	// Rules returns the rules of the cluster.
 	Rules() Rules
+	// Floors returns those of the node.
+	Floors() *Floors
 	// Now returns the time on the clock of request.Request.Deadline.
 	Now() time.Duration
 	// More reports whether the client has sent commands after those of the plan, and Following returns the first of them.
@@ -77,13 +79,12 @@ type Plan struct {
 
 	ordering bool // commands on different tablets wait for each other
 	order    order
-	joint    *Run            // the request to the coordinator, if it has the latest command
-	lookRuns map[uint32]*Run // the runs of the latest wave of second looks, by tablet
+	joint    *Run // the request to the coordinator, if it has the latest command
 
 	begun     bool // a run has ended
 	moved     bool // the rest has to be planned anew
 	scattered bool // commands need the coordinator or wait for other tablets, so gather may find a better plan
-	looked    bool // a second look has ended
+	looked    bool // a run has ended that may complete a look
 }
 
 // call locates the reply to a command.
@@ -202,6 +203,8 @@ func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o 
 		k.place = p.placeInOrder(k, tablet, cmd, size, o)
 	case divisible && (!p.rules.Coordinator || p.rules.Divide || !cmd.Spec.IsWrite()):
 		p.placeDivided(k, cmd, o)
+	case p.rules.OneLook && p.dividesReads(cmd):
+		p.placeDivided(k, cmd, o)
 	case p.rules.Coordinator:
 		p.placeAtCoordinator(k, cmd, size, o)
 	default:
@@ -305,12 +308,17 @@ func (p *Plan) begin(tablet uint32, write bool, wave int, o Options) *Run {
 	q.Write, q.Level, q.Copies, q.Named, q.ByQuorum, q.Coordinated = write, o.Level, o.Copies, false, false, false
 	r.aim(p.slots, tablet)
 	r.wave = wave
+	p.reach(wave)
+	p.waves[wave] = append(p.waves[wave], r)
+	return r
+}
+
+// reach adds a wave to the plan if it is the next one.
+func (p *Plan) reach(wave int) {
 	if wave == len(p.waves) {
 		p.waves = append(p.waves, nil)
 	}
 	p.depth = max(p.depth, wave+1)
-	p.waves[wave] = append(p.waves[wave], r)
-	return r
 }
 
 // Next returns the runs whose requests may be sent now, together, or none if all commands have their replies. The host
@@ -414,8 +422,5 @@ func (p *Plan) clearWaves() {
 		p.waves[w] = p.waves[w][:0]
 	}
 	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
-	if p.order.looks > 0 {
-		clear(p.lookRuns)
-	}
 	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

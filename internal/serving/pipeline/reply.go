@@ -46,9 +46,9 @@ func (p *Plan) AppendReply(out []byte, c Call) []byte {
 	return out
 }
 
-// Gathered returns the size of the values that a divided MGET has received so far, in bytes. It is 0 for other commands.
+// Gathered returns the size of the values that a divided MGET or transaction has received so far, in bytes. It is 0 for other commands.
 func (p *Plan) Gathered(c Call) (size int) {
-	if d := p.calls[c].divided; d != nil && d.cmd.Spec.Split == eval.Gather {
+	if d := p.calls[c].divided; d != nil && d.split() == eval.Gather {
 		for _, part := range d.parts {
 			reply, _ := part.reply()
 			size += len(reply)
@@ -99,7 +99,7 @@ func (p place) value() []byte {
 
 // merge appends the reply to the command, combined from the replies of its parts, which have all succeeded.
 func (d *divided) merge(out []byte) []byte {
-	switch d.cmd.Spec.Split {
+	switch d.split() {
 	case eval.Sum:
 		var sum int64
 		for _, p := range d.parts {
@@ -158,7 +158,7 @@ func (d *divided) problem() string {
 	return text
 }
 
-// gather reorders the elements of the parts' arrays by the keys of the command.
+// gather reorders the elements of the parts' arrays by the keys of the command, or by the commands of the transaction.
 func (d *divided) gather(out []byte) []byte {
 	n, size := 0, 0
 	for _, p := range d.parts {

@@ -19,6 +19,8 @@ type Run struct {
 	values      [][]byte // if not nil, the value that follows the reply; see request.Request
 	wave, bytes int
 
+	cuts []int // the positions of the first commands of the requests, but for the first one
+
 	own     [][]byte // reply buffers that a read on the host's goroutine may reuse
 	offered bool     // the request has the buffers of own
 
@@ -100,6 +102,11 @@ func (p place) done() bool { return p.at < len(p.run.answers) || p.run.request.F
 
 func (p place) answered() bool { return p.at < len(p.run.answers) }
 
+// follows reports whether one request has answered the command and the one before it, which is at the given place.
+func (p place) follows(before place) bool {
+	return p.run == before.run && !slices.Contains(p.run.cuts, p.at)
+}
+
 func (p place) command() request.Command { return p.run.commands[p.at] }
 
 // Fail ends a run without a request. Its commands without a reply were not executed.
@@ -124,7 +131,7 @@ func (p *Plan) Ended(r *Run) {
 			q.Failure.Outcome = request.Unknown
 		}
 	}
-	p.looked = p.looked || r.looks
+	p.looked = p.order.looks > 0
 	if q.Failure != nil {
 		if q.Coordinated && !slices.ContainsFunc(q.Commands, writeOfClient) {
 			q.Failure = OfRead(q.Failure)
@@ -175,6 +182,7 @@ func (r *Run) keep(replies, values [][]byte) {
 		r.answers = replies
 		return
 	}
+	r.cuts = append(r.cuts, len(r.answers))
 	r.answers = append(slices.Clip(r.answers), replies...) // the space behind the first replies may be reused
 	r.own = nil                                            // no second reference to a long reply
 }
@@ -183,7 +191,7 @@ func (r *Run) keep(replies, values [][]byte) {
 func (r *Run) clear() {
 	clear(r.commands)
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
-	r.bytes, r.alone, r.sought = 0, false, false
+	r.bytes, r.alone, r.sought, r.cuts = 0, false, false, nil
 	r.follows, r.anywhere, r.looks, r.limit = false, false, false, 0
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {

@@ -62,13 +62,15 @@ func (g *group) multi(lines ...string) [][]string {
 
 // draw chooses an operation.
 func (g *group) draw(r *rand.Rand, multiKey bool) *Op {
-	switch n := r.IntN(16); {
+	switch n := r.IntN(19); {
 	case n < 4:
 		return g.drawTransfer(r)
 	case n < 9:
 		return g.drawPair(r, multiKey)
 	case n < 15:
 		return g.drawJob(r)
+	case n < 18:
+		return g.drawReads(r)
 	}
 	return g.audit()
 }
@@ -201,6 +203,37 @@ func (g *group) drawJob(r *rand.Rand) *Op {
 	}
 	return &Op{Commands: g.one("EVAL_RO 1 $todo $", lengths), reads: true, apply: func(s *state) string {
 		return Array(length(s.todo), length(s.doing), length(s.done))
+	}}
+}
+
+// drawReads returns a transaction without scripts that reads two to seven keys. The leaders answer it without the coordinator.
+func (g *group) drawReads(r *rand.Rand) *Op {
+	jobs := func(list string) string { return Array(strings.Fields(list)...) }
+	reads := []struct {
+		line  string
+		reply func(s *state) string
+	}{
+		{"GET $pair0", func(s *state) string { return cmp.Or(s.pair[0], Nil) }},
+		{"GET $pair1", func(s *state) string { return cmp.Or(s.pair[1], Nil) }},
+		{"LRANGE $todo 0 -1", func(s *state) string { return jobs(s.todo) }},
+		{"LRANGE $doing 0 -1", func(s *state) string { return jobs(s.doing) }},
+		{"ZRANGE $done 0 -1", func(s *state) string { return jobs(s.done) }},
+		{"LLEN $urgent", func(s *state) string { return length(s.urgent) }},
+		{"STRLEN $pair0", func(s *state) string { return strconv.Itoa(len(s.pair[0])) }},
+	}
+	first := r.IntN(len(reads) - 1) // neighbours change together
+	reads = reads[first : first+2+r.IntN(len(reads)-first-1)]
+	r.Shuffle(len(reads), func(i, j int) { reads[i], reads[j] = reads[j], reads[i] })
+	var lines []string
+	for _, read := range reads {
+		lines = append(lines, read.line)
+	}
+	return &Op{Commands: g.multi(lines...), reads: true, apply: func(s *state) string {
+		var replies []string
+		for _, read := range reads {
+			replies = append(replies, read.reply(s))
+		}
+		return Array(replies...)
 	}}
 }
 

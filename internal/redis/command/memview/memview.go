@@ -140,6 +140,18 @@ func (v *View) Version(key []byte) uint64 {
 	return e.rec.Version
 }
 
+// Applied implements eval.Looker.
+func (v *View) Applied() uint64 { return uint64(v.Changes) }
+
+// Look implements eval.Looker.
+func (v *View) Look(key []byte) (version uint64, expiring bool) {
+	e := v.database().byKey[string(key)]
+	if e != nil && e.rec.Expired(v.Time) {
+		return eval.ExpiredVersions + e.rec.Version, false
+	}
+	return max(v.Version(key), v.removed), e != nil && e.rec.PartsExpireAt != 0
+}
+
 // Put implements eval.View.
 func (v *View) Put(key []byte, r record.Record) {
 	d := v.database()

@@ -26,7 +26,7 @@ func fieldExpiry(name, summary string, when eval.Argument, evaluate eval.Func) e
 func fieldTimeRead(name, summary string, tips []string, evaluate eval.Func) eval.Spec {
 	return eval.Spec{
 		Name: name, Summary: summary, Since: "7.4.0", Complexity: perField,
-		Arity: -5, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
+		Arity: -5, Flags: eval.ReadOnly | eval.Fast | eval.UsesTime, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []eval.Argument{eval.KeyArg, fieldListArg}, Tips: tips, Scope: eval.OneRecord, Eval: evaluate,
 	}
 }

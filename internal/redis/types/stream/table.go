@@ -47,6 +47,7 @@ func streamCommand(name, summary, since, complexity string, arity int, flags eva
 	}
 	if slices.Contains(timedStreamCommands, name) {
 		s.Tips = eval.TipUnordered
+		s.Flags |= eval.UsesTime
 	}
 	return s
 }
