@@ -26,7 +26,7 @@ func newFullDisk() fullDisk {
 	full := new(atomic.Bool)
 	return fullDisk{full: full, FS: errorfs.Wrap(vfs.NewCrashableMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
-		case errorfs.OpFileWrite, errorfs.OpCreate, errorfs.OpRename, errorfs.OpReuseForWrite:
+		case errorfs.OpFileWrite, errorfs.OpFileWriteAt, errorfs.OpCreate, errorfs.OpRename, errorfs.OpReuseForWrite:
 			if full.Load() {
 				return syscall.ENOSPC
 			}

@@ -202,7 +202,7 @@ func TestFailedWriteInTheBackground(t *testing.T) {
 	fail := new(atomic.Bool)
 	failed := make(chan error, 1)
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if fail.Load() && op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".journal") {
+		if fail.Load() && op.Kind == errorfs.OpFileWriteAt && strings.HasSuffix(op.Path, ".journal") {
 			return errorfs.ErrInjected
 		}
 		return nil

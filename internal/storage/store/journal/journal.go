@@ -38,10 +38,9 @@ type Journal struct {
 	fileMu sync.Mutex
 	// All fields down to next are guarded by fileMu.
 	err     error
-	file    vfs.File // nil before the first write
+	file    *writer // nil before the first write
+	memory  sectors
 	seed    uint32
-	written int64     // end of the last record in the file
-	length  int64     // length of the file, with what follows the last record
 	live    []segment // files that are needed; the last one is file
 	spares  []uint64  // files for reuse, oldest first
 	next    uint64    // number of the next file
@@ -108,7 +107,7 @@ func (j *Journal) Sync(number uint64) error {
 	if j.durable.Load() >= number { // another goroutine has synced it
 		return nil
 	}
-	last, err := j.write()
+	last, err := j.write(true)
 	if err != nil {
 		return err
 	}
@@ -128,12 +127,12 @@ func (j *Journal) Spill() error {
 		return nil
 	}
 	defer j.fileMu.Unlock()
-	_, err := j.write()
+	_, err := j.write(false)
 	return err
 }
 
-// write writes the buffer to the file. It returns the number of the last written record.
-func (j *Journal) write() (last uint64, err error) {
+// write writes the buffer to the file. It returns the number of the last written record. forSync says whether a sync follows.
+func (j *Journal) write(forSync bool) (last uint64, err error) {
 	if j.err != nil {
 		return 0, j.err
 	}
@@ -147,17 +146,18 @@ func (j *Journal) write() (last uint64, err error) {
 			return 0, err
 		}
 		seal(b, j.seed, j.durable.Load())
-		if _, err := j.file.Write(b); err != nil {
+		if forSync && len(b) <= maxSectorWrite {
+			err = j.file.appendSectors(b, &j.memory)
+		} else {
+			err = j.file.appendCached(b)
+		}
+		if err != nil {
 			return 0, j.fail("write", err)
 		}
-		j.written += int64(len(b))
-		if err := j.extend(len(b)); err != nil {
-			return 0, err
-		}
 		j.total.Add(uint64(len(b)))
-		j.live[len(j.live)-1].bytes = j.written
+		j.live[len(j.live)-1].bytes = j.file.end
 		j.measure()
-		if j.written > j.cfg.FileBytes/2 && len(j.spares) == 0 {
+		if j.file.end > j.cfg.FileBytes/2 && len(j.spares) == 0 {
 			j.needsFile.Store(true)
 		}
 	}
@@ -167,32 +167,9 @@ func (j *Journal) write() (last uint64, err error) {
 	return last, nil
 }
 
-// extend writes zeros behind the last record if the file ends there. Otherwise each sync would change the length of the file, and the
-// file system would write that separately. If many records are written at once, this does not matter. size is their size.
-func (j *Journal) extend(size int) error {
-	if j.written <= j.length {
-		return nil
-	}
-	j.length = j.written
-	end := min((j.written+extendBytes)&^(sectorBytes-1), j.cfg.FileBytes)
-	if end <= j.written || size > extendBytes/8 {
-		return nil
-	}
-	if _, err := j.file.WriteAt(zeros[:end-j.written], j.written); err != nil {
-		return j.fail("write", err)
-	}
-	j.length = end
-	return nil
-}
-
-// extendBytes is about the number of zeros that extend writes.
-const extendBytes = 256 << 10
-
-var zeros [extendBytes]byte
-
 // ensureSpace makes sure that the current file has room, or starts a new one with first as its first record.
 func (j *Journal) ensureSpace(first uint64) error {
-	if j.file != nil && j.written < j.cfg.FileBytes {
+	if j.file != nil && j.file.end < j.cfg.FileBytes {
 		return nil
 	}
 	if j.file != nil {
@@ -229,19 +206,17 @@ func (j *Journal) begin(first uint64) error {
 		// An optimisation that the file system may not support. If there is no space, the writes fail.
 		_ = f.Preallocate(0, j.cfg.FileBytes)
 	}
-	j.file, j.seed = f, seed(number, j.cfg.Secret)
 	info, err := f.Stat()
 	if err != nil {
-		return j.fail("stat", err)
+		return j.fail("stat", errors.Join(err, f.Close()))
 	}
-	j.length = info.Size()
-	if _, err := f.Write(encodeHeader(number, first)); err != nil {
+	j.file, j.seed = newWriter(f, info.Size(), j.cfg.FileBytes), seed(number, j.cfg.Secret)
+	if err := j.file.appendCached(encodeHeader(number, first)); err != nil {
 		return j.fail("write", err)
 	}
 	if err := SyncDir(j.cfg.FS, j.cfg.Dir); err != nil {
 		return j.fail("sync the directory", err)
 	}
-	j.written = headerLen
 	j.next++
 	j.live = append(j.live, segment{file: number, first: first, bytes: headerLen})
 	return nil

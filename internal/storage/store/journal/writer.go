@@ -1,0 +1,100 @@
+package journal
+
+import (
+	"unsafe"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// writer appends to the current file.
+//
+// What is synced at once goes past the page cache if the system allows it, which saves a quarter of the processor time of a sync. That needs
+// whole sectors. They are written on every file system, so the tests of power failures see the same writes.
+type writer struct {
+	vfs.File
+	end    int64  // of the last record
+	length int64  // of the file, with what follows the last record
+	limit  int64  // up to which the file is extended with zeros
+	tail   []byte // the bytes of the sector in which the last record ends, up to there
+
+	canBypass, bypasses bool // the page cache
+}
+
+const (
+	// maxSectorWrite is the size of the largest append in whole sectors, which is copied for that.
+	maxSectorWrite = 256 << 10
+	// extendBytes is about the number of zeros that are written behind the end of a file. Otherwise each sync would change its length,
+	// and the file system would write that separately. If many records are written at once, this does not matter.
+	extendBytes = 256 << 10
+)
+
+// newWriter returns a writer that overwrites f from its beginning.
+func newWriter(f vfs.File, length, limit int64) *writer {
+	return &writer{File: f, length: length, limit: limit, canBypass: canBypassCache(f.Fd())}
+}
+
+// appendCached appends b without waiting for the disk.
+func (w *writer) appendCached(b []byte) error {
+	if err := w.bypass(false); err != nil {
+		return err
+	}
+	if _, err := w.WriteAt(b, w.end); err != nil {
+		return err
+	}
+	w.advance(b)
+	return nil
+}
+
+// appendSectors appends b, which has at most maxSectorWrite bytes, and zeros up to the end of a sector. It may wait for the disk, but
+// it is no sync.
+func (w *writer) appendSectors(b []byte, memory *sectors) error {
+	from, end := w.end-int64(len(w.tail)), w.end+int64(len(b))
+	to := (end + sectorBytes - 1) &^ (sectorBytes - 1)
+	if to > w.length && len(b) <= extendBytes/8 {
+		to = max(to, min(end+extendBytes, w.limit)&^(sectorBytes-1))
+	}
+	out := memory.take(int(to - from))
+	n := copy(out, w.tail)
+	clear(out[n+copy(out[n:], b):])
+	if err := w.bypass(w.canBypass); err != nil {
+		return err
+	}
+	if _, err := w.WriteAt(out, from); err != nil {
+		return err
+	}
+	w.length = max(w.length, to)
+	w.advance(b)
+	return nil
+}
+
+// advance notes that b was appended.
+func (w *writer) advance(b []byte) {
+	w.end += int64(len(b))
+	w.length = max(w.length, w.end)
+	if n := int(w.end % sectorBytes); n <= len(b) {
+		w.tail = append(w.tail[:0], b[len(b)-n:]...)
+	} else {
+		w.tail = append(w.tail, b...)
+	}
+}
+
+// bypass sets whether writes go past the page cache. The system keeps both ways coherent, because one write follows the other.
+func (w *writer) bypass(on bool) error {
+	if on == w.bypasses {
+		return nil
+	}
+	w.bypasses = on
+	return bypassCache(w.Fd(), on)
+}
+
+// sectors is memory that begins at a multiple of sectorBytes.
+type sectors struct{ bytes []byte }
+
+// take returns n bytes with any content. They are valid until the next call.
+func (s *sectors) take(n int) []byte {
+	if len(s.bytes) < n {
+		b := make([]byte, max(n, 2*len(s.bytes))+sectorBytes)
+		s.bytes = b[-uintptr(unsafe.Pointer(&b[0]))%sectorBytes:]
+	}
+	return s.bytes[:n]
+}
