@@ -234,20 +234,37 @@ func (z *SortedSet) popPaged(highest bool) (member []byte, score float64) {
 	if highest {
 		z.paged.order.Descend(First, Last, take)
 		z.removePaged(z.Index(z.length-1), Last)
-	} else {
+	} else if key = z.shiftPaged(); key == nil {
 		z.paged.order.Scan(First, Last, take)
-		next, leaf := z.Index(1), uint64(0)
-		if z.length > 1 && next != nil { // a pop is mostly followed by another
-			member, _ := memberAfter(next)
-			leaf = z.paged.main.Expect(z.memberKey(member))
-		}
-		z.removePaged(First, next)
-		z.paged.space.Prefetch(leaf)
+		z.removePaged(First, z.Index(1))
 	}
 	if key == nil {
 		return nil, 0 // the set is damaged, so the command has no effect
 	}
 	return memberAfter(key)
+}
+
+// shiftPaged is the short way of popPaged for the lowest score. It returns the removed key of the tree order, or nil if it has done nothing.
+func (z *SortedSet) shiftPaged() (key []byte) {
+	p, leaf := z.paged, uint64(0)
+	if p.space.Trail == nil { // the Home counts its loads
+		return nil
+	}
+	p.order.Shift(func(first, second []byte) {
+		next, _ := memberAfter(second) // a pop is mostly followed by another
+		leaf = p.main.Expect(z.memberKey(next))
+		for range 4 { // the long way reads both elements twice
+			p.space.Home.CountRead(0)
+		}
+		key = bytes.Clone(first)
+		member, _ := memberAfter(key)
+		p.main.Delete(z.memberKey(member))
+		z.length, z.bytes, z.changed = z.length-1, z.bytes-memberSize(member), true
+	})
+	if key != nil {
+		p.space.Prefetch(leaf)
+	}
+	return key
 }
 
 func (z *SortedSet) removePaged(from, to Bound) (removed int) {

@@ -137,3 +137,18 @@ func (t *Tree) merge(p path, i, limit int) (merged bool) {
 	t.removeCells(p, i+1)
 	return true
 }
+
+// Shift removes the first element, with one descent, and counts what Remove counts. Before that it passes its key and that of the second
+// one to fn, which may change other trees. It does nothing and returns false unless the first leaf has both, and no long element.
+func (t *Tree) Shift(fn func(first, second []byte)) bool {
+	var r room
+	p := t.index(&r, 0, 0)
+	if p == nil || p.last().node.len() < 2 || len(p.last().node) > t.Shape.Leaf {
+		return false
+	}
+	fn(p.last().node.key(0), p.last().node.key(1))
+	t.add(p, -1)
+	t.removeCells(p, 1)
+	t.Space.count(1, 0)
+	return true
+}
