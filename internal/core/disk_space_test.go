@@ -171,7 +171,17 @@ func TestNoRoomDoesNotDenyWhatWasDone(t *testing.T) {
 // A node dies, and another one has a low disk, which would decline the data of new replicas. It gets them only when it has space
 // again. Tablets that need none there are fully replicated before.
 func TestNoNewReplicasOnALowDisk(t *testing.T) {
-	w := newCluster(t, sim.Config{Seed: 5, Adjust: func(_ *sim.Machine, cfg *core.Config) { cfg.MinFree = testMinFree }}, 5)
+	for seed := range uint64(10) { // with a few placements, the dead node's tablets all go elsewhere
+		if replicasWaitForSpace(t, 5+seed) {
+			return
+		}
+	}
+	t.Error("no tablet needs a replica on the low disk: the test proves nothing")
+}
+
+// replicasWaitForSpace tells that story, and reports whether a tablet needed a replica on the low disk.
+func replicasWaitForSpace(t *testing.T, seed uint64) bool {
+	w := newCluster(t, sim.Config{Seed: seed, Adjust: func(_ *sim.Machine, cfg *core.Config) { cfg.MinFree = testMinFree }}, 5)
 	low, dead := w.nodes[3], w.nodes[4]
 	setDiskFree(low, testMinFree-1)
 	dead.Kill()
@@ -193,11 +203,9 @@ func TestNoNewReplicasOnALowDisk(t *testing.T) {
 			}
 		}
 	}
-	if waiting == 0 {
-		t.Error("no tablet needs a replica on the low disk: the test proves nothing")
-	}
 	setDiskFree(low, 2*testMinFree)
 	w.settled(30 * time.Second)
+	return waiting > 0
 }
 
 // While a leader sends a snapshot, it keeps the log since the beginning. If that fills its disk, the snapshot begins again, from which on

@@ -33,6 +33,14 @@ func newStamping(t *testing.T) *world {
 	w := newCluster(t, sim.Config{Seed: 1, Tablets: 4}, 3)
 	w.change(w.nodes[0], registry.Command{Writable: &registry.SetWritable{Keyspace: stamped, On: true}})
 	w.until(10*time.Second, "the keyspace is open", func() bool { return w.phasesAre(slot.Open) })
+	w.until(10*time.Second, "the tablets know it", func() bool {
+		for tab := range w.nodes[0].Core().Slots().Tablets() {
+			if l := w.Leader(tab); l == nil || l.Core().Replica(tab).Layout().PhaseOf(stamped) != slot.Open {
+				return false
+			}
+		}
+		return true
+	})
 	return w
 }
 

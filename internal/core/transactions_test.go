@@ -355,7 +355,7 @@ func TestStatusOfTransactions(t *testing.T) {
 		t.Errorf("%+v, want 30 commands a second, 20 of them on job:", got)
 	}
 	b, coordinator := lonelyLock(t, 12, func(*world, *sim.Machine, string) {})
-	b.run(4 * time.Second)
+	b.run(4*time.Second + 100*time.Millisecond) // the age counts from the next tick
 	if s := b.via.Core().StatusInfo(); s.Transactions.OldestLockMillis < 4000 || !strings.Contains(strings.Join(s.Why, "\n"), "a transaction has locked keys") {
 		t.Errorf("the oldest lock has %d ms, and the reasons are %q", s.Transactions.OldestLockMillis, s.Why)
 	}

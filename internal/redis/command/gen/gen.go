@@ -130,6 +130,9 @@ func (s *Sequence) Next() [][]byte {
 	if s.choices[i].name == "lpos" {
 		avoidLeastRank(args)
 	}
+	if orders[s.choices[i].name] == random {
+		avoidHugeSample(args)
+	}
 	return args
 }
 
@@ -138,6 +141,15 @@ func avoidLeastRank(args [][]byte) {
 	for i := 1; i < len(args); i++ {
 		if lower(args[i-1]) == "rank" && string(args[i]) == "-9223372036854775808" {
 			args[i] = []byte("-9223372036854775807")
+		}
+	}
+}
+
+// avoidHugeSample replaces a count for which Redis would repeat random elements until its machine has no memory left.
+func avoidHugeSample(args [][]byte) {
+	if len(args) > 2 {
+		if n, err := strconv.ParseInt(string(args[2]), 10, 64); err == nil && n < -1000 && n != math.MinInt64 {
+			args[2] = []byte("-1000")
 		}
 	}
 }
