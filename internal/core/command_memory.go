@@ -50,20 +50,13 @@ func (c *Core) adoptMemory(r *registry.Registry) {
 		"allowed_mib", mib, "survives_mib", own, "remedy", remedy)
 }
 
-// mostArguments returns the size that the arguments of a write may have. A node has six times the memory of a command. On their way through
-// the connection, the log, the peers and the store, it holds up to sixteen copies of them, beside its other work.
-func mostArguments(limit int) int {
-	const otherWork = 24 << 20
-	return max((limit-otherWork)/16*6, eval.MinMemory)
-}
-
 // checkArguments returns the failure of a client's write that a replica may not survive, or nil. limit is the value of eval.MemoryLimit in
 // bytes, or 0 if it bounds nothing.
 func checkArguments(commands []request.Command, limit int) *request.Failure {
 	if limit == 0 {
 		return nil
 	}
-	most := mostArguments(limit)
+	most := eval.MostArguments(limit)
 	for i := range commands {
 		size := 0
 		for _, arg := range commands[i].Args {

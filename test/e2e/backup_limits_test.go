@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -39,4 +41,28 @@ func TestARestoreIntoAnotherCluster(t *testing.T) {
 	must(t, client(t, from).RPush(ctx, "list", text).Err())
 	whole, _, _ = strings.Cut(expect(ctx, t, from, 0, "3 keys", "backup", dest), " ")
 	expect(ctx, t, to, 1, "start its nodes with --max-value 1198KiB", "restore", whole, "--replace")
+}
+
+// A restore that would stop at a long element writes nothing, and names a limit that is enough.
+func TestARestoreChecksTheMemoryOfCommandsFirst(t *testing.T) {
+	t.Parallel()
+	from, to := newCluster(t, cluster.Config{Nodes: 1}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
+	ctx, db := within(t, 3*time.Minute, "the restores"), client(t, to)
+	for _, c := range []struct {
+		size  int
+		limit string
+	}{{5 << 20, "16mb"}, {9 << 20, "49mb"}} {
+		dest, long := t.TempDir(), strings.Repeat("x", c.size)
+		must(t, client(t, from).ZAdd(ctx, "key", redis.Z{Member: long}).Err())
+		expect(ctx, t, from, 0, "1 key", "backup", dest)
+		must(t, client(t, from).FlushAll(ctx).Err())
+		must(t, db.ConfigSet(ctx, "command-memory-limit", "8mb").Err())
+		expect(ctx, t, to, 1, "CONFIG SET command-memory-limit "+c.limit+"\nquord: nothing was written", "restore", dest)
+		must(t, db.ConfigSet(ctx, "command-memory-limit", c.limit).Err())
+		expect(ctx, t, to, 0, "restored 1 key", "restore", dest)
+		if err := db.ZScore(ctx, "key", long).Err(); err != nil {
+			t.Errorf("the member of %d bytes: %v", c.size, err)
+		}
+		must(t, db.FlushAll(ctx).Err())
+	}
 }

@@ -128,6 +128,8 @@ type Status struct {
 	// RejectedHints counts the hints that tablets could not apply, and keep for the operator. LostHints counts those beyond their bound.
 	RejectedHints int64 `json:"rejected_hints"`
 	LostHints     int64 `json:"lost_hints"`
+	// CommandMemory is the memory that a script or a command may take, or 0 in a format with fixed limits.
+	CommandMemory int `json:"command_memory_bytes"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -99,6 +100,7 @@ func Abandon(ctx context.Context, node client.Login) (*admin.Restore, error) {
 	if s.Backups.Restore == nil {
 		return nil, errors.New("the cluster has no unfinished restore")
 	}
+	c.begin("restore") // a stalled node must not end a later one
 	return s.Backups.Restore, c.record(ctx, "RESTORE", nil)
 }
 
@@ -108,6 +110,7 @@ type restoring struct {
 	backup   *Backup
 	cluster  *cluster
 	maxValue int           // of the cluster
+	memory   int           // see admin.Status.CommandMemory
 	done     admin.Restore // all keys before its position are stored
 }
 
@@ -124,6 +127,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.memory = s.CommandMemory
 	r.done = admin.Restore{Name: r.backup.Name, Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	// The keys of an earlier run may have been deleted since.
 	earlier := s.Backups.Restore
@@ -174,6 +178,9 @@ func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	case c.maxValue > maxValue:
 		return fmt.Errorf("%s is too large for the cluster's --max-value of %d bytes: start its nodes with --max-value %dKiB for the restore",
 			c.largest, maxValue, (c.maxValue+1023)>>10)
+	case r.memory > 0 && memoryFor(c.longestPart)<<20 > r.memory:
+		return fmt.Errorf("%s is too large for the %d MiB that a command may take here: give the nodes more memory, or CONFIG SET %s %dmb",
+			c.longestKey, r.memory>>20, eval.MemoryLimit, memoryFor(c.longestPart))
 	case maxMemory > 0 && size > maxMemory && r.backup.Match == "":
 		return fmt.Errorf("the backup has %d bytes of data, and the cluster's maxmemory is %d: raise it", size, maxMemory)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -33,6 +34,16 @@ const (
 // maxValueFor returns the lowest --max-value with which a node takes the command that stores a part.
 func maxValueFor(k parts.Key) int {
 	return max(len(k.Name), (len(k.Name)+len(k.Part)+otherBytes-freeBytes)/2)
+}
+
+// memoryFor returns the lowest eval.MemoryLimit in MiB with which a cluster stores a part of a size. The command reads and writes it thrice.
+func memoryFor(size int) int {
+	size += otherBytes
+	mib := (3*size + 1<<20 - 1) >> 20
+	for eval.MostArguments(mib<<20) < size {
+		mib++
+	}
+	return mib
 }
 
 // errNoPart means that the cluster lacks the earlier parts of a key: it was overwritten, or its last part was sent twice.

@@ -22,6 +22,9 @@ type Content struct {
 	// maxValue is the lowest --max-value with which a node takes all commands of a restore. largest names the cause.
 	maxValue int
 	largest  string
+	// longestPart is the size of the longest part with the name of its key, which longestKey describes.
+	longestPart int
+	longestKey  string
 
 	open     parts.Key  // the key whose next part follows
 	openHead parts.Head // of its latest part
@@ -115,6 +118,9 @@ func (c *Content) addKey(item parts.Item) error {
 	}
 	if n := maxValueFor(k); n > c.maxValue {
 		c.maxValue, c.largest = n, describe(k)
+	}
+	if n := len(k.Name) + len(k.Part); n > c.longestPart {
+		c.longestPart, c.longestKey = n, describe(k)
 	}
 	c.open, c.openHead, c.isOpen = k, p.Head, !p.Last
 	if p.Last {

@@ -34,6 +34,13 @@ func (m Memory) Named(problem string) string {
 	return problem + " (CONFIG SET " + MemoryLimit + ")"
 }
 
+// MostArguments returns the size that the arguments of a write may have with a value of MemoryLimit. A node has six times that memory. On their
+// way through the connection, the log, the peers and the store, it holds up to sixteen copies of them, beside its other work.
+func MostArguments(limit int) int {
+	const otherWork = 24 << 20
+	return max((limit-otherWork)/16*6, MinMemory)
+}
+
 // Growing returns a bound that is least up to the default of MemoryLimit, and grows with it. named is like Memory.Named for this bound.
 func Growing(v View, least int) (bound int, named func(problem string) string) {
 	m := v.Memory()
