@@ -97,6 +97,7 @@ var layout = map[string]struct {
 	"internal/cluster/placement":  {pure, "ident ring slot"},
 	"internal/cluster/bootstrap":  {pure, "codec ident"},
 	"internal/cluster/registry":   {pure, "acl format ident jointoken kv placement policy ring slot"},
+	"internal/cluster/growth":     {pure, "slot"},
 	"internal/cluster/policy":     {pure, "request slot"},
 	"internal/cluster/pubsub":     {pure, "codec ident"},
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
@@ -107,7 +108,7 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eval eviction format hint ident kv ledger longstring pages parts record request resp script slot txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eval eviction format growth hint ident kv ledger longstring pages parts record request resp script slot txn"},
 	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv pages request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -130,7 +131,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eval eventlog eviction failover format heavy hint hints
+		`admin collection command coordinator copies cut eval eventlog eviction failover format growth heavy hint hints
 		ident kv localread longread membership pages participant pipeline placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,

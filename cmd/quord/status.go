@@ -76,6 +76,9 @@ func (a *app) printStatus(s admin.Status) error {
 		fmt.Fprintf(a.out, "warning  %s\n", warning)
 	}
 	fmt.Fprintf(a.out, "nodes    %s\n", nodeCounts(s.Nodes))
+	if s.EmptyNodes != nil {
+		fmt.Fprintf(a.out, "empty    %s\n", s.EmptyNodes.Why)
+	}
 	fmt.Fprintf(a.out, "tablets  %s\n", tabletCounts(s.Tablets))
 	fmt.Fprintf(a.out, "data     %s\n", dataCounts(s.Tablets))
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))

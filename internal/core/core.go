@@ -60,6 +60,8 @@ type Config struct {
 	Tablet         tablet.Timing
 	// MinFree is how many bytes should stay free on the disk (see SetDiskFree). 0 disables the check.
 	MinFree uint64
+	// DiskSize is the size of the disk in bytes, or 0 if it is unknown.
+	DiskSize uint64
 	// InMemory is true if the store does not survive a restart of the machine. The status warns of that.
 	InMemory bool
 	// Lanes lets several goroutines apply the entries of different tablets.
@@ -118,11 +120,13 @@ type Core struct {
 	ticks   tickQueue      // tablets by the time of their group's next tick
 	splits  splits         // splits of tablets led here
 	growAt  time.Duration  // time of the next call of tickGrowth
+	growth  growthFacts    // for the decisions about splits
 	layouts layoutChanges  // changes of the layout
 	usageAt time.Duration  // time of the last call of measureUsage
 	usedAt  time.Duration  // when a client last used the node, or one of its replicas had a new log entry
 
-	processors Processors // of this node
+	processors    Processors // of this node
+	usedElsewhere uint64     // keys that other nodes had looked up for its clients, at usageAt
 
 	router    *router.Router    // requests of this node's clients
 	lookups   map[uint64]uint32 // the router's ring lookups: ticket -> tablet

@@ -31,6 +31,14 @@ type diskSpace struct {
 	refused, dropped uint64
 }
 
+// used returns the used part of a disk of this size in percent, from 1 to 100. It returns 0 before the first measurement.
+func (d *diskSpace) used(size uint64) uint8 {
+	if size == 0 || d.free == 0 && !d.full {
+		return 0
+	}
+	return uint8(100 - min(d.free*100/size, 99))
+}
+
 // fullShare is the divisor of Config.MinFree that gives the threshold of a full disk, and lastShare the one for the space that stays free
 // even if a tablet has no leader because of that.
 const fullShare, lastShare = 4, 16

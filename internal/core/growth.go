@@ -4,26 +4,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/growth"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// A new cluster has one tablet, because each further one costs CPU time for every write. The leaders split the tablets as the
-// cluster grows. Each of them decides about its own tablets, without asking any other node.
+// Package growth decides which tablets are split. This file gathers the facts for it, and begins the splits.
 
 // Growth determines when the leader of a tablet splits it.
-type Growth struct {
-	// MaxBytes is the largest size of a tablet, without its other replicas. It also bounds the size of snapshots. 0 means
-	// no bound.
-	MaxBytes int64
-	// PerNode is how many tablets there are at least for each node, once the cluster has more nodes than replicas of a
-	// tablet. Without them, some nodes would have nothing to do. 0 means any number.
-	PerNode int
-	// Busy is how long a tablet takes most of a processor before it is split by load. 0 means that load splits none. Load
-	// alone never makes more tablets than all nodes have lanes, and only while a processor is idle: each tablet costs CPU time
-	// for every write, and tablets are never merged.
-	Busy time.Duration
-}
+type Growth = growth.Limits
 
 const (
 	growEvery = 2 * time.Second
@@ -33,49 +25,111 @@ const (
 	oversizedAgain = time.Hour
 	// growAgain is the pause after a split that failed for good, for example because of too many large results.
 	growAgain = time.Minute
-	// mostBusy is the part of one processor from which a tablet counts as busy. The worker of a node applies the entries of
-	// a tablet one after the other, so they cannot take more than one processor. Reads under a lease do not count: they run on
-	// the goroutines of the clients, and so on all processors.
-	mostBusy = 0.7
-	// mostIdle is how much of a processor must be idle on some node for a split by load.
-	mostIdle = 0.5
 )
 
-// tickGrowth begins to split the tablets led here that have become too large, unless they stay whole (whole.go).
-// Beyond maxSplits, they wait for a later call.
+// growthFacts is what this node knew of the cluster at the last call of tickGrowth.
+type growthFacts struct {
+	census  growth.Census
+	cluster growth.Cluster
+	disks   []nodeDisk // of the nodes that count, the emptiest one first
+}
+
+// nodeDisk is the used part of a node's disk, in percent.
+type nodeDisk struct {
+	node ident.NodeID
+	used int
+}
+
+// tickGrowth begins to split the tablets led here that need it. Beyond maxSplits, they wait for a later call.
 func (c *Core) tickGrowth() {
-	if c.closing || c.now.Mono < c.growAt {
+	if c.closing || c.now.Mono < c.growAt || c.members.Registry() == nil {
 		return
 	}
 	c.growAt = c.now.Mono + growEvery
-	byLoad := c.splitsByLoad()
+	c.growth.gather(c)
 	for _, p := range c.tablets {
-		measureCrossSlot(c, p)
+		measureSpanning(c, p)
 		if !p.led || p.splitting != nil || c.now.Mono < p.growAfter {
 			continue
 		}
 		slots := p.group.Slots()
-		tooBig, tooMany := c.tooLarge(p)
-		large := tooMany || tooBig
-		p.oversized = tooBig && slots.End-slots.First == 1
-		if s := p.usage.busySince; byLoad && s > 0 && c.now.Mono-s >= c.cfg.Growth.Busy {
-			large = slots.End-slots.First > 1
-		}
-		p.keptWhole = ""
-		if large {
-			p.keptWhole = staysWhole(c, p)
-		}
-		if large && p.keptWhole == "" && c.startSplit(p) == request.Accepted {
-			p.splitting.bySize = tooBig && !tooMany
+		p.oversized = slots.End-slots.First == 1 && c.cfg.Growth.TooLarge(p.group.Sizes().Bytes.Total())
+		p.decision = c.growth.decide(c, p)
+		if p.decision.Splits() && c.startSplit(p) == request.Accepted {
+			p.splitting.bySize = p.decision.Need == growth.Size
 		}
 	}
 }
 
-// tooLarge reports whether a tablet led here has too much data, and whether it has too many slots, so that there are too few tablets for
-// all nodes.
-func (c *Core) tooLarge(p *tabletState) (tooBig, tooMany bool) {
-	slots, most := p.group.Slots(), c.cfg.Growth.MaxBytes
-	return most > 0 && p.group.Sizes().Bytes.Total() > most, int(slots.End-slots.First) > c.mostSlots()
+// gather reads the registry and the latest status of each member.
+func (f *growthFacts) gather(c *Core) {
+	reg := c.members.Registry()
+	all := growth.Cluster{
+		Replicas: reg.Settings().Replicas, Tablets: len(c.tablets), Never: reg.Settings().NeverSplit, Coordinator: c.Rules().Coordinator,
+	}
+	f.disks = f.disks[:0]
+	for _, m := range reg.Members() {
+		if m.State != registry.Up && m.State != registry.Joining {
+			continue
+		}
+		all.Nodes++
+		lanes, idle, disk := c.processors.Lanes, c.processors.Idle, c.disk.used(c.cfg.DiskSize)
+		if m.ID != c.self {
+			s := c.statusOf(m.ID)
+			lanes, idle, disk = int(s.Lanes), float64(s.Idle)/100, s.Growth.DiskUsed
+		}
+		all.Lanes, all.Idle = all.Lanes+lanes, max(all.Idle, idle)
+		if disk > 0 {
+			f.disks = append(f.disks, nodeDisk{m.ID, int(disk)})
+		}
+	}
+	slices.SortStableFunc(f.disks, func(a, b nodeDisk) int { return a.used - b.used })
+	all.Grown = f.census.Count(c.now.Mono, all.Nodes)
+	f.cluster = all
+}
+
+// decide returns the decision about a tablet led here.
+func (f *growthFacts) decide(c *Core, p *tabletState) growth.Decision {
+	slots := p.group.Slots()
+	t := growth.Tablet{
+		Slots: int(slots.End - slots.First), Bytes: p.group.Sizes().Bytes.Total(),
+		Spanned: hasSpanned(c, p), Huge: p.use.Huge(c.now.Mono), Recent: p.use.Recent(),
+	}
+	if since := p.usage.busySince; since > 0 {
+		t.Busy = c.now.Mono - since
+	}
+	if t.Bytes > c.cfg.Growth.CrowdedBytes {
+		t.FullestDisk, t.EmptiestDisk = f.disksOf(p.group.Descriptor())
+	}
+	return c.cfg.Growth.Decide(&f.cluster, &t)
+}
+
+// disksOf returns how full the fullest disk with a replica is, and the emptiest one without.
+func (f *growthFacts) disksOf(d *tablet.Descriptor) (fullest, emptiest int) {
+	for _, disk := range f.disks {
+		if _, holds := d.Find(disk.node); holds {
+			fullest = disk.used
+		} else if emptiest == 0 {
+			emptiest = disk.used
+		}
+	}
+	return fullest, emptiest
+}
+
+// measureSpanning measures the commands of a tablet. The leader has the log record those that span, also if they leave no trace there:
+// reads, waits, MSET and DEL, and those that it has counted as a follower.
+func measureSpanning(c *Core, p *tabletState) {
+	rules := c.Rules()
+	p.use.Measure(c.now.Mono, &p.reads.Lookups().Meter, growth.Rules{Divisible: rules.Coordinator && !rules.Divide, Reading: !rules.OneLook})
+	if p.led && p.use.Recent().Spanning > 0 && p.group.RecordCrossSlot(c.now.Mono) {
+		c.touch(p)
+	}
+}
+
+// hasSpanned reports whether a command of a tablet led here has spanned within the last day.
+func hasSpanned(c *Core, p *tabletState) bool {
+	last := p.group.CrossSlot()
+	return p.use.Spanned(c.now.Mono) || last > 0 && p.group.Time(c.now.Mono)-last < growth.Memory.Milliseconds()
 }
 
 // splitsFirst reports whether a tablet led here is split before it gets new replicas, because otherwise more data would be copied, and
@@ -86,8 +140,7 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 		p.group.MissingVoters(c.members.Live) > 0 {
 		return false
 	}
-	tooBig, tooMany := c.tooLarge(p)
-	return p.splitting != nil || (tooBig || tooMany) && !p.oversized && c.now.Mono >= p.growAfter && staysWhole(c, p) == ""
+	return p.splitting != nil || !p.oversized && c.now.Mono >= p.growAfter && c.growth.decide(c, p).Splits()
 }
 
 // uneven reports whether a split by size would not help: the tablet has the slot of a keyspace that is kept together, and nearly all
@@ -100,29 +153,4 @@ func (s *splitting) uneven() bool {
 	order := s.count.Order()
 	all, upper := s.group.Sizes().Bytes.Total(), order.Bytes.Total()
 	return min(upper, all-upper) < all/16
-}
-
-// splitsByLoad reports whether this node is busy, and more tablets would let the cluster use more of its processors.
-func (c *Core) splitsByLoad() bool {
-	if c.cfg.Growth.Busy == 0 || c.processors.Worker < mostBusy {
-		return false
-	}
-	lanes, idle := 0, 0.0
-	for _, m := range c.members.Registry().Members() {
-		if m.ID == c.self {
-			lanes, idle = lanes+c.processors.Lanes, max(idle, c.processors.Idle)
-		} else if n, ok := c.members.Node(m.ID); ok {
-			lanes, idle = lanes+int(n.Status.Lanes), max(idle, float64(n.Status.Idle)/100)
-		}
-	}
-	return len(c.tablets) < lanes && idle >= mostIdle
-}
-
-// mostSlots returns how many slots a tablet may have, so that there are enough tablets for all nodes.
-func (c *Core) mostSlots() int {
-	nodes, reg := c.balance.counted, c.members.Registry()
-	if nodes <= reg.Settings().Replicas || c.cfg.Growth.PerNode == 0 {
-		return slot.Count
-	}
-	return max(slot.Count/(nodes*c.cfg.Growth.PerNode), 1)
 }

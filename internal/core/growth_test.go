@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -19,7 +20,7 @@ func growing(seed uint64, g core.Growth) sim.Config {
 	return sim.Config{Seed: seed, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) { cfg.Growth = g }}
 }
 
-// Up to three nodes have one tablet, which is fastest. From the fourth one on, there are enough for all, so that each new
+// Up to three nodes have one tablet, which is fastest. Without a probation, from the fourth one on, there are enough for all, so that each new
 // node takes over some work. No client notices the splits.
 func TestTabletsGrowWithNodes(t *testing.T) {
 	w := newCluster(t, growing(950, core.Growth{PerNode: 2}), 3)
@@ -234,13 +235,161 @@ func (w *world) mustStayWhole(why string) {
 	}
 }
 
-// From format 2 on, the coordinator executes such commands after a split. So their tablet stays whole only while every node holds all
-// data.
-func TestTabletsWithCrossSlotCommandsAreSplitForMoreNodes(t *testing.T) {
-	w := newCluster(t, growing(956, core.Growth{PerNode: 1}), 3)
-	w.must(w.nodes[0], "SET", "a", "1")
-	w.must(w.nodes[0], "RENAME", "a", "b")
-	w.run(10 * time.Second)
-	w.join()
-	w.until(time.Minute, "a split", func() bool { return w.nodes[0].Core().Slots().Len() > 1 })
+// A join must not make a program slower, so its tablet stays whole: also after a restart of all nodes, and if the program's commands leave
+// no trace in the log. Every node says so. A program that a split does not slow down gets all nodes.
+func TestAJoinSplitsOnlyIfNoCommandSpans(t *testing.T) {
+	reads := eval.Transaction{Commands: []eval.Command{{Args: [][]byte{[]byte("GET"), []byte("a")}}, {Args: [][]byte{[]byte("GET"), []byte("b")}}}}
+	var pipeline []string
+	for _, arg := range reads.Encode(false) {
+		pipeline = append(pipeline, string(arg))
+	}
+	for _, c := range []struct {
+		command       []string
+		divide, spans bool
+	}{
+		{command: []string{"RENAME", "a", "b"}, spans: true},
+		{command: []string{"_elements", "1", "0", "list", "critical", "low"}, spans: true},
+		{command: []string{"MSET", "a", "1", "b", "2"}, spans: true},
+		{command: []string{"DEL", "a", "b"}, spans: true},
+		{command: []string{"MSET", "a", "1", "b", "2"}, divide: true},
+		{command: []string{"MSET", "{a}1", "1", "{a}2", "2"}},
+		{command: []string{"MGET", "a", "b"}},
+		{command: pipeline},
+	} {
+		t.Run(c.command[0], func(t *testing.T) {
+			w := newCluster(t, growing(956, core.Growth{PerNode: 1}), 3)
+			w.change(w.nodes[0], registry.Command{ChangeSettings: &registry.ChangeSettings{SplitMultiKey: &c.divide}})
+			w.must(w.nodes[0], "SET", "a", "1")
+			w.must(w.nodes[1], c.command...)
+			w.run(3 * time.Second)
+			for _, n := range w.nodes {
+				n.Kill()
+				n.Start()
+			}
+			w.settled(time.Minute)
+			w.join()
+			if !c.spans {
+				w.until(time.Minute, "a split", func() bool { return w.nodes[0].Core().Slots().Len() > 1 })
+				return
+			}
+			w.settled(time.Minute)
+			w.mustStayWhole("commands use keys of several")
+			w.mustExplainEmptyNode("commands use keys of several")
+		})
+	}
+}
+
+// mustExplainEmptyNode fails unless each node's status names the one node without a tablet, the reason and the remedy.
+func (w *world) mustExplainEmptyNode(why string) {
+	w.t.Helper()
+	i := slices.IndexFunc(w.Running(), func(n *sim.Machine) bool { return n.Core().Replica(0) == nil })
+	for _, n := range w.Running() {
+		e := n.Core().StatusInfo().EmptyNodes
+		if e == nil || !slices.Equal(e.Nodes, []string{w.Running()[i].Node().String()}) || !strings.Contains(e.Why, why) || !strings.Contains(e.Why, "`quord split 0`") {
+			w.t.Errorf("%s reports these nodes without data: %+v", n.Name(), e)
+		}
+	}
+}
+
+// Tablets are never merged, so the replacement of a machine must not split any: neither with `quord leave` nor with `quord replace`, in a
+// cluster of one tablet or at the most nodes that eight suffice for. A node that stays gets its share later.
+func TestReplacingAMachineSplitsNothing(t *testing.T) {
+	const probation = 40 * time.Second
+	for nodes, tablets := range map[int]int{3: 1, 4: 8} {
+		w := newCluster(t, sim.Config{Seed: 957, Tablets: tablets, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+			cfg.Growth = core.Growth{PerNode: 2, Probation: probation}
+		}}, nodes)
+		unchanged := func(when string) {
+			t.Helper()
+			w.settled(time.Minute)
+			w.run(probation + 5*time.Second)
+			if n := w.Running()[0].Core().Slots().Len(); n != tablets {
+				t.Fatalf("%d nodes %s: %d tablets, want %d", nodes, when, n, tablets)
+			}
+		}
+		w.join()
+		w.settled(time.Minute)
+		w.leave(w.nodes[0])
+		unchanged("after a leave")
+
+		fresh, dead := w.join(), w.nodes[1]
+		w.settled(time.Minute)
+		dead.Kill()
+		w.until(10*time.Second, "the node marked down", func() bool { return w.state(dead) == registry.Down })
+		unchanged("with a dead node")
+		_, cmd, err := fresh.Core().RemovalOf(dead.Node().Short(), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.change(fresh, cmd)
+		unchanged("after a replacement")
+
+		w.join()
+		w.settled(time.Minute)
+		if nodes == 3 {
+			w.mustStayWhole("the newest node may replace another one")
+			w.mustExplainEmptyNode("the newest node may replace another one")
+		}
+		w.until(probation+10*time.Second, "a split", func() bool { return fresh.Core().Slots().Len() > tablets })
+	}
+}
+
+// Reads under a lease are a reason for a split, too. But a split does not help against one busy key, and slows down commands that span.
+func TestWhichLoadSplits(t *testing.T) {
+	for _, c := range []struct {
+		command func(key string) []string
+		whole   string
+	}{
+		{func(key string) []string { return []string{"GET", key} }, ""},
+		{func(string) []string { return []string{"GET", "popular"} }, "four fifths of its commands use one slot"},
+		{func(key string) []string { return []string{"MSET", key, "1", key + "b", "2"} }, "over a fifth of its commands"},
+	} {
+		w := newCluster(t, growing(958, core.Growth{Busy: 14 * time.Second}), 3)
+		busy := core.Processors{Lanes: 1, Idle: 1, Sessions: 0.9}
+		if c.command("")[0] != "GET" {
+			busy = core.Processors{Lanes: 1, Idle: 1, Worker: 0.9}
+		}
+		for _, n := range w.nodes {
+			n.Do(func(c *core.Core) { c.SetProcessors(busy) })
+		}
+		for i := range 4000 {
+			w.Leader(0).Ask(c.command(strconv.Itoa(i))...)
+			w.run(5 * time.Millisecond)
+			if w.nodes[0].Core().Slots().Len() > 1 {
+				break
+			}
+		}
+		workers := w.Leader(0).Core().StatusInfo().Workers
+		explained := slices.ContainsFunc(workers, func(k admin.Worker) bool { return c.whole != "" && strings.Contains(k.Why, c.whole) })
+		if n := w.nodes[0].Core().Slots().Len(); (n == 1) != (c.whole != "") || n == 1 && !explained {
+			t.Errorf("%q: %d tablets, and %+v", c.command("key"), n, workers)
+		}
+	}
+}
+
+// A tablet below the largest size is split if that lets an empty disk relieve a full one.
+func TestACrowdedDiskSplitsEarlier(t *testing.T) {
+	const size = 100 << 30
+	w := newCluster(t, sim.Config{Seed: 959, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+		cfg.Growth, cfg.DiskSize = core.Growth{MaxBytes: 1 << 20, CrowdedBytes: 64 << 10}, size
+	}}, 4)
+	for i := range 25 {
+		w.must(w.nodes[0], "SET", strconv.Itoa(i), strings.Repeat("x", 4<<10))
+	}
+	for _, c := range []struct {
+		holders, other uint64 // free, in percent
+		splits         bool
+	}{{60, 99, false}, {40, 60, false}, {40, 90, true}} {
+		for _, n := range w.nodes {
+			if n.Core().Replica(0) != nil {
+				setDiskFree(n, c.holders*size/100)
+			} else {
+				setDiskFree(n, c.other*size/100)
+			}
+		}
+		w.run(8 * time.Second)
+		if n := w.nodes[0].Core().Slots().Len(); n > 1 != c.splits {
+			t.Fatalf("%+v: %d tablets", c, n)
+		}
+	}
 }

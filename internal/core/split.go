@@ -132,7 +132,8 @@ func (c *Core) serveSplit(p *tabletState, commands []request.Command, w tablet.W
 		}
 	}
 	crossSlot := int64(0)
-	if c.hasCrossSlot(p) {
+	measureSpanning(c, p)
+	if hasSpanned(c, p) {
 		crossSlot = 1
 	}
 	w.Ended(request.Done, [][]byte{resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), p.group.Keys()), crossSlot)})

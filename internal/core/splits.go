@@ -64,15 +64,6 @@ type splitting struct {
 	at           time.Duration // time of the next attempt after a failure
 }
 
-// crossSlotMemory is how long a cross-slot command counts.
-const crossSlotMemory = 24 * time.Hour
-
-// hasCrossSlot reports whether commands have used keys of several slots of a tablet led here together, within the last day.
-func (c *Core) hasCrossSlot(p *tabletState) bool {
-	last := p.group.CrossSlot()
-	return c.now.Mono < p.crossSlot.usedUntil || last > 0 && p.group.Time(c.now.Mono)-last < crossSlotMemory.Milliseconds()
-}
-
 // startSplit begins to split a tablet. It returns request.Accepted also if the split has begun already.
 func (c *Core) startSplit(p *tabletState) request.Outcome {
 	switch {

@@ -95,6 +95,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
+	p.Growth = reportGrowth(c)
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000
 	c.updatePlacement()
@@ -182,6 +183,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	leads, pending, oversized, system := 0, 0, 0, false
 	var important []reportedTablet
+	var empty emptyNodes
 	out.PlainClients = &admin.PlainClients{LastSeenSeconds: -1}
 	for _, m := range c.members.Registry().Members() {
 		switch stateOf(c.members, &m) {
@@ -219,6 +221,7 @@ func (c *Core) StatusInfo() admin.Status {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
+		empty.add(&m, &p)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.describe(m.ID), users))
@@ -296,7 +299,7 @@ func (c *Core) StatusInfo() admin.Status {
 	explainWritable(&out, c.members.Registry().Layout())
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)
-	out.Workers = c.workers()
+	out.Workers, out.EmptyNodes = c.workers(), empty.describe(c, &out)
 	if oversized > 0 {
 		out.Workers = append(out.Workers, admin.Worker{Name: "keep keys together", State: "waiting", Why: plural(oversized, "tablet is", "tablets are") +
 			" too large, and cannot be split, because nearly all data is in one slot: see `quord keyspace list`"})
@@ -363,17 +366,17 @@ func (c *Core) splitWorker() admin.Worker {
 	if d.State == "running" {
 		return d
 	}
-	whole, why := 0, wholeReason("")
+	whole, why := 0, ""
 	for _, p := range c.tablets {
-		if p.led && p.keptWhole != "" {
-			whole, why = whole+1, p.keptWhole
+		if p.led && p.decision.Why() != "" {
+			whole, why = whole+1, p.decision.Why()
 		}
 		if p.led && p.splitProblem != "" {
 			d.State, d.Why = "waiting", fmt.Sprintf("%s was not split: %s", groupName(p.id), p.splitProblem)
 		}
 	}
 	if whole > 0 && d.State == "idle" {
-		d.Why = plural(whole, "tablet stays", "tablets stay") + " whole, because " + string(why) + ": `quord split` splits it nevertheless"
+		d.Why = plural(whole, "tablet stays", "tablets stay") + " whole, because " + why + ": `quord split` splits it nevertheless"
 	}
 	return d
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -42,10 +43,10 @@ type tabletState struct {
 	growAfter time.Duration // until then, the tablet is split only for an operator, because a split has failed
 	// splitProblem is the reason why this node gave up the last split of the tablet; empty if it did not.
 	splitProblem string
-	keptWhole    wholeReason   // why the tablet is not split, although it is too large
-	crossSlot    crossSlotLoad // commands on several of its slots
-	oversized    bool          // too large, but not split because nearly all data is in one slot
-	layoutAt     time.Duration // when this node last proposed a layout
+	decision     growth.Decision // the latest one about a split, if this node leads
+	use          growth.Use      // its commands
+	oversized    bool            // too large, but not split because nearly all data is in one slot
+	layoutAt     time.Duration   // when this node last proposed a layout
 
 	// Placement, if this node leads.
 	target     target // the wanted placement

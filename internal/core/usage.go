@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -24,8 +25,8 @@ type usage struct {
 	reads, writes uint64
 	// work is the tablet's part of the worker's work between the last two calls: a request and a log entry count as one each.
 	work uint64
-	// processor is the time of the worker for this work, as a part of one processor. busySince is when it began to be
-	// mostBusy or more, or 0.
+	// processor is the time of the worker for this work, and of the sessions for its reads, as a part of one processor. busySince is
+	// when it began to be growth.MostBusy or more, or 0.
 	processor float64
 	busySince time.Duration
 }
@@ -36,6 +37,8 @@ type Processors struct {
 	Idle  float64 // number of idle processors
 	// Worker is the part of the time in which the goroutine was busy that owns the Core.
 	Worker float64
+	// Sessions is the time of all other goroutines, as a part of the processors that serve clients. Reads under a lease run there.
+	Sessions float64
 }
 
 // SetProcessors reports how busy the processors are. It should be called every few seconds.
@@ -52,7 +55,9 @@ func (c *Core) measureUsage() {
 	}
 	c.usageAt = c.now.Mono
 	perSecond := func(n uint64) uint64 { return uint64(float64(n)/took.Seconds() + 0.5) }
-	work := uint64(0)
+	elsewhere := c.router.Lookups().Found + c.router.Lookups().Missed
+	work, served := uint64(0), perSecond(elsewhere-c.usedElsewhere)
+	c.usedElsewhere = elsewhere
 	for _, p := range c.tablets {
 		u, applied := &p.usage, uint64(0)
 		if p.group != nil {
@@ -64,13 +69,14 @@ func (c *Core) measureUsage() {
 			u.work += applied - u.lastApplied
 		}
 		u.lastRead, u.lastWritten, u.lastRequests, u.lastApplied = found+missed, u.written, u.requests, applied
-		work += u.work
+		work, served = work+u.work, served+u.reads+u.writes
 	}
 	for _, p := range c.tablets {
 		u := &p.usage
 		u.processor = c.processors.Worker * float64(u.work) / float64(max(work, 1))
+		u.processor += c.processors.Sessions * float64(u.reads) / float64(max(served, 1))
 		switch {
-		case u.processor < mostBusy:
+		case u.processor < growth.MostBusy:
 			u.busySince = 0
 		case u.busySince == 0:
 			u.busySince = c.now.Mono

@@ -1,88 +1,75 @@
 package core
 
-import "time"
+import (
+	"fmt"
 
-// Commands on keys of several slots need the coordinator once a split has separated their keys, and in format 1 they fail. So a
-// tablet with such commands stays whole while every node holds all data: a split would gain little. With more nodes than replicas
-// it is split, unless the commands are too many or too large for the coordinator.
-
-const (
-	// heavyRate is the number of such commands in a second from which, after heavyFor, they keep a tablet whole.
-	heavyRate = 1000
-	heavyFor  = time.Minute
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/growth"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
-// wholeReason says why a tablet is not split, although it is too large or too busy. It is empty if the tablet may be split.
-type wholeReason string
+// A tablet that stays whole may leave nodes without data. Its leader tells the reason in its status, so every node can explain it.
 
-const (
-	wholeBySetting wholeReason = "of `quord set split never`"
-	wholeByUse     wholeReason = "commands use keys of several of its slots together"
-	wholeByRate    wholeReason = "over 1,000 commands a second use keys of several of its slots together"
-	wholeBySize    wholeReason = "a command has used over 64 MiB in several of its slots together"
-)
-
-// crossSlotLoad measures the commands on several slots of a tablet. Every replica counts the writes, so a new leader knows them.
-type crossSlotLoad struct {
-	measured time.Duration // time of the last measurement
-	// busy grows with the time above heavyRate, up to heavyFor, and shrinks with the time below it.
-	busy time.Duration
-	// Until these times, the tablet counts as having such commands, too many of them, and one that is too large.
-	usedUntil, heavyUntil, hugeUntil time.Duration
+// reportGrowth returns this node's part of the status: its disk, and the widest tablet that stays whole. One that spanning commands
+// hinder comes first.
+func reportGrowth(c *Core) wire.Growth {
+	out := wire.Growth{DiskUsed: c.disk.used(c.cfg.DiskSize)}
+	best := 0
+	for _, p := range c.tablets {
+		if !p.led || p.splitting != nil || p.decision.Why() == "" {
+			continue
+		}
+		rank := int(p.group.Slots().End - p.group.Slots().First)
+		if p.decision.Hindered() {
+			rank += 1 << 16
+		}
+		if rank > best {
+			best, out.Need, out.Veto, out.Tablet = rank, uint8(p.decision.Need), uint8(p.decision.Veto), p.id
+		}
+	}
+	return out
 }
 
-// measure takes the commands since its last call.
-func (l *crossSlotLoad) measure(now time.Duration, commands uint64, huge bool) {
-	took := min(now-l.measured, heavyFor/4)
-	l.measured = now
-	if float64(commands) > heavyRate*took.Seconds() {
-		l.busy = min(l.busy+took, heavyFor)
-	} else {
-		l.busy = max(l.busy-took, 0)
-	}
-	if commands > 0 {
-		l.usedUntil = now + crossSlotMemory
-	}
-	if l.busy == heavyFor {
-		l.heavyUntil = now + crossSlotMemory
-	}
-	if huge {
-		l.hugeUntil = now + crossSlotMemory
-	}
+func decisionOf(g *wire.Growth) growth.Decision {
+	return growth.Decision{Need: growth.Need(g.Need), Veto: growth.Veto(g.Veto)}
 }
 
-// heavy returns why the commands are too much for the coordinator, or "". A load that has not lasted for heavyFor counts until it
-// ends.
-func (l *crossSlotLoad) heavy(now time.Duration) wholeReason {
-	switch {
-	case now < l.hugeUntil:
-		return wholeBySize
-	case now < l.heavyUntil || l.busy > 0:
-		return wholeByRate
-	}
-	return ""
+// emptyNodes collects the nodes that hold no replica of any tablet, and the reason.
+type emptyNodes struct {
+	nodes []ident.NodeID
+	whole wire.Growth
 }
 
-// measureCrossSlot measures the commands on several slots of a tablet. The log records those that only wait for data, too.
-func measureCrossSlot(c *Core, p *tabletState) {
-	commands, huge := p.reads.Lookups().CrossSlot.Take()
-	p.crossSlot.measure(c.now.Mono, commands, huge)
-	if commands > 0 && p.led {
-		p.group.RecordCrossSlot(c.now.Mono)
-		c.touch(p)
+// add takes the status of a connected member.
+func (e *emptyNodes) add(m *registry.Member, s *wire.NodeStatus) {
+	if m.State == registry.Up && s.Revision > 0 && s.Holds == 0 {
+		e.nodes = append(e.nodes, m.ID)
+	}
+	if e.whole.Need == 0 {
+		e.whole = s.Growth
 	}
 }
 
-// staysWhole returns why a tablet led here is split only for an operator, or "".
-func staysWhole(c *Core, p *tabletState) wholeReason {
-	settings := c.members.Registry().Settings()
-	switch {
-	case settings.NeverSplit:
-		return wholeBySetting
-	case !c.hasCrossSlot(p):
-		return ""
-	case !c.Rules().Coordinator || c.balance.counted <= settings.Replicas:
-		return wholeByUse
+// describe returns nil if all nodes hold data, or may be about to get some.
+func (e *emptyNodes) describe(c *Core, s *admin.Status) *admin.EmptyNodes {
+	if len(e.nodes) == 0 || !s.Healthy || s.Tablets.Splitting > 0 {
+		return nil
 	}
-	return p.crossSlot.heavy(c.now.Mono)
+	verb, why := "holds", "the cluster has too few tablets"
+	if len(e.nodes) > 1 {
+		verb = "hold"
+	}
+	if reason := decisionOf(&e.whole).Why(); reason != "" {
+		why = fmt.Sprintf("tablet %d stays whole, because %s", e.whole.Tablet, reason)
+	}
+	out := &admin.EmptyNodes{
+		Why: fmt.Sprintf("%s %s no data: %s. Such a node serves connections, and replaces a lost one. `quord split %d` spreads the data",
+			c.nodeList(e.nodes), verb, why, e.whole.Tablet),
+	}
+	for _, id := range e.nodes {
+		out.Nodes = append(out.Nodes, id.String())
+	}
+	return out
 }

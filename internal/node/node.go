@@ -237,7 +237,7 @@ func (n *Node) storeConfig() store.Config {
 }
 
 // growth splits a tablet with more than 256 MiB of data, which is also the largest part that moves at once.
-var growth = core.Growth{MaxBytes: 256 << 20, PerNode: 2, Busy: 30 * time.Second}
+var growth = core.Growth{MaxBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
 
 func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	var seed [8]byte
@@ -255,7 +255,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)
 	} else {
-		cfg.MinFree = minFree(total)
+		cfg.MinFree, cfg.DiskSize = minFree(total), total
 	}
 	if medium := store.InMemory(filepath.Join(n.cfg.Dir, storeDir)); medium != "" {
 		cfg.InMemory = true

@@ -15,6 +15,9 @@ import (
 // processorsEvery is the interval at which the core learns how busy the processors are.
 const processorsEvery = 5 * time.Second
 
+// adjustProcessors changes a measurement only with the build tag testload.
+var adjustProcessors = func(p core.Processors) core.Processors { return p }
+
 // processorTimes are times since some moment in the past.
 type processorTimes struct {
 	at     time.Duration // see elapsed
@@ -33,7 +36,7 @@ func (n *Node) watchProcessors() {
 		n.worker.do(n.ctx, func(c *core.Core) {
 			now.at, now.asleep = elapsed(), n.worker.asleep
 			if last.at > 0 {
-				c.SetProcessors(now.since(&last))
+				c.SetProcessors(adjustProcessors(now.since(&last)))
 			}
 		})
 		last = now
@@ -53,6 +56,7 @@ func (t *processorTimes) since(earlier *processorTimes) core.Processors {
 	p := core.Processors{Lanes: max(laneCount, 1)}
 	// If the machine is overloaded, the worker also waits for a processor. It cannot have used more than the whole process.
 	p.Worker = max(min(1-part(t.asleep-earlier.asleep), used), 0)
+	p.Sessions = min((used-p.Worker)/float64(p.Lanes), 1) // the clients have as many loops at a time as there are lanes
 	p.Idle = max(min(part(t.idle-earlier.idle), float64(runtime.GOMAXPROCS(0))-used), 0)
 	return p
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ func TestIdleTime(t *testing.T) {
 	earlier := processorTimes{at: time.Minute, idle: time.Hour, used: time.Second, asleep: time.Minute}
 	now := processorTimes{at: time.Minute + 10*time.Second, idle: time.Hour + 15*time.Second, used: 9 * time.Second, asleep: time.Minute + 4*time.Second}
 	p := now.since(&earlier)
-	if p.Worker != 0.6 || p.Idle != min(1.5, float64(runtime.GOMAXPROCS(0))-0.8) {
+	if p.Worker != 0.6 || math.Abs(p.Sessions*float64(p.Lanes)-0.2) > 0.001 || p.Idle != min(1.5, float64(runtime.GOMAXPROCS(0))-0.8) {
 		t.Errorf("%+v", p)
 	}
 	now.used = 2 * time.Second // the worker has waited for a processor

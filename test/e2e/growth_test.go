@@ -1,17 +1,21 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// A cluster of three nodes has one tablet. A fourth node gets a part of the data, because the tablet is split. Afterwards an
-// operator changes the number of replicas. Everything stays readable.
+// A cluster of three nodes has one tablet. A fourth node may replace a machine, so it is no reason for a split yet, and the status says
+// so. With a fifth one, all get a part of the data. Afterwards an operator changes the number of replicas. Everything stays readable.
 func TestGrowth(t *testing.T) {
 	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 3})
@@ -24,22 +28,28 @@ func TestGrowth(t *testing.T) {
 		t.Errorf("three nodes have %d tablets, want 1", ring.Tablets)
 	}
 
-	fourth, err := c.Add()
+	join(ctx, t, c)
+	_, err = c.WaitHealthy(ctx, c.Nodes[0], func(s admin.Status) bool {
+		return s.Nodes.Up == 4 && s.EmptyNodes != nil && strings.Contains(s.EmptyNodes.Why, "may replace another one")
+	})
 	must(t, err)
-	must(t, fourth.Start())
-	must(t, fourth.WaitReady(ctx))
+	if said := quord(ctx, t, c, "status"); !strings.Contains(said, "holds no data: tablet 0 stays whole") || !strings.Contains(said, "`quord split 0`") {
+		t.Errorf("quord status with four nodes:\n%s", said)
+	}
+
+	join(ctx, t, c)
 	awaitRing(t, c, c.Nodes[0], func(ring admin.Ring) error {
 		for _, n := range ring.Nodes {
 			if n.Holds == 0 || n.Holds == 8 {
 				return fmt.Errorf("a node holds %d of 8 tablets", n.Holds)
 			}
 		}
-		if ring.Tablets != 8 || len(ring.Nodes) != 4 {
-			return fmt.Errorf("%d nodes have %d tablets, want 4 with 8", len(ring.Nodes), ring.Tablets)
+		if ring.Tablets != 8 || len(ring.Nodes) != 5 {
+			return fmt.Errorf("%d nodes have %d tablets, want 5 with 8", len(ring.Nodes), ring.Tablets)
 		}
 		return nil
 	})
-	healthy(t, c, c.Nodes[1], 4, time.Minute)
+	healthy(t, c, c.Nodes[1], 5, time.Minute)
 
 	if said := quord(ctx, t, c, "set", "replicas", "4", "--dry-run"); !strings.Contains(said, "each tablet would get 4 instead of 3 replicas") {
 		t.Errorf("quord set replicas 4 --dry-run: %s", said)
@@ -58,4 +68,73 @@ func TestGrowth(t *testing.T) {
 			stored(ctx, t, n, "before", 300)
 		}
 	}
+}
+
+// join adds a node, and waits until it is ready.
+func join(ctx context.Context, t *testing.T, c *cluster.Cluster) *cluster.Node {
+	t.Helper()
+	n, err := c.Add()
+	must(t, err)
+	must(t, n.Start())
+	must(t, n.WaitReady(ctx))
+	return n
+}
+
+// Both ways of doc/operating.md to replace a machine leave the one tablet of three nodes whole.
+func TestReplacingMachinesSplitsNothing(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
+	ctx := within(t, 4*time.Minute, "replacing two machines")
+	store(ctx, t, c.Nodes[2], "k", 300)
+	for i, old := range c.Nodes[:2] {
+		fresh := join(ctx, t, c)
+		// The leader has decided about a split by the time it gives a reason.
+		_, err := c.WaitHealthy(ctx, fresh, func(s admin.Status) bool {
+			return s.Tablets.Total > 1 || s.EmptyNodes != nil && strings.Contains(s.EmptyNodes.Why, "stays whole")
+		})
+		must(t, err)
+		awaitExpendable(ctx, t, old)
+		if i == 0 {
+			verb(t, c, old, 0, "leave")
+		} else {
+			id := idOf(t, c, fresh, old)
+			must(t, old.Kill())
+			_, err := c.WaitStatus(ctx, fresh, func(s admin.Status) bool { return s.Nodes.Down == 1 && s.Tablets.Unavailable == 0 })
+			must(t, err)
+			until(ctx, t, func() bool {
+				_, _, code, err := c.Quord(ctx, fresh, "replace", id)
+				return err == nil && code == 0
+			}, func() string { return "the dead node cannot be replaced" })
+		}
+		s, err := c.WaitHealthy(ctx, fresh, func(s admin.Status) bool { return s.Nodes == admin.NodeCounts{Up: 3} })
+		must(t, err)
+		if s.Tablets.Total != 1 || s.EmptyNodes != nil {
+			t.Fatalf("after replacement %d: %d tablets, and these nodes hold nothing: %+v", i, s.Tablets.Total, s.EmptyNodes)
+		}
+		stored(ctx, t, fresh, "k", 300)
+	}
+}
+
+// Load alone splits a tablet, also if it consists of reads that the leader answers under its lease. The client sees no error.
+func TestLoadSplitsATablet(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1, Tags: []string{"testload"}})
+	ctx := within(t, 3*time.Minute, "a split by load")
+	store(ctx, t, c.Nodes[0], "k", 300)
+	db := client(t, leaderOf(ctx, t, c, key("k", 0)))
+	for tablets := 1; tablets == 1; {
+		for range 50 {
+			_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
+				for i := range 2000 {
+					p.Exists(ctx, strconv.Itoa(i))
+				}
+				return nil
+			})
+			must(t, err)
+		}
+		s, err := c.Status(ctx, c.Nodes[0])
+		must(t, err)
+		tablets = s.Tablets.Total
+	}
+	stored(ctx, t, c.Nodes[1], "k", 300)
 }

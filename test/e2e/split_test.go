@@ -34,7 +34,7 @@ func TestAnOperatorDecidesAboutSplits(t *testing.T) {
 	if s := split("--dry-run"); !s.CrossSlot || !strings.Contains(s.Answer, "coordinator") {
 		t.Error(s.Answer)
 	}
-	// A fourth node is a reason to split the tablet, but not now.
+	// A fourth node would be a reason to split the tablet.
 	if out, errs, code, err := c.Quord(ctx, c.Nodes[1], "set", "split", "never"); err != nil || code != 0 {
 		t.Fatalf("%v, exit code %d: %s%s", err, code, out, errs)
 	}

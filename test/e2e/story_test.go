@@ -56,9 +56,6 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 		healthy(t, c, first, nodes, 2*time.Minute)
 		work(fmt.Sprintf("on %d nodes", nodes))
 	}
-	// Five nodes are a reason to split the tablet, although the programs use keys of several slots together.
-	_, err := c.WaitHealthy(ctx, first, func(s admin.Status) bool { return s.Tablets.Total > 1 && s.Tablets.Splitting == 0 })
-	must(t, err)
 	for {
 		ring, err := c.Ring(ctx, first)
 		must(t, err)

@@ -53,7 +53,7 @@ func main() {
 func measure(ctx context.Context, mib, splits, elements int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Flags: []string{"--memory", memory}})
+	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 8, Flags: []string{"--memory", memory}})
 	if err != nil {
 		return err
 	}

@@ -119,10 +119,15 @@ func join(ctx context.Context, c *cluster.Cluster, l *load) error {
 	if err == nil {
 		err = c.WaitJoined(ctx, n)
 	}
-	if err == nil {
-		l.add(n.Addr)
+	if err != nil {
+		return err
 	}
-	return err
+	l.add(n.Addr)
+	// One new node causes a split only after ten minutes.
+	if _, stderr, code, err := c.Quord(ctx, n, "split", "0"); err != nil || code != 0 {
+		return fmt.Errorf("split: exit code %d, %w: %s", code, err, stderr)
+	}
+	return nil
 }
 
 func leave(ctx context.Context, c *cluster.Cluster, l *load) error {

@@ -132,6 +132,14 @@ type Status struct {
 	CommandMemory int `json:"command_memory_bytes"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
+	// EmptyNodes is nil if every node holds data, and while the cluster is not healthy.
+	EmptyNodes *EmptyNodes `json:"empty_nodes,omitempty"`
+}
+
+// EmptyNodes lists the ids of the nodes that hold no replica of any tablet. Why names them, the reason and the remedy.
+type EmptyNodes struct {
+	Nodes []string `json:"nodes"`
+	Why   string   `json:"why"`
 }
 
 // KeptSlot is a slot in which the keys of keyspaces are kept together. Keys and Bytes do not count the keys that were in the slot

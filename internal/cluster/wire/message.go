@@ -193,6 +193,9 @@ type NodeStatus struct {
 	PlainClients, PlainSeen uint64
 	Hints                   Hints
 	Rejected                Rejected
+
+	// Nodes of format 2 do not send this field.
+	Growth Growth
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -401,7 +404,8 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(b, []byte(m.Version))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 	b = m.Failover.append(m.Transactions.append(b))
-	return m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
+	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
+	return m.Growth.append(b)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -589,6 +593,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			p.Failover = decodeFailover(&r)
 			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
 			p.Hints, p.Rejected = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}, Rejected{Kept: r.Uvarint(), Lost: r.Uvarint()}
+			p.Growth = decodeGrowth(&r)
 		}
 		m = p
 	case KindRegistryRequest:

@@ -1,44 +1,52 @@
 package statemachine
 
 import (
-	"sync/atomic"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// maxCoordinated is about the most bytes that the coordinator reads or changes for one command.
-const maxCoordinated = 64 << 20
-
-// CrossSlotUse counts the commands that use keys of several slots of a tablet together, on one node. After a split, the coordinator
-// would have to execute many of them. Any goroutine may use it.
-type CrossSlotUse struct {
-	commands atomic.Uint64
-	huge     atomic.Bool
-}
-
-// Take returns the number of commands since the last call, and whether one of them was too large for the coordinator.
-func (u *CrossSlotUse) Take() (commands uint64, huge bool) {
-	return u.commands.Swap(0), u.huge.Swap(false)
-}
-
-// noteCrossSlot reports whether the command that was just evaluated has used several slots together, and counts it in l, which may
-// be nil. written is the size of its changes in bytes.
+// noteCrossSlot reports whether State.CrossSlot records the command that was just evaluated, because it has used several slots
+// together. It counts the command in l, which may be nil. written is the size of its changes in bytes.
 func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l *Lookups) bool {
 	// From format 2 on, a script or a transaction with a command on all keys counts, too.
 	scans := v.slots.all && f.Has(format.Transactions) && (c.Spec.IsScript() || c.Spec.Flags&eval.Nested != 0)
-	if !scans && (!v.crossSlot(c) || c.Spec == specVersions || c.Spec == specLook) {
+	kind := growth.Joint
+	switch {
+	case scans:
+	case v.slots.several && c.Spec.Split != eval.None && c.Spec.IsWrite():
+		kind = growth.Divisible
+	case !v.crossSlot(c) || c.Spec == specVersions || c.Spec == specLook:
 		return false
+	case readsSingleKeys(c):
+		kind = growth.Reading
 	}
 	if l != nil {
-		l.CrossSlot.commands.Add(1)
-		if max(v.read, written, v.slots.renamed) > maxCoordinated {
-			l.CrossSlot.huge.Store(true)
-		}
+		l.Meter.Several(kind, max(v.read, written, v.slots.renamed))
 	}
-	return true
+	return kind == growth.Joint
+}
+
+// readsSingleKeys reports whether a command is a transaction without WATCH whose commands read one key each, and not the time.
+func readsSingleKeys(c *request.Command) bool {
+	if c.Spec.IsWrite() || c.Spec.Flags&eval.Nested == 0 {
+		return false
+	}
+	t, _ := c.Transaction()
+	return len(t.Watched) == 0 && !slices.ContainsFunc(t.Commands, func(inner request.Command) bool {
+		return inner.Spec == nil || inner.Spec.HasSeveralKeys() || inner.Spec.Flags&eval.UsesTime != 0 || inner.UsesOtherKeys()
+	})
+}
+
+// sample counts some of the commands in l, which may be nil. The one at a position of its request was just evaluated.
+func (v *view) sample(seed uint64, position int, l *Lookups) {
+	if growth.Picks(seed, position) && l != nil {
+		l.Meter.Sample(v.slots.first, v.slots.some && !v.slots.several)
+	}
 }
 
 // These commands are divided by tablets, for WATCH and for the looks of MGET.

@@ -1,13 +1,17 @@
 package statemachine
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/quorddb/quord/internal/cluster/growth"
+)
 
 // Lookups counts the keys that reads of a tablet have looked up on a node. It fills a cache line, because many processors
 // change it all the time.
 type Lookups struct {
 	found, missed atomic.Uint64
-	CrossSlot     CrossSlotUse // reads and writes
-	_             [32]byte
+	Meter         growth.Meter // reads and writes
+	_             [16]byte
 }
 
 // add adds the lookups of one request. l may be nil.

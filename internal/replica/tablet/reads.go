@@ -278,14 +278,15 @@ const CrossSlotEvery = time.Hour
 // means never. That of a read may be up to CrossSlotEvery ago.
 func (g *Group) CrossSlot() int64 { return g.head.state.CrossSlot }
 
-// RecordCrossSlot proposes a CrossSlot if the last one is long ago.
-func (g *Group) RecordCrossSlot(now time.Duration) {
+// RecordCrossSlot proposes a CrossSlot if the last one is long ago, and reports whether it has tried that.
+func (g *Group) RecordCrossSlot(now time.Duration) bool {
 	if !g.Serving() || g.reads.crossSlot > g.head.applied.Index || g.clock.Now(now)-g.CrossSlot() < CrossSlotEvery.Milliseconds() {
-		return
+		return false
 	}
 	at := g.lastIndex() + 1
 	g.touch(now)
 	if g.propose(&statemachine.Entry{Kind: statemachine.CrossSlot, Time: g.clock.Now(now)}) == request.Accepted {
 		g.reads.crossSlot = at
 	}
+	return true
 }

@@ -1,0 +1,206 @@
+package growth
+
+import (
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+)
+
+// Limits determine when a tablet needs a split. The zero value never splits any.
+type Limits struct {
+	// MaxBytes is the largest size of a tablet, without its other replicas. It also bounds the size of snapshots. 0 means no bound.
+	MaxBytes int64
+	// CrowdedBytes replaces MaxBytes if the disk of a replica is half full, and that of a node without one is at most half as full.
+	// 0 means that disks do not matter.
+	CrowdedBytes int64
+	// PerNode is how many tablets there are at least for each node, once the cluster has more nodes than replicas of a tablet. Without
+	// them, some nodes would have nothing to do. 0 means any number.
+	PerNode int
+	// Probation is how long the newest node does not count, because it may replace another one.
+	Probation time.Duration
+	// Busy is how long a tablet takes most of a processor before it is split by load. 0 means that load splits none. Load alone never
+	// makes more tablets than all nodes have lanes, and only while a processor is idle.
+	Busy time.Duration
+}
+
+const (
+	// MostBusy is the part of one processor from which a tablet counts as busy.
+	MostBusy = 0.7
+	// mostIdle is how much of a processor must be idle on some node for a split by load.
+	mostIdle = 0.5
+)
+
+// Cluster is what a leader knows of all nodes.
+type Cluster struct {
+	// Nodes counts the members that are neither down nor leaving. Grown is the time since their number last rose.
+	Nodes int
+	Grown time.Duration
+	// Replicas is the setting, and Tablets the current number.
+	Replicas, Tablets int
+	// Lanes is the number of goroutines that apply entries, on all nodes. Idle is the most idle processors of any node.
+	Lanes int
+	Idle  float64
+	// Never is the setting `split never`. Coordinator is false in format 1, in which a split makes spanning commands fail.
+	Never, Coordinator bool
+}
+
+// Tablet is what a leader knows of its tablet.
+type Tablet struct {
+	Slots int
+	Bytes int64
+	// FullestDisk is the used part of the fullest disk with a replica, and EmptiestDisk that of the emptiest one without, in percent.
+	// Both are 0 if they are unknown.
+	FullestDisk, EmptiestDisk int
+	// Busy is for how long the tablet has taken MostBusy of a processor.
+	Busy time.Duration
+	// Spanned: a command has spanned within the last day. Huge: one that is too large for the coordinator.
+	Spanned, Huge bool
+	Recent        Counts
+}
+
+// Need is a reason to split a tablet. Statuses carry the numbers, so they never change.
+type Need uint8
+
+// The values of Need.
+const (
+	NoNeed Need = iota
+	// LaterShare becomes Share when the probation of the newest node ends. Until then the tablet is not split.
+	LaterShare
+	Share
+	Load
+	Size
+)
+
+// Veto is a reason not to split a tablet. Statuses carry the numbers, so they never change.
+type Veto uint8
+
+// The values of Veto.
+const (
+	NoVeto Veto = iota
+	Setting
+	Spanned
+	MostlySpanning
+	OneSlot
+	Huge
+)
+
+// Decision tells whether a tablet is split, and why or why not. It has no Veto without a Need.
+type Decision struct {
+	Need Need
+	Veto Veto
+}
+
+// Splits reports whether the tablet is split now.
+func (d Decision) Splits() bool { return d.Need > LaterShare && d.Veto == NoVeto }
+
+// Hindered reports whether the tablet would be split now if no command spanned.
+func (d Decision) Hindered() bool {
+	return d.Need > LaterShare && (d.Veto == Spanned || d.Veto == MostlySpanning)
+}
+
+// Why returns why the tablet stays whole despite a need, as the words after "because". Otherwise it returns "".
+func (d Decision) Why() string {
+	switch d.Veto {
+	case NoVeto:
+	case Setting:
+		return "of `quord set split never`"
+	case Spanned:
+		return "commands use keys of several of its slots together"
+	case MostlySpanning:
+		return "over a fifth of its commands use keys of several of its slots together"
+	case OneSlot:
+		return "four fifths of its commands use one slot"
+	case Huge:
+		return "a command has used over 64 MiB in several of its slots together"
+	default:
+		return "of a reason that only a newer version knows"
+	}
+	if d.Need == LaterShare {
+		return "the newest node may replace another one, and counts only after ten minutes"
+	}
+	return ""
+}
+
+// Decide returns the first need of a tablet that nothing vetoes, or else the most urgent one with its veto. A single slot has no need.
+func (l Limits) Decide(c *Cluster, t *Tablet) (d Decision) {
+	if t.Slots < 2 {
+		return d
+	}
+	for _, n := range [...]Need{Share, Size, Load, LaterShare} {
+		if !l.has(n, c, t) {
+			continue
+		}
+		next := Decision{n, l.veto(n, c, t)}
+		if next.Splits() {
+			return next
+		}
+		if d.Need == NoNeed {
+			d = next
+		}
+	}
+	return d
+}
+
+// has reports whether a tablet has a need.
+func (l Limits) has(n Need, c *Cluster, t *Tablet) bool {
+	switch n {
+	case Share:
+		return l.tooWide(t, l.counted(c), c.Replicas)
+	case LaterShare:
+		return l.tooWide(t, c.Nodes, c.Replicas)
+	case Size:
+		crowded := t.FullestDisk >= 50 && t.EmptiestDisk > 0 && 2*t.EmptiestDisk <= t.FullestDisk
+		return l.TooLarge(t.Bytes) || crowded && l.CrowdedBytes > 0 && t.Bytes > l.CrowdedBytes
+	default:
+		return l.Busy > 0 && t.Busy >= l.Busy && c.Tablets < c.Lanes && c.Idle >= mostIdle
+	}
+}
+
+// counted returns the number of nodes, without the newest one during its probation.
+func (l Limits) counted(c *Cluster) int {
+	if c.Grown < l.Probation {
+		return c.Nodes - 1
+	}
+	return c.Nodes
+}
+
+// TooLarge reports whether a tablet of this size exceeds MaxBytes.
+func (l Limits) TooLarge(bytes int64) bool { return l.MaxBytes > 0 && bytes > l.MaxBytes }
+
+// tooWide reports whether a tablet has so many slots that there are too few tablets for all nodes.
+func (l Limits) tooWide(t *Tablet, nodes, replicas int) bool {
+	return l.PerNode > 0 && nodes > replicas && t.Slots > slot.Count/(nodes*l.PerNode)
+}
+
+func (l Limits) veto(n Need, c *Cluster, t *Tablet) Veto {
+	switch {
+	case c.Never:
+		return Setting
+	case t.Huge:
+		return Huge
+	case t.Spanned && (!c.Coordinator || n == Share || n == LaterShare || n == Size && l.counted(c) <= c.Replicas):
+		return Spanned
+	case n != Load:
+		return NoVeto
+	case 5*t.Recent.Spanning > t.Recent.Commands:
+		return MostlySpanning
+	case t.Recent.OneSlot > 0 && 5*t.Recent.OneSlot >= 4*t.Recent.Commands:
+		return OneSlot
+	}
+	return NoVeto
+}
+
+// Census knows when the number of nodes last rose. A node that starts takes that for a rise, so it never splits too early.
+type Census struct {
+	nodes int
+	rose  time.Duration
+}
+
+// Count takes the current number of nodes, and returns Cluster.Grown.
+func (c *Census) Count(now time.Duration, nodes int) time.Duration {
+	if nodes > c.nodes {
+		c.rose = now
+	}
+	c.nodes = nodes
+	return now - c.rose
+}

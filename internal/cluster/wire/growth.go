@@ -1,0 +1,44 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/quorddb/quord/internal/base/codec"
+)
+
+// Growth is the part of a status from which other nodes decide about splits and families, and explain that.
+type Growth struct {
+	// DiskUsed is the used part of the node's disk in percent, rounded up; 0 if it is unknown.
+	DiskUsed uint8
+	// Need and Veto are the growth.Decision that keeps Tablet whole, which the node leads. Need is 0 if there is no such tablet.
+	Need, Veto uint8
+	Tablet     uint32
+	// Families lists the prefixes whose keys the node's clients use together, the busiest one first.
+	Families []Family
+}
+
+// Family is a prefix, with the number of commands a second that use several of its keys together.
+type Family struct {
+	Prefix string
+	Rate   uint64
+}
+
+func (g *Growth) append(b []byte) []byte {
+	b = binary.AppendUvarint(append(b, g.DiskUsed, g.Need, g.Veto), uint64(g.Tablet))
+	b = binary.AppendUvarint(b, uint64(len(g.Families)))
+	for _, f := range g.Families {
+		b = binary.AppendUvarint(codec.AppendBlob(b, []byte(f.Prefix)), f.Rate)
+	}
+	return b
+}
+
+func decodeGrowth(r *codec.Reader) (g Growth) {
+	if len(r.Rest()) == 0 {
+		return g
+	}
+	g = Growth{DiskUsed: r.Byte(), Need: r.Byte(), Veto: r.Byte(), Tablet: r.Uvarint32()}
+	for range r.Count(2) {
+		g.Families = append(g.Families, Family{Prefix: string(r.Blob()), Rate: r.Uvarint()})
+	}
+	return g
+}
