@@ -95,7 +95,7 @@ func (f *growthFacts) decide(c *Core, p *tabletState) growth.Decision {
 		Slots: int(slots.End - slots.First), Bytes: p.group.Sizes().Bytes.Total(),
 		Spanned: hasSpanned(c, p), Huge: p.use.Huge(c.now.Mono), Recent: p.use.Recent(),
 	}
-	if since := p.usage.busySince; since > 0 {
+	if since := p.usage.busySince; since > 0 && c.processors.Worker+c.processors.Sessions >= growth.MostBusy {
 		t.Busy = c.now.Mono - since
 	}
 	if t.Bytes > c.cfg.Growth.CrowdedBytes {

@@ -224,7 +224,7 @@ func TestWaitingClientsKeepATabletWhole(t *testing.T) {
 func (w *world) mustStayWhole(why string) {
 	w.t.Helper()
 	w.run(10 * time.Second)
-	if n := w.nodes[0].Core().Slots().Len(); n != 1 {
+	if n := w.Running()[0].Core().Slots().Len(); n != 1 {
 		w.t.Fatalf("there are %d tablets, want 1", n)
 	}
 	workers := w.Leader(0).Core().StatusInfo().Workers
