@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/sim"
 )
 
 // A write's reply may be longer than a frame, and than a stored result. Its client gets it at any node.
@@ -72,6 +73,21 @@ func TestTheSmallestMemberLimitsCommands(t *testing.T) {
 	small.Start()
 	w.settled(time.Minute)
 	ask(done)
+}
+
+// Until the raise the limits are fixed, so a node that would not survive them says so.
+func TestASmallNodeWarnsUntilTheRaise(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, Format: 2})
+	n := w.nodes[0]
+	for mib, warns := range []bool{false, true} { // 0 stands for a large machine
+		n.Kill()
+		n.CommandMemory = uint32(32 * mib)
+		n.Start()
+		w.run(time.Second)
+		if log := w.Recent(100); strings.Contains(log, "would kill it again at each start") != warns {
+			t.Errorf("the node warns: want %t\n%s", warns, log)
+		}
+	}
 }
 
 // A value that would kill the smallest member does not enter the log, at whichever node it arrives.

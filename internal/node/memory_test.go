@@ -1,9 +1,14 @@
 package node
 
 import (
+	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // The log of a node on tmpfs warns of it, and so does the status at each node. The cluster is healthy all the same.
@@ -27,5 +32,28 @@ func TestDirectoryInMemory(t *testing.T) {
 		if err != nil || !strings.Contains(strings.Join(s.Warnings, "\n"), "("+second.addr+") is in memory") {
 			t.Errorf("the status at %s warns of %q, %v", m.addr, s.Warnings, err)
 		}
+	}
+}
+
+// A script that would take all memory of a container ends with an error long before.
+func TestTheMachineLimitsAScript(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	cfg := m.config("--init")
+	cfg.Machine = 256 * config.MiB
+	var err error
+	if m.node, err = Open(t.Context(), cfg, console.Build{}, slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
+		t.Fatal(err)
+	}
+	m.healthy(1)
+	eventually(t, "the limit holds", func() error {
+		if s, err := (&backend{node: m.node}).Status(t.Context()); err != nil || s.CommandMemory != 32<<20 {
+			return fmt.Errorf("a command may take %d bytes: %v", s.CommandMemory, err)
+		}
+		return nil
+	})
+	reply, err := m.client().do("EVAL", "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1000000 + i) end", "1", "k")
+	if got := fmt.Sprint(reply, err); !strings.Contains(got, "it allocates more than 32 MiB") {
+		t.Errorf("the script ends with %.200q", got)
 	}
 }

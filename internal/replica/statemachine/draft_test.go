@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -8,11 +9,13 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
-// timedSource is a Source of strings, each in a tablet with a time of its own.
+// timedSource is a Source of strings and one hash, each in a tablet with a time of its own.
 type timedSource struct {
 	Source
 	keys map[string]timedKey
@@ -21,6 +24,14 @@ type timedSource struct {
 type timedKey struct{ tabletTime, expireAt int64 }
 
 func (s timedSource) record(name string) *record.Record {
+	if name == "hash" { // only its field expires
+		v := &memview.View{Max: 100, Time: 1}
+		c := words("HSETEX", name, "PXAT", fmt.Sprint(s.keys[name].expireAt), "FIELDS", "1", "f", "v")
+		command.Evaluate(v, c.Spec, c.Args, nil)
+		r, _ := v.Get([]byte(name))
+		r.Version = 1
+		return &r
+	}
 	return &record.Record{Kind: record.String, Version: 1, ExpireAt: s.keys[name].expireAt, Value: []byte("1")}
 }
 
@@ -55,15 +66,16 @@ func (s timedSource) List(_ uint8, _ txn.Range, fn func(name string, value []byt
 
 // The times of tablets differ. All commands of a transaction must agree whether a key exists in its last milliseconds.
 func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
-	source := timedSource{keys: map[string]timedKey{"first": {1000, 0}, "behind": {997, 999}, "ahead": {1003, 1002}}}
+	source := timedSource{keys: map[string]timedKey{"first": {1000, 0}, "behind": {997, 999}, "ahead": {1003, 1002}, "hash": {997, 999}}}
 	for calls, want := range map[string]string{
-		"r('exists', 'behind'), r('pttl', 'behind')":                       ":1 :2",
-		"r('pttl', 'behind'), r('ttl', 'behind')":                          ":2 :0",
-		"r('incr', 'first'), r('incr', 'behind'), r('incr', 'behind')":     ":2 :2 :3",
-		"r('time')[2], r('exists', 'behind'), r('time')[2]":                "$6 997000 :1 $6 997000",
-		"r('exists', 'ahead'), r('pttl', 'ahead')":                         ":0 :-2",
-		"#r('keys', 'behind'), #r('keys', 'ahead')":                        ":1 :0",
-		"r('pexpire', 'ahead', 5), r('pexpire', 'first', 5), r('time')[1]": ":0 :1 $1 1",
+		"r('exists', 'behind'), r('pttl', 'behind')":                         ":1 :2",
+		"r('pttl', 'behind'), r('ttl', 'behind')":                            ":2 :0",
+		"r('incr', 'first'), r('incr', 'behind'), r('incr', 'behind')":       ":2 :2 :3",
+		"r('time')[2], r('exists', 'behind'), r('time')[2]":                  "$6 997000 :1 $6 997000",
+		"r('hpttl', 'hash', 'fields', 1, 'f')[1], r('hexists', 'hash', 'f')": ":2 :1",
+		"r('exists', 'ahead'), r('pttl', 'ahead')":                           ":0 :-2",
+		"#r('keys', 'behind'), #r('keys', 'ahead')":                          ":1 :0",
+		"r('pexpire', 'ahead', 5), r('pexpire', 'first', 5), r('time')[1]":   ":0 :1 $1 1",
 	} {
 		d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Format: format.Newest, MaxValue: 100})
 		c := words("EVAL", "local r = redis.call return {"+calls+"}", "0")

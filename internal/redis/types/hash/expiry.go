@@ -162,25 +162,28 @@ func evalHPersist(v eval.View, args [][]byte, out []byte) []byte {
 }
 
 func evalHTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1000, v.Now(), out)
+	return fieldTime(v, args, 1000, true, out)
 }
 
 func evalHPTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1, v.Now(), out)
+	return fieldTime(v, args, 1, true, out)
 }
 
 func evalHExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1000, 0, out)
+	return fieldTime(v, args, 1000, false, out)
 }
 
 func evalHPExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1, 0, out)
+	return fieldTime(v, args, 1, false, out)
 }
 
-// fieldTime appends the expiry of fields relative to base, rounded up to units.
-func fieldTime(v eval.View, args [][]byte, unit, base int64, out []byte) []byte {
+// fieldTime appends the expiry of fields, or the time until then, rounded up to units.
+func fieldTime(v eval.View, args [][]byte, unit int64, fromNow bool, out []byte) []byte {
 	return eachField(v, args, out, func(_ *collection.Hash, _, _ []byte, expiry int64) int64 {
-		left := expiry - base
+		left := expiry
+		if fromNow {
+			left -= v.Now() // while the hash is open, that is the time of its tablet
+		}
 		n := left / unit
 		if left%unit > 0 {
 			n++
