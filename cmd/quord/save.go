@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
@@ -13,6 +14,10 @@ import (
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 )
+
+// savePause passes before the backup of a BGSAVE. Tools for Redis Cluster send that to every master, and one backup then serves them all.
+// Otherwise --backup-keep would delete an earlier one for each node.
+const savePause = time.Second
 
 // backupOfNode returns what a node does for SAVE and BGSAVE: the work of `quord backup`. It returns nil without --backup-to.
 func backupOfNode(cfg config.Serve, log *slog.Logger) (node.Backup, error) {
@@ -30,7 +35,17 @@ func backupOfNode(cfg config.Serve, log *slog.Logger) (node.Backup, error) {
 	progress := backup.Progress{Log: slog.NewLogLogger(log.Handler(), slog.LevelInfo).Writer(), Show: func(string) {}}
 	options := backup.TakeOptions{To: recipients, Version: thisBuild().Version, Queue: true, Progress: progress}
 	return func(ctx context.Context, connect func() net.Conn) error {
+		options := options
+		options.Since = time.Now().Add(savePause / 2) // the clocks of the nodes may differ a little
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(savePause):
+		}
 		b, err := backup.Take(ctx, client.Login{Addr: "this node", Through: connect}, dest, options)
+		if errors.Is(err, backup.ErrDone) {
+			return nil
+		}
 		if b == nil {
 			return err
 		}

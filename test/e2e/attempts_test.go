@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -122,8 +123,16 @@ func TestNoToolRepeatsUnansweredWritesWithoutAnAttempt(t *testing.T) {
 	const fill = "for i = 1, 3000 do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end return 1"
 	must(t, client(t, from).Eval(ctx, fill, []string{"list"}).Err())
 	expect(ctx, t, from, 0, "1 key", "backup", dest)
-	must(t, client(t, to).Do(ctx, "ACL", "SETUSER", "default", "-quord.attempt").Err())
 	const advice = "may still apply these writes"
+	binary, err := cluster.Binary()
+	must(t, err)
+	piped := exec.CommandContext(ctx, binary, "import", "-", "--addr", newStall(t, to, "RPUSH").Addr().String())
+	piped.Stdin = strings.NewReader(expect(ctx, t, from, 0, "list", "export", "-"))
+	if said, err := piped.CombinedOutput(); err == nil || !strings.Contains(string(said), advice) {
+		t.Errorf("an import from a pipe: %v: %s", err, said)
+	}
+	must(t, client(t, to).FlushAll(ctx).Err())
+	must(t, client(t, to).Do(ctx, "ACL", "SETUSER", "default", "-quord.attempt").Err())
 	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "QUORD.STORE").Addr().String())
 	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
 	expect(ctx, t, to, 0, "", "restore", "--abandon")

@@ -43,11 +43,16 @@ func TestBGSAVEMakesABackup(t *testing.T) {
 	finished(scripts[0])
 	expect(ctx, t, nil, 0, "is intact: 1 key", "verify-backup", dest)
 
+	first, err := os.ReadDir(dest)
+	must(t, err)
 	for _, script := range scripts {
 		must(t, script.BgSave(ctx).Err())
 	}
 	for _, script := range scripts {
 		finished(script)
+	}
+	if folders, err := os.ReadDir(dest); err != nil || len(folders) != 2 || folders[0].Name() != first[0].Name() {
+		t.Errorf("BGSAVE at every node has left %v after %v: %v", folders, first, err)
 	}
 
 	before := db.LastSave(ctx).Val()

@@ -25,6 +25,8 @@ type TakeOptions struct {
 	To Recipients
 	// Queue makes the backup wait while another one is running. Otherwise it fails.
 	Queue bool
+	// Since is zero, or makes Take return ErrDone instead of a backup if the destination has one of all keys from this time or later.
+	Since time.Time
 	// Version is that of this binary.
 	Version string
 	Progress
@@ -40,6 +42,9 @@ const (
 	// keepEvery is the interval of the signs of life. The nodes close their snapshots after a minute without one.
 	keepEvery = 10 * time.Second
 )
+
+// ErrDone means that another backup has what TakeOptions.Since asks for.
+var ErrDone = errors.New("another node has made the backup")
 
 // errLost is wrapped by the error if no replica of a tablet can give a page of its snapshot.
 var errLost = errors.New("no replica can give its content at the cut")
@@ -65,7 +70,7 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 		}
 		fmt.Fprintf(o.Log, "quord: the backup begins again: %v\n", err)
 	}
-	if o.Match != "" {
+	if o.Match != "" || errors.Is(err, ErrDone) {
 		return b, err
 	}
 	ctx, cancel := afterwards(ctx)
@@ -80,6 +85,23 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 		return b, fmt.Errorf("the backup is complete, but `quord status` and LASTSAVE do not know it: %w", err)
 	}
 	return b, nil
+}
+
+// isDone reports whether the destination has what Since asks for.
+func (t *taking) isDone(ctx context.Context, to bucket.Bucket) bool {
+	if t.Since.IsZero() {
+		return false
+	}
+	names, _ := to.List(ctx, "") // the backup reports what is wrong with the destination
+	for _, name := range backupsAmong(names) {
+		if name < nameOf(t.Since, "") {
+			break
+		}
+		if m, err := readManifest(ctx, to, name); err == nil && m.Cluster == t.cluster.id && m.Match == "" && m.Encrypted == (len(t.To) > 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // behindAnother reports whether the cluster has refused a backup because it makes one at a time.
@@ -115,6 +137,9 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	stop := t.keepAlive(ctx)
 	defer stop()
 	now := time.Now().UTC().Truncate(time.Millisecond)
+	if t.isDone(ctx, to) { // only now no other one is under way
+		return nil, ErrDone
+	}
 	name := nameOf(now, t.cluster.id)
 	b := &Backup{bucket: to, folder: name, Manifest: &Manifest{
 		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.id, Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,

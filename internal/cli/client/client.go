@@ -167,7 +167,7 @@ func Unfenced(err error) error {
 		return err
 	}
 	return fmt.Errorf("%v; the node may still apply these writes: restart it, if it runs, before you repeat the command. "+
-		"With format 3 and the right to QUORD.ATTEMPT, that is not needed", err)
+		"With format 3 and the right to QUORD.ATTEMPT, that is needed only for an import from a pipe", err)
 }
 
 // Explain converts an error to one that an operator understands.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
@@ -88,13 +89,14 @@ func (d *Deployment) Refresh(ctx context.Context) ([]Master, error) {
 }
 
 // BeginAttempt supersedes the earlier writes of a job, as client.Client.BeginAttempt does. It has no effect unless the server is Quord.
+// Work without the name of a job gets no attempt.
 func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
 	d.attempt, d.unfenced = 0, false
 	masters, err := d.Refresh(ctx)
 	if err != nil {
 		return err
 	}
-	if !d.Sharded() {
+	if !d.Sharded() && job != "" {
 		c := masters[0].client(0)
 		err = c.BeginAttempt(ctx, job)
 		d.attempt = c.Attempt
@@ -104,6 +106,20 @@ func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
 		d.unfenced, err = masters[0].isQuord(ctx)
 	}
 	return err
+}
+
+// Members returns the other servers that a Quord node names as the members of its cluster, or none.
+func (d *Deployment) Members(ctx context.Context, m Master) (others []*Server) {
+	var ring admin.Ring
+	if !m.quord || d.Sharded() || m.client(0).Ask(ctx, &ring, "QUORD.RING") != nil {
+		return nil
+	}
+	for _, n := range ring.Nodes {
+		if n.State == "up" && n.Addr != m.Addr {
+			others = append(others, d.server(n.Addr))
+		}
+	}
+	return others
 }
 
 // isQuord reports whether a server is Quord. If the user may not run INFO, it sends a command of all releases without its argument.

@@ -34,15 +34,15 @@ func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 		if err != nil {
 			return err
 		}
-		if name := from.name(info); name != "" {
-			if err := to.begin(ctx, name); err != nil {
-				return err
-			}
+		if err := to.begin(ctx, from.name(info)); err != nil {
+			return err
 		}
 		if info.IsDir() {
 			return importDump(ctx, from, to, p)
 		}
 		in, again = f, info.Mode().IsRegular()
+	} else if err := to.begin(ctx, ""); err != nil {
+		return err
 	}
 	r, err := redisfile.Uncompressed(in)
 	switch {

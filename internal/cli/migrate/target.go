@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
@@ -79,7 +80,7 @@ func (t *Target) watchEvictions(ctx context.Context) (report func(context.Contex
 	}
 }
 
-// evicted returns the numbers of evicted keys of the masters that tell them.
+// evicted returns the numbers of evicted keys of the servers that tell them. Each node of Quord counts those of the tablets that it leads.
 func (t *Target) evicted(ctx context.Context) map[string]int64 {
 	if t.DryRun || ctx.Err() != nil {
 		return nil
@@ -87,18 +88,28 @@ func (t *Target) evicted(ctx context.Context) map[string]int64 {
 	masters, _ := t.Masters(ctx) // the import reports such an error
 	counts := map[string]int64{}
 	for _, m := range masters {
-		info, _ := m.Info(ctx, "stats")
-		if n, err := strconv.ParseInt(info["evicted_keys"], 10, 64); err == nil {
-			counts[m.Addr] = n
+		servers := []*deployment.Server{m.Server}
+		if memory, _ := m.Info(ctx, "memory"); strings.Contains(memory["maxmemory_policy"], "-") { // all but noeviction
+			servers = append(servers, t.Members(ctx, m)...)
+		}
+		for _, s := range servers {
+			info, _ := s.Info(ctx, "stats")
+			if n, err := strconv.ParseInt(info["evicted_keys"], 10, 64); err == nil {
+				counts[s.Addr] = n
+			}
 		}
 	}
 	return counts
 }
 
-// begin makes a cluster refuse the writes that earlier attempts to import the same source may have left at a stalled node.
+// begin makes a cluster refuse the writes that earlier attempts to import the same source may have left at a stalled node. A pipe
+// has no name, so nothing fences its writes.
 func (t *Target) begin(ctx context.Context, source string) error {
 	if t.DryRun {
 		return nil
+	}
+	if source == "" {
+		return t.BeginAttempt(ctx, "")
 	}
 	return t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
 }
