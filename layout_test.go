@@ -117,7 +117,7 @@ var layout = map[string]struct {
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "collection command copies eval format ident participant record request resp slot statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "collection command copies eval format ident participant record request resp script slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
 	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},

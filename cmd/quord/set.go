@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,8 +34,8 @@ var settable = []struct {
 		check: either("atomic", "split"),
 	},
 	{
-		name: "pipelines", value: "parallel|ordered", does: "whether plain stores in a pipeline may overtake commands on other tablets",
-		check: either("parallel", "ordered"),
+		name: "pipelines", value: "parallel|ordered|independent", does: "whether plain stores in a pipeline may overtake commands on other tablets, and calls of one script too",
+		check: either("parallel", "ordered", "independent"),
 	},
 	{name: "split", value: "auto|never", does: "whether tablets are split as the cluster grows", check: either("auto", "never")},
 	{
@@ -53,10 +54,10 @@ var settable = []struct {
 }
 
 // either returns the check of a setting with two values.
-func either(a, b string) func(value string) error {
+func either(allowed ...string) func(value string) error {
 	return func(value string) error {
-		if value != a && value != b {
-			return fmt.Errorf("want %s or %s", a, b)
+		if last := len(allowed) - 1; !slices.Contains(allowed, value) {
+			return fmt.Errorf("want %s or %s", strings.Join(allowed[:last], ", "), allowed[last])
 		}
 		return nil
 	}

@@ -22,4 +22,8 @@ func printTransactions(out io.Writer, t *admin.Transactions) {
 	if len(busiest) > 0 {
 		fmt.Fprintf(out, "         busiest prefixes: %s\n", strings.Join(busiest, ", "))
 	}
+	if t.IndependentPerSecond > t.CommandsPerSecond/2 {
+		fmt.Fprintln(out, "         most are calls of one script that only keep the order of their pipeline. If other clients need not see them\n"+
+			"         in that order, `quord set pipelines independent` runs them side by side")
+	}
 }

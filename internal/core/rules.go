@@ -15,5 +15,8 @@ func (c *Core) Rules() pipeline.Rules {
 }
 
 func rulesOf(s registry.Settings) *pipeline.Rules {
-	return &pipeline.Rules{Coordinator: s.Has(format.Transactions), Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, OneLook: s.Has(format.OneLook)}
+	return &pipeline.Rules{
+		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook),
+		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines,
+	}
 }

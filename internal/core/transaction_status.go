@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
@@ -13,12 +15,15 @@ import (
 const stuckLock = 3 * time.Second
 
 // status returns this node's part of the status.
-func (t *transactions) status() wire.Transactions {
+func (t *transactions) status(settings registry.Settings) wire.Transactions {
 	r := t.coordinator.Stats().Rates
 	perMinute := func(perSecond float64) uint64 { return uint64(math.Round(60 * perSecond)) }
 	s := wire.Transactions{
 		Commands: perMinute(r.Commands), Batches: perMinute(r.Batches), Retries: perMinute(r.Retries),
 		OldestLock: uint64(t.participant.OldestLock().Milliseconds()),
+	}
+	if settings.Has(format.IndependentCalls) && !settings.OrderedPipelines && !settings.IndependentPipelines {
+		s.Independent = perMinute(r.Independent)
 	}
 	for _, p := range r.Prefixes {
 		s.Prefixes = append(s.Prefixes, wire.Prefix{Name: p.Prefix, Commands: perMinute(p.Commands)})
@@ -38,6 +43,7 @@ func addTransactions(out *admin.Status, node string, s *wire.Transactions) {
 	}
 	t.CommandsPerSecond += perSecond(s.Commands)
 	t.BatchesPerSecond += perSecond(s.Batches)
+	t.IndependentPerSecond += perSecond(s.Independent)
 	t.RetriesPerSecond += perSecond(s.Retries)
 	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))
 	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= stuckLock {

@@ -143,6 +143,14 @@ func (q *Pipeline) Rules() pipeline.Rules { return q.p.core.Rules() }
 // Floors implements pipeline.Host.
 func (q *Pipeline) Floors() *pipeline.Floors { return &q.p.floors }
 
+// Verdicts implements pipeline.Host.
+func (q *Pipeline) Verdicts() *pipeline.Verdicts { return &q.p.verdicts }
+
+// Start implements pipeline.Host.
+func (q *Pipeline) Start(r *request.Request) {
+	q.p.w.after(0, func() { q.p.post(func() { q.p.core.Submit([]*request.Request{r}) }) }) // not during a turn
+}
+
 // Now implements pipeline.Host.
 func (q *Pipeline) Now() time.Duration { return q.p.m.now().Mono }
 

@@ -23,6 +23,7 @@ type Process struct {
 	messages *messaging
 	scripts  pipeline.Uses
 	floors   pipeline.Floors
+	verdicts pipeline.Verdicts
 
 	keepalives keepalives
 	busy       bool // has had an event since its last tick

@@ -7,6 +7,9 @@ type Transactions struct {
 	BatchesPerSecond  float64 `json:"batches_per_second"`
 	// RetriesPerSecond counts the batches that were repeated, because their data had changed or a tablet was silent.
 	RetriesPerSecond float64 `json:"retries_per_second"`
+	// IndependentPerSecond counts the calls of scripts among the commands that `quord set pipelines independent` would leave to their
+	// tablets. It is 0 unless pipelines are parallel, and the format has that setting.
+	IndependentPerSecond float64 `json:"independent_per_second"`
 	// OldestLockMillis is the age of the oldest locks, or 0 if no key is locked.
 	OldestLockMillis int64 `json:"oldest_lock_ms"`
 	// BusiestPrefixes holds the first few prefixes, the busiest one first.

@@ -22,6 +22,7 @@ var (
 	GrowingBounds      = define(three, "RESTORE takes a collection above `--max-value`. Its bound, and those of BITOP and ZREMRANGE, follow `command-memory-limit`.")
 	MovedKeys          = define(three, "Keys move to another slot while they are used, so `--together` begins and ends also for a keyspace with keys.")
 	OneLook            = define(three, "MGET, EXISTS and TOUCH on several tablets mostly ask each of them once, and a MULTI that only reads needs no coordinator.")
+	IndependentCalls   = define(three, "`quord set pipelines independent` lets calls of one script run side by side.")
 )
 
 // The rules of format 2.

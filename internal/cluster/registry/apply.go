@@ -316,7 +316,9 @@ func (r *Registry) changeSettings(c *ChangeSettings) *Error {
 		s.SplitMultiKey = r.slots.Len() > 1
 	}
 	set(&s.SplitMultiKey, c.SplitMultiKey)
-	set(&s.OrderedPipelines, c.OrderedPipelines)
+	if c.OrderedPipelines != nil {
+		s.OrderedPipelines, s.IndependentPipelines = *c.OrderedPipelines, c.IndependentPipelines
+	}
 	set(&s.NeverSplit, c.NeverSplit)
 	if err := s.Validate(); err != nil {
 		return refuse(ErrInvalid, "settings: %v", err)

@@ -141,6 +141,9 @@ type ChangeSettings struct {
 	SplitMultiKey    *bool `json:"split_multi_key,omitempty"`
 	OrderedPipelines *bool `json:"ordered_pipelines,omitempty"`
 	NeverSplit       *bool `json:"never_split,omitempty"`
+
+	// IndependentPipelines is part of a change of OrderedPipelines, which otherwise ends it. A cluster in format 2 must not get it.
+	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
 }
 
 // AddTablets records tablets that splits have created. Only the log of a tablet decides about its split, so the registry

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -40,6 +41,9 @@ type Settings struct {
 	OrderedPipelines bool `json:"ordered_pipelines,omitempty"`
 	// NeverSplit leaves all splits of tablets to the operator.
 	NeverSplit bool `json:"never_split,omitempty"`
+
+	// IndependentPipelines lets consecutive calls of one script run side by side. It needs format 3, and excludes OrderedPipelines.
+	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
 }
 
 // DefaultSettings returns the settings of a new cluster, unless its creator chooses others.
@@ -60,6 +64,10 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("format %d: want 1 or more", s.Format)
 	case !s.Has(format.TabletSettings) && (s.SplitMultiKey || s.OrderedPipelines || s.NeverSplit):
 		return fmt.Errorf("format %d: multi-key, pipelines and split need format %d", s.Format, format.TabletSettings.Since)
+	case s.IndependentPipelines && !s.Has(format.IndependentCalls):
+		return fmt.Errorf("format %d: independent pipelines need format %d", s.Format, format.IndependentCalls.Since)
+	case s.IndependentPipelines && s.OrderedPipelines:
+		return errors.New("pipelines: want ordered or independent, not both")
 	}
 	return nil
 }

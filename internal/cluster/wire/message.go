@@ -405,7 +405,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
-	return m.Growth.append(b)
+	return m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -593,6 +593,9 @@ func decode(kind Kind, body []byte) (any, error) {
 			p.Failover = decodeFailover(&r)
 			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
 			p.Hints, p.Rejected = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}, Rejected{Kept: r.Uvarint(), Lost: r.Uvarint()}
+		}
+		if len(r.Rest()) > 0 {
+			p.Transactions.Independent = r.Uvarint()
 			p.Growth = decodeGrowth(&r)
 		}
 		m = p

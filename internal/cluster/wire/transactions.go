@@ -13,6 +13,8 @@ type Transactions struct {
 	// OldestLock is the age of the oldest locks in the tablets that the node leads, in milliseconds.
 	OldestLock uint64
 	Prefixes   []Prefix
+	// Independent counts the Commands that `quord set pipelines independent` would spare. It is encoded with the fields of format 3.
+	Independent uint64
 }
 
 // Prefix counts the commands whose first key has a prefix.

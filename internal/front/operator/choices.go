@@ -7,11 +7,15 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 )
 
-// choice is a setting of format 2 with two values.
+// choice is a setting of format 2 with two or three values.
 type choice struct {
 	name string
 	// usual and other are the default and the other value, each with a sentence about its effect.
 	usual, other [2]string
+	// third is a further value, if there is one. It needs a rule, and sets a further field.
+	third    [2]string
+	needs    *format.Rule
+	setThird func(*Settings)
 	// field returns the field that is true for the other value.
 	field func(*Settings) **bool
 }
@@ -28,6 +32,8 @@ var (
 		usual: [2]string{"parallel", "plain stores, and consecutive commands with the same name, may overtake the commands on other tablets"},
 		other: [2]string{"ordered", "every write takes effect after all earlier commands of its pipeline"},
 		field: func(s *Settings) **bool { return &s.OrderedPipelines },
+		third: [2]string{"independent", "like parallel, and consecutive calls of one script that keeps to its KEYS run side by side"},
+		needs: format.IndependentCalls, setThird: func(s *Settings) { s.IndependentPipelines = true },
 	}
 	splitting = choice{
 		name:  "split",
@@ -38,11 +44,17 @@ var (
 )
 
 func (ch choice) setting() clusterSetting {
+	allowed := ch.usual[0] + " or " + ch.other[0]
+	if ch.needs != nil {
+		allowed = ch.usual[0] + ", " + ch.other[0] + " or " + ch.third[0]
+	}
 	return clusterSetting{
-		name: ch.name, allowed: ch.usual[0] + " or " + ch.other[0], change: ch.change,
-		valid: func(value []byte) bool { return is(value, ch.usual[0]) || is(value, ch.other[0]) },
+		name: ch.name, allowed: allowed, change: ch.change,
+		valid: func(value []byte) bool { return is(value, ch.usual[0]) || is(value, ch.other[0]) || ch.isThird(value) },
 	}
 }
+
+func (ch choice) isThird(value []byte) bool { return ch.needs != nil && is(value, ch.third[0]) }
 
 func (ch choice) change(c call, ctx context.Context, value []byte, dryRun bool) (string, error) {
 	ring, err := c.cfg.Node.Ring(ctx)
@@ -52,14 +64,21 @@ func (ch choice) change(c call, ctx context.Context, value []byte, dryRun bool) 
 	if err := format.Number(ring.Upgrade.Format).Require(format.TabletSettings, ch.name); err != nil {
 		return "", err
 	}
+	var s Settings
 	chosen, other := ch.usual, is(value, ch.other[0])
-	if other {
+	switch {
+	case other:
 		chosen = ch.other
+	case ch.isThird(value):
+		if err := format.Number(ring.Upgrade.Format).Require(ch.needs, ch.name+" "+ch.third[0]); err != nil {
+			return "", err
+		}
+		chosen = ch.third
+		ch.setThird(&s)
 	}
 	if dryRun {
 		return fmt.Sprintf("%s would be %s: %s", ch.name, chosen[0], chosen[1]), nil
 	}
-	var s Settings
 	*ch.field(&s) = &other
 	if err := c.cfg.Node.ChangeSettings(ctx, s); err != nil {
 		return "", err

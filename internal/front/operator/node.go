@@ -56,6 +56,7 @@ type Settings struct {
 	Format       uint32        // see package format
 
 	SplitMultiKey, OrderedPipelines, NeverSplit *bool // see registry.Settings
+	IndependentPipelines                        bool  // see registry.ChangeSettings
 }
 
 // Removal describes how to remove a dead node.

@@ -31,6 +31,12 @@ func (b *batch) CountUse(d script.Digest) int {
 	return s.uses.Count(d)
 }
 
+// Verdicts implements pipeline.Host.
+func (b *batch) Verdicts() *pipeline.Verdicts { return &b.srv.verdicts }
+
+// Start implements pipeline.Host.
+func (b *batch) Start(r *request.Request) { b.backend.Submit([]*request.Request{r}) }
+
 // Effect implements pipeline.Host: it logs a line, a refusal or a flush, or publishes a message.
 func (b *batch) Effect(words [][]byte) {
 	switch {

@@ -65,6 +65,7 @@ type Server struct {
 	purges        purges
 	scripts       sentScripts
 	floors        pipeline.Floors
+	verdicts      pipeline.Verdicts
 	slowlog       slowlog
 	spikes        spikes
 	rates         rates

@@ -239,6 +239,16 @@ func (d *Draft) Scripts() (list []Script) {
 	return list
 }
 
+// UsedScript returns the text of a script that a command of the draft has used, or nil.
+func (d *Draft) UsedScript(digest script.Digest) []byte {
+	for i := range d.scripts {
+		if d.scripts[i].digest == digest {
+			return d.scripts[i].Text
+		}
+	}
+	return nil
+}
+
 // script returns the state of a script. Its text is nil if it is unknown.
 func (d *Draft) script(digest script.Digest) *draftScript {
 	for i := range d.scripts {

@@ -209,7 +209,9 @@ func (b *batch) decided(k *call) {
 	c.host.Committed(b.draft.Events(), b.draft.Failure())
 	c.stats.Batches++
 	for i, p := range b.requests {
-		c.count(p.commands[:len(b.committed[i].Replies)-1])
+		done := p.commands[:len(b.committed[i].Replies)-1]
+		c.count(done)
+		c.window.countIndependent(done, c.group.Layout(), b.draft.UsedScript)
 		if tooLong(b.committed[i].Replies) {
 			c.host.KeepResult(p.id, b.committed[i].Replies)
 		}

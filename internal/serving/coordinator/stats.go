@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
 )
 
 const (
@@ -32,6 +33,8 @@ type Stats struct {
 // Rates are numbers per second in the latest window.
 type Rates struct {
 	Commands, Batches, Retries float64
+	// Independent counts the Commands that would need no coordinator with independent pipelines.
+	Independent float64
 	// Prefixes holds the busiest prefixes, the busiest one first.
 	Prefixes []PrefixRate
 }
@@ -47,6 +50,9 @@ type window struct {
 	since    time.Duration
 	before   Stats
 	prefixes map[string]*int
+
+	independent int
+	confined    map[script.Digest]bool // see command.Confined
 }
 
 // Stats returns the counts so far.
@@ -88,7 +94,7 @@ func (c *Coordinator) measure() {
 	took = max(took, windowLength.Seconds())
 	r := Rates{
 		Commands: float64(s.Commands-w.before.Commands) / took, Batches: float64(s.Batches-w.before.Batches) / took,
-		Retries: float64(s.Conflicts+s.Timeouts-w.before.Conflicts-w.before.Timeouts) / took,
+		Retries: float64(s.Conflicts+s.Timeouts-w.before.Conflicts-w.before.Timeouts) / took, Independent: float64(w.independent) / took,
 	}
 	for prefix, n := range w.prefixes {
 		r.Prefixes = append(r.Prefixes, PrefixRate{prefix, float64(*n) / took})
@@ -98,5 +104,5 @@ func (c *Coordinator) measure() {
 	})
 	r.Prefixes = r.Prefixes[:min(len(r.Prefixes), topPrefixes)]
 	s.Rates = r
-	*w = window{since: c.now, before: *s, prefixes: map[string]*int{}}
+	*w = window{since: c.now, before: *s, prefixes: map[string]*int{}, confined: map[script.Digest]bool{}}
 }

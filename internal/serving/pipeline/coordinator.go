@@ -21,6 +21,8 @@ type Rules struct {
 	Divide bool
 	// Ordered makes every write wait for all earlier commands of its pipeline.
 	Ordered bool
+	// Independent lets consecutive calls of one script run side by side, if it keeps to its declared keys.
+	Independent bool
 	// OneLook is set if the tablets know _look. Then Floors may save the second look, and a transaction that only reads is divided.
 	OneLook bool
 }

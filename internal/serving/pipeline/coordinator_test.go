@@ -152,6 +152,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
 		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}
+		c.rules.Independent = !c.rules.Ordered && seed%2 == 0
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
@@ -166,6 +167,9 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 					fmt.Sprintf("MSET %s 1 %s 2 %s 3", key(), key(), key()), "RENAME " + key() + " " + key(),
 					"GET " + key() + " & LLEN list" + key() + " & GET " + key(), "MGET " + key() + " " + key() + " & SCARD set" + key(),
 				}[r.IntN(kinds)]
+				if i > 0 && strings.HasPrefix(lines[i-1], "EVAL") && r.IntN(2) == 0 { // another call of the same script
+					lines[i] = lines[i-1][:strings.LastIndex(lines[i-1], " ")+1] + key()
+				}
 			}
 			done := map[int]bool{} // the numbered writes that have taken effect
 			c.after = func(cmd request.Command) {

@@ -31,6 +31,8 @@ type cluster struct {
 	scripts   map[uint32]map[script.Digest][]byte
 	uses      Uses
 	floors    Floors
+	verdicts  Verdicts
+	started   []*request.Request
 	effects   []string
 	sent      []string // a line for each step, with its requests
 
@@ -68,6 +70,8 @@ func (c *cluster) Ended(*request.Request)       {}
 func (c *cluster) Now() time.Duration           { return c.now }
 func (c *cluster) Rules() Rules                 { return c.rules }
 func (c *cluster) Floors() *Floors              { return &c.floors }
+func (c *cluster) Verdicts() *Verdicts          { return &c.verdicts }
+func (c *cluster) Start(q *request.Request)     { c.started = append(c.started, q) }
 func (c *cluster) More() bool                   { return c.more }
 func (c *cluster) Slots() *slot.Map             { return c.slots }
 func (c *cluster) CountUse(d script.Digest) int { return c.uses.Count(d) }

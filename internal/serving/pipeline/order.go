@@ -3,6 +3,7 @@ package pipeline
 import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
 )
 
 // Programs store and then announce, or write and then unlock. So a write takes effect only after the earlier reads and writes of
@@ -11,7 +12,8 @@ import (
 //   - A plain store waits only for the earlier commands on its own tablet.
 //   - Consecutive commands with the same name do not wait for each other, except scripts, EXEC, DEL and UNLINK.
 //
-// A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it.
+// A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it. independent.go has
+// the exception.
 
 // rank says for which commands on other tablets a command waits. Every command waits for scripts.
 type rank uint8
@@ -57,6 +59,8 @@ type order struct {
 
 	spec *eval.Spec // of the current command
 	rank rank
+	// script is set if the current command is a call that further ones may join (independent.go).
+	script script.Digest
 }
 
 // next makes cmd the current command. strict is Rules.Ordered.
@@ -65,7 +69,7 @@ func (o *order) next(cmd *request.Command, strict bool) {
 	if spec == o.spec && (o.rank <= storing && spec.Flags&eval.Nested == 0 || o.rank == writing && !strict && spec.Flags&eval.Serial == 0) {
 		return
 	}
-	o.spec, o.awaited = spec, o.all
+	o.spec, o.awaited, o.script = spec, o.all, script.Digest{}
 	switch {
 	case cmd.UsesOtherKeys():
 		o.rank = anywhere
@@ -80,14 +84,13 @@ func (o *order) next(cmd *request.Command, strict bool) {
 
 // first returns the first wave for the current command, or for its part on a tablet.
 func (o *order) first(tablet uint32) int {
-	wave := o.scripts.without(tablet)
-	if o.rank >= storing {
-		wave = max(wave, o.looks)
+	switch o.rank {
+	case reading:
+		return o.scripts.without(tablet)
+	case storing:
+		return max(o.looks, o.scripts.without(tablet))
 	}
-	if o.rank >= writing {
-		wave = max(wave, o.awaited.without(tablet))
-	}
-	return wave
+	return max(o.looks, o.awaited.without(tablet))
 }
 
 // note records the run of the current command.

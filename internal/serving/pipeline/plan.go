@@ -27,8 +27,11 @@ type Host interface {
 	Slots() *slot.Map
 	// Rules returns the rules of the cluster.
 	Rules() Rules
-	// Floors returns those of the node.
+	// Floors and Verdicts return those of the node.
 	Floors() *Floors
+	Verdicts() *Verdicts
+	// Start sends a request that has another Owner, and for which nothing waits.
+	Start(r *request.Request)
 	// Now returns the time on the clock of request.Request.Deadline.
 	Now() time.Duration
 	// More reports whether the client has sent commands after those of the plan, and Following returns the first of them.
@@ -199,7 +202,7 @@ func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o 
 	case cmd.Spec == specLoad: // no command waits for it
 		k.place = p.place(tablet, 0, cmd, size, o)
 	case tablet != Several:
-		p.order.next(cmd, p.rules.Ordered)
+		p.advance(cmd)
 		k.place = p.placeInOrder(k, tablet, cmd, size, o)
 	case divisible && (!p.rules.Coordinator || p.rules.Divide || !cmd.Spec.IsWrite()):
 		p.placeDivided(k, cmd, o)
