@@ -23,6 +23,7 @@ type Metrics struct {
 	Found, Missed uint64
 	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
 	KeysRead              uint64
+	Sent                  uint64 // requests to other nodes
 	Pending, PendingLimit int
 	Sending, SendingLimit int
 	// HeldWrites is the number of writes that wait for more replicas than a majority. ShortWrites counts the writes that too few replicas had in time.
@@ -60,7 +61,7 @@ type Metrics struct {
 func (c *Core) Metrics() Metrics {
 	f := Metrics{
 		Sequence: c.out.SyncedWrites, Expired: c.expired,
-		Pending: c.router.Pending(), PendingLimit: router.MaxPending,
+		Pending: c.router.Pending(), PendingLimit: router.MaxPending, Sent: c.router.Sent(),
 		Sending: len(c.transfers.out), SendingLimit: maxOutgoing,
 		HeldWrites: c.copies.Len(), HeldWritesLimit: copies.Limit, ShortWrites: c.copies.Short(),
 		Receiving: len(c.transfers.in), ReceivingLimit: maxIncoming,

@@ -137,6 +137,7 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	}
 	q.state, q.asked = remote, to
 	q.attempt++
+	r.sent++
 	q.timeouts.attempts.push(timeout{request: q, attempt: q.attempt, at: r.now + attemptTimeout + q.patience})
 	id := r.requestID(q)
 	r.out.Add(to, false, &wire.Request{

@@ -98,6 +98,7 @@ type Router struct {
 	patient   timeouts                   // of conditions, which may take MaxWait longer
 	patients  int                        // number of conditions in pending
 	lookups   wire.Lookups               // that other nodes have done for the requests of this one
+	sent      uint64                     // attempts at other nodes
 	forwarded forwardTable
 
 	backlogged  []*route // those with waiting writes
@@ -263,6 +264,9 @@ func (r *Router) Stop(f *request.Failure) {
 
 // Lookups returns the keys that other nodes have looked up for the requests of this one.
 func (r *Router) Lookups() wire.Lookups { return r.lookups }
+
+// Sent returns how often a request was sent to another node.
+func (r *Router) Sent() uint64 { return r.sent }
 
 // Pending returns the number of requests of this node's clients that are under way.
 func (r *Router) Pending() int { return len(r.pending) + r.queued }
