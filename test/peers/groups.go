@@ -29,6 +29,7 @@ var groups = []group{
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
+	{"growth", "performance.md", growthSystems, writeGrowth},
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},

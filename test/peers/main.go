@@ -55,8 +55,8 @@ func main() {
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
-	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the picture into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
+	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
@@ -118,7 +118,7 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 	}
 	r = newResults()
 	rounds := o.rounds
-	if g.name == "syncs" {
+	if g.name == "growth" || g.name == "syncs" {
 		rounds = 1
 	}
 	for round := range rounds {
@@ -149,10 +149,13 @@ func report(o options, root string, g group, r *results) error {
 	if o.doc && g.page != "" {
 		errs = append(errs, update(filepath.Join(root, "doc", g.page), g.name, withoutGoals(figures.String())))
 	}
-	if picture := valkeyPicture(r); picture != nil {
-		errs = append(errs, os.WriteFile(filepath.Join(o.out, "valkey.svg"), picture, 0o644))
+	for name, picture := range map[string][]byte{"valkey.svg": valkeyPicture(r), "growth.svg": growthPicture(r)} {
+		if picture == nil {
+			continue
+		}
+		errs = append(errs, os.WriteFile(filepath.Join(o.out, name), picture, 0o644))
 		if o.doc {
-			errs = append(errs, os.WriteFile(filepath.Join(root, "doc", "figures", "valkey.svg"), picture, 0o644))
+			errs = append(errs, os.WriteFile(filepath.Join(root, "doc", "figures", name), picture, 0o644))
 		}
 	}
 	return errors.Join(errs...)

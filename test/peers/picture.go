@@ -46,3 +46,43 @@ func valkeyPicture(r *results) []byte {
 	put(`</svg>`)
 	return []byte(b.String())
 }
+
+// growthPicture returns the multiples of the group growth as a bar chart in SVG, or nil if one was not measured.
+func growthPicture(r *results) []byte {
+	const width, left, right, top, row, bottom = 760, 200, 40, 62, 32, 34
+	const linear = manyNodes / fewNodes
+	var multiples []float64
+	for _, g := range growthRows {
+		multiple, _, ok := (&goal{system: g.name, load: onMany, peer: g.name, other: onFew}).reached(r)
+		if !ok {
+			return nil
+		}
+		multiples = append(multiples, multiple)
+	}
+	end := top + row*len(multiples)
+	x := func(multiple float64) float64 {
+		return left + multiple/max(linear, slices.Max(multiples))*(width-left-right)
+	}
+	var b strings.Builder
+	put := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	put(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`, width, end+bottom)
+	put(`<rect width="%d" height="%d" fill="#ffffff"/>`, width, end+bottom)
+	put(`<text x="20" y="22" font-size="15" font-weight="bold">The work of twelve nodes, as a multiple of that of three</text>`)
+	put(`<text x="20" y="40" fill="#555555">Operations for each second of processor time of the busiest node. %s</text>`, html.EscapeString(machine()))
+	for _, mark := range []struct {
+		at   float64
+		name string
+	}{{1, "1: three nodes"}, {linear, fmt.Sprint(linear, ": linear")}} {
+		put(`<path d="M%.1f %dV%d" stroke="#999999"/>`, x(mark.at), top-4, end+4)
+		put(`<text x="%.1f" y="%d" text-anchor="middle" fill="#555555">%s</text>`, x(mark.at), end+20, mark.name)
+	}
+	for i, multiple := range multiples {
+		y := top + i*row
+		put(`<text x="%d" y="%d" text-anchor="end">%s</text>`, left-8, y+row/2+4, growthRows[i].name)
+		put(`<rect x="%d" y="%d" width="%.1f" height="%d" fill="#1f5fa8"/>`, left, y+5, x(multiple)-left, row-10)
+		put(`<rect x="%.1f" y="%d" width="28" height="16" fill="#ffffff"/>`, x(multiple)+2, y+row/2-8) // covers a mark
+		put(`<text x="%.1f" y="%d">%.1f</text>`, x(multiple)+6, y+row/2+4, multiple)
+	}
+	put(`</svg>`)
+	return []byte(b.String())
+}

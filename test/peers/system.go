@@ -37,6 +37,7 @@ type measurement struct {
 	cpu            float64 // microseconds of processor time of the servers per operation
 	idleCPU        float64 // microseconds of processor time in a second; only of an idle node
 	memory         float64 // MB; only of a node with idle connections
+	grown          grown   // only of the group growth
 }
 
 // system is a database that is measured, with one or several processes.

@@ -1,0 +1,229 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// The group growth measures what further nodes bring. A few cores cannot show that by throughput, so it counts the operations for each second of
+// processor time of the busiest node. Each program has a cluster of its own, which grows from three nodes to twelve while the program runs.
+
+const (
+	fewNodes, manyNodes = 3, 12
+	// nodeClients is the number of connections for each node, or of jobs under way.
+	nodeClients = 128
+	// spreadTablets is the least number of tablets with which a cluster counts as spread over manyNodes.
+	spreadTablets = 2 * (manyNodes - 1)
+	// settledFor is how long a grown cluster has to be without a change.
+	settledFor = 4 * time.Second
+	// growsWithin bounds the time for the growth.
+	growsWithin = 10 * time.Minute
+)
+
+var onFew, onMany = load{"3 nodes", 1}, load{"12 nodes", 1}
+
+// growthRow is a row of the table.
+type growthRow struct {
+	name string
+	program
+	filled bool // the program reads the keys of Fill
+	// patience is how long the program runs on all nodes before it is measured, unless the cluster is spread earlier.
+	patience time.Duration
+	wanted   float64
+}
+
+var growthRows = []growthRow{
+	{"GET of one key", singleKeys(1, 0), true, time.Minute, 3.0},
+	{"SET of one key", singleKeys(0, 1), false, time.Minute, 2.6},
+	{tenKeysRow, tenKeys, true, time.Minute, 1.5},
+	{"24 BullMQ queues", manyQueues, false, 100 * time.Second, 2.5},
+	{"MULTI of two random keys", twoKeys, false, 0, 1.0},
+}
+
+const tenKeysRow = "MGET of ten random keys"
+
+// grown is the part of a measurement that only this group has.
+type grown struct {
+	tablets  int
+	requests float64 // between nodes, for each operation
+}
+
+// growing is the system of a row.
+type growing struct {
+	quord
+	row growthRow
+}
+
+func growthSystems(options) (all []system) {
+	for _, row := range growthRows {
+		all = append(all, &growing{quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row})
+	}
+	return all
+}
+
+func (g *growing) Fill(ctx context.Context, o options) error {
+	if !g.row.filled {
+		return nil
+	}
+	return g.quord.Fill(ctx, o)
+}
+
+// Prepare lets the cluster grow while the program runs at its first nodes.
+func (g *growing) Prepare(ctx context.Context, o options, l load) error {
+	if l == onFew {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, growsWithin)
+	defer cancel()
+	running, stop := context.WithCancel(ctx)
+	ended := make(chan error, 1)
+	go func() {
+		_, err := g.row.program(running, o, g.addrs, func(int64) {})
+		cancel()
+		ended <- err
+	}()
+	begun := time.Now()
+	err := g.grow(ctx)
+	stop()
+	fmt.Printf(" grown in %.0f s\n", time.Since(begun).Seconds())
+	return errors.Join(<-ended, err)
+}
+
+// grow adds the nodes, and waits until the cluster has settled.
+func (g *growing) grow(ctx context.Context) error {
+	for range manyNodes - fewNodes {
+		n, err := g.c.Add()
+		if err == nil {
+			err = n.Start()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var joined, changed time.Time
+	tablets := 0
+	_, err := g.c.WaitStatus(ctx, g.c.Nodes[0], func(s admin.Status) bool {
+		if s.Nodes.Up < manyNodes {
+			return false
+		}
+		if joined.IsZero() {
+			joined = time.Now()
+		}
+		if t := s.Tablets; !s.Healthy || t.Moving+t.Splitting > 0 || t.Total != tablets {
+			tablets, changed = t.Total, time.Now()
+		}
+		return time.Since(changed) >= settledFor && (tablets >= spreadTablets || time.Since(joined) >= g.row.patience)
+	})
+	return err
+}
+
+// Run measures the program at all nodes, from its first report on. perSecond is for a second of processor time of the busiest node.
+func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, err error) {
+	requests, err := g.requests(ctx)
+	if err != nil {
+		return m, err
+	}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var first, last cpuSample
+	var sampling error
+	m.operations, err = g.row.program(running, o, g.c.Addresses(), func(done int64) {
+		if running.Err() != nil {
+			return
+		}
+		if last, sampling = sampleCPU(g.c, done); first.done == 0 {
+			first = last
+		}
+		if sampling != nil || last.done > first.done && last.at.Sub(first.at).Round(time.Second) >= o.duration {
+			stop()
+		}
+	})
+	if err := errors.Join(err, sampling, ctx.Err()); err != nil {
+		return m, err
+	}
+	after, err := g.requests(ctx)
+	if err != nil {
+		return m, err
+	}
+	s, err := g.c.Status(ctx, g.c.Nodes[0])
+	m.perSecond = float64(last.done-first.done) / last.busiest(first).Seconds()
+	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations)}
+	return m, err
+}
+
+// requests returns the number of requests that the nodes have sent each other.
+func (g *growing) requests(ctx context.Context) (sum float64, err error) {
+	for _, n := range g.c.Nodes {
+		body, _, err := n.HTTP(ctx, "/metrics")
+		if err != nil {
+			return 0, err
+		}
+		_, rest, _ := strings.Cut(string(body), "\nquord_peer_requests_total ")
+		text, _, _ := strings.Cut(rest, "\n")
+		count, err := strconv.ParseFloat(text, 64)
+		if err != nil {
+			return 0, fmt.Errorf("the requests of %s: %w", n.Name, err)
+		}
+		sum += count
+	}
+	return sum, nil
+}
+
+// cpuSample has the processor time of each node when a program had done some operations.
+type cpuSample struct {
+	at   time.Time
+	done int64
+	cpu  []time.Duration
+}
+
+func sampleCPU(c *cluster.Cluster, done int64) (cpuSample, error) {
+	s := cpuSample{at: time.Now(), done: done}
+	for _, n := range c.Nodes {
+		cpu, err := n.CPU()
+		if err != nil {
+			return s, err
+		}
+		s.cpu = append(s.cpu, cpu)
+	}
+	return s, nil
+}
+
+// busiest returns the most processor time that a node has used since an earlier sample.
+func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
+	for i := range s.cpu {
+		most = max(most, s.cpu[i]-before.cpu[i])
+	}
+	return most
+}
+
+// maxMGETRequests is the goal for an MGET of ten keys on manyNodes: half of the 16 that two rounds take in 32 tablets, and a few second looks.
+const maxMGETRequests = 8.4
+
+func writeGrowth(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.\n\n",
+		machine(), nodeClients, o.size, o.keys, o.duration)
+	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | wanted | |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|---|")
+	for _, row := range growthRows {
+		few, _ := r.median(row.name, onFew)
+		many, ok := r.median(row.name, onMany)
+		if !ok {
+			continue
+		}
+		multiple := many.perSecond / few.perSecond
+		wanted, reached := fmt.Sprintf("%.1f", row.wanted), multiple >= row.wanted
+		if row.name == tenKeysRow {
+			wanted, reached = fmt.Sprintf("%s, with %.1f requests", wanted, maxMGETRequests), reached && many.grown.requests <= maxMGETRequests
+		}
+		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.1f → %.1f | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
+			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, wanted, verdict(reached))
+	}
+}
