@@ -122,6 +122,11 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 	o.Experimental.CompactionScheduler = newScheduler()
+	// The values that an open snapshot keeps would go to blocks of their own. These wait in memory for the end of their table, each
+	// with 32 KiB however well it is compressed.
+	o.Experimental.SpanPolicyFunc = func([]byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, nil, nil
+	}
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
 	// Values are not separated: a write reads the old record, which would take a second block.
 	o.Levels[0].BlockSize = 4 << 10
