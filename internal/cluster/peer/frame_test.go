@@ -106,7 +106,7 @@ func TestOutbox(t *testing.T) {
 		t.Errorf("frames that are being written count too: %v, want ErrQueueFull", err)
 	}
 	o.written(data)
-	if err := o.add(make([]byte, keepBuffer), 2*keepBuffer); err != nil {
+	if err := o.add(make([]byte, 1<<20), 2<<20); err != nil {
 		t.Fatal(err)
 	}
 	_, data, _ = o.take(nil)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 )
 
@@ -74,7 +75,7 @@ const messageHead = 6
 // Raft appends an encoded Raft message of a tablet.
 func (o *Outbox) Raft(to ident.NodeID, tablet uint32, late bool, encoded []byte) {
 	p := o.part(to, late)
-	p.open = append(p.open, byte(KindRaft))
+	p.open = append(codec.GrowBuffer(p.open, 1+2*binary.MaxVarintLen64+len(encoded)), byte(KindRaft))
 	p.open = binary.AppendUvarint(p.open, uint64(len(encoded)+uvarintLen(uint64(tablet))))
 	p.open = binary.AppendUvarint(p.open, uint64(tablet))
 	p.open = append(p.open, encoded...)
@@ -145,9 +146,6 @@ func (o *Outbox) EndSync(add func(), send func(to ident.NodeID, frame []byte)) {
 	o.order = kept
 }
 
-// keepBuffer is the largest capacity of a buffer that is reused in the next turn.
-const keepBuffer = 1 << 20
-
 func (o *Outbox) flush(which int, send func(to ident.NodeID, frame []byte)) {
 	if o.Closed {
 		send = func(ident.NodeID, []byte) {}
@@ -157,16 +155,14 @@ func (o *Outbox) flush(which int, send func(to ident.NodeID, frame []byte)) {
 		for _, f := range p.full {
 			binary.BigEndian.PutUint64(f[2:], o.SyncedWrites)
 			send(b.to, f)
+			codec.ReuseBuffer(f)
 		}
 		p.full = nil
 		if len(p.open) > 0 {
 			binary.BigEndian.PutUint64(p.open[2:], o.SyncedWrites)
 			send(b.to, p.open)
 		}
-		if cap(p.open) > keepBuffer {
-			p.open = nil
-		}
-		p.open = p.open[:0]
+		p.open = codec.ReuseBuffer(p.open)
 	}
 }
 

@@ -41,9 +41,11 @@ type Config struct {
 	MaxOutput int
 	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
 	// connection that needs more waits, and clients that send too slowly are disconnected. It includes the commands
-	// of clients that write a long pipeline before they read (package input). A quarter as much more is for reading pipelines in
-	// pieces of up to 64 KiB instead of 4 KiB (resp.Pool).
+	// of clients that write a long pipeline before they read (package input).
 	MaxInput int64
+	// MaxPipelines is further memory for reading pipelines in pieces of up to 64 KiB instead of 4 KiB (resp.Pool); default a quarter of
+	// MaxInput. It bounds the writes under way, of which a node holds several copies.
+	MaxPipelines int64
 	// MaxReplies bounds the replies of all connections together, without the first 16 KiB of each; default 1 GiB. A
 	// connection waits if there is no memory for its reply, and clients that receive too slowly are disconnected.
 	MaxReplies int64
@@ -91,7 +93,7 @@ func (c Config) Validate() error {
 	for name, n := range map[string]int64{
 		"MaxClients": int64(c.MaxClients), "MaxValue": int64(c.MaxValue), "MaxKey": int64(c.MaxKey),
 		"MaxBatch": int64(c.MaxBatch), "MaxBatchBytes": int64(c.MaxBatchBytes), "MaxOutput": int64(c.MaxOutput),
-		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached,
+		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxPipelines": c.MaxPipelines, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached,
 		"MaxCopies": c.MaxCopies, "CommandTimeout": int64(c.CommandTimeout),
 		"WriteTimeout": int64(c.WriteTimeout), "PartingTimeout": int64(c.CloseTimeout), "AuthTimeout": int64(c.AuthTimeout),
 		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout),
@@ -124,6 +126,9 @@ func (c Config) withDefaults() Config {
 	def(&c.MaxPushed, 32<<20)
 	if c.MaxInput == 0 {
 		c.MaxInput = 1 << 30
+	}
+	if c.MaxPipelines == 0 {
+		c.MaxPipelines = c.MaxInput / 4
 	}
 	dur := func(v *time.Duration, d time.Duration) {
 		if *v == 0 {

@@ -93,7 +93,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	pipelines := resp.NewPool(cfg.MaxInput / 4)
+	pipelines := resp.NewPool(cfg.MaxPipelines)
 	s := &Server{
 		cfg: cfg, backend: backend, fanout: fanout.New(backend), started: cfg.Now(),
 		users:     users.New(users.Config{Password: cfg.Password, Store: backend, Log: cfg.Log}),
