@@ -33,6 +33,17 @@ func (p *Pool) resized(from, to int) {
 	}
 }
 
+// wideBuffers passes buffers from one pipeline to the next, when thousands of connections take turns.
+var wideBuffers = sync.Pool{New: func() any { return new([maxIdle]byte) }}
+
+// wideBuffer returns a buffer of at least size bytes, with any content.
+func wideBuffer(size int) []byte {
+	if size <= maxIdle/4 {
+		return make([]byte, size)
+	}
+	return wideBuffers.Get().(*[maxIdle]byte)[:]
+}
+
 // memory holds a Reader's buffers for short commands. Readers that wait for their next command share it.
 type memory struct {
 	buf   []byte

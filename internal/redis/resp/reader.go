@@ -390,7 +390,7 @@ func (r *Reader) Widen() {
 	if waiting == 0 || r.Pool.usedUp() {
 		return
 	}
-	buf := make([]byte, min((r.w+waiting)/minBuffer*minBuffer+minBuffer, maxIdle))
+	buf := wideBuffer(min((r.w+waiting)/minBuffer*minBuffer+minBuffer, maxIdle))
 	r.Pool.resized(len(r.buf), len(buf))
 	copy(buf, r.buf)
 	n, _ := r.src.Read(buf[r.w:])
@@ -462,9 +462,13 @@ func (r *Reader) makeRoom() error {
 		}
 		return nil
 	}
+	abandoned := r.abandoned
 	r.abandoned = false
 	r.Pool.resized(len(r.buf), size)
 	if size == minBuffer && unread == 0 {
+		if len(r.buf) == maxIdle && !abandoned {
+			wideBuffers.Put((*[maxIdle]byte)(r.buf))
+		}
 		r.buf, r.r, r.w = nil, 0, 0 // see borrowMemory
 		return nil
 	}
