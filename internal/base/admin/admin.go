@@ -129,7 +129,7 @@ type Status struct {
 	RejectedHints int64 `json:"rejected_hints"`
 	LostHints     int64 `json:"lost_hints"`
 	// CommandMemory is the memory that a script or a command may take, or 0 in a format with fixed limits.
-	CommandMemory int `json:"command_memory_bytes"`
+	CommandMemory int `json:"command_memory_bytes,omitempty"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 	// EmptyNodes is nil if every node holds data, and while the cluster is not healthy.
