@@ -124,6 +124,7 @@ var layout = map[string]struct {
 	"internal/serving/copies":       {pure, "command eval ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
+	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot slowmotion statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request statemachine tablet"},
@@ -132,7 +133,7 @@ var layout = map[string]struct {
 	"internal/core": {
 		pure,
 		`admin collection command coordinator copies cut eval eventlog eviction failover format growth heavy hint hints
-		ident kv localread longread membership pages participant pipeline placement policy pubsub quorum record
+		ident kv localread longread membership mover pages participant pipeline placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,
 	},
@@ -157,7 +158,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority config console core eval failover format hints hot ident jointoken kv ledger
-		loop membership operator peer pipeline policy pubsub recovery registry request resp ring secure
+		loop membership mover operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot slowmotion statemachine store topology web wire`,
 	},
 
@@ -165,7 +166,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts command core eval eventlog format hot ident kv membership pipeline placement pubsub record
+		`admin carts command core eval eventlog format hot ident kv membership mover pipeline placement pubsub record
 		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 

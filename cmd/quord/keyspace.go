@@ -66,11 +66,27 @@ func (a *app) keyspaceList() *cobra.Command {
 			if k.Together {
 				place, tablet = strconv.Itoa(k.Slot), strconv.Itoa(k.Tablet)
 			}
-			rows = append(rows, []string{name, k.State, orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
+			rows = append(rows, []string{name, stateText(k), orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
 		}
 		return table(a.out, rows)
 	}
 	return cmd
+}
+
+// stateText returns the state of a keyspace, with the progress of its move.
+func stateText(k admin.Keyspace) string {
+	m := k.Move
+	if m == nil {
+		return k.State
+	}
+	text := fmt.Sprintf("%s: %d of %s moved", k.State, m.Moved, plural(m.Keys, "key"))
+	if m.Cancelled != "" {
+		text += " back, because " + printable(m.Cancelled)
+	}
+	if m.Problem != "" {
+		text += "; it waits, because " + printable(m.Problem)
+	}
+	return text
 }
 
 func (a *app) keyspaceSet() *cobra.Command {
@@ -91,8 +107,8 @@ func (a *app) keyspaceSet() *cobra.Command {
 			"presence, never for locks or queues. Reads are not linearizable, replies to such writes are provisional, and an unmerged\n" +
 			"write is on one or two disks. It excludes --w and ledgers, and changes of --together. --writable leader ends it.\n\n" +
 			"With --together, all keys lie in one slot. So transactions, scripts and commands can use any of them together, however\n" +
-			"many tablets the cluster has. All of them are on the replicas of one tablet, too. Keys that exist already are in the way:\n" +
-			"save them with `quord export`, delete them, set the keyspace, and load them with `quord import`.",
+			"many tablets the cluster has. All of them are on the replicas of one tablet, too. Keys that exist move there while clients\n" +
+			"use them, and the command returns when all have. `quord keyspace list` shows the progress, and `quord keyspace delete` cancels.",
 		Example: "  quord keyspace set sess: --read session --w 3\n  quord keyspace set bull: --together\n  quord keyspace set --db 3 --read stale=5s\n" +
 			"  quord keyspace set cart: --writable always",
 	}
@@ -136,7 +152,7 @@ func (a *app) keyspaceDelete() *cobra.Command {
 		Use:   "delete [PREFIX]",
 		Short: "End the policies of a keyspace",
 		Long: "The keys with the prefix, or of the database, are treated like all others again. Keys that exist and would need another\n" +
-			"slot are in the way, as for `quord keyspace set`.",
+			"slot move, as for `quord keyspace set`. This also releases a prefix that the cluster has learned to keep together.",
 		Example: "  quord keyspace delete sess:\n  quord keyspace delete --db 3 --dry-run",
 	}
 	a.changeKeyspace(cmd, "DELETE", func() ([]any, error) { return nil, nil })
@@ -148,7 +164,7 @@ func (a *app) keyspaceDelete() *cobra.Command {
 func (a *app) changeKeyspace(cmd *cobra.Command, verb string, policies func() ([]any, error)) {
 	cmd.Args = args(cobra.MaximumNArgs(1))
 	db := cmd.Flags().Int("db", -1, "all keys of this database, 0 to 15, instead of a prefix")
-	dryRun := cmd.Flags().Bool("dry-run", false, "only show the effect, and whether keys are in the way")
+	dryRun := cmd.Flags().Bool("dry-run", false, "only show the effect, and how many keys would move")
 	t := a.targetFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		result := keyspaceChange{DB: -1, DryRun: *dryRun}

@@ -27,6 +27,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
+	"github.com/quorddb/quord/internal/serving/mover"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/router"
@@ -217,6 +218,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
 	c.waits = waits.New(host{c})
 	c.txn, c.witness = newTransactions(c), newWitness(c)
+	c.layouts.mover = mover.New(moverHost{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
 	c.backups = cut.New(c.self, cfg.Boot, cfg.Store, cutHost{c}, c.out)
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead

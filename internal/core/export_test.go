@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/serving/mover"
 )
 
 // The tests of whole nodes use these functions to reach states that requests and messages cannot produce.
@@ -56,3 +57,16 @@ func (c *Core) ChunksWait() int { return len(c.transfers.sending) }
 
 // AbsenceAdvice returns the advice that the status would give if a tablet without a replica here had no leader.
 func (c *Core) AbsenceAdvice() string { return c.absenceAdvice() }
+
+// HoldMover keeps the node from carrying out moves of keys, or ends that.
+func HoldMover(c *Core, held bool) {
+	if held {
+		c.layouts.mover = mover.New(idleMover{moverHost{c}})
+	} else {
+		c.layouts.mover = mover.New(moverHost{c})
+	}
+}
+
+type idleMover struct{ moverHost }
+
+func (idleMover) Leads() bool { return false }

@@ -14,10 +14,11 @@ import (
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/mover"
 )
 
-// The layout tells the slot of every key. It changes when the keys of a keyspace are to be kept together, or no longer. No key
-// may be stored in its old slot then, because nobody would find it. So a change has two steps, each with a version:
+// The layout tells the slot of every key. It changes when the keys of a keyspace are to be kept together, or no longer. Package mover
+// describes how keys get to their new slots. Before format 3, and for a new ledger, no key may be stored in its old slot. Such a change has two steps, each with a version:
 //
 //	the registry has                  the tablets
 //	version v: old                    find all keys by the old layout
@@ -35,6 +36,7 @@ import (
 
 // layoutChanges is this node's part in changes of the layout.
 type layoutChanges struct {
+	mover    *mover.Mover
 	counts   []*keyCount
 	writable writableKeyspaces
 	settles  bool          // this node counts the keys for the change that is under way, or ends it
@@ -89,7 +91,7 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 	switch newest := c.Slots().Layout(); {
 	case known < l.Number():
 		return request.Moved
-	case known > l.Number() && (string(commands[0].Args[0]) == misplacedCommand || hint.IsMerge(commands)):
+	case known > l.Number() && (string(commands[0].Args[0]) == misplacedCommand || string(commands[0].Args[0]) == unmovedCommand || hint.IsMerge(commands)):
 		return request.Busy
 	case l != nil && l.Changing && p.group.Moves(commands):
 		return request.Busy
@@ -103,7 +105,7 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 func differ(a, b *slot.Layout, commands []request.Command) bool {
 	for _, cmd := range commands {
 		if cmd.Spec != nil && !cmd.EachKey(func(db uint8, key []byte) bool {
-			return a.Slot(db, key) == b.Slot(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
+			return a.Slot(db, key) == b.Slot(db, key) && !b.HasTwoPlaces(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
 		}) {
 			return true
 		}
@@ -111,8 +113,9 @@ func differ(a, b *slot.Layout, commands []request.Command) bool {
 	return false
 }
 
-// misplacedCommand counts keys that would be in a wrong slot. Only a tablet with the version of the request answers.
-const misplacedCommand = "_misplaced"
+// misplacedCommand counts keys that would be in a wrong slot, and unmovedCommand lists them. Only a tablet with the version of the request
+// answers.
+const misplacedCommand, unmovedCommand = "_misplaced", "_unmoved"
 
 const (
 	// maxCounts bounds the counts at the same time, and maxAsked the tablets that each of them asks.
@@ -178,6 +181,7 @@ const settleLayoutAgain = time.Second / 2
 // tickLayout takes the next step of each count, and begins to end a change of the layout if this node leads the system group.
 func (c *Core) tickLayout() {
 	c.layouts.writable.tick(c)
+	c.layouts.mover.Tick(c.now.Mono)
 	budget := int64(maxCountedHere)
 	for _, n := range slices.Clone(c.layouts.counts) {
 		budget -= n.ask(budget)

@@ -83,6 +83,9 @@ func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Key
 		case l.Changing && !slices.Contains(l.Next, k):
 			shown.State = "ending"
 		}
+		if m := r.Move(); l.Moving && shown.State != "in force" {
+			shown.Move = &admin.Move{Keys: max(m.Keys, m.Moved), Moved: m.Moved, Cancelled: m.Turned, Problem: m.Problem}
+		}
 		promises = append(promises, "All keys are in one slot, so transactions, scripts and commands can use any of them together.")
 	}
 	if phase := r.Layout().PhaseOf(k); phase != 0 {

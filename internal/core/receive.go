@@ -216,7 +216,7 @@ func (c *Core) Tick() {
 // Next returns when Tick should be called, as far as is known now. It returns the current time while requests or other
 // short-lived work are under way. The caller must ask again after any other event.
 func (c *Core) Next() time.Duration {
-	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
+	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || c.layouts.mover.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.hints.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -20,30 +21,43 @@ func (b *backend) Keyspaces(ctx context.Context) (admin.Keyspaces, error) {
 	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Keyspaces, error)) { done(c.Keyspaces(), nil) })
 }
 
-// layout returns the layout in this node's copy of the registry, and the latest change that was withdrawn.
-func (b *backend) layout(ctx context.Context) (l *slot.Layout, w registry.Withdrawn, err error) {
-	_, err = ask(ctx, b.node.worker, func(c *core.Core, done func(struct{}, error)) {
-		r := c.Membership().Registry()
-		if r == nil {
-			done(struct{}{}, errors.New("this node is not in a cluster yet"))
+// registry returns this node's copy of the registry, which nobody changes.
+func (b *backend) registry(ctx context.Context) (*registry.Registry, error) {
+	return ask(ctx, b.node.worker, func(c *core.Core, done func(*registry.Registry, error)) {
+		if r := c.Membership().Registry(); r != nil {
+			done(r, nil)
 			return
 		}
-		l, w = r.Layout(), r.Withdrawn()
-		done(struct{}{}, nil)
+		done(nil, errors.New("this node is not in a cluster yet"))
 	})
-	return l, w, err
 }
 
-// awaitLayout waits until no change of the layout is under way whose version is at least that given.
-func (b *backend) awaitLayout(ctx context.Context, version uint64) (l *slot.Layout, w registry.Withdrawn, err error) {
+// layout returns the layout in this node's copy of the registry.
+func (b *backend) layout(ctx context.Context) (*slot.Layout, error) {
+	r, err := b.registry(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.Layout(), nil
+}
+
+// awaitLayout waits until the layout has at least a version, and no change of it is under way. It does not wait for a move that cannot end.
+func (b *backend) awaitLayout(ctx context.Context, version uint64) (*registry.Registry, error) {
 	for {
-		l, w, err = b.layout(ctx)
-		if err != nil || l.Number() >= version && (l == nil || !l.Changing) {
-			return l, w, err
+		r, err := b.registry(ctx)
+		if err != nil {
+			return nil, err
+		}
+		switch l := r.Layout(); {
+		case l.Number() < version:
+		case l == nil || !l.Changing:
+			return r, nil
+		case r.Move().Problem != "":
+			return nil, fmt.Errorf("a move of keys cannot end at present, because %s. Its keys are served, and `quord keyspace list` shows it", r.Move().Problem)
 		}
 		select {
 		case <-ctx.Done():
-			return l, w, errStopping
+			return nil, errStopping
 		case <-time.After(tickEvery):
 		}
 	}
@@ -88,14 +102,14 @@ func (b *backend) changeTogether(ctx context.Context, change operator.KeyspaceCh
 	if !change.Together && !change.Apart {
 		return "", nil
 	}
-	l, _, err := b.awaitLayout(ctx, 0)
+	if b.Format().Has(format.MovedKeys) {
+		return b.moveKeys(ctx, change)
+	}
+	r, err := b.awaitLayout(ctx, 0)
 	if err != nil {
 		return "", err
 	}
-	var kept []slot.Keyspace
-	if l != nil {
-		kept = l.Kept
-	}
+	l, kept := r.Layout(), r.Layout().AllKept()
 	if slices.Contains(kept, change.Keyspace) == change.Together {
 		return "", nil
 	}
@@ -129,19 +143,25 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 		return "", err
 	}
 	ended := version + 2
-	_, withdrawn, err := b.awaitLayout(ctx, ended)
+	r, err := b.awaitLayout(ctx, ended)
 	if err == nil {
 		b.awaitMembers(ctx)
 	}
 	switch {
 	case err != nil:
 		return "", err
-	case withdrawn.Version == ended:
-		return "", inTheWay(change, withdrawn.Keys)
-	case change.Together:
-		return fmt.Sprintf("the keys of %s are kept together in slot %d", change.Keyspace, change.Keyspace.Slot()), nil
+	case r.Withdrawn().Version == ended:
+		return "", inTheWay(change, r.Withdrawn().Keys)
 	}
-	return fmt.Sprintf("the keys of %s are no longer kept together", change.Keyspace), nil
+	return togetherText(change), nil
+}
+
+// togetherText describes the effect of a change that has ended.
+func togetherText(change operator.KeyspaceChange) string {
+	if change.Together {
+		return fmt.Sprintf("the keys of %s are kept together in slot %d", change.Keyspace, change.Keyspace.Slot())
+	}
+	return fmt.Sprintf("the keys of %s are no longer kept together", change.Keyspace)
 }
 
 // membersKnow is how long awaitMembers waits for nodes that do not answer.
@@ -180,5 +200,6 @@ func inTheWay(change operator.KeyspaceChange, keys int64) error {
 	if change.Ledger != nil {
 		return fmt.Errorf("a ledger needs an empty prefix, and %s has keys (%d, in all databases). Nothing has changed", change.Keyspace, keys)
 	}
-	return fmt.Errorf("%s need another slot. Nothing has changed. Save them with `quord export`, delete them, change the keyspace, and load them with `quord import`", is)
+	return fmt.Errorf("%s need another slot. Nothing has changed. Save them with `quord export`, delete them, change the keyspace, and load them with `quord import`. "+
+		"After `quord set format %d`, keys move by themselves", is, format.MovedKeys.Since)
 }

@@ -17,10 +17,11 @@ import (
 
 // AddLedger implements server.Backend.
 func (b *backend) AddLedger(ctx context.Context, l slot.Ledger) (slot.Ledger, error) {
-	layout, _, err := b.awaitLayout(ctx, 0)
+	r, err := b.awaitLayout(ctx, 0)
 	if err != nil {
 		return l, err
 	}
+	layout := r.Layout()
 	if old := layout.LedgerOf([]byte(l.Prefix)); old != nil {
 		if old.Prefix != l.Prefix || old.ID != l.ID && l.ID != (slot.LedgerID{}) {
 			return l, fmt.Errorf("the keys of %s belong to the ledger %q with the id %s", l.Keyspace(), old.Prefix, old.ID)
@@ -30,11 +31,7 @@ func (b *backend) AddLedger(ctx context.Context, l slot.Ledger) (slot.Ledger, er
 	if l.ID == (slot.LedgerID{}) {
 		rand.Read(l.ID[:]) //nolint:errcheck // never fails
 	}
-	var kept []slot.Keyspace
-	if layout != nil {
-		kept = layout.Kept
-	}
-	kept = slot.With(kept, l.Keyspace(), true)
+	kept := slot.With(layout.AllKept(), l.Keyspace(), true)
 	if err := slot.CheckLedgers(append(slices.Clone(layout.AllLedgers()), l), kept); err != nil {
 		return l, err
 	}

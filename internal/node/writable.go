@@ -63,7 +63,7 @@ const phaseWait = 10 * time.Second
 // switchWritable brings a keyspace to the phase slot.Open or 0. It returns the phase that it has reached, and the one before.
 func (b *backend) switchWritable(ctx context.Context, change operator.KeyspaceChange, to slot.Phase) (phase, was slot.Phase, _ error) {
 	k := change.Keyspace
-	l, _, err := b.layout(ctx)
+	l, err := b.layout(ctx)
 	was = l.PhaseOf(k)
 	if err != nil || was == to || change.DryRun {
 		return to, was, err
@@ -71,7 +71,7 @@ func (b *backend) switchWritable(ctx context.Context, change operator.KeyspaceCh
 	set := registry.SetWritable{Keyspace: k, On: to.On()}
 	err = b.change(ctx, registry.Command{Writable: &set}, func(r *registry.Registry) bool { return r.Layout().PhaseOf(k).On() == set.On })
 	for end := time.Now().Add(phaseWait); err == nil && l.PhaseOf(k) != to && time.Now().Before(end); time.Sleep(tickEvery) {
-		l, _, err = b.layout(ctx)
+		l, err = b.layout(ctx)
 	}
 	if err == nil {
 		b.awaitMembers(ctx)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/quorddb/quord/internal/base/slot"
 )
 
 // verb is a command of a client.
@@ -86,6 +88,10 @@ type op struct {
 	exact  bool          // all clocks have been right for a while, so expired keys must be gone
 	seen   string        // the reply to observe, for exec
 	reply  string
+	// layout is that of the node of observe before it, also for its exec. moved is set for an exec whose keys may have moved since.
+	layout *slot.Layout
+	mark   slot.Mark
+	moved  bool
 }
 
 // unknownEnd is the end of a command that may still be applied at any time.

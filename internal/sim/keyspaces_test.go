@@ -17,3 +17,21 @@ func TestKeyspacesChange(t *testing.T) {
 		t.Error("no keyspace was changed")
 	}
 }
+
+// Keys move while clients use them in commands, transactions and scans, tablets are split and nodes die. All histories are strictly
+// serializable, SCAN misses no key, and each is stored once.
+func TestKeysMove(t *testing.T) {
+	for seed := range uint64(3) {
+		opts := Options{
+			Config: Config{Seed: 9400 + seed, Quiet: true, Tablets: []int{1, 4, 16}[seed]}, Nodes: 4, Length: 40 * time.Second, Transactors: 4, Collections: true,
+			Mix: newMix(t, "relocate,relocate,relocate,kill,pause,divide"),
+		}
+		res := newRun(t, opts)
+		for _, v := range res.Violations {
+			t.Errorf("seed %d: %v\nfaults: %v", opts.Seed, v, res.Faults)
+		}
+		if res.Faults["relocate"] == 0 {
+			t.Errorf("seed %d: no keys were moved", opts.Seed)
+		}
+	}
+}

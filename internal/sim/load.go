@@ -298,6 +298,13 @@ func (c *client) askAll(run []pendingOp, then func()) {
 		if l.moments && o.ttl.Milliseconds()%2 == 1 {
 			o.until = epoch + (l.w.now + o.ttl).Milliseconds()
 		}
+		switch known := c.at.proc.core.Slots(); {
+		case known == nil:
+		case o.verb == observe:
+			o.layout = known.Layout()
+		case o.verb == exec && known.Layout().MovesBegun() > 0:
+			o.mark = o.layout.Mark(DatabaseOf(k.name), []byte(k.name))
+		}
 		places = append(places, len(k.ops))
 		k.ops = append(k.ops, *o)
 		k.busy++
@@ -317,7 +324,10 @@ func (c *client) askAll(run []pendingOp, then func()) {
 			l.judge(x.k, o, q, i)
 			if o.verb == observe && o.known && l.open {
 				l.values++
-				c.watched = pendingOp{x.k, op{verb: exec, arg: fmt.Sprintf("v%d", l.values), seen: o.reply}}
+				c.watched = pendingOp{x.k, op{verb: exec, arg: fmt.Sprintf("v%d", l.values), seen: o.reply, layout: o.layout}}
+			}
+			if o.verb == exec && l.w.residents != nil {
+				o.moved = l.w.mayHaveMoved(o, x.k.name)
 			}
 			if o.unserved() {
 				c.unserved = pendingOp{x.k, op{verb: o.verb}}

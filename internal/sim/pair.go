@@ -37,7 +37,7 @@ func (o *op) transaction(key string) []string {
 	default:
 		versions, _ := watched(o.seen)
 		for i, k := range []string{key, partner(key)} {
-			t.Watched = append(t.Watched, eval.WatchedKey{Key: []byte(k), Database: DatabaseOf(key), Version: versions[i]})
+			t.Watched = append(t.Watched, eval.WatchedKey{Key: []byte(k), Database: DatabaseOf(key), Version: versions[i], Mark: o.mark})
 		}
 		add("SET", key, o.arg)
 		add("SET", partner(key), o.arg)
@@ -134,10 +134,10 @@ func stepPair(b pairState, o *op) (bool, pairState) {
 		return values == mgetReply(b), b
 	case exec:
 		// Each write has a value of its own, so a key with its old value has not changed. But a key that is absent again may
-		// have existed meanwhile.
+		// have existed meanwhile, and a move ends a WATCH.
 		_, values := watched(o.seen)
 		const changed = "*-1\r\n"
-		if values != mgetReply(b) || there < 2 && o.reply == changed {
+		if values != mgetReply(b) || (there < 2 || o.moved) && o.reply == changed {
 			return !o.known || o.reply == changed, b
 		}
 		return !o.known || o.reply == "*2\r\n+OK\r\n+OK\r\n", pairState{written, written}

@@ -6,9 +6,11 @@ import (
 )
 
 // Submit sends a request as it is, apart from its Owner. It is not sent again after request.Moved.
-func (m *Machine) Submit(r *request.Request) *Call {
+func (m *Machine) Submit(r *request.Request) *Call { return m.submit(r, nil) }
+
+func (m *Machine) submit(r *request.Request, then func(*Call)) *Call {
 	p := m.proc
-	c := &Call{p: p, req: r, Begun: m.w.now, once: true}
+	c := &Call{p: p, req: r, Begun: m.w.now, once: true, then: then}
 	r.Owner, p.calls = c, append(p.calls, c)
 	p.post(func() {
 		if r.Write || r.Commands[0].Spec.Flags&eval.Step != 0 || !p.core.TryRead(m.now().Mono, r) {

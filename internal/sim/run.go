@@ -470,6 +470,10 @@ func (r *run) judge(ctx context.Context) error {
 		r.carts.Check()
 		l.unjudged += len(r.carts.History.Audits())
 	}
+	if w.residents != nil {
+		w.residents.check()
+		l.unjudged += w.residents.count
+	}
 	w.disperse()
 	if r.broken() {
 		return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Call is a client's request of one or several commands, sent to one process.
@@ -24,6 +25,7 @@ type Call struct {
 	copies uint8
 	yields bool
 	once   bool // see Machine.Submit
+	reads  bool // the coordinator has got a request that only reads
 	then   func(*Call)
 }
 
@@ -60,13 +62,18 @@ func (m *Machine) ask(level request.Level, then func(*Call), run [][]string) *Ca
 
 // send sends the commands of a call.
 func (m *Machine) send(c *Call, run [][]string) *Call {
-	p, w := m.proc, m.w
-	c.p, c.name, c.Begun = p, run, w.now
+	c.name = run
 	var commands []request.Command
 	for _, args := range run {
 		commands = append(commands, Command(args...))
-		w.note('Q', m.index, len(args), []byte(strings.Join(args, " ")))
+		m.w.note('Q', m.index, len(args), []byte(strings.Join(args, " ")))
 	}
+	return m.sendCommands(c, commands)
+}
+
+func (m *Machine) sendCommands(c *Call, commands []request.Command) *Call {
+	p := m.proc
+	c.p, c.Begun = p, m.w.now
 	p.calls = append(p.calls, c)
 	p.post(func() { c.submit(commands) })
 	return c
@@ -109,6 +116,10 @@ func (c *Call) submit(commands []request.Command) {
 	}
 	r := &request.Request{Tablet: t, TabletEnd: slots.Range(t).End, Layout: slots.Layout().Number(), Write: commands[0].Spec.IsWrite(), Level: c.level, Copies: c.copies, Yields: c.yields, Commands: commands, Owner: c, Deadline: c.until}
 	c.req = r
+	if slices.ContainsFunc(commands, func(cmd request.Command) bool { return pipeline.Moving(slots, &cmd) }) {
+		c.coordinate(slots)
+		return
+	}
 	// A session answers reads itself if it can, even while the worker waits for the disk.
 	if _, _, waits := commands[0].Spec.ConditionTimes(commands[0].Args); !r.Write && !waits && core.TryRead(c.p.m.now().Mono, r) {
 		c.direct = true
@@ -123,6 +134,18 @@ func (c *Call) submit(commands []request.Command) {
 	core.Submit([]*request.Request{r})
 }
 
+// coordinate sends the request of a call to the coordinator, because a key is moving. A condition is answered there at once, so it waits first.
+func (c *Call) coordinate(slots *slot.Map) {
+	r, p := c.req, c.p
+	c.reads, r.Yields = !r.Write, false
+	pipeline.AimAtCoordinator(r, slots)
+	if _, _, waits := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args); waits {
+		p.w.after(100*ms, func() { p.post(func() { p.core.Submit([]*request.Request{r}) }) })
+		return
+	}
+	p.core.Submit([]*request.Request{r})
+}
+
 // Ended implements request.Owner.
 func (c *Call) Ended(r *request.Request) {
 	w := c.p.w
@@ -132,6 +155,11 @@ func (c *Call) Ended(r *request.Request) {
 			c.p.post(func() { c.submit(r.Commands) })
 		})
 		return
+	}
+	if c.reads && r.Failure != nil {
+		ended := *r // the node may still read a failed request
+		ended.Failure = pipeline.OfRead(r.Failure)
+		c.req = &ended
 	}
 	c.ends++
 	if c.ends > 1 {

@@ -63,6 +63,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		return
 	}
 	var commands [][]string
+	layout := m.proc.core.Slots().Layout()
 	for _, key := range o.Watch {
 		commands = append(commands, []string{"_versions", key}, []string{"GET", key})
 	}
@@ -85,6 +86,9 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		if replies == nil || m.proc == nil {
 			end(nil)
 			return
+		}
+		for i := 0; i < len(watched) && m.proc.core.Slots() != nil && m.proc.core.Slots().Layout().MovesBegun() > 0; i++ {
+			watched[i].Mark = layout.Mark(0, watched[i].Key)
 		}
 		o.Watched(values)
 		t.send(m, [][]string{asOneCommand(o.Commands, watched)}, end)

@@ -68,24 +68,25 @@ const epoch = int64(1_700_000_000_000)
 
 // World is a set of machines and the network between them.
 type World struct {
-	cfg      Config
-	slots    *slot.Map
-	now      time.Duration
-	queue    eventQueue
-	steps    uint64
-	ticks    uint64 // of all cores
-	machines []*Machine
-	byID     map[ident.NodeID]*Machine // the machine with a node's directory
-	copies   []*Machine                // machines with a copy of another machine's directory
-	flips    []flipped                 // damage that was not repaired at the last check
-	forged   []forged                  // wrong records that no checksum reveals
-	network  network
-	watch    watch
-	ring     ringWatch
-	audience *audience // nil without subscribers
-	levels   *Levels
-	trace    *xxh3.Hasher
-	scratch  []byte
+	cfg       Config
+	slots     *slot.Map
+	now       time.Duration
+	queue     eventQueue
+	steps     uint64
+	ticks     uint64 // of all cores
+	machines  []*Machine
+	byID      map[ident.NodeID]*Machine // the machine with a node's directory
+	copies    []*Machine                // machines with a copy of another machine's directory
+	flips     []flipped                 // damage that was not repaired at the last check
+	forged    []forged                  // wrong records that no checksum reveals
+	network   network
+	watch     watch
+	ring      ringWatch
+	audience  *audience  // nil without subscribers
+	residents *residents // nil until keys move
+	levels    *Levels
+	trace     *xxh3.Hasher
+	scratch   []byte
 
 	log        eventLog
 	violations []Violation

@@ -44,6 +44,7 @@ func init() {
 		{name: "replace", does: "a node dies for good and a new one takes its place", run: replace},
 		{name: "remove", does: "a node dies for good, is removed, and joins again with an empty directory", run: remove},
 		{name: "divide", does: "an operator splits tablets under load", run: divide},
+		{name: "relocate", does: "an operator moves the keys of a load together and apart, and may cancel that", run: relocate},
 		{name: "storm", does: "two other faults at once", run: storm},
 	}
 }

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +11,7 @@ import (
 )
 
 // A program that uses related keys together, such as a queue, runs on a cluster with many tablets once its keys are kept together.
-// Keys that it has already are not lost: they are in the way, and an export and an import take them along.
+// Keys that it has already move along.
 func TestKeyspaceIsKeptTogether(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3})
@@ -39,24 +38,11 @@ func TestKeyspaceIsKeptTogether(t *testing.T) {
 		})
 		return err
 	}
-	if out, code := quord("keyspace", "set", "bull:", "--together"); code != 1 || !strings.Contains(out, fmt.Sprintf("%d keys", jobs)) {
-		t.Fatalf("keys are in the way: exit code %d: %s", code, out)
+	if out, code := quord("keyspace", "set", "bull:", "--together", "--dry-run"); code != 0 || !strings.Contains(out, fmt.Sprintf("%d keys", jobs)) {
+		t.Fatalf("a dry run: exit code %d: %s", code, out)
 	}
-	file := filepath.Join(t.TempDir(), "keys")
-	for _, step := range [][]string{
-		{"export", "--match", "bull:*", file},
-		{"del"},
-		{"keyspace", "set", "bull:", "--together"},
-		{"import", file},
-	} {
-		if step[0] == "del" {
-			for i := range jobs {
-				step = append(step, fmt.Sprintf("bull:mail:%d", i))
-			}
-		}
-		if out, code := quord(step...); code != 0 {
-			t.Fatalf("quord %s: exit code %d: %s", strings.Join(step, " "), code, out)
-		}
+	if out, code := quord("keyspace", "set", "bull:", "--together"); code != 0 {
+		t.Fatalf("exit code %d: %s", code, out)
 	}
 	for i, n := range c.Nodes {
 		db := client(t, n)
@@ -73,8 +59,8 @@ func TestKeyspaceIsKeptTogether(t *testing.T) {
 	if out, _ := quord("keyspace", "list"); !strings.Contains(out, "bull:*") || !strings.Contains(out, "in force") {
 		t.Error(out)
 	}
-	if out, code := quord("keyspace", "delete", "bull:"); code != 1 || !strings.Contains(out, "keys") {
-		t.Errorf("the keys would be lost: exit code %d: %s", code, out)
+	if out, code := quord("keyspace", "delete", "bull:"); code != 0 || db.Get(ctx, "bull:mail:7").Val() != "7" {
+		t.Errorf("the keys move apart: exit code %d: %s", code, out)
 	}
 
 	// A whole database.

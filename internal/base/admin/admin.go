@@ -263,8 +263,11 @@ type Keyspace struct {
 	Together bool `json:"together"`
 	Slot     int  `json:"slot"`
 	Tablet   int  `json:"tablet"`
-	// State is that of Together: "in force", "beginning" or "ending". The keys of the last two are not served until it changes.
+	// State is that of Together: "in force", "beginning" or "ending". During the last two the keys move; before format 3 they
+	// are not served.
 	State string `json:"state"`
+	// Move is set while keys move.
+	Move *Move `json:"move,omitempty"`
 	// Promise describes the policies in sentences.
 	Promise string `json:"promise"`
 	// Read is the level of reads: "leader", "quorum", "quorum=2", "session" or "stale=5s". It is empty if the keyspace sets none.
@@ -276,6 +279,16 @@ type Keyspace struct {
 	// Writable is "always" for an always-writable keyspace. Before that it is "starting", and afterwards "draining" while nodes may hold
 	// hints. It is empty if writes need the leader.
 	Writable string `json:"writable"`
+}
+
+// Move is the progress of keys on their way to other slots.
+type Move struct {
+	// Keys is about the number of all keys that have to move, and Moved that of those that have.
+	Keys  int64 `json:"keys"`
+	Moved int64 `json:"moved"`
+	// Cancelled is the reason why the keys move back, or empty. Problem tells why the move cannot end at present, or is empty.
+	Cancelled string `json:"cancelled"`
+	Problem   string `json:"problem"`
 }
 
 // JoinTokens answers QUORD.TOKEN LIST, the oldest token first.

@@ -59,6 +59,9 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 	}
 	next := new(l)
 	next.Version, next.Next, next.Changing, next.Adding = l.Version+1, slices.Clone(c.Kept), true, c.Ledger
+	if r.settings.Has(format.MovedKeys) {
+		next.Next = orNil(next.Next)
+	}
 	if err := errors.Join(next.CheckLedgers(), next.CheckWritable(), l.CheckTogether(c.Kept)); err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}

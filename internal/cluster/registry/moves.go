@@ -95,12 +95,21 @@ func (r *Registry) Plan(c *BeginMove) (*slot.Layout, *Error) {
 	}
 	families, err := l.Learned().With(c.Learn, c.Release)
 	if err == nil && (!slices.Equal(kept, l.AllKept()) || !families.Equal(l.Learned())) {
-		l, err = l.Move(kept, families)
+		l, err = l.Move(orNil(kept), families)
 	}
 	if err != nil {
 		return nil, refuse(ErrInvalid, "%v", err)
 	}
 	return l, nil
+}
+
+// orNil returns nil for an empty list. The encoding omits an empty slot.Layout.Next, and tells an empty Kept from nil. So replicas would
+// differ after a move if one has restarted during it.
+func orNil(kept []slot.Keyspace) []slot.Keyspace {
+	if len(kept) == 0 {
+		return nil
+	}
+	return kept
 }
 
 func (r *Registry) beginMove(c *BeginMove) *Error {
@@ -133,6 +142,7 @@ func (r *Registry) turnMove(c *TurnMove) *Error {
 		return refuse(ErrInvalid, "a move is cancelled without a reason")
 	}
 	r.layout, r.move = r.layout.Turned(), Move{Keys: r.move.Moved, Large: r.move.Large, Turned: c.Reason}
+	r.layout.Next = orNil(r.layout.Next)
 	r.release(c.Release)
 	r.revision++
 	return nil

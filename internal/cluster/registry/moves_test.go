@@ -94,3 +94,25 @@ func TestALayoutIsAdopted(t *testing.T) {
 		t.Errorf("version %d", got.Version)
 	}
 }
+
+// A replica that restarts during a move has the same registry as the others afterwards.
+func TestARestartDuringAMove(t *testing.T) {
+	r, bull := withMoves(t), []slot.Keyspace{{Prefix: "bull:"}}
+	restarted := r.Clone()
+	for _, c := range []Command{
+		{BeginMove: &BeginMove{Together: bull}},
+		{EndMove: &EndMove{Version: 1}},
+		{BeginMove: &BeginMove{Version: 2, Apart: bull}},
+		{EndMove: &EndMove{Version: 3}},
+		{BeginMove: &BeginMove{Version: 4, Together: bull}},
+		{TurnMove: &TurnMove{Version: 5, Reason: "cancelled"}},
+		{EndMove: &EndMove{Version: 6}},
+	} {
+		must(t, r, c)
+		must(t, restarted, c)
+		var err error
+		if restarted, err = Decode(restarted.Encode()); err != nil || !restarted.Equal(r) {
+			t.Fatalf("after %+v: %v", c, err)
+		}
+	}
+}

@@ -26,7 +26,7 @@ func (c call) quordKeyspace(args [][]byte, out []byte) []byte {
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	// It takes as long as the keys are counted, and continues if the client disconnects.
+	// It takes as long as the keys are counted and moved, and continues if the client disconnects.
 	answer, err := c.cfg.Node.ChangeKeyspace(c.cfg.Stopping, change)
 	if err != nil {
 		if note := patternNote(change.Keyspace.Prefix); note != "" {
@@ -64,7 +64,7 @@ type KeyspaceChange struct {
 	Writable, EndWritable bool
 	// Ledger makes the keyspace a ledger, too. It may be nil.
 	Ledger *slot.Ledger
-	// DryRun only finds out what the change would do, and how many keys are in the way.
+	// DryRun only finds out what the change would do, and how many keys would move or are in the way.
 	DryRun bool
 }
 

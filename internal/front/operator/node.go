@@ -34,8 +34,8 @@ type Node interface {
 	Recover(ctx context.Context, tablet uint32, dryRun bool) (admin.Restart, error)
 	Keyspaces(ctx context.Context) (admin.Keyspaces, error)
 	// ChangeKeyspace changes the policies of a keyspace, and returns when all nodes know them. To keep the keys together, or no
-	// longer, all tablets have to be asked, however long it takes. It returns sentences about the effect, or an error if keys are
-	// in the way.
+	// longer, all tablets have to be asked and the keys moved, however long it takes. It returns sentences about the effect, or an
+	// error if keys cannot move.
 	ChangeKeyspace(ctx context.Context, change KeyspaceChange) (string, error)
 	JoinTokens(ctx context.Context) (admin.JoinTokens, error)
 	// AddJoinToken makes the cluster accept a join token, for a time and a number of nodes; 0 means no limit.

@@ -23,6 +23,8 @@ type blocked struct {
 const (
 	// askAgain bounds the time between two questions to the leader.
 	askAgain = 10 * time.Second
+	// tryMoving is the time between two attempts while a key is moving to another slot. No leader can tell of its data.
+	tryMoving = 100 * time.Millisecond
 	// presenceCheck is how often a session that waits checks whether its client is still there.
 	presenceCheck = time.Second
 	// firstAnswer is how long a session waits for the first answer of the leader, even if the timeout of its client is shorter. The client
@@ -101,7 +103,7 @@ const soon = 2 * time.Millisecond
 // leader knows these, so it does not go to the coordinator. direct reports whether the reply is that of a single tablet.
 func (c *session) takeData(asked *questions, cmd request.Command, first bool) (reply []byte, problem string, direct bool) {
 	slots := c.srv.backend.Slots()
-	if _, one := pipeline.TabletOf(slots, cmd); one || !c.srv.backend.Rules().Coordinator {
+	if _, one := pipeline.TabletOf(slots, cmd); one && !pipeline.Moving(slots, &cmd) || !c.srv.backend.Rules().Coordinator {
 		reply, problem = c.attempt(cmd, first)
 		asked.attempted(cmd)
 		return reply, problem, true
@@ -131,7 +133,7 @@ func (c *session) attempt(cmd request.Command, yields bool) (reply []byte, probl
 	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request {
 		var r *request.Request
 		switch tablet, one := pipeline.TabletOf(slots, cmd); {
-		case one:
+		case one && !pipeline.Moving(slots, &cmd):
 			r = fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
 			r.Yields = yields
 		case c.srv.backend.Rules().Coordinator:
@@ -181,7 +183,7 @@ func (c *session) awaitData(asked *questions, cmd request.Command, since, until 
 	if asked.answers == nil {
 		asked.answers = make(chan struct{}, 1)
 	}
-	for {
+	for rested := false; ; {
 		if refusal := c.rights.check(c.lastEntry, cmd.Args); refusal != "" {
 			return refusal, true
 		}
@@ -192,9 +194,17 @@ func (c *session) awaitData(asked *questions, cmd request.Command, since, until 
 		}
 		waited := now.Sub(since)
 		answered, try := asked.count()
+		pause := min(max(left, firstAnswer-waited), presenceCheck)
 		switch {
 		case try:
 			return "", false
+		case pipeline.Moving(c.srv.backend.Slots(), &cmd):
+			asked.leave()
+			if !asked.before || rested || left <= 0 {
+				asked.before = true
+				return "", false
+			}
+			pause, rested = min(left, tryMoving), true
 		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list)):
 			return "", true
 		case len(asked.list) == 0 || answered > 0 && left > 0:
@@ -205,7 +215,7 @@ func (c *session) awaitData(asked *questions, cmd request.Command, since, until 
 				return "", false // the command itself reports the error
 			}
 		}
-		timer := time.NewTimer(min(max(left, firstAnswer-waited), presenceCheck))
+		timer := time.NewTimer(pause)
 		select {
 		case <-asked.answers:
 		case <-timer.C:

@@ -51,9 +51,12 @@ func (c *session) planExec(b *batch, k *call) {
 			c.noteReads(b, t.queue[i].entry.spec, t.queue[i].args)
 		}
 	}
-	for w, version := range t.watched {
+	for w, then := range t.watched {
 		key := []byte(w.key)
-		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Version: version})
+		if c.srv.backend.Slots().Layout().MovesBegun() == 0 {
+			then.mark = 0
+		}
+		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Version: then.version, Mark: then.mark})
 		p.needs(w.database, key)
 	}
 	if p.scattered {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -37,6 +38,10 @@ func (c *session) scan(args [][]byte, out []byte) []byte {
 	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
 	o.Match, o.Type = bytes.Clone(o.Match), bytes.Clone(o.Type)
 	want, cursor := o.Count, o.Cursor
+	var rounds command.Rounds
+	if scansInRounds(c.srv.backend) {
+		cursor, rounds = command.ResumeScan(cursor, c.srv.backend.Slots().Layout())
+	}
 	tablets := c.srv.tablets(c.clusterAware)
 	t, cursor := resumeScan(tablets, cursor) // the next tablet, by its position in tablets
 	var found, looked int64
@@ -53,7 +58,7 @@ scanning:
 			if next != t {
 				o.Cursor = startOf(tablets, next)
 			}
-			reqs = append(reqs, fanout.About(tablets[next], false, c.command(o.Command()...)))
+			reqs = append(reqs, scanRequest(c, tablets[next], &o))
 		}
 		c.srv.fanout.Ask(reqs)
 		before := found
@@ -99,10 +104,26 @@ scanning:
 			width = int(min(max(1, (want-found)*int64(len(reqs))/got), scanWidth))
 		}
 	}
+	if scansInRounds(c.srv.backend) {
+		cursor = rounds.Cursor(cursor, c.srv.backend.Slots().Layout())
+	}
 	out = resp.AppendArray(out, 2)
 	out = resp.AppendBulk(out, strconv.FormatUint(cursor, 10))
 	out = resp.AppendArray(out, int(found))
 	return append(out, keys...)
+}
+
+// scansInRounds reports whether cursors have command.Rounds.
+func scansInRounds(b Backend) bool {
+	return b.Format().Has(format.MovedKeys) || b.Slots().Layout().MovesBegun() > 0
+}
+
+// scanRequest returns the request for a tablet's part of a scan. A tablet with a newer layout refuses it, so this node knows of every move
+// that may have taken a key away.
+func scanRequest(c *session, tablet slot.Range, o *eval.ScanOptions) *request.Request {
+	r := fanout.About(tablet, false, c.command(o.Command()...))
+	r.Layout = c.srv.backend.Slots().Layout().Number()
+	return r
 }
 
 // tabletAfter returns the position of the first tablet that has slot s or a later one.
@@ -152,9 +173,53 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 	if len(args[1]) > eval.MaxPattern {
 		return resp.AppendError(out, eval.PatternTooLong(args[1]))
 	}
-	var keys []byte
-	found := 0
+	var found keyList
 	pattern := bytes.Clone(args[1]) // see scan
+	for cursor := uint64(0); ; {
+		_, rounds := command.ResumeScan(cursor, c.srv.backend.Slots().Layout())
+		if refusal := findKeys(c, pattern, &found); refusal != nil {
+			return append(out, refusal...)
+		}
+		if cursor = rounds.Cursor(0, c.srv.backend.Slots().Layout()); cursor == 0 {
+			return append(resp.AppendArray(out, found.n), found.bulks...)
+		}
+		found.makeDistinct()
+	}
+}
+
+// keyList is the reply to KEYS.
+type keyList struct {
+	bulks []byte
+	n     int
+	seen  map[string]bool // nil until a move may have shown a key twice
+}
+
+func (l *keyList) add(key []byte) {
+	if l.seen[string(key)] {
+		return
+	}
+	if l.seen != nil {
+		l.seen[string(key)] = true
+	}
+	l.bulks, l.n = resp.AppendBulk(l.bulks, key), l.n+1
+}
+
+// makeDistinct removes the duplicates, and makes add refuse them.
+func (l *keyList) makeDistinct() {
+	if l.seen != nil {
+		return
+	}
+	rest := l.bulks
+	*l = keyList{seen: make(map[string]bool, l.n)}
+	for len(rest) > 0 {
+		var key []byte
+		key, rest, _ = resp.BulkAt(rest) // add has built it
+		l.add(key)
+	}
+}
+
+// findKeys is one round of KEYS through all tablets. It returns nil, or an error reply.
+func findKeys(c *session, pattern []byte, found *keyList) (out []byte) {
 	tablets := c.srv.tablets(c.clusterAware)
 	for from := 0; from < len(tablets); from += scanWidth {
 		var open []position
@@ -168,7 +233,7 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 			reqs := make([]*request.Request, len(open))
 			for i, p := range open {
 				o := eval.ScanOptions{Cursor: p.cursor, Count: eval.ScanBound, Match: pattern}
-				reqs[i] = fanout.About(p.tablet, false, c.command(o.Command()...))
+				reqs[i] = scanRequest(c, p.tablet, &o)
 			}
 			c.srv.fanout.Ask(reqs)
 			asked := open
@@ -187,18 +252,17 @@ func (c *session) matchingKeys(args [][]byte, out []byte) []byte {
 					return appendInternal(out, reply)
 				}
 				for _, key := range some {
-					keys = resp.AppendBulk(keys, key)
+					found.add(key)
 				}
-				found += len(some)
 				if next != 0 {
 					open = append(open, position{asked[i].tablet, next})
 				}
 			}
-			if bound := max(keysBound, c.srv.params.Load().commandMemory); len(keys) > bound {
+			if bound := max(keysBound, c.srv.params.Load().commandMemory); len(found.bulks) > bound {
 				return resp.AppendError(out,
 					fmt.Sprintf("ERR KEYS would answer more than %d bytes (CONFIG SET %s); SCAN goes through any number of keys", bound, eval.MemoryLimit))
 			}
 		}
 	}
-	return append(resp.AppendArray(out, found), keys...)
+	return nil
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // transaction is the state of a connection between MULTI and EXEC, with its watched keys. exec.go executes it.
@@ -17,7 +19,7 @@ type transaction struct {
 	open      bool // since MULTI
 	refused   bool // a command could not be queued, so EXEC will discard the transaction
 	queue     []queuedCommand
-	watched   map[watchedKey]uint64 // the version of each watched key
+	watched   map[watchedKey]watchedState
 
 	size int // memory of the queue and the watched keys, in bytes
 	// The first copied commands of the queue have memory of their own. The others alias the input buffer.
@@ -28,6 +30,12 @@ type transaction struct {
 type watchedKey struct {
 	database uint8
 	key      string
+}
+
+// watchedState is the version of a watched key, and where it was then.
+type watchedState struct {
+	version uint64
+	mark    slot.Mark
 }
 
 // queuedCommand is a command between MULTI and EXEC.
@@ -163,7 +171,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 	slots, size, database := c.srv.backend.Slots(), 0, uint8(c.database.Load())
 	var reqs []*request.Request
 	of := map[uint32]*request.Request{}
-	versions := map[watchedKey]uint64{}
+	versions := map[watchedKey]watchedState{}
 	for _, key := range args[1:] {
 		w := watchedKey{database, string(key)}
 		_, watched := t.watched[w]
@@ -173,12 +181,19 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 		if len(key) > c.srv.cfg.MaxKey {
 			return resp.AppendError(out, c.srv.cfg.longKey(len(key)))
 		}
-		versions[w] = 0 // until the leader replies
+		versions[w] = watchedState{} // until the leader replies
 		size += len(key) + queuedSize
 		tablet := slots.TabletOf(database, key)
+		if slots.Layout().HasTwoPlaces(database, key) {
+			tablet = pipeline.Several
+		}
 		r := of[tablet]
 		if r == nil {
-			r = fanout.AboutKeys(slots, tablet, false, c.command([]byte("_versions")))
+			if ask := c.command([]byte("_versions")); tablet == pipeline.Several {
+				r = fanout.Coordinated(slots, ask)
+			} else {
+				r = fanout.AboutKeys(slots, tablet, false, ask)
+			}
 			of[tablet], reqs = r, append(reqs, r)
 		}
 		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
@@ -190,6 +205,9 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 	for _, r := range reqs {
 		if c.srv.fanout.Divided(r) != nil {
 			return c.watch(args, out) // the tablet was split, or the layout has changed
+		}
+		if f := pipeline.OfRead(r.Failure); f != nil {
+			return resp.AppendError(out, f.Error())
 		}
 		reply, problem := fanout.Answer(r)
 		if problem != "" {
@@ -205,7 +223,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 			if version, rest, err = resp.IntAt(rest); err != nil {
 				return appendInternal(out, reply)
 			}
-			versions[watchedKey{database, string(key)}] = uint64(version)
+			versions[watchedKey{database, string(key)}] = watchedState{uint64(version), slots.Layout().Mark(database, key)}
 		}
 	}
 	if len(t.watched) == 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -15,8 +16,8 @@ import (
 //
 // A cursor is a position in the keyspace, independent of any server's data structures. The store orders keys by slot,
 // hash and key, so a cursor has the same meaning on every replica, after a restart, and after a move of the tablet.
-// Servers keep no state for a scan. A key never changes its position, and the cursors of a scan only increase. A key
-// that exists during the whole scan is therefore returned at least once. The cursor omits 25 bits of the hash, so keys
+// Servers keep no state for a scan. Only a move changes the position of a key (see Rounds), and the cursors of a round
+// only increase. A key that exists during the whole scan is therefore returned at least once. The cursor omits bits of the hash, so keys
 // with the same cursor are always returned in one reply.
 //
 // The cursor 0 is both the beginning of the keyspace and the reply at the end of a scan. This is unambiguous, because a
@@ -45,10 +46,28 @@ func accept(o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accep
 }
 
 // evalScan replies as SCAN does: with the next cursor, which is 0 if the tablet has no more keys, and an array of keys.
-func evalScan(v eval.View, args [][]byte, out []byte) []byte {
+func evalScan(v eval.View, args [][]byte, out []byte) []byte { return scan(v, args, false, out) }
+
+// evalScanInside is like evalScan for the cursors of a client.
+func evalScanInside(v eval.View, args [][]byte, out []byte) []byte {
+	return scan(v, args, v.Format().Has(format.MovedKeys), out)
+}
+
+func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 	o, problem := eval.ParseScan(args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
+	}
+	var rounds Rounds
+	if inRounds {
+		o.Cursor, rounds = ResumeScan(o.Cursor, v.Layout())
+	}
+	if v.Layout().MovesBegun() == 0 { // the view has the latest layout
+		rounds = Rounds{}
+	}
+	omitted := 0 // bits of a cursor
+	if v.Format().Has(format.MovedKeys) {
+		omitted = roundBits
 	}
 	start, now := len(out), v.Now()
 	limit := min(o.Count, eval.ScanBound)
@@ -58,7 +77,7 @@ func evalScan(v eval.View, args [][]byte, out []byte) []byte {
 	firstSlot, firstHash := ParseCursor(o.Cursor)
 	v.Scan(firstSlot, firstHash, func(s uint16, hash uint64, key []byte, r record.Record) bool {
 		here := Cursor(s, hash)
-		if seen > 0 && here != last && (seen >= limit || len(out)-start >= eval.ScanBytes || work >= eval.ScanWork) {
+		if seen > 0 && here>>omitted != last>>omitted && (seen >= limit || len(out)-start >= eval.ScanBytes || work >= eval.ScanWork) {
 			next = here
 			return false
 		}
@@ -72,6 +91,9 @@ func evalScan(v eval.View, args [][]byte, out []byte) []byte {
 		}
 		return true
 	})
+	if inRounds {
+		next = rounds.Cursor(next, v.Layout())
+	}
 	// Insert the header now that the number of keys is known.
 	var header [64]byte
 	h := resp.AppendArray(header[:0], 2)

@@ -143,7 +143,7 @@ var genericCommands = []eval.Spec{
 	{
 		Name: "scan", Summary: "Goes through all keys, some at a time.", Since: "2.8.0",
 		Complexity: "O(COUNT) for each call.",
-		Arity:      -2, Flags: eval.ReadOnly, Where: eval.Cluster, Inside: evalScan,
+		Arity:      -2, Flags: eval.ReadOnly, Where: eval.Cluster, Inside: evalScanInside,
 		Tips: []string{"nondeterministic_output", "request_policy:special"},
 		Arguments: []eval.Argument{
 			{Name: "cursor", Type: "integer"},

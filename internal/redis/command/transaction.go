@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -16,13 +17,16 @@ func maxTransactionWork(v eval.View) int { return max(128<<20, v.Memory().Limit/
 // changed.
 func execute(v eval.View, exec *eval.Command, out []byte) []byte {
 	t, err := exec.Transaction()
+	if t.HasMarks() && !v.Format().Has(format.MovedKeys) {
+		err = eval.ErrTransaction
+	}
 	if err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	defer v.Select(v.Selected())
 	for _, w := range t.Watched {
 		v.Select(w.Database)
-		if v.Version(w.Key) != w.Version {
+		if v.Version(w.Key) != w.Version || w.Version >= eval.Unwatchable || v.Layout().MayHaveMoved(w.Mark, w.Database, w.Key) {
 			return resp.AppendNullArray(out)
 		}
 	}

@@ -159,6 +159,11 @@ func (c *Command) Needs() format.Number {
 			needs = max(needs, s.OptionFormat(args))
 		}
 	})
+	if c.Spec != nil && c.Spec.Flags&Nested != 0 {
+		if t, _ := c.Transaction(); t.HasMarks() {
+			needs = max(needs, format.MovedKeys.Since)
+		}
+	}
 	return needs
 }
 

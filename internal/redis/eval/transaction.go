@@ -3,8 +3,11 @@ package eval
 import (
 	"encoding/binary"
 	"errors"
+	"math"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -13,8 +16,8 @@ import (
 // command (replication, retries, splits of the tablet) holds for a transaction.
 //
 // The arguments of the internal command are the layout, the watched keys, and the commands one after the other. The layout
-// consists of uvarints: the number of watched keys, the version and the database of each, and for each command the number
-// of its arguments, times 16 plus the number of its database.
+// consists of uvarints: the number of watched keys, the version of each and its mark times 16 plus its database, and for each
+// command the number of its arguments, times 16 plus the number of its database.
 type Transaction struct {
 	Watched  []WatchedKey
 	Commands []Command // Encode needs only their Args and Database
@@ -27,7 +30,12 @@ type WatchedKey struct {
 	Key      []byte
 	Database uint8
 	Version  uint64
+	// Mark tells where the key was then. It must be 0 until a move of keys has begun in the cluster.
+	Mark slot.Mark
 }
+
+// Unwatchable is the least of the versions that stand for a change since every WATCH, even for one that has seen them.
+const Unwatchable = math.MaxUint64 - 1
 
 // Encode returns the internal command for the transaction. write says whether one of the commands writes. The result aliases
 // the keys and the commands.
@@ -43,7 +51,7 @@ func (t *Transaction) Encode(write bool) [][]byte {
 	args := append(make([][]byte, 0, n), []byte(name), nil)
 	for _, w := range t.Watched {
 		layout = binary.AppendUvarint(layout, w.Version)
-		layout = binary.AppendUvarint(layout, uint64(w.Database))
+		layout = binary.AppendUvarint(layout, uint64(w.Mark)*record.Databases+uint64(w.Database))
 		args = append(args, w.Key)
 	}
 	for _, c := range t.Commands {
@@ -54,22 +62,25 @@ func (t *Transaction) Encode(write bool) [][]byte {
 	return args
 }
 
-var errTransaction = errors.New("command: damaged transaction")
+// HasMarks reports whether a watched key has a Mark, which needs format.MovedKeys.
+func (t *Transaction) HasMarks() bool {
+	return slices.ContainsFunc(t.Watched, func(w WatchedKey) bool { return w.Mark != 0 })
+}
+
+// ErrTransaction is the error for a transaction that cannot be decoded.
+var ErrTransaction = errors.New("command: damaged transaction")
 
 // decodeTransaction decodes the output of Encode, which it aliases. A command that a tablet cannot evaluate gets no Spec.
 func decodeTransaction(args [][]byte, resolve func(args [][]byte) *Spec) (*Transaction, error) {
 	if len(args) < 2 {
-		return &Transaction{}, errTransaction
+		return &Transaction{}, ErrTransaction
 	}
 	r, rest := codec.NewReader(args[1]), args[2:]
 	t := &Transaction{Watched: make([]WatchedKey, 0, min(r.Uvarint(), uint64(len(rest)))), encoded: args}
 	for range cap(t.Watched) {
 		w := WatchedKey{Key: rest[0], Version: r.Uvarint()}
-		database := r.Uvarint()
-		if database >= record.Databases {
-			return &Transaction{}, errTransaction
-		}
-		w.Database = uint8(database)
+		where := r.Uvarint()
+		w.Database, w.Mark = uint8(where%record.Databases), slot.Mark(where/record.Databases)
 		t.Watched, rest = append(t.Watched, w), rest[1:]
 	}
 	t.Commands = make([]Command, 0, min(len(r.Rest()), len(rest)))
@@ -77,7 +88,7 @@ func decodeTransaction(args [][]byte, resolve func(args [][]byte) *Spec) (*Trans
 		head := r.Uvarint()
 		n := head / record.Databases
 		if n == 0 || n > uint64(len(rest)) {
-			return &Transaction{}, errTransaction
+			return &Transaction{}, ErrTransaction
 		}
 		c := Command{Args: rest[:n:n], Database: uint8(head % record.Databases)}
 		if s := resolve(c.Args); s != nil && s.Flags&Nested == 0 && s.Evaluation() != nil {
@@ -86,7 +97,7 @@ func decodeTransaction(args [][]byte, resolve func(args [][]byte) *Spec) (*Trans
 		t.Commands, rest = append(t.Commands, c), rest[n:]
 	}
 	if !r.Done() {
-		return &Transaction{}, errTransaction
+		return &Transaction{}, ErrTransaction
 	}
 	return t, nil
 }

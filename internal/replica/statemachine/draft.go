@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -82,8 +81,8 @@ const (
 	// MaxDraftBytes bounds both the bytes read and the bytes changed by one command of a Draft, in a format without
 	// format.CommandMemory. Each element counts changeOverhead more.
 	MaxDraftBytes = 64 << 20
-	// draftVersion is the version of the keys that the batch has changed. No WATCH has seen it.
-	draftVersion = math.MaxUint64 - 1
+	// draftVersion is the version of the keys that the batch has changed.
+	draftVersion = eval.Unwatchable
 	// workAfterGuess is how long a command goes on after its latest guess, and maxGuesses how often it may guess. A wrong guess can
 	// make it loop.
 	workAfterGuess = 1 << 20
@@ -93,7 +92,7 @@ const (
 // NewDraft returns a Draft without changes.
 func NewDraft(cfg DraftConfig) *Draft {
 	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout)}
-	d.store = draftStore{source: cfg.Source, local: cfg.Store, records: map[string][]byte{}}
+	d.store = draftStore{source: cfg.Source, layout: cfg.Layout, local: cfg.Store, records: map[string][]byte{}}
 	memory := memoryOf(cfg.Format, cfg.Memory)
 	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
 	d.context = ApplyContext{
@@ -272,6 +271,8 @@ type draftView struct {
 	fieldsTime int64
 	// guesses is the number of guesses so far, and guessedAt the work at which the view noticed the latest one.
 	guesses, guessedAt int
+	// twice is set if the latest key is used in its new place, and was live in the old one before the batch.
+	twice bool
 }
 
 var errGuessing = errors.New("statemachine: a command goes on for too long after a guess")
@@ -279,10 +280,60 @@ var errGuessing = errors.New("statemachine: a command goes on for too long after
 // earlierTime is the panic that makes a command begin again at this time.
 type earlierTime int64
 
+// use notes that the command uses a key, and selects its place. It returns the time of the tablet with that place.
+//
+// A key with two places is used where it is found, and created in the new one. The batch depends on both.
 func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 	v.Spend(0)
-	k = txn.Key{Database: uint8(v.db), Name: string(key)}
-	return k, v.draft.cfg.Source.Use(k)
+	source := v.draft.cfg.Source
+	k, v.twice = txn.Key{Database: uint8(v.db), Name: string(key)}, false
+	now = source.Use(k)
+	if l := v.data.layout; l.HasTwoPlaces(v.selected, key) {
+		next := txn.Key{Database: k.Database, Name: k.Name, New: true}
+		nextNow := source.Use(next)
+		inOld, _ := source.Record(k, false)
+		inNew, _ := source.Record(next, false)
+		if inOld == nil || inNew != nil || v.m.Tx.find(record.AppendKey(nil, v.db, l.NewSlot(v.selected, key), key)) != nil {
+			k, now, v.twice = next, nextNow, inOld != nil
+		}
+	}
+	v.selectPlace(k.New)
+	return k, now
+}
+
+// leaveOld deletes the record in the old place of the latest key if that is used in the new one, and reports whether there was one. After a
+// recovery both places may have a record, and the old one must not come to light.
+func (v *draftView) leaveOld(key []byte) (had bool) {
+	if !v.twice {
+		return false
+	}
+	defer v.peek()()
+	v.selectPlace(false)
+	if _, had = v.stored(key); had {
+		v.writeView.Delete(key)
+	}
+	v.selectPlace(true)
+	return had
+}
+
+// Move implements command.Mover.
+func (v *draftView) Move(key []byte) bool {
+	if k, _ := v.use(key); k.New || !v.data.layout.HasTwoPlaces(v.selected, key) {
+		return v.leaveOld(key)
+	}
+	r, found := v.Take(key)
+	if found {
+		events := len(v.m.Events)
+		v.selectPlace(true)
+		v.writeView.Put(key, r)
+		v.m.Events = v.m.Events[:events]
+	}
+	return found
+}
+
+// Holds implements eval.View.
+func (v *draftView) Holds(database uint8, key []byte) bool {
+	return v.data.layout.IsMoving() || v.writeView.Holds(database, key)
 }
 
 // Spend implements eval.View.
@@ -364,12 +415,24 @@ func (v *draftView) Version(key []byte) uint64 {
 			return draftVersion
 		}
 	}
-	return v.draft.cfg.Source.Version(k)
+	source, l := v.draft.cfg.Source, v.data.layout
+	version := source.Version(k)
+	if !l.HasTwoPlaces(v.selected, key) {
+		return version
+	}
+	// The version of each place only grows, so every change shows in the sum. The high bits tell it from log positions, and from the sums
+	// of the moves before and after this one.
+	k.New = !k.New
+	if other := source.Version(k); max(version, other) < eval.Unwatchable {
+		return (1+l.Begun%1024)<<50 + version + other
+	}
+	return eval.Unwatchable
 }
 
 // Put implements eval.View.
 func (v *draftView) Put(key []byte, r record.Record) {
 	v.use(key)
+	v.leaveOld(key)
 	defer v.peek()()
 	v.writeView.Put(key, r)
 }
@@ -377,6 +440,7 @@ func (v *draftView) Put(key []byte, r record.Record) {
 // Delete implements eval.View.
 func (v *draftView) Delete(key []byte) {
 	v.use(key)
+	v.leaveOld(key)
 	defer v.peek()()
 	v.writeView.Delete(key)
 }
@@ -387,6 +451,7 @@ func (v *draftView) Take(key []byte) (record.Record, bool) {
 	if r.Elements.Number != 0 {
 		v.Elements(r.Elements).Scan(nil, nil, func(_, _ []byte) bool { return true })
 	}
+	v.leaveOld(key)
 	v.writeView.Take(key)
 	return r, found
 }

@@ -30,7 +30,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 	c.Stamps, c.Stamped = d.stamps()
 	heads, edits := d.lastChanges()
 	for _, op := range heads {
-		change := txn.Change{Key: keyOf(op.Key)}
+		change := txn.Change{Key: d.store.keyOf(op.Key)}
 		change.Writer = d.writers[change.Key.Name]
 		if op.Kind == kv.Set {
 			r, err := record.Decode(op.Key, op.Value)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -15,6 +16,7 @@ import (
 // draftStore shows a Source as the store of a tablet with all slots. It implements kv.Reader.
 type draftStore struct {
 	source Source
+	layout *slot.Layout
 	local  kv.Reader // for the libraries of functions, and the attempts
 	// records holds the encoded records that were read, by their stored keys.
 	records map[string][]byte
@@ -64,17 +66,17 @@ func (s *draftStore) Get(stored []byte) ([]byte, error) {
 }
 
 // keyOf returns the key in the stored key of a head.
-func keyOf(stored []byte) txn.Key {
+func (s *draftStore) keyOf(stored []byte) txn.Key {
 	_, db, _ := record.AreaOf(stored)
-	_, _, name, _ := record.ParseKey(stored) // a view has made it
-	return txn.Key{Database: uint8(db), Name: string(name)}
+	at, _, name, _ := record.ParseKey(stored) // a view has made it
+	return txn.Key{Database: uint8(db), Name: string(name), New: s.layout.HasTwoPlaces(uint8(db), name) && at != s.layout.Slot(uint8(db), name)}
 }
 
 func (s *draftStore) record(stored []byte) ([]byte, error) {
 	if b, ok := s.records[string(stored)]; ok {
 		return b, nil
 	}
-	k := keyOf(stored)
+	k := s.keyOf(stored)
 	found, short := s.source.Record(k, !s.peeking)
 	if found == nil {
 		return nil, kv.ErrNotFound

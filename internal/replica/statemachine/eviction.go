@@ -55,24 +55,29 @@ func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 	for _, c := range keys {
 		v.Select(m.Databases.client(record.Database(c.Database)))
 		for _, k := range c.Args {
-			if m.Locks.Has(v.selected, k) {
-				continue
-			}
-			before := m.savepoint()
-			r, found := v.stored(k)
-			switch {
-			case v.dropDamaged(before):
-				n++
-			case found && r.Version <= chosen:
-				v.Delete(k)
-				if !r.Expired(v.now) {
-					v.Notify(eval.EvictedEvent, "evicted", k)
-				}
-				n++
+			if !m.Locks.Has(v.selected, k) {
+				v.eachPlace(k, func() { n += int(one(v.evict(k, chosen))) })
 			}
 		}
 	}
 	return n
+}
+
+// evict deletes a key unless it was written after the entry at index chosen, and reports whether it did.
+func (v *writeView) evict(key []byte, chosen uint64) bool {
+	before := v.m.savepoint()
+	r, found := v.stored(key)
+	if v.dropDamaged(before) {
+		return true
+	}
+	if !found || r.Version > chosen {
+		return false
+	}
+	v.Delete(key)
+	if !r.Expired(v.now) {
+		v.Notify(eval.EvictedEvent, "evicted", key)
+	}
+	return true
 }
 
 // FindEvictable implements EvictingMachine.

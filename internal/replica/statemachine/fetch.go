@@ -47,6 +47,7 @@ func (a *Applier) Fetch(r *ReadContext, f *txn.Fetch) (answer txn.Answer, err er
 // find answers a want.
 func (v *readView) find(w *txn.Want) (f txn.Found) {
 	v.Select(w.Key.Database)
+	v.newPlace = w.Key.New
 	if w.Kind == txn.Listing {
 		f.Range, f.Elements = page(w, v.list)
 		return f
@@ -93,7 +94,7 @@ func (v *readView) evenExpired(key []byte) *record.Record {
 		}
 		return nil
 	}
-	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
+	v.key = record.AppendKey(v.key[:0], v.db, v.slotOf(key), key)
 	b, err := v.r.State.Get(v.key)
 	v.CountRead(len(b))
 	if errors.Is(err, kv.ErrNotFound) {

@@ -134,6 +134,7 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
 	before := m.savepoint()
 	for _, c := range p.Checks {
 		v.Select(c.Key.Database)
+		v.selectPlace(c.Key.New)
 		key := []byte(c.Key.Name)
 		r, present := v.Get(key)
 		changed := present != c.Present || c.Versioned && v.version(key, false) != c.Version

@@ -76,10 +76,15 @@ func (v *readView) Select(database uint8) {
 	v.selected, v.db = database, v.r.Databases.Stored(database)
 }
 
+// ClientDatabase implements command.Swapper.
+func (v *readView) ClientDatabase(stored uint8) uint8 {
+	return v.r.Databases.client(record.Database(stored))
+}
+
 // Get implements eval.View.
 func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.Spend(eval.RecordWork)
-	v.key = record.AppendKey(v.key[:0], v.db, v.data.layout.Slot(v.selected, key), key)
+	v.key = record.AppendKey(v.key[:0], v.db, v.slotOf(key), key)
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
 	v.lookedUp++

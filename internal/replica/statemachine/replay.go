@@ -24,7 +24,7 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 		}
 	}
 	for i := range c.Keys {
-		if k := c.Keys[i].Key; !d.Slots().Contains(d.layout.Slot(k.Database, []byte(k.Name))) {
+		if !d.Slots().Contains(c.Keys[i].Key.Slot(d.layout)) {
 			continue // a recovery has given the key to another tablet
 		}
 		before := m.savepoint()
@@ -51,6 +51,7 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 
 func (v *writeView) replayKey(c *txn.Change) {
 	v.Select(c.Key.Database)
+	v.selectPlace(c.Key.New)
 	key := []byte(c.Key.Name)
 	old, had := v.stored(key)
 	switch {

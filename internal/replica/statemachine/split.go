@@ -71,7 +71,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 	for _, c := range keys {
 		database := s.Databases.client(record.Database(c.Database))
 		for _, k := range c.Args {
-			if s.slots.Contains(s.layout.Slot(database, k)) {
+			if s.slots.Contains(s.layout.Slot(database, k)) || s.slots.Contains(s.layout.NewSlot(database, k)) {
 				own.add(record.Database(c.Database), k)
 			}
 		}

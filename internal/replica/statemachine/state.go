@@ -39,6 +39,8 @@ type State struct {
 	dedup     dedupTable `split:"copy"`
 	// layout tells the slots of the keys. A SetLayout changes it.
 	layout *slot.Layout `split:"copy"`
+	// lacksFamilies is set until LoadFamilies has completed a decoded layout.
+	lacksFamilies bool `split:"copy"`
 	// raised is the format of the tablet, or 0 for format 1. A SetFormat changes it.
 	raised format.Number `split:"copy"`
 	// batch has no locks when the tablet is split.
@@ -98,7 +100,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
 		dst = binary.AppendUvarint(dst, v)
 	}
-	dst = appendKept(s.layout.Append(u.sizes.append(dst)), s.kept)
+	dst = appendKept(s.appendLayout(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
 		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
 		dst = s.hints.append(binary.AppendUvarint(s.batch.append(dst), s.dedup.parked))
@@ -113,7 +115,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	begun, middle, cleared := r.Uvarint(), r.Uvarint(), r.Uvarint()
 	var sizes Sizes
 	sizes.decode(r)
-	s.layout = slot.DecodeLayout(r)
+	s.decodeLayout(r)
 	s.kept = decodeKept(r)
 	if len(r.Rest()) > 0 {
 		s.raised = format.Number(r.Uvarint32())

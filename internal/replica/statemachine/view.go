@@ -22,6 +22,7 @@ type view struct {
 	now      int64
 	selected uint8           // the selected database
 	db       record.Database // its number in stored keys
+	newPlace bool            // a key with two places is looked for in the new one
 	resp3    bool
 	key      []byte // scratch
 	spare    spareElements
@@ -90,6 +91,14 @@ func (v *view) prefetch(store kv.Reader, databases DatabaseOrder, commands []req
 // released returns the memory of the view for another one, without references to data.
 func (v *view) released() view {
 	return view{key: v.key[:0], compiled: v.compiled[:0], spare: v.spare.released(), ahead: v.ahead}
+}
+
+// slotOf returns the slot of a key in the selected database.
+func (v *view) slotOf(key []byte) uint16 {
+	if v.newPlace {
+		return v.data.layout.NewSlot(v.selected, key)
+	}
+	return v.data.layout.Slot(v.selected, key)
 }
 
 // usedSlots tells whether a command uses keys of several slots.

@@ -125,6 +125,9 @@ func Create(cfg Config, replica uint64, now time.Duration) (*Group, error) {
 }
 
 func open(cfg Config, stored kv.Group, h *head, replica uint64, now time.Duration) (*Group, error) {
+	if err := h.state.LoadFamilies(cfg.Store); err != nil {
+		return nil, fmt.Errorf("tablet %d: %w", cfg.Tablet, err)
+	}
 	cfg.Timing = cfg.Timing.withDefaults()
 	cfg.Machine = h.state.MachineFor(cfg.Machine)
 	g := &Group{

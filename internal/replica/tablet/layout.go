@@ -14,7 +14,7 @@ func (g *Group) Layout() *slot.Layout { return g.head.state.Layout() }
 // KeptSlots returns the slots of the tablet in which keys are kept together, with their sizes. The caller must not modify them.
 func (g *Group) KeptSlots() []statemachine.KeptSlot { return g.head.state.KeptSlots() }
 
-// Moves reports whether commands have to wait until a change of the layout has ended.
+// Moves reports whether the tablet refuses commands until a change of the layout has ended.
 func (g *Group) Moves(commands []request.Command) bool { return g.head.state.Moves(commands) }
 
 // SetLayout proposes a layout. It has no effect if the tablet has a newer one.

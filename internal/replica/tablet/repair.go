@@ -127,6 +127,9 @@ func (g *Group) stopApplying(l *lane, done int, cause error) error {
 		return fmt.Errorf("tablet %d: read head: %w, after %w", g.cfg.Tablet, err, cause)
 	}
 	before, err := decodeHead(b)
+	if err == nil {
+		err = before.state.ReuseFamilies(&g.head.state, g.cfg.Store)
+	}
 	if err != nil {
 		return fmt.Errorf("tablet %d: %w, after %w", g.cfg.Tablet, err, cause)
 	}

@@ -26,13 +26,26 @@ func DecodeID(r *codec.Reader) ID { return ID{r.Uvarint(), r.Uvarint()} }
 type Key struct {
 	Database uint8
 	Name     string
+	// New is set for the new place of a key that has two (slot.Layout.HasTwoPlaces). It is encoded as 16 more in the database.
+	New bool
+}
+
+// Slot returns the slot of the key, or of its place.
+func (k Key) Slot(l *slot.Layout) uint16 {
+	if k.New {
+		return l.NewSlot(k.Database, []byte(k.Name))
+	}
+	return l.Slot(k.Database, []byte(k.Name))
 }
 
 func (k Key) append(dst []byte) []byte {
-	return append(appendNumbers(dst, uint64(k.Database), uint64(len(k.Name))), k.Name...)
+	return append(appendNumbers(dst, bit(k.New)*record.Databases+uint64(k.Database), uint64(len(k.Name))), k.Name...)
 }
 
-func decodeKey(r *codec.Reader) Key { return Key{uint8(below(r, record.Databases)), string(r.Blob())} }
+func decodeKey(r *codec.Reader) Key {
+	where := below(r, 2*record.Databases)
+	return Key{Database: uint8(where % record.Databases), Name: string(r.Blob()), New: where >= record.Databases}
+}
 
 // Element is an element of a large collection.
 type Element struct{ Key, Value []byte }

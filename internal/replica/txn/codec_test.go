@@ -40,7 +40,7 @@ func again(kind uint8, b []byte) ([]byte, error) {
 
 // examples returns a message of each kind, in which no field is zero.
 func examples() [][]byte {
-	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key"}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
+	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key", true}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
 	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
 	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
 	return [][]byte{
@@ -99,7 +99,7 @@ func FuzzMessages(f *testing.F) {
 }
 
 func TestManyKeysLockTheWholeTablet(t *testing.T) {
-	p := &Prepare{Checks: []Check{{Key: Key{1, "a"}}}}
+	p := &Prepare{Checks: []Check{{Key: Key{Database: 1, Name: "a"}}}}
 	if l := NewLocks(p, 1); !l.Has(1, []byte("a")) || l.Has(0, []byte("a")) || l.Has(1, []byte("b")) {
 		t.Errorf("the locks of one key are %+v", l)
 	}

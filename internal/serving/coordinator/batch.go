@@ -92,6 +92,9 @@ func (c *Coordinator) begin() {
 	c.serial++
 	b.id, b.seed, c.batch = txn.ID{Term: c.term, Serial: c.serial}, c.host.Random(), b
 	b.data = newFetched(c.host.Slots(), slices.Clone(c.silence.tablets), c.retry.all && len(c.silence.tablets) == 0)
+	if layout := b.data.slots.Layout().Number(); layout != c.layout { // the same version of a key may now be a position in another log
+		c.cache, c.layout = cache{}, layout
+	}
 	b.data.time, b.data.room = c.group.Time(c.now), c.host.Room(0)
 	if c.retry.whole || b.data.all {
 		b.reserve = txn.Whole

@@ -73,6 +73,7 @@ type Coordinator struct {
 	retry       retry
 	pausedUntil time.Duration
 	cache       cache
+	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
 
 	ended   []*call // not yet handled

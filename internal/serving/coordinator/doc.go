@@ -15,6 +15,8 @@
 // can fail it again. If a tablet is silent, the batch is repeated without the commands that need it. These end with request.Busy, and
 // their nodes send them again.
 //
+// The coordinator also serves the keys that are moving to another slot (package mover).
+//
 // # Invariants
 //
 //   - A reply counts only if all guesses up to its command were right.

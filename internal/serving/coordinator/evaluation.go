@@ -67,7 +67,11 @@ func (e *evaluation) wantDeclared() {
 			kind = txn.Version
 		}
 		c.EachKey(func(database uint8, key []byte) bool {
-			e.data.wantHead(e.data.key(txn.Key{Database: database, Name: string(key)}), kind)
+			k := txn.Key{Database: database, Name: string(key)}
+			e.data.wantHead(e.data.key(k), kind)
+			if k.New = e.data.slots.Layout().HasTwoPlaces(database, key); k.New {
+				e.data.wantHead(e.data.key(k), kind)
+			}
 			return true
 		})
 	}
@@ -181,6 +185,11 @@ func (e *evaluation) circumstances(i int) (at statemachine.Circumstances, room r
 				at.Time = p.first.Time
 			}
 			room = max(room, p.first.Room)
+		}
+		if l := e.data.slots.Layout(); l.IsMoving() {
+			if p := e.data.byTablet[e.data.slots.Tablet(l.NewSlot(database, key))]; p != nil && p.first != nil {
+				room = max(room, p.first.Room)
+			}
 		}
 		return true
 	})

@@ -169,7 +169,7 @@ func (f *fetched) part(t uint32) *part {
 func (f *fetched) key(k txn.Key) *keyData {
 	d := f.keys[k]
 	if d == nil {
-		d = &keyData{key: k, part: f.part(f.slots.TabletOf(k.Database, []byte(k.Name)))}
+		d = &keyData{key: k, part: f.part(f.slots.Tablet(k.Slot(f.slots.Layout())))}
 		f.keys[k], d.part.keys = d, append(d.part.keys, d)
 	}
 	return d
@@ -178,7 +178,7 @@ func (f *fetched) key(k txn.Key) *keyData {
 // available reports whether a key can be fetched now.
 func (f *fetched) available(d *keyData) bool {
 	l := f.slots.Layout()
-	return !d.part.silent && (l == nil || !l.Changing || !l.Moves(d.key.Database, []byte(d.key.Name)))
+	return !d.part.silent && (l == nil || !l.Changing || l.Moving || !l.Moves(d.key.Database, []byte(d.key.Name)))
 }
 
 // want adds to the next fetch of a tablet.

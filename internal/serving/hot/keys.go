@@ -71,7 +71,7 @@ func (k *Keys) Read(out []byte, cmd *request.Command, age time.Duration) (_ []by
 	}
 	slots := k.host.Slots()
 	tablet := slots.TabletOf(cmd.Database, key)
-	if k.host.HasReplica(tablet) || !k.host.Format().Has(format.HotCopies) { // a leader of format 1 does not know _value
+	if k.host.HasReplica(tablet) || slots.Layout().HasTwoPlaces(cmd.Database, key) || !k.host.Format().Has(format.HotCopies) { // a leader of format 1 does not know _value
 		e.drop()
 		return out, false
 	}

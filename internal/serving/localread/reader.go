@@ -122,7 +122,7 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 	if r.TabletEnd != machine.Slots().End {
 		return false // one of the two has not heard of a split
 	}
-	if layout := machine.Layout(); layout != nil && (r.Layout < layout.Version || layout.Changing) || !leased && r.Layout > layout.Number() {
+	if layout := machine.Layout(); layout != nil && (r.Layout < layout.Version || statemachine.Moves(layout, r.Commands)) || !leased && r.Layout > layout.Number() {
 		return false // the worker, or the leader, finds out whether the keys have another slot
 	}
 	locks := g.locks.Load()

@@ -39,7 +39,7 @@ func Questions(slots *slot.Map, condition request.Command) (questions []Question
 // FirstKeys returns a pop with its first keys only, as far as these lie in one tablet. It returns false for other commands.
 func FirstKeys(slots *slot.Map, cmd request.Command) (first request.Command, ok bool) {
 	keys := cmd.Spec.Keys(cmd.Args)
-	if len(keys) == 0 {
+	if len(keys) == 0 || Moving(slots, &cmd) {
 		return cmd, false
 	}
 	n, tablet := 1, slots.TabletOf(cmd.Database, keys[0])

@@ -51,15 +51,26 @@ func OfRead(f *request.Failure) *request.Failure {
 	return &request.Failure{Outcome: request.NotLeader, Message: "the coordinator has not answered a read of several tablets"}
 }
 
-// placeAtCoordinator appends a command to the request of the command before it, or starts a request.
+// Moving reports whether a command has to go to the coordinator, because one of its keys is moving to another slot.
+func Moving(slots *slot.Map, cmd *request.Command) bool {
+	l := slots.Layout()
+	return l.IsMoving() && cmd.Spec.Flags&eval.StaysAtTablet == 0 && !cmd.EachKey(func(db uint8, key []byte) bool { return !l.HasTwoPlaces(db, key) })
+}
+
+// placeAtCoordinator gives a whole command to the coordinator.
 func (p *Plan) placeAtCoordinator(k *call, cmd *request.Command, size int, o Options) {
+	k.place, k.coordinated, p.scattered = p.join(cmd, size, o), true, true
+}
+
+// join appends a command to the coordinator's request with the command before it, or starts a request.
+func (p *Plan) join(cmd *request.Command, size int, o Options) place {
 	if p.joint == nil || !p.joint.takes(true, size, o) {
 		r := p.begin(0, true, max(p.floor, p.order.end()), o)
 		AimAtCoordinator(&r.request, p.slots)
 		r.follows, r.anywhere = true, true
 		p.joint, p.floor, p.order.spec = r, r.wave+1, nil
 	}
-	k.place, k.coordinated, p.scattered = p.joint.add(cmd, size), true, true
+	return p.joint.add(cmd, size)
 }
 
 // escalate sends a command that its tablet has refused to the coordinator, and with it the later calls of the same script.
@@ -72,7 +83,7 @@ func (p *Plan) escalate(refused place) {
 			k.coordinated = true
 		}
 	}
-	p.moved = true
+	p.moved, p.ordering = true, true
 }
 
 // gather chooses further commands for the coordinator, and reports whether it has found any.

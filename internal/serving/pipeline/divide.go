@@ -83,6 +83,9 @@ func (p *Plan) divide(k *call, cmd request.Command, numbers []int32) []part {
 	pieceOf, keys := space[:n], space[n:]
 	for j := range n {
 		t := p.slots.TabletOf(cmd.Database, cmd.Args[first+j*step])
+		if p.ordering && p.slots.Layout().HasTwoPlaces(cmd.Database, cmd.Args[first+j*step]) { // only the rest of a command without looks
+			t = Several
+		}
 		i, seen := index[t]
 		if !seen {
 			i = int32(len(pieces))
@@ -112,6 +115,10 @@ func (p *Plan) divide(k *call, cmd request.Command, numbers []int32) []part {
 	}
 	for i, piece := range pieces {
 		cmd.Args = piece.args
+		if piece.tablet == Several {
+			parts[i].place = p.join(&cmd, piece.size, k.divided.options)
+			continue
+		}
 		parts[i].place = p.placePart(k, piece.tablet, &cmd, piece.args[1:], piece.size)
 	}
 	return parts

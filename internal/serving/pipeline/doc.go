@@ -29,6 +29,8 @@
 // refused for a key of another one (Rules). MGET, EXISTS, TOUCH and transactions that only read are divided, and confirmed by one or two
 // looks at the versions of their keys. Most writes wait for the earlier commands on all tablets.
 //
+// So it does with the commands on keys that are moving to another slot, also in a cluster of one tablet (package mover).
+//
 // # Invariants
 //
 //   - Two commands on the same key execute in the order in which they were added, also if the tablet is split meanwhile.

@@ -47,7 +47,9 @@ func (k *call) whole() request.Command {
 // replan moves all open commands to new runs. No request is under way.
 func (p *Plan) replan() {
 	p.clearWaves()
+	ordering := p.ordering
 	p.use(p.host.Slots())
+	p.ordering = p.ordering || ordering // commands stay at the coordinator after the end of a move
 	p.moved = false
 	reread := false // a read begins again, so the later ones do
 	for i := range p.calls {

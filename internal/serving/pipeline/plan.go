@@ -130,7 +130,7 @@ func (p *Plan) followAttempt() {
 
 // use sets the tablets by which commands are grouped.
 func (p *Plan) use(slots *slot.Map) {
-	p.slots, p.ordering = slots, p.rules.Coordinator && slots.Len() > 1
+	p.slots, p.ordering = slots, p.rules.Coordinator && (slots.Len() > 1 || slots.Layout().IsMoving())
 }
 
 // Rules returns the rules that the plan follows.
@@ -197,6 +197,8 @@ func (p *Plan) newCall() (Call, *call) {
 func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o Options) {
 	divisible := cmd.Spec.Split != eval.None
 	switch {
+	case p.ordering && Moving(p.slots, cmd):
+		p.placeAtCoordinator(k, cmd, size, o)
 	case tablet != Several && !p.ordering:
 		k.place = p.place(tablet, p.floor, cmd, size, o)
 	case cmd.Spec == specLoad: // no command waits for it
@@ -409,7 +411,7 @@ func (p *Plan) Clear(release func(value []byte)) {
 		r.clear()
 	}
 	p.used = 0
-	if p.slots != p.given {
+	if p.slots != p.given || p.ordering {
 		p.use(p.given)
 	}
 }

@@ -171,7 +171,7 @@ func (p *Plan) seek(refused place, key []byte) (problem []byte) {
 		p.Fail(r, errMoving)
 	case mayMove && Outdated(slots, &r.request): // the key may have left the tablet just now
 		p.moved = true
-	case !mayMove || r.sought && len(r.request.Replies) == 1:
+	case !mayMove || r.sought && len(r.request.Replies) == 1 || p.rules.Coordinator && slots.Layout().HasTwoPlaces(cmd.Database, key):
 		if !p.rules.Coordinator {
 			return command.AppendRefusal(nil, cmd.Spec, key)
 		}

@@ -141,7 +141,7 @@ func (c *Reads) AnswersAlone(g *tablet.Group, replicas uint8) bool {
 // executableHere reports whether any replica can execute these commands: it has to find the keys in the same slots as their sender,
 // and the commands must not need the leader.
 func executableHere(g *tablet.Group, known request.Known, commands []request.Command) bool {
-	if known.Layout != request.AnyLayout && known.Layout != g.Layout().Number() || known.End != g.Slots().End || g.Layout() != nil && g.Layout().Changing {
+	if known.Layout != request.AnyLayout && known.Layout != g.Layout().Number() || known.End != g.Slots().End || g.Moves(commands) {
 		return false
 	}
 	for _, cmd := range commands {

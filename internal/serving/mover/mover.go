@@ -1,0 +1,234 @@
+package mover
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+)
+
+const (
+	// One _move has at most maxKeys keys, and no further one after maxBytes. At most maxMoves are under way, so that the commands of
+	// clients share their batches.
+	maxKeys, maxBytes, maxMoves = 256, 1 << 20, 2
+	// retryAfter is the pause after a failure, and obstacleAfter that before another look at a key that cannot move.
+	retryAfter, obstacleAfter = 100 * time.Millisecond, 5 * time.Second
+	// noteEvery is the interval at which the registry gets the progress.
+	noteEvery = 2 * time.Second
+)
+
+// Host is the node of a Mover.
+type Host interface {
+	// Leads reports whether the node leads the system group.
+	Leads() bool
+	// Registry returns the node's copy of the registry.
+	Registry() *registry.Registry
+	// Slots returns the tablets and the layout that the node knows.
+	Slots() *slot.Map
+	// Submit gives a request to the router.
+	Submit(r *request.Request)
+	// Change proposes a command to the registry, and calls done once.
+	Change(c registry.Command, done func(error))
+	// CommandMemory returns the bytes that one command may use.
+	CommandMemory() int64
+}
+
+// Mover surveys moves on any node, and carries them out while its node leads the system group.
+type Mover struct {
+	host    Host
+	now     time.Duration
+	surveys []*survey
+	move    *move // nil unless this node carries one out
+	// proposing is set while a command is on its way to the registry. The next one is not proposed before proposeAt.
+	proposing bool
+	proposeAt time.Duration
+}
+
+// move is the work for one version of the layout.
+type move struct {
+	walk
+	mover    *Mover
+	restarts []registry.Restart // of the registry when the walk began
+	back     bool               // the move has turned
+	waiting  []keys             // for a _move
+	moving   int                // requests with _move that are under way
+	moved    int64
+	notedAt  time.Duration
+	// problem tells why the part blocked cannot go on.
+	problem string
+	blocked *part
+}
+
+// keys are those of one _move.
+type keys struct {
+	part     *part
+	database uint8
+	names    [][]byte
+}
+
+// New returns a Mover without work.
+func New(host Host) *Mover { return &Mover{host: host} }
+
+// Busy reports whether Tick has something to do.
+func (m *Mover) Busy() bool {
+	return len(m.surveys) > 0 || m.move != nil || (m.host.Registry().Layout().IsMoving() || m.registryLags()) && m.host.Leads()
+}
+
+// registryLags reports whether tablets have a newer layout than the registry. At the leader of the system group, only a recovery causes that.
+func (m *Mover) registryLags() bool {
+	r, slots := m.host.Registry(), m.host.Slots()
+	return slots != nil && slots.Layout().Number() > r.Layout().Number() && r.Settings().Has(format.MovedKeys)
+}
+
+// Tick takes the next steps.
+func (m *Mover) Tick(now time.Duration) {
+	m.now = now
+	for _, s := range slices.Clone(m.surveys) {
+		if s.step(now); s.err != nil || len(s.parts) == 0 {
+			m.surveys = slices.DeleteFunc(m.surveys, func(o *survey) bool { return o == s })
+			s.done(s.found, s.err)
+		}
+	}
+	r := m.host.Registry()
+	switch l := r.Layout(); {
+	case m.registryLags() && m.host.Leads():
+		m.move = nil
+		m.propose(registry.Command{AdoptLayout: m.host.Slots().Layout()})
+	case !l.IsMoving() || !m.host.Leads():
+		m.move = nil
+	default:
+		if m.move == nil || m.move.version != l.Version || !slices.Equal(m.move.restarts, r.Restarts()) {
+			m.move = m.newMove(r)
+		}
+		m.move.tick(r.Move())
+	}
+}
+
+// propose proposes a command, unless another one is under way or has just been.
+func (m *Mover) propose(c registry.Command) {
+	if m.proposing || m.now < m.proposeAt {
+		return
+	}
+	m.proposing = true
+	m.host.Change(c, func(error) { m.proposing, m.proposeAt = false, m.now+retryAfter }) // the registry shows the effect
+}
+
+func (m *Mover) newMove(r *registry.Registry) *move {
+	v := &move{mover: m, restarts: r.Restarts(), back: r.Move().Turned != "", moved: r.Move().Moved, notedAt: m.now}
+	v.walk = walk{host: m.host, version: r.Layout().Version, query: command.UnmovedQuery{Count: maxKeys}, listed: v.take, failed: v.retry}
+	if r.Move().Large {
+		v.query.Least = largeKey
+	}
+	v.begin()
+	return v
+}
+
+// tick takes the next steps. noted is what the registry has.
+func (v *move) tick(noted registry.Move) {
+	m := v.mover
+	if v.problem != "" && !v.back {
+		m.propose(registry.Command{TurnMove: &registry.TurnMove{Version: v.version, Reason: v.problem}})
+		return
+	}
+	if len(v.parts) == 0 && v.query.Least > 0 {
+		v.query.Least = 0
+		v.begin()
+	}
+	v.step(m.now)
+	for len(v.waiting) > 0 && v.moving < maxMoves {
+		k := v.waiting[0]
+		v.waiting = v.waiting[1:]
+		v.send(k)
+	}
+	switch {
+	case len(v.parts) == 0 && v.query.Least == 0:
+		m.propose(registry.Command{EndMove: &registry.EndMove{Version: v.version}})
+	case m.now >= v.notedAt+noteEvery && (noted.Moved != v.moved || noted.Problem != v.problem):
+		v.notedAt = m.now
+		m.propose(registry.Command{NoteMove: &registry.NoteMove{Version: v.version, Moved: v.moved, Problem: v.problem}})
+	}
+}
+
+// take handles the keys that a tablet has listed. The next answer begins with those that are left.
+func (v *move) take(p *part, u *command.Unmoved) {
+	if len(u.Keys) == 0 {
+		v.unblock(p)
+		v.pass(p, u)
+		return
+	}
+	p.cursor = u.First
+	limit := int64(MaxKey)
+	if v.back { // there is no other way
+		limit = max(limit, v.host.CommandMemory())
+	}
+	next, bytes := keys{part: p, database: u.Database}, int64(0)
+	for _, k := range u.Keys {
+		if problem := obstacle(u.Database, k, limit); problem != "" {
+			v.block(p, problem)
+			return
+		}
+		if k.Size != command.ExpiredKey && (len(next.names) == 0 || !p.singly && bytes+k.Size <= maxBytes) {
+			next.names, bytes = append(next.names, k.Name), bytes+k.Size
+		}
+	}
+	if len(next.names) == 0 {
+		p.after = v.mover.now + retryAfter
+		return
+	}
+	p.busy, v.waiting = true, append(v.waiting, next)
+}
+
+// send has the coordinator move keys.
+func (v *move) send(k keys) {
+	cmd := request.NewCommand(append([][]byte{[]byte("_move")}, k.names...)...)
+	cmd.Database = k.database
+	r := &request.Request{Commands: []request.Command{cmd}, Owner: owner(func(r *request.Request) { v.sent(k, r) })}
+	pipeline.AimAtCoordinator(r, v.host.Slots())
+	v.moving++
+	v.host.Submit(r)
+}
+
+// sent handles the end of a _move.
+func (v *move) sent(k keys, r *request.Request) {
+	v.moving--
+	k.part.busy = false
+	if r.Failure != nil {
+		v.retry(k.part, r.Failure)
+		return
+	}
+	switch n, _, err := resp.IntAt(r.Replies[0]); {
+	case err == nil:
+		v.moved += n
+		v.unblock(k.part)
+	case len(k.names) > 1:
+		k.part.singly = true
+	default:
+		refusal, _, _ := resp.Parse(r.Replies[0]) // the coordinator has built it
+		v.block(k.part, aboutKey(k.database, k.names[0], "cannot move: "+string(refusal.Text)))
+	}
+}
+
+// retry handles a request without a result. No timeout ends a move.
+func (v *move) retry(p *part, err error) {
+	p.after = v.mover.now + retryAfter
+	if !errors.As(err, new(*request.Failure)) {
+		v.block(p, err.Error())
+	}
+}
+
+func (v *move) block(p *part, problem string) {
+	v.problem, v.blocked, p.after = problem, p, v.mover.now+obstacleAfter
+}
+
+func (v *move) unblock(p *part) {
+	if v.blocked == p {
+		v.problem, v.blocked = "", nil
+	}
+}
