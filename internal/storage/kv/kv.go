@@ -15,7 +15,7 @@
 //   - A Write is visible to readers when Apply returns, and durable when Wait of its Pending returns.
 //   - The parts of a Write that it calls Derived are an exception to the last two rules: see that type.
 //
-// Concurrency: one goroutine calls Apply. Any number of goroutines may read.
+// Concurrency: one goroutine calls Apply. Any number of goroutines may read, fill Bulks and ingest them.
 package kv
 
 import (
@@ -207,6 +207,19 @@ type Store interface {
 	// If the error wraps ErrInvalid, nothing was applied. After any other error the outcome is unknown, and the store
 	// has failed.
 	Apply(w *Write, sync bool) (Pending, error)
+	// NewBulk returns an empty Bulk for ranges [lower, upper) that do not overlap. It leaves about reserve bytes of the disk free. The
+	// caller must ingest or discard it. NewBulk does not wait for the disk.
+	NewBulk(ranges [][2][]byte, reserve uint64) Bulk
+	// Ingest deletes the ranges of w and of the finished Bulks, sets the keys of both, and changes the logs of w: see Write.CheckIngest.
+	// A crash preserves all of that or nothing. When Ingest returns, it is visible and durable, and so are all earlier Writes. The Bulks
+	// are used up in any case.
+	//
+	// Ingest waits for the disk, and may run beside Apply. Meanwhile nothing must change these keys and logs, and only Snapshots and reads
+	// at earlier versions may read them.
+	//
+	// If the error wraps ErrInvalid, or ErrCorrupt without ErrFailed, nothing has changed. Damage of the old data may cause the latter;
+	// Writes replace it all the same. After any other error the outcome is unknown, and the store has failed.
+	Ingest(w *Write, bulks []Bulk) error
 	// Groups calls fn for each existing group in ascending order. If fn returns an error, Groups stops and returns it.
 	// fn may use the store.
 	Groups(fn func(Group) error) error

@@ -127,6 +127,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o.Experimental.SpanPolicyFunc = func([]byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, nil, nil
 	}
+	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // that would need the write-ahead log
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
 	// Values are not separated: a write reads the old record, which would take a second block.
 	o.Levels[0].BlockSize = 4 << 10

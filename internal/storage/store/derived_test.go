@@ -99,6 +99,20 @@ func TestEffortTriggersACheckpoint(t *testing.T) {
 	}
 }
 
+// A node moves its derived changes to Pebble before replicas move.
+func TestCheckpointSoon(t *testing.T) {
+	h := newHarness(t, store.Config{})
+	defer h.Close()
+	h.derive(t, "key", []byte("1"))
+	h.store.CheckpointSoon()
+	for h.store.Backlog() > 0 { // the limit of the test run ends this
+		runtime.Gosched()
+	}
+	if h.Crash(t); !h.has(t, "key") {
+		t.Error("the checkpoint lacks the derived change")
+	}
+}
+
 // A node whose disk has failed must be able to exit, although its derived changes need a checkpoint.
 func TestCloseDoesNotWaitForAWedgedCheckpoint(t *testing.T) {
 	h := newHarness(t, store.Config{})

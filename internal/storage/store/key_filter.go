@@ -12,8 +12,8 @@ import (
 // Each write of a new key first looks for its old value. Pebble takes microseconds to find that there is none, so a Bloom filter of all
 // its keys answers first.
 //
-// Invariant: while there is a filter, it has every key of the state in Pebble. Only checkpoints add such keys, and they add them to the
-// filter before they commit. A store that is empty at its start begins with an empty filter. Any other begins without one, and a
+// Invariant: while there is a filter, it has every key of the state in Pebble. Only checkpoints and ingestions add such keys. They add them to the
+// filter before they commit, or drop it. A store that is empty at its start begins with an empty filter. Any other begins without one, and a
 // filter that is full is dropped. Reclaim builds a new one from Pebble's keys, once the lookups of absent keys have cost as much.
 
 // storedKeys knows keys that Pebble does not have.

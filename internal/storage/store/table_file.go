@@ -29,6 +29,10 @@ func (s *Store) bufferTable(f vfs.File, name string) vfs.File {
 	if !strings.HasSuffix(name, tableSuffix) {
 		return f
 	}
+	return s.newTableFile(f, name)
+}
+
+func (s *Store) newTableFile(f vfs.File, name string) *tableFile {
 	buffer := tableBuffers.Get().(*bufio.Writer)
 	buffer.Reset(f)
 	t := &tableFile{File: f, buffer: buffer, store: s, name: name}

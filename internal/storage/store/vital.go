@@ -63,6 +63,17 @@ func (fs watchedFS) Remove(name string) error {
 	return fs.FS.Remove(name)
 }
 
+// Link implements vfs.FS. Pebble links the tables that it ingests, and removes their old names.
+func (fs watchedFS) Link(old, name string) error {
+	err := fs.FS.Link(old, name)
+	if err == nil && strings.HasSuffix(name, tableSuffix) && fs.store.cfg.Vital != "" {
+		if err := fs.FS.Rename(parityName(old), parityName(name)); err != nil {
+			fs.store.cfg.Logger.Warn("a table of the store has no parity", "path", name, "cause", err)
+		}
+	}
+	return err
+}
+
 // mendVital restores the tables that may hold the store's own keys or vital ones, and the marked ones. It runs before Pebble is opened for writing, so
 // that no compaction meets the damage, and no cache keeps it.
 func (s *Store) mendVital() error {

@@ -28,7 +28,7 @@ func (s *Store) IgnoreSyncs(n int) {
 func (s *Store) DiskSpace() (free, total uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return uint64(max(0, s.capacity-s.now.bytes)), uint64(s.capacity)
+	return uint64(max(0, s.capacity-s.now.bytes-s.bulkBytes)), uint64(s.capacity)
 }
 
 // FlipBit flips one bit of a stored value, like a failing disk. bit counts from the first bit and wraps around. It

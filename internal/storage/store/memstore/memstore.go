@@ -45,6 +45,9 @@ type Store struct {
 	// withheld holds the derived changes that are in now, but neither in queue nor in disk. derived counts the Writes with such changes.
 	withheld kv.Withheld[kv.Write]
 	derived  uint64
+	// bulks is the number of open Bulks, and bulkBytes their size.
+	bulks     int
+	bulkBytes int64
 }
 
 var _ kv.Store = (*Store)(nil)
@@ -158,7 +161,7 @@ func (s *Store) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
 	if err := errors.Join(w.CheckDerived(), s.now.check(w)); err != nil {
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
-	if s.capacity > 0 && s.now.bytes+growth(w) > s.capacity {
+	if s.capacity > 0 && s.now.bytes+s.bulkBytes+growth(w) > s.capacity {
 		s.fail(fmt.Errorf("%w: %d of %d bytes are taken", kv.ErrNoSpace, s.now.bytes, s.capacity))
 		return nil, s.failed
 	}

@@ -51,6 +51,8 @@ func Run(t *testing.T, open func(t testing.TB) Harness) {
 		{"Durability", testDurability},
 		{"Derived", testDerived},
 		{"DerivedRefusals", testDerivedRefusals},
+		{"Ingest", testIngest},
+		{"IngestRefusals", testIngestRefusals},
 		{"EmptySync", testEmptySync},
 		{"FailedSync", testFailedSync},
 		{"Closed", testClosed},
