@@ -79,6 +79,8 @@ const (
 	// The live data is small compared with the caches, and most garbage comes from requests. So a busy node lets the heap grow to
 	// five times the live data, and an idle one to twice.
 	busyPercent, idlePercent = 400, 100
+	// A node that has been idle for restAfter measurements makes hardly any garbage, and gives that memory back too.
+	restPercent, restAfter = 25, 3
 	// loadEvery is how often the load is measured, and idleShare the share of a processor below which a node is idle.
 	loadEvery = 5 * time.Second
 	idleShare = 0.03
@@ -86,7 +88,7 @@ const (
 
 // followLoad sets the percentage for the garbage collector until ctx ends. used returns the processor time of this process.
 func followLoad(ctx context.Context, used func() time.Duration, set func(percent int)) {
-	percent, last := busyPercent, used()
+	percent, last, idle := busyPercent, used(), 0
 	set(percent)
 	ticker := time.NewTicker(loadEvery)
 	defer ticker.Stop()
@@ -97,8 +99,13 @@ func followLoad(ctx context.Context, used func() time.Duration, set func(percent
 			return
 		}
 		now, want := used(), busyPercent
-		if now-last < time.Duration(idleShare*float64(loadEvery)) {
+		switch idle++; {
+		case now-last >= time.Duration(idleShare*float64(loadEvery)):
+			idle = 0
+		case idle < restAfter:
 			want = idlePercent
+		default:
+			want = restPercent
 		}
 		last = now
 		if want != percent {

@@ -21,14 +21,14 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 		go followLoad(ctx, func() time.Duration { return time.Duration(used.Load()) }, func(percent int) {
 			percents = append(percents, percent)
 		})
-		for _, share := range []float64{0.5, 0.001, 0.002, 0.04} {
+		for _, share := range []float64{0.5, 0.001, 0.002, 0.04, 0.001, 0.001, 0.001, 0.001, 0.04} {
 			synctest.Wait()
 			used.Add(int64(share * float64(loadEvery)))
 			time.Sleep(loadEvery)
 		}
 		cancel()
 		synctest.Wait()
-		if want := []int{busyPercent, idlePercent, busyPercent}; !slices.Equal(percents, want) {
+		if want := []int{busyPercent, idlePercent, busyPercent, idlePercent, restPercent, busyPercent}; !slices.Equal(percents, want) {
 			t.Errorf("the percentages were %v, want %v", percents, want)
 		}
 	})
