@@ -228,6 +228,9 @@ func (c *Core) updatePlacement() {
 	if b.revision == c.members.Registry().Revision() && b.counted == counted {
 		return
 	}
+	if b.counted != counted && c.cfg.MovesSoon != nil {
+		c.cfg.MovesSoon()
+	}
 	b.revision, b.counted = c.members.Registry().Revision(), counted
 	b.changed(c.now.Mono)
 	c.growAt = c.now.Mono

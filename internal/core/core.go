@@ -76,6 +76,8 @@ type Config struct {
 	ScriptRuns func()
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
+	// MovesSoon is called when a member has come or gone, so that replicas will move after Settle. It must not wait, and may be nil.
+	MovesSoon func()
 	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.
 	AccessBytes int
 	// PageBytes is the size of the cache for the pages of collections that change often; 0 means a small one.
@@ -92,6 +94,8 @@ type Config struct {
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.
 	Settle time.Duration
+	// BulkBytes is the size from which on a snapshot is received in bulk. Default 4 MiB.
+	BulkBytes int64
 	// Wall is the observation of the wall clock so far, from ResumeClock. The zero value begins a new one.
 	Wall tabletime.JumpDetector
 }
@@ -191,6 +195,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	if cfg.Settle == 0 {
 		cfg.Settle = 2 * time.Second
 	}
+	cfg.BulkBytes = cmp.Or(cfg.BulkBytes, defaultBulkBytes)
 	c := &Core{
 		cfg: cfg, self: ident.NodeOf(cfg.Key), store: cfg.Store, now: now, wall: cfg.Wall,
 		rand: rand.New(rand.NewPCG(cfg.Seed, 0x636f7265)), out: wire.NewOutbox(), traces: map[uint64]*trace{}, lookups: map[uint64]uint32{},
@@ -201,7 +206,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
 	c.pages.Bytes = cmp.Or(cfg.PageBytes, 256<<10)
-	c.transfers.init()
+	c.transfers.init(c)
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {
 		err = c.ready.load(cfg.Store)

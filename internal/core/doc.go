@@ -46,7 +46,7 @@
 //	layout            changes of the keyspaces that are kept together in one slot
 //	balance           moves replicas to the nodes where they belong according to the registry
 //	absent            voters on nodes that have been down for long, and that no other node replaces
-//	transfer          sending snapshots; incoming receives them
+//	transfer          sending snapshots; incoming receives them, and bulk the large ones; pace leaves time to clients
 //	repair            repair of damaged replicas
 //	scrub             the background read that finds damage
 //	restart           a tablet goes on with one replica after the loss of its majority

@@ -39,6 +39,7 @@ func (c *Core) Footprint() []tablet.Usage {
 		{Name: "snapshots being sent", Size: len(c.transfers.out), Limit: maxOutgoing},
 		{Name: "bytes of one snapshot on their way", Size: flying, Limit: windowBytes},
 		{Name: "snapshots being received", Size: len(c.transfers.in), Limit: maxIncoming},
+		{Name: "snapshots being received in bulk", Size: c.transfers.bulks.open, Limit: maxBulks},
 		{Name: "bytes of snapshots that wait to be written", Size: queued, Limit: max(maxQueued, single)},
 		{Name: "bytes of snapshots that count as waiting", Size: c.transfers.queuedBytes, Limit: max(maxQueued, single)},
 	}...)

@@ -20,16 +20,19 @@ type incoming struct {
 	key            incomingKey
 	tablet         *tabletState
 	snapshot       *tablet.IncomingSnapshot
-	stored         uint64        // number of chunks written
-	requestedAgain uint64        // the lost chunk that was last requested again at once
-	requestAt      time.Duration // when to request the next chunk again, unless it arrives
-	queue          [][]byte      // chunks that wait to be written, at most chunkWindow
-	queued         bool          // it is in transfers.ready
-	installing     bool          // the replica is out of service until the snapshot is installed
-	missed         bool          // installing, and the replica had a state before, so its group may need it
-	slots          slot.Range    // while installing: those of the snapshot and of the state that it replaces
-	log            kv.Group      // the replica's log before the installation
-	at             time.Duration // when the last chunk arrived, or the connection was lost
+	stored         uint64               // number of chunks written
+	requestedAgain uint64               // the lost chunk that was last requested again at once
+	requestAt      time.Duration        // when to request the next chunk again, unless it arrives
+	queue          [][]byte             // chunks that wait to be written, at most chunkWindow
+	queued         bool                 // it is in transfers.ready, or in bulks.waiting
+	bulk           *tablet.BulkSnapshot // if it is received in bulk, until the store ingests it
+	writing        bool                 // another goroutine writes chunks of the queue to bulk
+	complete       bool                 // bulk has all chunks
+	installing     bool                 // the replica is out of service until the snapshot is installed
+	missed         bool                 // installing, and the replica had a state before, so its group may need it
+	slots          slot.Range           // while installing: those of the snapshot and of the state that it replaces
+	log            kv.Group             // the replica's log before the installation
+	at             time.Duration        // when the last chunk arrived, or the connection was lost
 }
 
 // incomingKey identifies an incoming snapshot. The sender chooses the transfer number.
@@ -72,8 +75,17 @@ func (c *Core) handleSnapshotOffer(from ident.NodeID, m *wire.SnapshotOffer) {
 		decline()
 		return
 	}
+	inBulk := c.transfers.bulks.suits(p, sink)
+	if inBulk && c.transfers.bulks.open >= maxBulks {
+		decline()
+		return
+	}
 	c.cancelIncoming(p)
 	in := &incoming{key: key, tablet: p, snapshot: sink, at: c.now.Mono, requestAt: c.now.Mono + requestAgainAfter}
+	if inBulk {
+		in.bulk = sink.InBulk(c.cfg.MinFree / fullShare)
+		c.transfers.bulks.open++
+	}
 	p.incoming, c.transfers.in[key] = in, in
 	c.acknowledge(in, wire.Receiving, false)
 	if p.group != nil {
@@ -89,7 +101,7 @@ func (c *Core) acknowledge(in *incoming, state wire.TransferState, afterSync boo
 
 // arriving reports whether a snapshot is complete or its sender is still there, in the same process.
 func (c *Core) arriving(in *incoming) bool {
-	if in == nil || in.installing || len(in.queue) > 0 {
+	if in == nil || in.installing || in.complete || len(in.queue) > 0 {
 		return in != nil
 	}
 	from := in.key.from
@@ -99,7 +111,7 @@ func (c *Core) arriving(in *incoming) bool {
 // handleSnapshotChunk handles a chunk of a snapshot.
 func (c *Core) handleSnapshotChunk(from ident.NodeID, m *wire.SnapshotChunk) {
 	in, ok := c.transfers.in[incomingKey{from, m.Transfer}]
-	if !ok || in.installing || in.tablet.incoming != in {
+	if !ok || in.installing || in.complete || in.tablet.incoming != in {
 		return
 	}
 	in.at = c.now.Mono
@@ -113,6 +125,7 @@ func (c *Core) handleSnapshotChunk(from ident.NodeID, m *wire.SnapshotChunk) {
 		c.transfers.queuedBytes += len(m.Data)
 		in.queue = append(in.queue, bytes.Clone(m.Data)) // the whole frame would stay in memory with m.Data
 		c.transfers.enqueue(in)
+		c.transfers.bulks.write()
 	case in.requestedAgain != next: // an earlier chunk was lost
 		in.requestedAgain = next
 		c.acknowledge(in, wire.ChunkMissing, false)
@@ -129,7 +142,7 @@ func (c *Core) tickIncoming() {
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(m.in), incomingKey.compare) {
 		in := m.in[k]
-		waits := !in.installing && len(in.queue) == 0 // for the sender
+		waits := !in.installing && !in.complete && len(in.queue) == 0 // for the sender
 		switch {
 		case waits && c.now.Mono > in.at+resumeWithin:
 			c.cancelIncoming(in.tablet)
@@ -152,16 +165,22 @@ func (m *transfers) dropQueue(in *incoming) {
 
 // enqueue marks a transfer that has something to write.
 func (m *transfers) enqueue(in *incoming) {
-	if !in.queued {
-		in.queued = true
+	if in.queued || in.writing {
+		return
+	}
+	if in.queued = true; in.bulk != nil {
+		m.bulks.waiting = append(m.bulks.waiting, in)
+	} else {
 		m.ready = append(m.ready, in)
 	}
 }
 
-// stepReceive adds the next chunk of a snapshot to this turn's Write. If it was the last one, the installation
-// starts.
-func (c *Core) stepReceive(in *incoming) {
+// stillWanted reports whether the replica can still use a snapshot. Otherwise it ends the transfer.
+func (in *incoming) stillWanted(c *Core) bool {
 	p := in.tablet
+	if p.incoming != in {
+		return false
+	}
 	if !p.wantsSnapshot(in.snapshot.Position()) {
 		state := wire.Declined
 		if p.group != nil && p.group.Contains(in.snapshot.Position()) {
@@ -169,13 +188,22 @@ func (c *Core) stepReceive(in *incoming) {
 		}
 		c.endIncoming(in, state)
 		c.turn.clearStage(p)
-		return
+		return false
 	}
 	if c.overlapping(p, in.snapshot.Slots()) != nil { // this node has applied a split since the transfer began
 		c.cancelIncoming(p)
+		return false
+	}
+	return true
+}
+
+// stepReceive adds the next chunk of a snapshot to this turn's Write. If it was the last one, the installation
+// starts.
+func (c *Core) stepReceive(in *incoming) {
+	if !in.stillWanted(c) {
 		return
 	}
-	data := in.queue[0]
+	p, data := in.tablet, in.queue[0]
 	in.queue = in.queue[1:]
 	c.transfers.queuedBytes -= len(data)
 	c.transfers.received.add(c.now.Mono, len(data))
@@ -191,18 +219,23 @@ func (c *Core) stepReceive(in *incoming) {
 		c.turn.onPersisted = append(c.turn.onPersisted, func() { c.acknowledge(in, wire.Receiving, true) })
 		return
 	}
-	// The replica is out of service from here on, because its state is about to be replaced.
-	in.slots = c.storedSlots(p)
-	in.slots = slot.Range{First: in.snapshot.Slots().First, End: max(in.slots.End, in.snapshot.Slots().End)}
-	in.installing, in.log = true, p.snapshotReceiver().Log()
-	in.missed = p.group == nil || p.group.Initialized()
-	c.stopReplica(p)
+	in.beginInstall(c)
 	c.turn.sync = true
 	if !whole {
 		c.transfers.enqueue(in)
 		return
 	}
 	c.turn.onPersisted = append(c.turn.onPersisted, func() { c.finishInstall(in, w) })
+}
+
+// beginInstall takes the replica out of service, because its state is about to be replaced.
+func (in *incoming) beginInstall(c *Core) {
+	p := in.tablet
+	in.slots = c.storedSlots(p)
+	in.slots = slot.Range{First: in.snapshot.Slots().First, End: max(in.slots.End, in.snapshot.Slots().End)}
+	in.installing, in.log = true, p.snapshotReceiver().Log()
+	in.missed = p.group == nil || p.group.Initialized()
+	c.stopReplica(p)
 }
 
 // stepInstall moves a part of a complete staged snapshot into place.
@@ -242,7 +275,7 @@ func (c *Core) finishInstall(in *incoming, w *kv.Write) {
 		c.fail(err)
 		return
 	}
-	p.corrupt = nil
+	p.corrupt, p.bulkFailed = nil, false
 	c.startReplica(p, g)
 	c.endRepair(p)
 	c.log.Debug("snapshot installed", "tablet", p.id, "index", stored.Last, "bytes", in.snapshot.Bytes)
@@ -252,6 +285,7 @@ func (c *Core) finishInstall(in *incoming, w *kv.Write) {
 func (c *Core) endIncoming(in *incoming, state wire.TransferState) {
 	delete(c.transfers.in, in.key)
 	c.transfers.dropQueue(in)
+	c.transfers.bulks.discard(in)
 	if in.tablet.incoming == in {
 		in.tablet.incoming = nil
 	}

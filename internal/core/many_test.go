@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,21 @@ func TestManyTablets(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// A node makes a status every second. If that took memory for each tablet, an idle node with many would keep a large heap.
+func TestAStatusMakesLittleGarbage(t *testing.T) {
+	const tablets = 1024
+	w := newWorld(t, sim.Config{Seed: 33, Tablets: tablets})
+	w.settled(time.Minute)
+	c := w.nodes[0].Core()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	status := c.StatusInfo()
+	runtime.ReadMemStats(&after)
+	if size := after.TotalAlloc - before.TotalAlloc; size > 64*tablets || len(status.LargestTablets) != 8 {
+		t.Errorf("a status that lists %d tablets takes %d bytes", len(status.LargestTablets), size)
+	}
 }
 
 // sizedDisk notes the size of the largest Write.

@@ -26,6 +26,8 @@ import (
 
 const (
 	readyEvery = 500 * time.Millisecond
+	// leastCopyTime is the time for each missing replica that passes before the next survey, which costs all nodes work for each tablet.
+	leastCopyTime = 250 * time.Microsecond
 	// electionWait is how long a restarted node waits for its tablets to elect leaders. Only a leader can tell
 	// whether a replica has caught up.
 	electionWait = 10 * time.Second
@@ -88,8 +90,9 @@ func (c *Core) tickReady() {
 	}
 	r.surveying = true
 	err := c.survey(c.now.Mono, func(p *survey.Summary) {
-		r.surveying, r.at = false, c.now.Mono+readyEvery
-		r.why = c.checkReplicas(p)
+		var missing int
+		missing, r.why = c.checkReplicas(p)
+		r.surveying, r.at = false, c.now.Mono+max(readyEvery, time.Duration(missing)*leastCopyTime)
 		if r.why == nil {
 			c.becomeReady()
 		}
@@ -108,14 +111,14 @@ func (c *Core) becomeReady() {
 }
 
 // checkReplicas returns an error that counts the replicas that this node does not hold yet or that have not caught up,
-// or nil.
-func (c *Core) checkReplicas(picture *survey.Summary) error {
+// or nil. missing is the number of the former.
+func (c *Core) checkReplicas(picture *survey.Summary) (missing int, err error) {
 	targets, away, err := c.upTargets()
 	if err != nil {
-		return fmt.Errorf("find the replicas that this node is to hold: %w", err)
+		return 0, fmt.Errorf("find the replicas that this node is to hold: %w", err)
 	}
 	waits := c.now.Mono < c.ready.since+electionWait
-	missing, behind := 0, 0
+	behind := 0
 	for _, p := range c.tablets {
 		switch t := picture.Tablet(p.id); {
 		case t.Lags(c.self):
@@ -132,14 +135,14 @@ func (c *Core) checkReplicas(picture *survey.Summary) error {
 	}
 	switch {
 	case missing > 0 && len(away) > 0:
-		return fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
+		return missing, fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
 			plural(missing, "replica is", "replicas are"), c.describe(away[0]), c.members.Registry().Settings().ReplaceAfter)
 	case missing > 0:
-		return fmt.Errorf("%s still to be copied to this node", plural(missing, "replica is", "replicas are"))
+		return missing, fmt.Errorf("%s still to be copied to this node", plural(missing, "replica is", "replicas are"))
 	case behind > 0:
-		return fmt.Errorf("%s yet to catch up", plural(behind, "replica of this node has", "replicas of this node have"))
+		return 0, fmt.Errorf("%s yet to catch up", plural(behind, "replica of this node has", "replicas of this node have"))
 	}
-	return nil
+	return 0, nil
 }
 
 // upTargets returns the placement that decides this node's readiness. away lists the members that are not up but

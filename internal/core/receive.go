@@ -220,9 +220,7 @@ func (c *Core) Next() time.Duration {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.hints.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
-	if len(c.transfers.ready) > 0 {
-		next = min(next, c.transfers.resumeAt)
-	}
+	next = min(next, c.transfers.dueAt())
 	if !c.ready.ready {
 		next = min(next, c.ready.at)
 	}

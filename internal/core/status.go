@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
@@ -78,6 +79,15 @@ func (c *Core) broadcastStatus() {
 	c.members.SetPartners(partners(c))
 	c.members.SendStatus(&p)
 	c.reportData()
+}
+
+// statusDelayPerTablet is how long news of a tablet may wait, for each tablet of the cluster. A status looks at all of them, so
+// while thousands of them move, the worker would do little else.
+const statusDelayPerTablet = 40 * time.Microsecond
+
+// tabletChanged has the next status sent early.
+func tabletChanged(c *Core) {
+	c.members.StatusWithin(time.Duration(len(c.tablets)) * statusDelayPerTablet)
 }
 
 // ownStatus returns this node's status.
@@ -181,6 +191,13 @@ func (c *Core) StatusInfo() admin.Status {
 	if err := c.members.WrongCluster(); err != nil {
 		out.Why = append(out.Why, err.Error())
 	}
+	own := c.ownStatus()
+	statusOf := func(id ident.NodeID) wire.NodeStatus {
+		if id == c.self {
+			return own
+		}
+		return c.statusOf(id)
+	}
 	leads, pending, oversized, system := 0, 0, 0, false
 	var important []reportedTablet
 	var empty emptyNodes
@@ -197,7 +214,7 @@ func (c *Core) StatusInfo() admin.Status {
 		if m.State == registry.Joining || m.State == registry.Leaving {
 			out.Why = append(out.Why, fmt.Sprintf("node %s is %s", m.ID.Short(), m.State))
 		}
-		p := c.statusOf(m.ID)
+		p := statusOf(m.ID)
 		if c.members.Stalled(m.ID) {
 			out.Why = append(out.Why, "the disk of "+c.describe(m.ID)+" hangs: the node takes no part in the cluster until its write ends")
 		}
@@ -298,7 +315,7 @@ func (c *Core) StatusInfo() admin.Status {
 	c.explainTime(&out)
 	explainWritable(&out, c.members.Registry().Layout())
 	out.Healthy = len(out.Why) == 0
-	out.Upgrade = upgrade.Describe(c.members.Registry(), c.statusOf)
+	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
 	out.Workers, out.EmptyNodes = c.workers(), empty.describe(c, &out)
 	if oversized > 0 {
 		out.Workers = append(out.Workers, admin.Worker{Name: "keep keys together", State: "waiting", Why: plural(oversized, "tablet is", "tablets are") +
@@ -329,6 +346,7 @@ func (c *Core) leaderless(leads int) int {
 func (c *Core) workers() []admin.Worker {
 	b := admin.Worker{Name: "balance", State: "idle"}
 	var led, settled int64
+	var last *tabletState
 	for _, p := range c.tablets {
 		if !p.led {
 			continue
@@ -337,10 +355,13 @@ func (c *Core) workers() []admin.Worker {
 		if p.target.step == tablet.Settled {
 			settled++
 		} else if p.target.why != "" {
-			b.State, b.Why = "running", fmt.Sprintf("tablet %d: %s: %s", p.id, p.target.step, p.target.why)
-			if p.target.step == tablet.Stuck || p.target.step == tablet.Waiting {
-				b.State = "waiting"
-			}
+			last = p
+		}
+	}
+	if p := last; p != nil {
+		b.State, b.Why = "running", fmt.Sprintf("tablet %d: %s: %s", p.id, p.target.step, p.target.why)
+		if p.target.step == tablet.Stuck || p.target.step == tablet.Waiting {
+			b.State = "waiting"
 		}
 	}
 	b.Done, b.Total = settled, led

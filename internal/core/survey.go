@@ -142,7 +142,7 @@ func (c *Core) handleReport(from ident.NodeID, m *wire.Report) {
 
 // ownReport returns the state of the tablets of which this node holds a replica.
 func (c *Core) ownReport() []survey.Tablet {
-	var report []survey.Tablet
+	report := make([]survey.Tablet, 0, c.ReplicaCount())
 	for _, p := range c.all() {
 		if p.group != nil && p.group.Initialized() {
 			report = append(report, c.reportTablet(p))

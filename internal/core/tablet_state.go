@@ -55,6 +55,7 @@ type tabletState struct {
 
 	// Snapshots.
 	incoming      *incoming     // the snapshot that the replica is receiving, or nil
+	bulkFailed    bool          // the next snapshot is not received in bulk
 	inSendQueue   bool          // it is in transfers.sendQueue
 	snapshotAfter time.Duration // until then, no snapshot is offered to a lagging replica, because one was declined
 
@@ -150,7 +151,7 @@ func (c *Core) startReplica(p *tabletState, g *tablet.Group) {
 	p.group, p.led, p.quiescent, p.corruptCount = g, false, false, 0
 	c.publishSlots(p)
 	c.ticks.set(p, c.now.Mono)
-	c.members.StatusSoon()
+	tabletChanged(c)
 	c.touch(p)
 }
 
@@ -197,7 +198,7 @@ func (c *Core) stopReplica(p *tabletState) {
 	c.measure(p)
 	c.ticks.set(p, tablet.Never)
 	p.reads.NextGeneration()
-	c.members.StatusSoon()
+	tabletChanged(c)
 }
 
 // destroy deletes a replica that its group has removed.
@@ -277,7 +278,7 @@ func (c *Core) checkGroup(p *tabletState) {
 			c.waits.EndTablet(p.id, request.NotLeader)
 			c.copies.Abandon(&p.held)
 		}
-		c.members.StatusSoon()
+		tabletChanged(c)
 	}
 	if p.led {
 		c.notifyRemovedReplicas(p)
@@ -300,7 +301,7 @@ func (c *Core) notifyRemovedReplicas(p *tabletState) {
 	if d.Epoch <= epoch {
 		return
 	}
-	c.members.StatusSoon()
+	tabletChanged(c)
 	for _, n := range before {
 		if _, stays := d.Find(n); !stays && n != c.self && c.members.Live(n) {
 			c.sendDescriptor(n, p)

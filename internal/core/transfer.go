@@ -60,16 +60,33 @@ type transfers struct {
 	// resumeAt is when the next chunk may be written while the store is behind.
 	resumeAt time.Duration
 	answerAt time.Duration // when the next answers to all senders are due
+	bulks    bulks
+	reads    pace // of chunks
+	// lookups is the number of keys that reads had looked up at readAt, when it was last seen to grow.
+	lookups uint64
+	readAt  time.Duration
 	// sent and received measure the rate of stored chunks, on other nodes and on this one.
 	sent, received rate
 }
 
-func (m *transfers) init() {
+func (m *transfers) init(c *Core) {
+	m.bulks.core = c
 	m.out, m.in = map[uint64]*outgoing{}, map[incomingKey]*incoming{}
 }
 
-func (m *transfers) waiting(now time.Duration) bool {
-	return len(m.ready) > 0 && now >= m.resumeAt || len(m.sendQueue) > 0 && m.ended || len(m.sending) > 0 && m.reading == nil
+// dueAt returns when stepTransfers has something to do.
+func (m *transfers) dueAt() time.Duration {
+	next := m.bulks.dueAt()
+	if len(m.ready) > 0 {
+		next = min(next, m.resumeAt)
+	}
+	if len(m.sending) > 0 && m.reading == nil {
+		next = min(next, m.reads.resumeAt)
+	}
+	if len(m.sendQueue) > 0 && m.ended {
+		next = 0
+	}
+	return next
 }
 
 // left returns about how many bytes the receivers of this node's snapshots have yet to store.
@@ -130,13 +147,16 @@ func (c *Core) startTransfers(p *tabletState) {
 
 // maySend reports whether the limits permit another snapshot of a tablet, at most limit of them long.
 func (m *transfers) maySend(p *tabletState, limit int) bool {
+	if full := len(m.out) >= maxOutgoing; full || !isLong(p) {
+		return !full
+	}
 	long := 0
 	for _, o := range m.out {
 		if o.long {
 			long++
 		}
 	}
-	return len(m.out) < maxOutgoing && (long < limit || !isLong(p))
+	return long < limit
 }
 
 // isLong reports whether a snapshot of a tablet probably has more than one chunk.
@@ -178,17 +198,21 @@ func (c *Core) offer(o *outgoing) {
 // would wait for the disk.
 func (c *Core) readChunk() {
 	m := &c.transfers
-	if m.reading != nil || len(m.sending) == 0 {
+	if m.reading != nil || len(m.sending) == 0 || c.now.Mono < m.reads.resumeAt {
 		return
 	}
 	o := m.sending[0]
 	m.sending, m.reading = m.sending[1:], o
-	from, seq := o.next, o.sent+1
+	from, seq, begun := o.next, o.sent+1, c.now.Mono
 	var chunk tablet.Chunk
 	var err error
 	c.inBackground(func() { chunk, err = o.snapshot.Read(from, chunkSize) }, func() {
 		m.reading = nil
+		if o.long && inUse(c) {
+			m.reads.rest(begun, c.now.Mono, clientsShare)
+		}
 		c.sendChunk(o, seq, &chunk, err)
+		c.readChunk()
 	})
 }
 
@@ -257,6 +281,7 @@ func (c *Core) handleSnapshotAck(from ident.NodeID, m *wire.SnapshotAck) {
 			o.sent, o.next, o.unacked, o.unackedBytes, o.last = o.stored, o.resume, nil, 0, false
 		}
 		c.transfers.enqueueChunk(o)
+		c.readChunk()
 	case wire.Installed:
 		c.transfers.sent.add(c.now.Mono, o.unackedBytes)
 		if o.tablet.group == o.group {
@@ -332,6 +357,7 @@ func (c *Core) tickTransfers() {
 		}
 	}
 	c.tickIncoming()
+	noteReads(c)
 }
 
 // startQueued starts queued transfers, as far as the limits permit, after others have ended.
@@ -355,6 +381,8 @@ func (c *Core) startQueued() {
 func (c *Core) stepTransfers() {
 	c.startQueued()
 	c.readChunk()
+	c.transfers.bulks.write()
+	c.transfers.bulks.ingest()
 	m := &c.transfers
 	if c.now.Mono < m.resumeAt || len(m.ready) == 0 {
 		return

@@ -16,7 +16,7 @@ type Turn struct {
 	Sync bool
 
 	extra       kv.Write // writes of transfers, removals and the like; they precede the groups' writes
-	size        int      // approximate size of extra, in bytes, with kv.OpCost for each change
+	size        int      // approximate size of extra, in bytes, with kv.OpCost for each record
 	sync        bool     // extra needs an fsync
 	onPersisted []func() // called once the turn is persisted
 }
@@ -26,7 +26,10 @@ func (t *Turn) add(w *kv.Write) {
 	t.extra.Log = append(t.extra.Log, w.Log...)
 	t.extra.State = append(t.extra.State, w.State...)
 	for i := range w.State {
-		t.size += len(w.State[i].Key) + len(w.State[i].Value) + kv.OpCost
+		op := &w.State[i]
+		if t.size += len(op.Key) + len(op.Value); op.Kind != kv.DeleteRange { // a snapshot deletes dozens of ranges, nearly all unused
+			t.size += kv.OpCost
+		}
 	}
 }
 
@@ -37,7 +40,7 @@ func (c *Core) HasWork() bool {
 	}
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 ||
 		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() ||
-		c.syncs.first() && (c.transfers.waiting(c.now.Mono) || c.hints.HasWork() || c.out.Pending())
+		c.syncs.first() && (c.now.Mono >= c.transfers.dueAt() || c.hints.HasWork() || c.out.Pending())
 }
 
 // maxDirty bounds the groups in one turn, so that none waits for the fsync of all others.

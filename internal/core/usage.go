@@ -107,9 +107,11 @@ func byImportance(list []reportedTablet) {
 	for i := range list {
 		all.Add(&list[i].Load)
 	}
-	slices.SortStableFunc(list, func(a, b reportedTablet) int {
-		return cmp.Or(cmp.Compare(min(b.Load.Split, 1), min(a.Load.Split, 1)), cmp.Compare(b.Load.Part(&all), a.Load.Part(&all)))
-	})
+	slices.SortStableFunc(list, func(a, b reportedTablet) int { return compareImportance(&a.Load, &b.Load, &all) })
+}
+
+func compareImportance(a, b, all *survey.Load) int {
+	return cmp.Or(cmp.Compare(min(b.Split, 1), min(a.Split, 1)), cmp.Compare(b.Part(all), a.Part(all)))
 }
 
 // maxImportant bounds the tablets in a status.
@@ -117,18 +119,34 @@ const maxImportant = 8
 
 // importantTablets returns the first ones by importance of the tablets that this node leads, ascending by number.
 func (c *Core) importantTablets() []survey.Tablet {
-	var led []reportedTablet
+	serves := func(p *tabletState) bool { return p.group != nil && p.group.Serving() }
+	var all survey.Load
 	for _, p := range c.tablets {
-		if p.group != nil && p.group.Serving() {
-			led = append(led, reportedTablet{Tablet: survey.Tablet{Number: p.id, Load: p.load()}})
+		if serves(p) {
+			load := p.load()
+			all.Add(&load)
 		}
 	}
-	byImportance(led)
-	led = led[:min(len(led), maxImportant)]
-	slices.SortFunc(led, func(a, b reportedTablet) int { return cmp.Compare(a.Number, b.Number) })
-	report := make([]survey.Tablet, len(led))
-	for i := range led {
-		report[i] = c.reportTablet(c.tablet(led[i].Number))
+	type candidate struct {
+		tablet *tabletState
+		load   survey.Load
+	}
+	first := make([]candidate, 0, maxImportant+1) // by importance; a list of all tablets would be megabytes of garbage for each status
+	for _, p := range c.tablets {
+		if !serves(p) {
+			continue
+		}
+		load, i := p.load(), len(first)
+		for i > 0 && compareImportance(&load, &first[i-1].load, &all) < 0 {
+			i--
+		}
+		first = slices.Insert(first, i, candidate{p, load})
+		first = first[:min(len(first), maxImportant)]
+	}
+	slices.SortFunc(first, func(a, b candidate) int { return cmp.Compare(a.tablet.id, b.tablet.id) })
+	report := make([]survey.Tablet, len(first))
+	for i := range first {
+		report[i] = c.reportTablet(first[i].tablet)
 	}
 	return report
 }

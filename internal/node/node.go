@@ -248,7 +248,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			Ring: ring.LAN(), Seed: binary.LittleEndian.Uint64(seed[:]), Join: n.cfg.Join, Seeded: len(n.cfg.Join) > 0,
 			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token, CommandMemory: commandMemory(&n.cfg),
 		},
-		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind,
+		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
 		PageBytes: int(sharesOf(n.cfg.Memory).pages),
 	}

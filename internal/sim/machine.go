@@ -176,7 +176,7 @@ func (m *Machine) config(boot uint64) core.Config {
 			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0, CommandMemory: m.CommandMemory,
 		},
 		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
-		Lanes: core.Lanes{Count: 4, Commands: 1, Run: backwards}, Background: m.background,
+		Lanes: core.Lanes{Count: 4, Commands: 1, Run: backwards}, Background: m.background, BulkBytes: m.w.cfg.BulkBytes,
 	}
 	if cfg.Tokens == 0 {
 		cfg.Tokens = placement.MinTokens

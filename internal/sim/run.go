@@ -142,6 +142,9 @@ type ending struct {
 
 // prepare returns a run that has not begun. opts must have their defaults set.
 func prepare(opts Options) *run {
+	if opts.BulkBytes == 0 {
+		opts.BulkBytes = int64(opts.Seed % 2)
+	}
 	r := &run{w: New(opts.Config), opts: opts, faults: map[string]int{}}
 	if opts.Log != nil {
 		r.w.log.sink = func(at time.Duration, text string) { opts.Log(clock(at) + "  " + text) }

@@ -320,9 +320,14 @@ func (w *World) leftovers() string {
 	return ""
 }
 
-// staged counts the keys of incomplete snapshots on a machine's disk.
+// staged counts the keys of incomplete snapshots on a machine's disk. Those in bulk count as one each, once one of them has a key.
 func (m *Machine) staged() int {
 	n := 0
+	if d, ok := m.dir.disk.(memoryDisk); ok {
+		if open, size := d.Bulks(); size > 0 {
+			n = open
+		}
+	}
 	lower, upper := tablet.AllStagesRange()
 	_ = m.dir.disk.Scan(lower, upper, func(_, _ []byte) bool { n++; return true }) // a failed disk has none
 	return n

@@ -27,6 +27,8 @@ type Config struct {
 	// SplitAt is the size in bytes at which leaders split their tablets. They also do so while there are fewer than two for
 	// each node. Default 0: only operators split tablets.
 	SplitAt int64
+	// BulkBytes is that of core.Config. In a Run with an odd seed the default is 1, so that all snapshots with keys come in bulk.
+	BulkBytes int64
 	// ReplaceAfter is the grace period before a silent node's replicas are copied to other nodes. Default 20s.
 	ReplaceAfter time.Duration
 	// Tokens is the number of tokens of a node. Default placement.MinTokens.

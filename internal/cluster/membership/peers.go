@@ -101,7 +101,12 @@ func (m *Membership) connected() (ids []ident.NodeID) {
 }
 
 // StatusSoon brings the next status message forward, because there is news for the close members.
-func (m *Membership) StatusSoon() { m.statusAt = min(m.statusAt, m.now+statusDelay) }
+func (m *Membership) StatusSoon() { m.StatusWithin(0) }
+
+// StatusWithin is like StatusSoon for news that may wait longer.
+func (m *Membership) StatusWithin(d time.Duration) {
+	m.statusAt = min(m.statusAt, m.now+max(d, statusDelay))
+}
 
 // StatusDue reports whether it is time for SendStatus.
 func (m *Membership) StatusDue() bool { return m.now >= m.statusAt }

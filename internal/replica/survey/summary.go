@@ -20,7 +20,7 @@ type Summary struct {
 
 // New returns an empty Summary of a cluster with the given tablets and the system group, which has the number system.
 func New(slots *slot.Map, system uint32) *Summary {
-	return &Summary{slots: slots, system: system, reports: map[uint32]*Tablet{}, leaders: map[uint32]ident.NodeID{}}
+	return &Summary{slots: slots, system: system, reports: make(map[uint32]*Tablet, slots.Len()), leaders: make(map[uint32]ident.NodeID, slots.Len())}
 }
 
 // Add merges the report of a node. For each tablet the report of the leader with the highest term is kept, or, if no
@@ -33,7 +33,9 @@ func (p *Summary) Add(from ident.NodeID, report []Tablet) {
 			if t.Number >= slot.Count {
 				continue
 			}
-			p.slots = p.slots.With(uint16(t.Number), t.End)
+			if !p.slots.Begins(uint16(t.Number)) || t.End < slot.Count && !p.slots.Begins(t.End) {
+				p.slots = p.slots.With(uint16(t.Number), t.End)
+			}
 		}
 		if known := p.reports[t.Number]; known == nil || newer(t, known) {
 			p.reports[t.Number] = t

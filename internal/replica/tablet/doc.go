@@ -55,7 +55,7 @@
 //
 //	'm' tablet (4)        the head: see head.append
 //	't' tablet (4)        the highest replica id that was removed from this node (8)
-//	'S' tablet (4) key    a staged key of a snapshot that is being received
+//	'S' tablet (4) key    a staged key of a snapshot that is being received, unless that is in bulk (bulk.go)
 //	'S' tablet (4)        written when the staged snapshot is complete: 1 if the log contains its position, else 0 (1),
 //	                      then its head
 //

@@ -31,6 +31,7 @@ type OutgoingSnapshot struct {
 
 	view   kv.Snapshot
 	ranges [][2][]byte
+	size   int64 // about that of all pairs
 }
 
 // Chunk is a part of a snapshot.
@@ -54,7 +55,7 @@ func (g *Group) Snapshot() (*OutgoingSnapshot, error) {
 	}
 	return &OutgoingSnapshot{
 		Head: g.head.append(nil), Position: g.head.applied, view: view,
-		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine),
+		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size: g.head.state.Sizes.Bytes.Total(),
 	}, nil
 }
 
@@ -74,18 +75,20 @@ func (s *OutgoingSnapshot) Close() error { return s.view.Close() }
 
 // Read returns the chunk that begins at from. It has about size bytes, or maxPairs pairs.
 func (s *OutgoingSnapshot) Read(from Cursor, size int) (Chunk, error) {
-	var pairs []byte
+	const room = 1 + binary.MaxVarintLen16 // for the flags and the number of pairs
+	data := make([]byte, room, room+min(size, int(max(s.size, 0)))*9/8)
 	n := 0
 	end, last, err := from.read(s.view, s.ranges, size, func(k, v []byte) bool {
-		pairs = codec.AppendBlob(codec.AppendBlob(pairs, k), v)
+		data = codec.AppendBlob(codec.AppendBlob(data, k), v)
 		n++
 		return n < maxPairs
 	})
 	if err != nil {
 		return Chunk{}, fmt.Errorf("read a snapshot: %w", err)
 	}
-	data := binary.AppendUvarint([]byte{b2u(last)}, uint64(n))
-	data = append(data, pairs...)
+	start := binary.AppendUvarint([]byte{b2u(last)}, uint64(n))
+	data = data[room-len(start):]
+	copy(data, start)
 	return Chunk{Data: binary.BigEndian.AppendUint32(data, codec.Checksum(data)), End: end, Last: last}, nil
 }
 
@@ -93,28 +96,42 @@ var errChunk = errors.New("tablet: damaged chunk of a snapshot")
 
 // decodeChunk returns the pairs of a chunk as Set operations. They alias b.
 func decodeChunk(b []byte) (ops []kv.Op, last bool, err error) {
-	body, ok := codec.CutChecksum(nil, b)
-	if !ok {
-		return nil, false, errChunk
-	}
-	r := codec.NewReader(body)
-	last = r.Byte() == 1
-	for range r.Count(1) {
-		op := kv.Op{Kind: kv.Set, Key: r.Blob(), Value: r.Blob()}
-		if r.Failed() || len(op.Key) == 0 {
-			return nil, false, errChunk
-		}
-		ops = append(ops, op)
-	}
-	if !r.Done() {
-		return nil, false, errChunk
+	last, err = readChunk(b, func(key, value []byte) error {
+		ops = append(ops, kv.Op{Kind: kv.Set, Key: key, Value: value})
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
 	}
 	return ops, last, nil
 }
 
+// readChunk calls fn for each pair of a chunk, until it returns an error.
+func readChunk(b []byte, fn func(key, value []byte) error) (last bool, err error) {
+	body, ok := codec.CutChecksum(nil, b)
+	if !ok {
+		return false, errChunk
+	}
+	r := codec.NewReader(body)
+	last = r.Byte() == 1
+	for range r.Count(1) {
+		key, value := r.Blob(), r.Blob()
+		if r.Failed() || len(key) == 0 {
+			return false, errChunk
+		}
+		if err := fn(key, value); err != nil {
+			return false, err
+		}
+	}
+	if !r.Done() {
+		return false, errChunk
+	}
+	return last, nil
+}
+
 // IncomingSnapshot receives a snapshot. It stages the chunks under separate keys, so that the current state stays
 // usable until the whole snapshot has arrived. Then it moves the staged data into place; after a crash, this move
-// starts again. A snapshot with a single chunk is installed directly, in one Write.
+// starts again. A snapshot with a single chunk is installed directly, in one Write. InBulk is faster for a large one.
 type IncomingSnapshot struct {
 	tablet   uint32
 	machine  statemachine.Machine // with the slots of the snapshot
@@ -122,6 +139,7 @@ type IncomingSnapshot struct {
 	store    kv.Store
 	head     []byte
 	position kv.Position
+	size     int64
 	// Bytes is the number of bytes received.
 	Bytes     int64
 	complete  bool
@@ -145,7 +163,7 @@ func NewIncomingSnapshot(tablet uint32, node ident.NodeID, m statemachine.Machin
 	}
 	return &IncomingSnapshot{
 		tablet: tablet, machine: h.state.MachineFor(m), created: m, store: store, head: bytes.Clone(head),
-		position: h.applied, moveSize: moveBytes,
+		position: h.applied, size: h.state.Sizes.Bytes.Total(), moveSize: moveBytes,
 	}, nil
 }
 
