@@ -30,6 +30,7 @@ var groups = []group{
 	{"disk", "performance.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
 	{"growth", "performance.md", growthSystems, writeGrowth},
+	{"copies", "performance.md", copySystems, writeCopies},
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},

@@ -39,6 +39,7 @@ type options struct {
 	kills       int
 	groups      string
 	memory      int // MiB
+	copied      int // MB
 	idle        time.Duration
 	work        string // a temporary directory
 }
@@ -56,8 +57,9 @@ func main() {
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
+	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies; its hash has a field for each 300 bytes of that")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.Parse()
 	if o.collections {
@@ -118,7 +120,7 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 	}
 	r = newResults()
 	rounds := o.rounds
-	if g.name == "growth" || g.name == "syncs" {
+	if g.name == "growth" || g.name == "syncs" || g.name == "copies" {
 		rounds = 1
 	}
 	for round := range rounds {
