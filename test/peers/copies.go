@@ -43,7 +43,8 @@ const (
 
 // copyTimes is the result of a copy.
 type copyTimes struct {
-	took, cpu             time.Duration
+	took                  time.Duration // follows from the rate of the measurement
+	cpu                   time.Duration
 	before, during, after time.Duration // the p99 of the other requests
 }
 
@@ -162,6 +163,7 @@ func (c copier) run(ctx context.Context, o options, server *resp, _ load) (m mea
 	ctx, cancel := context.WithTimeout(ctx, time.Hour)
 	defer cancel()
 	t := &m.copy
+	m.operations = int64(c.count(o))
 	wait := func() error { return workload.Sleep(ctx, o.duration) }
 	if t.before, err = c.beside(ctx, o, server, wait); err != nil {
 		return m, err
@@ -170,7 +172,7 @@ func (c copier) run(ctx context.Context, o options, server *resp, _ load) (m mea
 		before, err := processorTime(c.pids())
 		begun := time.Now()
 		err = errors.Join(err, c.addReplica(ctx))
-		t.took = time.Since(begun)
+		m.perSecond = float64(m.operations) / time.Since(begun).Seconds()
 		after, unknown := processorTime(c.pids())
 		t.cpu = after - before
 		return errors.Join(err, unknown)
@@ -178,15 +180,19 @@ func (c copier) run(ctx context.Context, o options, server *resp, _ load) (m mea
 	if err == nil {
 		t.after, err = c.beside(ctx, o, server, wait)
 	}
-	m.operations = int64(c.count(o))
-	m.perSecond = float64(m.operations) / t.took.Seconds()
 	return m, err
 }
 
 func writeCopies(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Random values. The other requests are %d a second, GET and SET, on %d connections.\n\n", machine(), otherRate, o.connections)
 	fmt.Fprintf(out, "| data | %s | %s | multiple | Quord's p99 before; during; after | Valkey's | wanted |\n|---|--:|--:|--:|--:|--:|---|\n", quordOne, valkeyCopy)
-	of := func(name string, d dataSet) copyTimes { m, _ := r.median(d.in(name), d.load); return m.copy }
+	of := func(name string, d dataSet) copyTimes {
+		m, ok := r.median(d.in(name), d.load)
+		if ok {
+			m.copy.took = time.Duration(float64(d.count(o)) / m.perSecond * float64(time.Second))
+		}
+		return m.copy
+	}
 	for _, d := range dataSets {
 		ours, theirs := of(quordOne, d), of(valkeyCopy, d)
 		var multiple string
