@@ -317,7 +317,7 @@ writable: packages ## what an always-writable keyspace costs, and how fast hints
 
 .PHONY: growth
 growth: ## what clients notice when tablets are split and when a node joins 1 GiB of data; takes minutes
-	go -C test run ./growth $(ARGS)
+	go -C test run ./peers -groups changes $(ARGS)
 
 .PHONY: steady
 steady: ## service levels for each of ten minutes in which a node is killed, one joins and one leaves

@@ -31,6 +31,8 @@ var groups = []group{
 	{"tablets", "performance.md", tabletSystems, writeTablets},
 	{"growth", "performance.md", growthSystems, writeGrowth},
 	{"copies", "performance.md", copySystems, writeCopies},
+	{"changes", "performance.md", changeSystems, writeChanges},
+	{"hash", "", hashSystems, writeHash},
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},

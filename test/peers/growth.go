@@ -18,8 +18,6 @@ import (
 
 const (
 	fewNodes, manyNodes = 3, 12
-	// nodeClients is the number of connections for each node, or of jobs under way.
-	nodeClients = 128
 	// spreadTablets is the least number of tablets with which a cluster counts as spread over manyNodes.
 	spreadTablets = 2 * (manyNodes - 1)
 	// settledFor is how long a grown cluster has to be without a change.
@@ -54,17 +52,19 @@ const tenKeysRow = "MGET of ten random keys"
 type grown struct {
 	tablets  int
 	requests float64 // between nodes, for each operation
+	failed   int64   // operations while the cluster grew
 }
 
 // growing is the system of a row.
 type growing struct {
 	quord
-	row growthRow
+	row    growthRow
+	failed int64
 }
 
 func growthSystems(options) (all []system) {
 	for _, row := range growthRows {
-		all = append(all, &growing{quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row})
+		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row: row})
 	}
 	return all
 }
@@ -87,6 +87,10 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 	ended := make(chan error, 1)
 	go func() {
 		_, err := g.row.program(running, o, g.addrs, func(int64) {})
+		if f, ok := errors.AsType[failures](err); ok {
+			fmt.Println(" during the growth,", f)
+			g.failed, err = f.Failed(), nil
+		}
 		cancel()
 		ended <- err
 	}()
@@ -155,7 +159,7 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	}
 	s, err := g.c.Status(ctx, g.c.Nodes[0])
 	m.perSecond = float64(last.done-first.done) / last.busiest(first).Seconds()
-	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations)}
+	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations), g.failed}
 	return m, err
 }
 
@@ -209,9 +213,9 @@ const maxMGETRequests = 8.4
 
 func writeGrowth(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.\n\n",
-		machine(), nodeClients, o.size, o.keys, o.duration)
-	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|---|")
+		machine(), o.each, o.size, o.keys, o.duration)
+	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range growthRows {
 		few, _ := r.median(row.name, onFew)
 		many, ok := r.median(row.name, onMany)
@@ -223,7 +227,7 @@ func writeGrowth(out io.Writer, o options, r *results) {
 		if row.name == tenKeysRow {
 			wanted, reached = fmt.Sprintf("%s, with %.1f requests", wanted, maxMGETRequests), reached && many.grown.requests <= maxMGETRequests
 		}
-		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.1f → %.1f | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
-			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, wanted, verdict(reached))
+		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.1f → %.1f | %d | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
+			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, many.grown.failed, wanted, verdict(reached && many.grown.failed == 0))
 	}
 }

@@ -16,11 +16,16 @@ import (
 // operation is an error.
 type program func(ctx context.Context, o options, addrs []string, report func(done int64)) (int64, error)
 
+// failures is the error of a program that has gone on after failed operations.
+type failures struct{ *bench.Report }
+
+func (f failures) Error() string { return fmt.Sprintf("operations failed: %v", f.Errors) }
+
 // generated returns a program of `quord bench`.
 func generated(c bench.Config) program {
 	return func(ctx context.Context, o options, addrs []string, report func(int64)) (int64, error) {
 		c := c
-		c.Addrs, c.Clients, c.Duration, c.Timeout = addrs, nodeClients*len(addrs), growsWithin, time.Minute
+		c.Addrs, c.Clients, c.Duration, c.Timeout = addrs, o.each*len(addrs), growsWithin, time.Minute
 		c.MinSize, c.MaxSize, c.Keys = o.size, o.size, uint64(o.keys)
 		c.Progress = func(p bench.Progress) { report(p.Done) }
 		r, err := bench.Run(ctx, c)
@@ -28,7 +33,7 @@ func generated(c bench.Config) program {
 		case err != nil && ctx.Err() == nil:
 			return 0, err
 		case r.Failed() > 0:
-			return 0, fmt.Errorf("operations failed: %v", r.Errors)
+			return 0, failures{&r}
 		case r.Misses > 0:
 			return 0, fmt.Errorf("%d keys were not found", r.Misses)
 		}
@@ -47,11 +52,11 @@ func twoKeys(ctx context.Context, o options, addrs []string, report func(int64))
 }
 
 // manyQueues counts the jobs of BullMQ in 24 queues.
-func manyQueues(ctx context.Context, _ options, addrs []string, report func(int64)) (done int64, err error) {
+func manyQueues(ctx context.Context, o options, addrs []string, report func(int64)) (done int64, err error) {
 	if err := installPrograms(ctx); err != nil {
 		return 0, err
 	}
-	cmd, err := inPrograms(ctx, "node", append([]string{"queue_rate.js", "24", strconv.Itoa(nodeClients * len(addrs))}, addrs...)...)
+	cmd, err := inPrograms(ctx, "node", append([]string{"queue_rate.js", "24", strconv.Itoa(o.each * len(addrs))}, addrs...)...)
 	if err != nil {
 		return 0, err
 	}

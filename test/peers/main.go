@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -32,6 +33,7 @@ type options struct {
 	duration    time.Duration
 	keys, size  int
 	connections int
+	each        int // connections for each node in the group growth
 	out         string
 	only        string
 	limits, doc bool
@@ -40,6 +42,8 @@ type options struct {
 	groups      string
 	memory      int // MiB
 	copied      int // MB
+	mib, splits int // of the group changes
+	elements    int // of the group hash
 	idle        time.Duration
 	work        string // a temporary directory
 }
@@ -51,17 +55,26 @@ func main() {
 	flag.IntVar(&o.keys, "keys", 100_000, "keys")
 	flag.IntVar(&o.size, "size", 100, "bytes of a value")
 	flag.IntVar(&o.connections, "connections", 50, "client connections, spread over all nodes")
+	flag.IntVar(&o.each, "each", 128, "connections, or jobs under way, for each node in the group growth")
 	flag.StringVar(&o.out, "out", "", "directory for the results (default bench-results in the repository's root)")
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,tls,peers,users", "the groups to measure, with commas; there are also collections and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,tls,peers,users", "the groups to measure, with commas; there are also changes, collections, hash and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies; its hash has a field for each 300 bytes of that")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
+	flag.IntVar(&o.mib, "mib", 1024, "MiB of data when a fourth node joins, in the group changes")
+	flag.IntVar(&o.splits, "splits", 6, "number of splits in the group changes")
+	flag.IntVar(&o.elements, "elements", 1_000_000, "fields in the group hash. With -groups changes, it runs that group instead")
 	flag.Parse()
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "elements" && o.groups == "changes" {
+			o.groups = "hash"
+		}
+	})
 	if o.collections {
 		o.groups = "collections"
 	}
@@ -120,7 +133,7 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 	}
 	r = newResults()
 	rounds := o.rounds
-	if g.name == "growth" || g.name == "syncs" || g.name == "copies" {
+	if slices.Contains([]string{"growth", "syncs", "copies", "changes", "hash"}, g.name) {
 		rounds = 1
 	}
 	for round := range rounds {

@@ -39,6 +39,7 @@ type measurement struct {
 	memory         float64   // MB; only of a node with idle connections
 	grown          grown     // only of the group growth
 	copy           copyTimes // only of the group copies
+	changes        changes   // only of the groups changes and hash
 }
 
 // system is a database that is measured, with one or several processes.
