@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -98,4 +99,22 @@ func TestALookWaitsForACommittedBatch(t *testing.T) {
 	if reply, rounds := w.planned(n, "MGET", key(0), b.key); reply != "*2\r\n_\r\n"+bulk("new") || rounds != 2 {
 		t.Errorf("MGET answers %q after %d rounds", reply, rounds)
 	}
+}
+
+// Without faults, no read over several tablets fails while nodes join and tablets are split.
+func TestLooksWhileTheClusterGrows(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 3, Tablets: 1}, 3)
+	clients := w.Transactions(6, 20*time.Millisecond)
+	clients.Settled()
+	w.run(time.Second)
+	w.join()
+	w.join()
+	for range 3 {
+		for _, tab := range slices.Collect(w.nodes[0].Core().Slots().Tablets()) {
+			w.split(w.nodes[0], tab)
+		}
+	}
+	w.repaired(time.Minute)
+	clients.Check()
+	w.check()
 }

@@ -166,3 +166,29 @@ func TestTheCoordinatorGetsTheAttempt(t *testing.T) {
 	c.pipeline("QUORD.ATTEMPT BEGIN job")
 	s.wantCoordinated("_attempt 0")
 }
+
+// A transaction that only reads needs no coordinator, also with commands of the session in it. Its reply has the bound of MGET.
+func TestTransactionsThatOnlyReadAreDivided(t *testing.T) {
+	n := newFakeNode(t, 16)
+	n.rules.Coordinator, n.rules.OneLook = true, true
+	n.fail = func(r *request.Request) *request.Failure {
+		if r.Coordinated {
+			t.Errorf("the coordinator gets %s", r.Commands[0].Spec.Name)
+		}
+		return nil
+	}
+	c := newTestServer(t, Config{MaxOutput: 1 << 20}, n).dial()
+	c.raw("SET a 1\r\nHSET b f v\r\n", "+OK\r\n:1\r\n")
+	queued := func(commands int) string { return "+OK\r\n" + strings.Repeat("+QUEUED\r\n", commands) }
+	c.raw("MULTI\r\nGET a\r\nHGETALL b\r\nXREAD STREAMS q 0\r\nEXEC\r\n", queued(3)+"*3\r\n$1\r\n1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n*-1\r\n")
+	c.raw("MULTI\r\nHLEN b\r\nPING\r\nGET a\r\nSELECT 1\r\nGET a\r\nEXEC\r\n", queued(5)+"*5\r\n:1\r\n+PONG\r\n$1\r\n1\r\n+OK\r\n$-1\r\n")
+
+	var gets string
+	for i := range 20 {
+		c.want(`"OK"`, "SET", fmt.Sprint("key:", i), strings.Repeat("x", 1<<20))
+		gets += fmt.Sprint("GET key:", i, "\r\n")
+	}
+	const tooLong = "-ERR the values take more than 16777216 bytes (CONFIG SET command-memory-limit); ask for fewer keys at a time\r\n"
+	c.raw("MULTI\r\n"+gets+"EXEC\r\n", queued(20)+tooLong)
+	c.raw("MULTI\r\nPING\r\n"+gets+"EXEC\r\nPING\r\n", queued(21)+tooLong+"+PONG\r\n")
+}
