@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -177,4 +178,26 @@ func TestATransactionIsConfirmedAlthoughMGETIsNot(t *testing.T) {
 	c.rules.Divide = true
 	c.between(2, "MSET "+a+" 1 "+b+" 1")
 	want(t, "replies", run("GET @0 & GET @1"), "*2 $1 1 $1 1")
+}
+
+// A moving key has two places, and only the coordinator knows in which one it is.
+func TestMovingKeysGetNoLook(t *testing.T) {
+	c, run := independent()
+	c.rules.OneLook = true
+	run("MGET @0 @1")
+	moving, err := c.slots.Layout().Move([]slot.Keyspace{{Prefix: "moves:"}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.slots = c.slots.WithLayout(moving)
+	for commands, sent := range map[string]string{
+		"MGET @0 @1 moves:a":                               "C: mget",
+		"GET @0 & GET @1 & GET moves:a":                    "C: _execread",
+		"GET @0 & GET @1":                                  "0: _look _execread, 1: _look _execread",
+		"CONFINED 1 moves:a; CONFINED 1 moves:b":           "C: evalsha evalsha",
+		"CONFINED 1 @2; CONFINED 1 moves:a; CONFINED 1 @3": "2: evalsha | C: evalsha | 3: evalsha",
+	} {
+		run(commands)
+		want(t, commands, c.sent, strings.Split(sent, " | ")...)
+	}
 }
