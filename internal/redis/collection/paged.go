@@ -253,12 +253,13 @@ func (z *SortedSet) shiftPaged() (key []byte) {
 	p.order.Shift(func(first, second []byte) {
 		next, _ := memberAfter(second) // a pop is mostly followed by another
 		leaf = p.main.Expect(z.memberKey(next))
-		for range 4 { // the long way reads both elements twice
+		for range 3 { // the long way reads both elements twice, and deletes before its last read; each count may end the command
 			p.space.Home.CountRead(0)
 		}
 		key = bytes.Clone(first)
 		member, _ := memberAfter(key)
 		p.main.Delete(z.memberKey(member))
+		p.space.Home.CountRead(0)
 		z.length, z.bytes, z.changed = z.length-1, z.bytes-memberSize(member), true
 	})
 	if key != nil {
