@@ -12,6 +12,9 @@ import (
 // beside it, so that reads and messages go on. So does a quick one that turns out to be slow (loop.Patience).
 const quickSync = 300 * time.Microsecond
 
+// syncsBeside reports whether the next sync runs beside the loop from its beginning.
+func (g *groupCommit) syncsBeside() bool { return g.syncTime >= quickSync }
+
 // The states of a syncer.
 const (
 	syncIdle uint32 = iota
@@ -87,7 +90,7 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	}
 	w.core.Syncs().Begin()
 	w.sync.pending = pending
-	if w.loop == nil || w.commits.syncTime >= quickSync { // the worker applies committed entries meanwhile
+	if w.loop == nil || w.commits.syncsBeside() { // the worker applies committed entries meanwhile
 		w.sync.task.Slow()
 		w.sync.begin()
 		w.task.Flush()

@@ -136,4 +136,9 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 			t.Errorf("the worker alternates: %t, with %+v", got, c.commits)
 		}
 	}
+	for syncTime, want := range map[time.Duration]bool{299 * time.Microsecond: false, 300 * time.Microsecond: true, minSyncTime: true} {
+		if got := (&groupCommit{syncTime: syncTime}).syncsBeside(); got != want {
+			t.Errorf("syncs of %v run beside the loop: %t", syncTime, got)
+		}
+	}
 }
