@@ -16,7 +16,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/store/hungdisk"
 )
 
-// While the journal's sync hangs, the worker still applies entries, and INFO and /metrics still answer.
+// While the journal's sync hangs, the worker still applies entries, and INFO and /metrics still answer. The journal gets no second
+// write, which a power cut could keep without the first.
 func TestHangingSyncBlocksNothingElse(t *testing.T) {
 	var armed atomic.Bool
 	began, resume := make(chan struct{}), make(chan struct{})
@@ -31,15 +32,24 @@ func TestHangingSyncBlocksNothingElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
+	if err := put(s, "before"); err != nil { // begins a file
+		t.Fatal(err)
+	}
 	armed.Store(true)
 	synced := make(chan error, 1)
 	go func() { synced <- put(s, "first") }()
 	<-began
+	before, err := s.Metrics()
+	if err != nil {
+		t.Error(err)
+	}
 	if _, err := s.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: []byte("long"), Value: make([]byte, 4<<20)}}}, false); err != nil {
 		t.Error(err)
 	}
-	if _, err := s.Metrics(); err != nil {
+	if m, err := s.Metrics(); err != nil {
 		t.Error(err)
+	} else if n := m.JournalWrittenBytes - before.JournalWrittenBytes; n > 0 {
+		t.Errorf("the journal has written %d bytes during a sync", n)
 	}
 	close(resume)
 	if err := <-synced; err != nil {

@@ -8,3 +8,6 @@ func (j *Journal) SpillAll() error {
 	j.spilling.Store(true)
 	return j.Spill()
 }
+
+// Fd returns the descriptor of the current file.
+func (j *Journal) Fd() uintptr { return j.file.Fd() }

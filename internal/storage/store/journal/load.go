@@ -17,7 +17,7 @@ type span struct{ from, to int }
 
 const (
 	loadBytes   = 1 << 20 // bytes per read
-	sectorBytes = 4096    // bytes per read after an error
+	sectorBytes = 4096    // bytes per read after an error, and the alignment of direct writes
 )
 
 // load reads a file. It fills unreadable parts with zeros and returns their ranges.

@@ -33,7 +33,7 @@ func newWriter(f vfs.File, length, limit int64) *writer {
 	return &writer{File: f, length: length, limit: limit, canBypass: canBypassCache(f.Fd())}
 }
 
-// appendCached appends b without waiting for the disk.
+// appendCached appends b through the page cache. It may wait while the kernel reads a page that b covers only in part.
 func (w *writer) appendCached(b []byte) error {
 	if err := w.bypass(false); err != nil {
 		return err
