@@ -2,7 +2,7 @@
 //
 // A page is found by its number, with a point read of the store. No operation reads a range of the store, so none steps over
 // deleted records: a collection with a long history costs as much as a new one. A page is searched and changed in the form in
-// which it is stored, so nothing is decoded, and the caches of the store are the cache of pages.
+// which it is stored, so nothing is decoded. Pages that change are kept in a Cache; all others come from the caches of the store.
 //
 //	Tree     elements by key, or by index
 //	File     the pages of one collection that are in memory, with their changes
