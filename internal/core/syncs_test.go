@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -66,13 +68,70 @@ func TestALeadersOwnMatchWaitsForItsOwnSync(t *testing.T) {
 	w.eachWaitsForItsSync(leader, leader, "k", func() {})
 }
 
-// Nobody sees a write of the only replica before its sync.
+// Nobody sees a write of the only replica before its sync, so a power cut takes back nothing that was seen.
 func TestTheOnlyReplicaShowsNothingBeforeItsSync(t *testing.T) {
 	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1})
 	n := w.nodes[0]
 	w.run(15 * time.Second) // until the fast path is on
+	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
+	const rounds = 8
+	lost := 0
+	for round := range uint64(rounds) {
+		w.cutDuringSync(n, round+1)
+		n.Start()
+		if w.run(15 * time.Second); strings.Contains(w.must(n, "GET", "k"), "before") {
+			lost++
+		}
+	}
+	if lost == 0 {
+		t.Error("no power cut has lost the write: the test checks nothing")
+	}
 	w.must(n, "SET", "k", "before")
 	w.eachWaitsForItsSync(n, n, "k", func() { w.script(n, "GET k -> $1 1") })
+}
+
+// cutDuringSync sets the key k at the only node, and cuts the power during the sync. Before that it looks for the write in every way.
+func (w *world) cutDuringSync(n *sim.Machine, backup uint64) {
+	w.t.Helper()
+	var published []string
+	w.OnPublish = func(m pubsub.Message) { published = append(published, fmt.Sprintf("%s %s", m.Channel, m.Payload)) }
+	n.Core().WatchChanges(true)
+	w.must(n, "SET", "k", "before")
+	if w.run(aWhile); len(published) != 2 {
+		w.t.Fatalf("a synced write publishes %q, want a notification and an invalidation", published)
+	}
+	published = nil
+	synced := n.Core().Replica(0).Applied()
+
+	defer n.HoldSyncs()()
+	write := n.Ask("SET", "k", "unsynced")
+	if w.run(aWhile); write.Over() {
+		w.t.Error("the write is answered before its own sync")
+	}
+	read := n.Ask("GET", "k")
+	if w.run(aWhile); read.Over() && strings.Contains(read.Reply(), "unsynced") {
+		w.t.Error("a read shows the write before its sync")
+	}
+	if len(published) > 0 {
+		w.t.Errorf("%q is published before the sync", published)
+	}
+	snapshot, err := n.Core().Replica(0).Snapshot()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if snapshot.Position.Index > synced {
+		w.t.Error("a snapshot has the write before its sync")
+	}
+	if err := snapshot.Close(); err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := w.askForCut(n, backup); err != nil {
+		w.t.Fatal(err)
+	}
+	if w.run(aWhile); n.Core().Backups().Snapshots() > 0 {
+		w.t.Error("a backup has the write before its sync")
+	}
+	n.Cut()
 }
 
 // A hint that arrives during a sync is answered after the next one.

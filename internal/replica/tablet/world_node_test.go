@@ -508,13 +508,6 @@ func (n *node) persisted(pending kv.Pending) {
 	for _, fn := range after {
 		fn()
 	}
-	for _, p := range n.late {
-		if n.w.promise != nil {
-			m, err := decodeMessage(p.encoded)
-			n.must(err)
-			n.w.promise(n, m)
-		}
-	}
 	n.flush(&n.late)
 	n.work()
 }
@@ -552,6 +545,13 @@ func (n *node) checkGroup() {
 }
 
 func (n *node) flush(parcels *[]parcel) {
+	for _, p := range *parcels {
+		if n.w.promise != nil {
+			m, err := decodeMessage(p.encoded)
+			n.must(err)
+			n.w.promise(n, m)
+		}
+	}
 	for _, p := range *parcels {
 		for _, o := range n.w.nodes {
 			if o.id != p.to {

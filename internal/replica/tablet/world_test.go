@@ -75,7 +75,7 @@ type world struct {
 	move     int
 	truncate uint64
 
-	// promise, if set, is called with each message that had to wait for the disk, when it is sent.
+	// promise, if set, is called with each message when it is sent, before or after the sync.
 	promise func(n *node, m *message)
 	// hold, if set, returns an additional delay for a message.
 	hold func(from, to int, m *message) time.Duration
