@@ -123,6 +123,7 @@ var layout = map[string]struct {
 	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command eval ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
+	"internal/serving/family":       {pure, "eval record slot"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
@@ -132,7 +133,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eval eventlog eviction failover format growth heavy hint hints
+		`admin collection command coordinator copies cut eval eventlog eviction failover family format growth heavy hint hints
 		ident kv localread longread membership mover pages participant pipeline placement policy pubsub quorum record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,
@@ -143,11 +144,11 @@ var layout = map[string]struct {
 	"internal/front/socket":    {shell, "loop"},
 	"internal/front/input":     {shell, "budget loop socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
-	"internal/front/operator":  {shell, "admin command cut duration fanout format hint jointoken ledger policy request resp slot upgrade wire"},
+	"internal/front/operator":  {shell, "admin command cut duration family fanout format hint jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot slowmotion socket topology types/stream users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction family fanout format hot input ledger loop operator pipeline policy pubsub record request resp script secure slot slowmotion socket topology types/stream users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/console":   {shell, "secure"},
 	"internal/front/web":       {shell, "admin console resp server slot"},
@@ -157,7 +158,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority config console core eval failover format hints hot ident jointoken kv ledger
+		`acl admin audit authority config console core eval failover family format hints hot ident jointoken kv ledger
 		loop membership mover operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot slowmotion statemachine store topology web wire`,
 	},

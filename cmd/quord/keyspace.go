@@ -38,7 +38,7 @@ func (a *app) keyspace() *cobra.Command {
 func (a *app) keyspaceList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "The keyspaces with policies of their own",
+		Short:   "The keyspaces with policies of their own, and the prefixes that the cluster has learned",
 		Example: "  quord keyspace list --json",
 		Args:    args(cobra.NoArgs),
 	}
@@ -51,6 +51,7 @@ func (a *app) keyspaceList() *cobra.Command {
 			return err
 		}
 		if t.asJSON {
+			all.Families = notNull(all.Families)
 			return printJSON(a.out, all)
 		}
 		rows := [][]string{{"KEYSPACE", "STATE", "READ", "W", "WRITABLE", "SLOT", "TABLET", "PROMISE"}}
@@ -67,6 +68,9 @@ func (a *app) keyspaceList() *cobra.Command {
 				place, tablet = strconv.Itoa(k.Slot), strconv.Itoa(k.Tablet)
 			}
 			rows = append(rows, []string{name, stateText(k), orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
+		}
+		for _, f := range all.Families {
+			rows = append(rows, []string{printable(f.Prefix) + "*", f.State, "-", "-", "-", strconv.Itoa(f.Slot), strconv.Itoa(f.Tablet), f.Promise})
 		}
 		return table(a.out, rows)
 	}

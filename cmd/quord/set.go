@@ -42,6 +42,7 @@ var settable = []struct {
 		name: "cluster-events", value: "all|own", does: "whether a subscriber at --cluster-addr gets all keyspace notifications, or those of its master",
 		check: either("all", "own"),
 	},
+	{name: "together", value: "auto|manual", does: "whether the cluster finds prefixes to keep in one slot by itself", check: either("auto", "manual")},
 	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -100,6 +101,7 @@ func (a *app) printStatus(s admin.Status) error {
 	if l := s.LargestSlot; l != nil {
 		fmt.Fprintf(a.out, "together %s in slot %d of tablet %d, %s, %s\n", keyspaceNames(l.Keyspaces), l.Slot, l.Tablet, plural(l.Keys, "key"), bytesText(l.Bytes))
 	}
+	printFamilies(a.out, s.Families)
 	if err := tabletTable(a.out, s.LargestTablets, s.Tablets.Total); err != nil || len(s.Workers) == 0 {
 		return err
 	}
@@ -109,6 +111,24 @@ func (a *app) printStatus(s admin.Status) error {
 	}
 	fmt.Fprintln(a.out)
 	return table(a.out, rows)
+}
+
+// printFamilies describes the prefixes that the cluster has learned, and the first ones that it could learn.
+func printFamilies(w io.Writer, f *admin.FamilyStatus) {
+	const shown = 5
+	if f == nil {
+		return
+	}
+	if f.Learned > 0 {
+		fmt.Fprintf(w, "learned  %d of the prefixes, each kept in one slot: see `quord keyspace list`\n", f.Learned)
+	}
+	var names []string
+	for _, p := range f.Proposed[:min(len(f.Proposed), shown)] {
+		names = append(names, fmt.Sprintf("%q (%.0f/s)", p.Prefix, p.CommandsPerSecond))
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(w, "related  commands use several keys of %s together: %s\n", strings.Join(names, ", "), f.Advice)
+	}
 }
 
 // keyspaceNames names the keyspaces that are kept together in a slot.

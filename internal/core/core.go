@@ -23,6 +23,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/cut"
+	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/localread"
@@ -90,6 +91,8 @@ type Config struct {
 	Sentinel    Sentinel
 	// PlainClients describes this node's clients without TLS, for the status. It may be nil.
 	PlainClients func() admin.PlainClients
+	// Families finds prefixes to keep together in the commands of this node's clients. It may be nil.
+	Families *family.Detector
 	// Growth determines when tablets are split without an operator. The zero value never splits any.
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.
@@ -126,11 +129,13 @@ type Core struct {
 	splits  splits         // splits of tablets led here
 	growAt  time.Duration  // time of the next call of tickGrowth
 	growth  growthFacts    // for the decisions about splits
+	learner learner        // of families
 	layouts layoutChanges  // changes of the layout
 	usageAt time.Duration  // time of the last call of measureUsage
 	usedAt  time.Duration  // when a client last used the node, or one of its replicas had a new log entry
 
 	processors    Processors // of this node
+	logEntries    uint64     // see countEntries
 	usedElsewhere uint64     // keys that other nodes had looked up for its clients, at usageAt
 
 	router    *router.Router    // requests of this node's clients

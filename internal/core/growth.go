@@ -47,6 +47,7 @@ func (c *Core) tickGrowth() {
 	}
 	c.growAt = c.now.Mono + growEvery
 	c.growth.gather(c)
+	c.learner.tick(c)
 	for _, p := range c.tablets {
 		measureSpanning(c, p)
 		if !p.led || p.splitting != nil || c.now.Mono < p.growAfter {
@@ -121,6 +122,9 @@ func (f *growthFacts) disksOf(d *tablet.Descriptor) (fullest, emptiest int) {
 func measureSpanning(c *Core, p *tabletState) {
 	rules := c.Rules()
 	p.use.Measure(c.now.Mono, &p.reads.Lookups().Meter, growth.Rules{Divisible: rules.Coordinator && !rules.Divide, Reading: !rules.OneLook})
+	if p.group != nil {
+		p.use.Follow(c.now.Mono, p.group.CrossSlot() > 0)
+	}
 	if p.led && p.use.Recent().Spanning > 0 && p.group.RecordCrossSlot(c.now.Mono) {
 		c.touch(p)
 	}
@@ -143,11 +147,13 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 	return p.splitting != nil || !p.oversized && c.now.Mono >= p.growAfter && c.growth.decide(c, p).Splits()
 }
 
-// uneven reports whether a split by size would not help: the tablet has the slot of a keyspace that is kept together, and nearly all
+// uneven reports whether a split by size would not help: the tablet has the slot of a keyspace or a family, and nearly all
 // data would stay in one half. Otherwise such a tablet would be split again and again, until it has only this slot.
 func (s *splitting) uneven() bool {
 	l := s.group.Layout()
-	if !s.bySize || l == nil || !slices.ContainsFunc(l.Kept, func(k slot.Keyspace) bool { return s.slots.Contains(k.Slot()) }) {
+	here := func(k slot.Keyspace) bool { return s.slots.Contains(k.Slot()) }
+	if !s.bySize || !slices.ContainsFunc(l.AllKept(), here) &&
+		!slices.ContainsFunc(l.Learned().Prefixes(), func(p string) bool { return here(slot.Keyspace{Prefix: p}) }) {
 		return false
 	}
 	order := s.count.Order()

@@ -24,6 +24,8 @@ type Metrics struct {
 	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
 	KeysRead              uint64
 	Sent                  uint64 // requests to other nodes
+	// LogEntries counts the entries that tablets have applied while this node led them.
+	LogEntries            uint64
 	Pending, PendingLimit int
 	Sending, SendingLimit int
 	// HeldWrites is the number of writes that wait for more replicas than a majority. ShortWrites counts the writes that too few replicas had in time.
@@ -72,7 +74,7 @@ func (c *Core) Metrics() Metrics {
 		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
-	f.KeysRead = f.Found + f.Missed
+	f.KeysRead, f.LogEntries = f.Found+f.Missed, countEntries(c)
 	f.Coordinator, f.OldestLock = c.txn.coordinator.Stats(), c.txn.participant.OldestLock()
 	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers
 	f.Found, f.Missed = f.Found+elsewhere.Found-forOthers.Found, f.Missed+elsewhere.Missed-forOthers.Missed

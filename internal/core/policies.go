@@ -42,6 +42,15 @@ func hasReplicaReaders(c *Core) bool {
 // Keyspaces lists the keyspaces that have policies.
 func (c *Core) Keyspaces() admin.Keyspaces {
 	r := c.members.Registry()
+	out := admin.Keyspaces{Keyspaces: []admin.Keyspace{}, Families: describeFamilies(r.Layout(), c.Slots())}
+	for _, k := range ruledKeyspaces(r) {
+		out.Keyspaces = append(out.Keyspaces, c.describeKeyspace(r, k))
+	}
+	return out
+}
+
+// ruledKeyspaces returns the keyspaces with policies of the operator, in their order.
+func ruledKeyspaces(r *registry.Registry) []slot.Keyspace {
 	var all []slot.Keyspace
 	if l := r.Layout(); l != nil {
 		all = append(slices.Clone(l.Kept), l.Next...)
@@ -53,11 +62,7 @@ func (c *Core) Keyspaces() admin.Keyspaces {
 		all = append(all, p.Keyspace)
 	}
 	slices.SortFunc(all, slot.Keyspace.Compare)
-	out := admin.Keyspaces{Keyspaces: []admin.Keyspace{}}
-	for _, k := range slices.Compact(all) {
-		out.Keyspaces = append(out.Keyspaces, c.describeKeyspace(r, k))
-	}
-	return out
+	return slices.Compact(all)
 }
 
 // Promise describes the effect of policies on the keys of a keyspace, in the present cluster with a layout.

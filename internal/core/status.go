@@ -316,6 +316,7 @@ func (c *Core) StatusInfo() admin.Status {
 	explainWritable(&out, c.members.Registry().Layout())
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
+	out.Families = describeLearning(c)
 	out.Workers, out.EmptyNodes = c.workers(), empty.describe(c, &out)
 	if oversized > 0 {
 		out.Workers = append(out.Workers, admin.Worker{Name: "keep keys together", State: "waiting", Why: plural(oversized, "tablet is", "tablets are") +

@@ -21,6 +21,7 @@ type usage struct {
 	requests uint64 // number of requests that the worker has served
 	// The numbers at the last call of measureUsage.
 	lastRead, lastWritten, lastRequests, lastApplied uint64
+	counted                                          uint64 // the applied index at the last call of countEntries
 	// Between the last two calls, per second: keys looked up, and commands that write.
 	reads, writes uint64
 	// work is the tablet's part of the worker's work between the last two calls: a request and a log entry count as one each.
@@ -54,6 +55,7 @@ func (c *Core) measureUsage() {
 		return
 	}
 	c.usageAt = c.now.Mono
+	countEntries(c)
 	perSecond := func(n uint64) uint64 { return uint64(float64(n)/took.Seconds() + 0.5) }
 	elsewhere := c.router.Lookups().Found + c.router.Lookups().Missed
 	work, served := uint64(0), perSecond(elsewhere-c.usedElsewhere)
@@ -82,6 +84,21 @@ func (c *Core) measureUsage() {
 			u.busySince = c.now.Mono
 		}
 	}
+}
+
+// countEntries returns the number of log entries that tablets have applied while this node led them. Those around a change of the leader
+// may count at both nodes, or at none.
+func countEntries(c *Core) uint64 {
+	for _, p := range c.tablets {
+		before := p.usage.counted
+		if p.usage.counted = 0; p.group != nil {
+			p.usage.counted = p.group.Applied()
+		}
+		if p.led && before > 0 && p.usage.counted > before {
+			c.logEntries += p.usage.counted - before
+		}
+	}
+	return c.logEntries
 }
 
 // load returns the size and the usage of a tablet that this node leads.

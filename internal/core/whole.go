@@ -15,7 +15,7 @@ import (
 // reportGrowth returns this node's part of the status: its disk, and the widest tablet that stays whole. One that spanning commands
 // hinder comes first.
 func reportGrowth(c *Core) wire.Growth {
-	out := wire.Growth{DiskUsed: c.disk.used(c.cfg.DiskSize)}
+	out := wire.Growth{DiskUsed: c.disk.used(c.cfg.DiskSize), Families: c.learner.report}
 	best := 0
 	for _, p := range c.tablets {
 		if !p.led || p.splitting != nil || p.decision.Why() == "" {

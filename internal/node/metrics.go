@@ -33,6 +33,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Gauge("quord_writes_waiting_for_replicas", "Applied writes that wait for more replicas than a majority.", float64(f.HeldWrites))
 	e.Gauge("quord_writes_waiting_for_replicas_limit", "Limit of quord_writes_waiting_for_replicas.", float64(f.HeldWritesLimit))
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
+	e.Counter("quord_log_entries_total", "Log entries of the tablets that this node leads.", float64(f.LogEntries))
 	transactionMetrics(e, &f)
 	keysRead(e, "replica", f.KeysRead)
 	e.Gauge("quord_snapshots_sending", "Snapshots that this node is sending.", float64(f.Sending))

@@ -29,12 +29,15 @@ import (
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // Node is a running node.
 type Node struct {
+	families family.Detector // of the sessions
+
 	cfg     config.Serve
 	log     *slog.Logger
 	build   console.Build
@@ -166,6 +169,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
 	cc.Sentinel, cc.PlainClients = n.sentinel.config(l), n.tls.plainClients
 	n.sentinel.addr = cc.Sentinel.Addr
+	cc.Families = &n.families
 	cc.SlowRead, cc.ScriptRuns = newSlowReads(), n.scriptRuns
 	switch {
 	case start == config.Create:
@@ -369,7 +373,7 @@ func (n *Node) serve(l listeners) error {
 		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
 	}
 	s, err := server.New(server.Config{
-		Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,

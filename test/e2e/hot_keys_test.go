@@ -16,10 +16,10 @@ import (
 )
 
 // sumOfMetric returns for each node the sum of a metric over its labels.
-func sumOfMetric(ctx context.Context, t *testing.T, c *cluster.Cluster, name string) []float64 {
+func sumOfMetric(ctx context.Context, t *testing.T, nodes []*cluster.Node, name string) []float64 {
 	t.Helper()
-	sums := make([]float64, len(c.Nodes))
-	for i, n := range c.Nodes {
+	sums := make([]float64, len(nodes))
+	for i, n := range nodes {
 		body, _, err := n.HTTP(ctx, "/metrics")
 		must(t, err)
 		for line := range strings.Lines(string(body)) {
@@ -50,7 +50,7 @@ func TestAHotKeyOnNineNodes(t *testing.T) {
 	c := newCluster(t, cluster.Config{Nodes: nodes, Tablets: tablets})
 	ctx := within(t, 4*time.Minute, "a hot key on nine nodes")
 	until(ctx, t, func() bool {
-		led, held := sumOfMetric(ctx, t, c, "quord_tablets_led"), sumOfMetric(ctx, t, c, "quord_tablets_held")
+		led, held := sumOfMetric(ctx, t, c.Nodes, "quord_tablets_led"), sumOfMetric(ctx, t, c.Nodes, "quord_tablets_held")
 		return totalOf(led) >= tablets && slices.Max(held) <= totalOf(led)/2 && totalOf(held) == 3*totalOf(led)
 	}, func() string { return "the tablets are not spread over the nodes" })
 	var clients []*redis.Client
@@ -83,11 +83,11 @@ func TestAHotKeyOnNineNodes(t *testing.T) {
 		return slices.Compact(values)
 	}
 	busiest := func(level string) float64 {
-		before := sumOfMetric(ctx, t, c, "quord_keys_read_total")
+		before := sumOfMetric(ctx, t, c.Nodes, "quord_keys_read_total")
 		for range 40 {
 			round()
 		}
-		read := sumOfMetric(ctx, t, c, "quord_keys_read_total")
+		read := sumOfMetric(ctx, t, c.Nodes, "quord_keys_read_total")
 		for i := range read {
 			read[i] -= before[i]
 		}
@@ -98,7 +98,7 @@ func TestAHotKeyOnNineNodes(t *testing.T) {
 		t.Logf("at the level %s the nodes evaluate %v reads; the busiest one %.2f times the mean", level, read, ratio)
 		return ratio
 	}
-	if ratio := busiest("leader"); ratio < 3 || totalOf(sumOfMetric(ctx, t, c, "quord_hot_fetches_total")) > 0 {
+	if ratio := busiest("leader"); ratio < 3 || totalOf(sumOfMetric(ctx, t, c.Nodes, "quord_hot_fetches_total")) > 0 {
 		t.Error("at the default level, other nodes than the leader evaluate the reads")
 	}
 

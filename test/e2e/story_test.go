@@ -6,12 +6,15 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,15 +24,16 @@ import (
 
 // The story of the product: BullMQ, Celery and Sidekiq work on one node, with their default names and settings. The cluster grows
 // to three and to five nodes with 16 tablets. The node with the coordinator is killed, and another one leaves. Every job runs once,
-// and no program sees an error.
+// and no program sees an error, also while the cluster moves their keys together. At the end a job costs at most 1.5 times the log
+// entries that it did on one node.
 func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
 	c := newCluster(t, cluster.Config{Nodes: 1, Tablets: 1, ReplaceAfter: 3 * time.Second})
-	ctx, first := within(t, 8*time.Minute, "the story"), c.Nodes[0]
-	queues := []*jobQueue{
-		startQueue(ctx, t, first, "node", "programs/story.js", first.Addr),
-		startQueue(ctx, t, first, "/usr/bin/python3", "programs/story.py", first.Addr),
-		startQueue(ctx, t, first, "sidekiq", "--require", "./programs/story.rb"),
+	ctx, first := within(t, 15*time.Minute, "the story"), c.Nodes[0]
+	var queues []*jobQueue
+	var families []string
+	for _, p := range jobPrograms {
+		queues, families = append(queues, p.start(ctx, t, first)), append(families, p.families...)
 	}
 	begun := time.Now()
 	work := func(when string) {
@@ -46,6 +50,13 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 		}
 	}
 	work("on one node")
+	alone := entriesPerJob(ctx, t, c, "on one node", queues...)
+	staysCheap := func(when string) {
+		t.Helper()
+		if cost := entriesPerJob(ctx, t, c, when, queues...); cost > 1.5*alone {
+			t.Errorf("%s a job takes %.1f log entries, and on one node %.1f: want at most 1.5 times as many", when, cost, alone)
+		}
+	}
 	for _, nodes := range []int{3, 5} {
 		for len(c.Nodes) < nodes {
 			n, err := c.Add()
@@ -56,6 +67,9 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 		healthy(t, c, first, nodes, 2*time.Minute)
 		work(fmt.Sprintf("on %d nodes", nodes))
 	}
+	// Further nodes would get a part of the data, but for the commands that use several slots. So the cluster moves their keys together.
+	awaitFamilies(ctx, t, c, families)
+	work("in their families")
 	for {
 		ring, err := c.Ring(ctx, first)
 		must(t, err)
@@ -67,6 +81,7 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	}
 	healthy(t, c, first, 5, 2*time.Minute)
 	work("on 16 tablets")
+	staysCheap("on 16 tablets")
 
 	// The programs know only the first node. If it has the coordinator, a node dies that leads other keys.
 	victim := leaderOf(ctx, t, c, keyOfSlot0)
@@ -85,22 +100,116 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	quord(c.Running()[1], "leave")
 	healthy(t, c, first, 3, 2*time.Minute)
 	work("after a node has left")
+	staysCheap("at the end")
 	for _, q := range queues {
 		q.finish(t)
 	}
 }
 
-// jobQueue is one of the programs story.*.
+// Each program starts on 16 tablets, with its default names. The cluster finds its keys and moves them together, without an error. Then a
+// job costs at most 1.2 times the log entries that it does on one tablet.
+func TestJobQueuesOnManyTablets(t *testing.T) {
+	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
+	for _, p := range jobPrograms {
+		t.Run(p.name, func(t *testing.T) {
+			cost := map[int]float64{}
+			for _, tablets := range []int{1, 16} {
+				c := newCluster(t, cluster.Config{Nodes: 3, Tablets: tablets})
+				ctx := within(t, 5*time.Minute, "the jobs")
+				if tablets > 1 {
+					verb(t, c, c.Nodes[0], 0, "set", "together", "manual")
+				}
+				q := p.start(ctx, t, c.Nodes[0])
+				if tablets > 1 {
+					entriesPerJob(ctx, t, c, "on 16 tablets, spread", q)
+					s, err := c.WaitStatus(ctx, c.Nodes[1], func(s admin.Status) bool { return s.Families != nil && len(s.Families.Proposed) > 0 })
+					must(t, err)
+					if said := verb(t, c, c.Nodes[1], 0, "status"); s.Families.Learned > 0 || !strings.Contains(said, "quord set together manual") {
+						t.Errorf("the cluster learns nevertheless, or does not say why not:\n%s", said)
+					}
+					verb(t, c, c.Nodes[0], 0, "set", "together", "auto")
+					awaitFamilies(ctx, t, c, p.families)
+				}
+				cost[tablets] = entriesPerJob(ctx, t, c, fmt.Sprintf("with --tablets %d", tablets), q)
+				q.finish(t)
+				c.Stop()
+			}
+			if cost[16] > 1.2*cost[1] {
+				t.Errorf("a job takes %.1f log entries on 16 tablets, and %.1f on one: want at most 1.2 times as many", cost[16], cost[1])
+			}
+		})
+	}
+}
+
+// jobProgram is one of the programs story.*, with the prefixes of the keys that it uses together.
+type jobProgram struct {
+	name     string
+	command  func(addr string) []string
+	families []string
+}
+
+var jobPrograms = []jobProgram{
+	{"BullMQ", func(addr string) []string { return []string{"node", "programs/story.js", addr} }, []string{"bull:mail:"}},
+	{"Celery", func(addr string) []string { return []string{"/usr/bin/python3", "programs/story.py", addr} }, []string{"celery", "unacked"}},
+	{"Sidekiq", func(string) []string { return []string{"sidekiq", "--require", "./programs/story.rb"} }, []string{"queue"}},
+}
+
+// awaitFamilies waits until `quord keyspace list` shows exactly these families, and their keys have moved.
+func awaitFamilies(ctx context.Context, t *testing.T, c *cluster.Cluster, want []string) {
+	t.Helper()
+	begun, want := time.Now(), slices.Sorted(slices.Values(want))
+	var list admin.Keyspaces
+	_, err := c.WaitStatus(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Families != nil && s.Families.Learned >= len(want) })
+	must(t, err)
+	must(t, json.Unmarshal([]byte(verb(t, c, c.Nodes[0], 0, "keyspace", "list", "--json")), &list))
+	if !slices.EqualFunc(list.Families, want, func(f admin.Family, prefix string) bool { return f.Prefix == prefix && f.State == "learned" }) {
+		t.Fatalf("the families are %+v, want %q", list.Families, want)
+	}
+	t.Logf("%q are learned after %s", want, took(begun))
+}
+
+// entriesPerJob returns the log entries of all tablets for each job, while each program does at least 300.
+func entriesPerJob(ctx context.Context, t *testing.T, c *cluster.Cluster, when string, queues ...*jobQueue) float64 {
+	t.Helper()
+	count := func() (jobs int, entries float64) {
+		var all sync.WaitGroup
+		for _, q := range queues { // so that their numbers are about equally old
+			all.Go(func() { q.ask() })
+		}
+		all.Wait()
+		for _, q := range queues {
+			q.check(t, when)
+			jobs += q.done
+		}
+		return jobs, totalOf(sumOfMetric(ctx, t, c.Running(), "quord_log_entries_total"))
+	}
+	jobsBefore, entriesBefore := count()
+	begun := time.Now()
+	for _, q := range queues {
+		for wanted := q.done + 300; q.done < wanted; {
+			q.work(t, when)
+		}
+	}
+	jobs, entries := count()
+	jobs, entries = jobs-jobsBefore, entries-entriesBefore
+	t.Logf("%s: %.0f log entries for %d jobs in %s, %.2f for each", when, entries, jobs, took(begun), entries/float64(jobs))
+	return entries / float64(jobs)
+}
+
+// jobQueue is a running jobProgram.
 type jobQueue struct {
 	cmd    *exec.Cmd
 	in     io.WriteCloser
 	out    *bufio.Scanner
 	errors bytes.Buffer
+	done   int // jobs, at its latest answer
+	ended  bool
 }
 
-func startQueue(ctx context.Context, t *testing.T, n *cluster.Node, program string, args ...string) *jobQueue {
+func (p *jobProgram) start(ctx context.Context, t *testing.T, n *cluster.Node) *jobQueue {
 	t.Helper()
-	q := &jobQueue{cmd: exec.CommandContext(ctx, program, args...)}
+	args := p.command(n.Addr)
+	q := &jobQueue{cmd: exec.CommandContext(ctx, args[0], args[1:]...)}
 	q.cmd.Env, q.cmd.Stderr = append(os.Environ(), "REDIS_URL=redis://"+n.Addr), &q.errors
 	out, err := q.cmd.StdoutPipe()
 	must(t, err)
@@ -114,13 +223,25 @@ func startQueue(ctx context.Context, t *testing.T, n *cluster.Node, program stri
 // work waits until the program has done further jobs.
 func (q *jobQueue) work(t *testing.T, when string) {
 	t.Helper()
+	q.ask()
+	q.check(t, when)
+}
+
+func (q *jobQueue) ask() {
 	_, _ = io.WriteString(q.in, "\n") // a program that has ended gives no answer
 	for q.out.Scan() {
-		if q.out.Text() == "ok" {
+		if _, err := fmt.Sscanf(q.out.Text(), "ok %d", &q.done); err == nil {
 			return
 		}
 	}
-	t.Fatalf("%s %s: %v\n%s", q.cmd.Args, when, q.cmd.Wait(), &q.errors)
+	q.ended = true
+}
+
+func (q *jobQueue) check(t *testing.T, when string) {
+	t.Helper()
+	if q.ended {
+		t.Fatalf("%s %s: %v\n%s", q.cmd.Args, when, q.cmd.Wait(), &q.errors)
+	}
 }
 
 // finish waits until the program has done all its jobs, and has found that each has run once.

@@ -134,6 +134,16 @@ type Status struct {
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 	// EmptyNodes is nil if every node holds data, and while the cluster is not healthy.
 	EmptyNodes *EmptyNodes `json:"empty_nodes,omitempty"`
+	// Families is nil if the cluster has learned none, and none is proposed.
+	Families *FamilyStatus `json:"families,omitempty"`
+}
+
+// FamilyStatus describes the prefixes that the cluster keeps together by itself.
+type FamilyStatus struct {
+	Learned int `json:"learned"`
+	// Proposed holds further prefixes whose keys commands use together, the busiest one first. Advice tells what becomes of them.
+	Proposed []Prefix `json:"proposed"`
+	Advice   string   `json:"advice"`
 }
 
 // EmptyNodes lists the ids of the nodes that hold no replica of any tablet. Why names them, the reason and the remedy.
@@ -251,6 +261,17 @@ type Split struct {
 // Keyspaces answers QUORD.KEYSPACE LIST.
 type Keyspaces struct {
 	Keyspaces []Keyspace `json:"keyspaces"`
+	Families  []Family   `json:"families"`
+}
+
+// Family is a prefix that the cluster keeps together by itself: its keys without a {tag} are in Slot, which lies in Tablet.
+type Family struct {
+	Prefix string `json:"prefix"`
+	Slot   int    `json:"slot"`
+	Tablet int    `json:"tablet"`
+	// State is "learned", or "beginning" or "ending" while the keys move.
+	State   string `json:"state"`
+	Promise string `json:"promise"`
 }
 
 // Keyspace is a set of keys with policies of their own.

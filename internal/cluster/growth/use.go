@@ -5,6 +5,8 @@ import "time"
 const (
 	// Memory is how long a spanning command counts.
 	Memory = 24 * time.Hour
+	// grace is how long a tablet waits after a move of keys, to see whether commands still span.
+	grace = 15 * time.Second
 	// A Use counts in periods, and its recent commands are those of the current period and the two before.
 	period  = 20 * time.Second
 	periods = 3
@@ -27,6 +29,7 @@ type Use struct {
 	recent                  [periods]Counts // the current period first
 	period                  int64
 	spannedUntil, hugeUntil time.Duration
+	recorded                bool // at the last call of Follow
 }
 
 // Measure takes the commands that a Meter has counted since the last call.
@@ -45,6 +48,15 @@ func (u *Use) Measure(now time.Duration, m *Meter, r Rules) {
 	if huge {
 		u.hugeUntil = now + Memory
 	}
+}
+
+// Follow takes whether the tablet's log records a spanning command. The log forgets them when a move has brought keys together, and
+// then the Use does, too.
+func (u *Use) Follow(now time.Duration, recorded bool) {
+	if u.recorded && !recorded {
+		u.recent, u.spannedUntil = [periods]Counts{}, now+grace
+	}
+	u.recorded = recorded
 }
 
 // Recent returns the commands of about the last minute.

@@ -92,3 +92,18 @@ func TestWhichCommandsSpan(t *testing.T) {
 		}
 	}
 }
+
+// Commands whose keys have moved together must not keep a tablet whole for a day. Others get the time to show that they still span.
+func TestAMoveEndsTheMemory(t *testing.T) {
+	var m measured
+	m.run(10*time.Second, func(int) int { return -1 })
+	m.Follow(m.now, false) // the log has yet to record them
+	m.Follow(m.now, true)
+	if !m.Spanned(m.now + time.Hour) {
+		t.Error("the commands are forgotten without a move")
+	}
+	m.Follow(m.now, false)
+	if !m.Spanned(m.now+grace-1) || m.Spanned(m.now+grace) || m.Recent().Spanning > 0 {
+		t.Errorf("after a move: %+v", m.Use)
+	}
+}

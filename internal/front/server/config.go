@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/family"
 )
 
 // Config holds the settings of a Server. Zero means the default.
@@ -24,6 +25,8 @@ type Config struct {
 	AuditWrites []string
 	// Saver makes the backups for SAVE and BGSAVE; by default nothing is saved.
 	Saver *operator.Saver `json:"-"`
+	// Families gets the commands of clients; it may be nil.
+	Families *family.Detector `json:"-"`
 	// Loops run the sessions; nil means goroutines.
 	Loops *loop.Set `json:"-"`
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.

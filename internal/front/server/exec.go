@@ -79,6 +79,7 @@ func (c *session) planExec(b *batch, k *call) {
 		b.inline = resp.AppendError(b.inline, problem)
 		return
 	}
+	c.srv.cfg.Families.Note(&c.families, cmd.Database, cmd.Spec, cmd.Args)
 	k.queue = t.queue
 	if len(t.queue) > 0 {
 		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis

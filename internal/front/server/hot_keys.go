@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -39,6 +40,24 @@ func (b *batch) readCopy(cmd *request.Command, age time.Duration) bool {
 	return true
 }
 
+// notePipeline gives a short pipeline of writes to the detector of families.
+func notePipeline(c *session, calls []call) {
+	var keys [family.MaxPipeline][]byte
+	if len(calls) < 2 || len(calls) > len(keys) {
+		return
+	}
+	for i := range calls {
+		k, ok := &calls[i], false
+		if k.kind == plannedCall && k.queue == nil {
+			keys[i], ok = family.WrittenKey(k.entry.spec, k.args)
+		}
+		if !ok {
+			return
+		}
+	}
+	c.srv.cfg.Families.NotePipeline(&c.families, uint8(c.database.Load()), keys[:len(calls)])
+}
+
 // quordStatus implements QUORD.STATUS. It adds the hot keys of all nodes, and names only keys that the user may read.
 func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	s := c.srv
@@ -53,6 +72,9 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), func(p admin.Prefix) bool {
 			return !strings.HasSuffix(p.Prefix, ":") && hides(p.Prefix) // it is a whole key
 		})
+		if f := status.Families; f != nil {
+			f.Proposed = slices.DeleteFunc(f.Proposed, func(p admin.Prefix) bool { return hides(p.Prefix) })
+		}
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/family"
 )
 
 // parameters are the settings that CONFIG SET changes. They are in force on every node, because the registry of the
@@ -102,6 +103,12 @@ var runtimeParameters = []parameter{
 		p.ownEvents = strings.EqualFold(v, operator.OwnEvents)
 		if !p.ownEvents && !strings.EqualFold(v, operator.AllEvents) {
 			return "argument(s) must be one of the following: " + operator.AllEvents + ", " + operator.OwnEvents
+		}
+		return ""
+	}, strings.ToLower},
+	{family.Setting, always(family.Auto), func(_ *parameters, v string) string { // the core obeys it
+		if !strings.EqualFold(v, family.Auto) && !strings.EqualFold(v, family.Manual) {
+			return "argument(s) must be one of the following: " + family.Auto + ", " + family.Manual
 		}
 		return ""
 	}, strings.ToLower},

@@ -126,6 +126,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		k.rejected = true
 		return
 	case k.entry.handle == nil:
+		c.srv.cfg.Families.Note(&c.families, uint8(c.database.Load()), spec, cmd.Args)
 		if c.caching != nil {
 			c.noteReads(b, spec, cmd.Args)
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// keyspace is a part of admin.Keyspace.
+// keyspace is a part of admin.Keyspace or admin.Family.
 type keyspace struct {
 	Prefix  string `json:"prefix"`
 	DB      int64  `json:"db"`
@@ -22,6 +22,9 @@ func readKeyspaces(q *query) (any, error) {
 	for _, k := range field(reply, "keyspaces").Elems {
 		database, _ := field(k, "db").Int()
 		list = append(list, keyspace{display(string(field(k, "prefix").Text), maxText), database, string(field(k, "promise").Text)})
+	}
+	for _, f := range field(reply, "families").Elems {
+		list = append(list, keyspace{display(string(field(f, "prefix").Text), maxText), -1, string(field(f, "promise").Text)})
 	}
 	return list, nil
 }

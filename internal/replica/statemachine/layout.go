@@ -3,6 +3,7 @@ package statemachine
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
@@ -33,6 +34,9 @@ func (a *Applier) setLayout(e *Entry) error {
 		return nil // the leader proposes it again, after the format
 	}
 	if l.Number() > a.state.layout.Number() && a.state.Locks() == nil {
+		if !l.IsMoving() && gathers(a.state.layout) {
+			a.state.CrossSlot = 0 // commands that still use several slots set it again
+		}
 		a.storeFamilies(l)
 		a.state.layout = l
 		a.state.keepSlots()
@@ -40,6 +44,12 @@ func (a *Applier) setLayout(e *Entry) error {
 		a.machine = a.state.MachineFor(a.machine)
 	}
 	return nil
+}
+
+// gathers reports whether a move is under way that brings the keys of a further keyspace or family together.
+func gathers(l *slot.Layout) bool {
+	return l.IsMoving() && (slices.ContainsFunc(l.Next, func(k slot.Keyspace) bool { return !slices.Contains(l.Kept, k) }) ||
+		slices.ContainsFunc(l.NextFamilies.Prefixes(), func(p string) bool { return !l.Families.Has(p) }))
 }
 
 // hasFamilies reports whether a layout has families, before or after its move. The head has such a layout without them, because each turn

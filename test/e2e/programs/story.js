@@ -1,5 +1,5 @@
 // Adds and completes jobs of BullMQ with its default names and settings, until the input ends. For each line of input it prints
-// "ok" when 20 further jobs are done. Any error, and any job that is not done exactly once, makes it fail.
+// "ok" and the number of done jobs, when there are 20 more. Any error, and any job that is not done exactly once, makes it fail.
 //
 // Usage: story.js ADDRESS
 import { strict as assert } from "node:assert";
@@ -35,7 +35,7 @@ async function awaitDone(count) {
 const producer = produce().catch(fail);
 for await (const _ of createInterface({ input: process.stdin })) {
   await awaitDone(runs.length + 20);
-  console.log("ok");
+  console.log("ok", done);
 }
 producing = false;
 await producer;

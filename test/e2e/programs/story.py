@@ -1,5 +1,5 @@
 """Adds and completes tasks of Celery with its default names and settings, until the input ends. For each line of input it prints
-"ok" when 20 further tasks are done. Any error, and any task that is not done exactly once, makes it fail.
+"ok" and the number of done tasks, when there are 20 more. Any error, and any task that is not done exactly once, makes it fail.
 
 Usage: story.py ADDRESS
 """
@@ -39,10 +39,11 @@ def count(n):
 
 def produce():
     while producing:
-        n = len(runs)
-        runs.append(0)
-        assert count.delay(n).get(disable_sync_subtasks=False) == n
-        time.sleep(0.03)
+        numbers = range(len(runs), len(runs) + 10)
+        runs.extend(0 for _ in numbers)
+        for n, result in [(n, count.delay(n)) for n in numbers]:
+            assert result.get(disable_sync_subtasks=False) == n
+        time.sleep(0.1)
 
 
 threading.excepthook = fail
@@ -56,7 +57,7 @@ with start_worker(app, perform_ping_check=False):
         wanted = len(runs) + 20
         while sum(runs) < wanted:
             time.sleep(0.02)
-        print("ok", file=sys.__stdout__, flush=True)
+        print("ok", sum(runs), file=sys.__stdout__, flush=True)
     producing = False
     producer.join()
     assert set(runs) == {1}, "a task has run twice"

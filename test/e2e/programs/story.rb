@@ -1,5 +1,5 @@
 # Adds and completes jobs of Sidekiq with its default names and settings, until the input ends. For each line of input it prints
-# "ok" when 20 further jobs are done. Any error, and any job that is not done exactly once, makes it fail.
+# "ok" and the number of done jobs, when there are 20 more. Any error, and any job that is not done exactly once, makes it fail.
 #
 # Usage: REDIS_URL=redis://ADDRESS sidekiq --require ./story.rb
 Redis.silence_deprecations = true
@@ -39,7 +39,7 @@ def tell_story
   $stdin.each_line do
     await.call(added + 20)
     producer.join(0) # raises its error
-    puts "ok"
+    puts "ok #{RUNS.size}"
   end
   producing = false
   producer.join

@@ -61,7 +61,9 @@ export function describeHealth() {
   const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
   const reasons = status.why.filter((text) => !text.includes("If it is gone for good")); // advice says the same, with the time left
-  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, status.empty_nodes?.why, status.upgrade.next_step].filter(Boolean);
+  const proposed = (status.families?.proposed ?? []).slice(0, 5).map((p) => JSON.stringify(p.prefix));
+  const related = proposed.length > 0 ? `commands use several keys of ${proposed.join(", ")} together: ${status.families?.advice}` : "";
+  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, related, status.empty_nodes?.why, status.upgrade.next_step].filter(Boolean);
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),

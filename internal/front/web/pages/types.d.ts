@@ -13,6 +13,7 @@ interface Tablet {
 interface Backup { name: string; time_ms: number; keys: number; bytes: number }
 interface Status {
   healthy: boolean; why: string[]; warnings?: string[]; empty_nodes?: { nodes: string[]; why: string };
+  families?: { learned: number; proposed: { prefix: string }[] | null; advice: string };
   nodes: { up: number; suspect: number; down: number };
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;

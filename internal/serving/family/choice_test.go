@@ -1,0 +1,59 @@
+package family
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/slot"
+)
+
+// The operator's word holds against any proposal, and families never leave each other's commands spanning.
+func TestChoose(t *testing.T) {
+	many := func(n int, prefix string) (list []string) {
+		for i := range n {
+			list = append(list, prefix+strconv.Itoa(i)+":")
+		}
+		return list
+	}
+	for _, c := range []struct {
+		name           string
+		cluster        Cluster
+		reported       []Proposal
+		want, absorbed []string
+	}{
+		{name: "the rates of all nodes", reported: []Proposal{{"job:", 4}, {"rare:", 9}, {"job:", 6}}, want: []string{"job:"}},
+		{name: "the shorter prefix", reported: []Proposal{{"queue:", 99}, {"queue", 10}}, want: []string{"queue"}},
+		{name: "a shorter one that is rare", reported: []Proposal{{"queue:", 99}, {"queue", 9}}, want: []string{"queue:"}},
+		{name: "learned", cluster: Cluster{Learned: []string{"queue"}}, reported: []Proposal{{"queue", 99}, {"queue:", 99}}},
+		{
+			name: "a longer one is learned", cluster: Cluster{Learned: []string{"job:", "queue:"}}, reported: []Proposal{{"queue", 99}},
+			want: []string{"queue"}, absorbed: []string{"queue:"},
+		},
+		{
+			name: "released", cluster: Cluster{Released: []string{"bull:mail:"}},
+			reported: []Proposal{{"bull:mail:", 99}, {"bull:", 99}, {"bull:mail:1:", 99}, {"bull:sms:", 99}}, want: []string{"bull:sms:"},
+		},
+		{name: "policies", cluster: Cluster{Ruled: []string{"cart", "job:urgent:"}}, reported: []Proposal{{"cart:", 99}, {"job:", 99}}},
+		{name: "invalid", reported: []Proposal{{"", 99}, {"ab", 99}, {"a{b:", 99}, {"\xff\xff\xff", 99}}},
+		{
+			name: "room for one", cluster: Cluster{Learned: many(slot.MaxFamilies-1, "old:")}, reported: []Proposal{{"slow:", 20}, {"fast:", 99}},
+			want: []string{"fast:"},
+		},
+	} {
+		got := prefixes(c.cluster.Choose(c.reported))
+		if absorbed := c.cluster.Absorbed(got); !slices.Equal(got, c.want) || !slices.Equal(absorbed, c.absorbed) {
+			t.Errorf("%s: %q instead of %q, want %q instead of %q", c.name, got, absorbed, c.want, c.absorbed)
+		}
+	}
+
+	// Prefixes that cannot be learned must not fill a status.
+	c := Cluster{Released: many(MaxProposals, "old:")}
+	var proposals []Proposal
+	for _, p := range slices.Concat(c.Released, many(2*MaxProposals, "new:")) {
+		proposals = append(proposals, Proposal{p, 99})
+	}
+	if report := c.Report(proposals); len(report) != MaxProposals || report[0].Prefix != "new:0:" {
+		t.Errorf("the report is %v", report)
+	}
+}

@@ -1,0 +1,18 @@
+// Package family finds the prefixes whose keys programs use together, so that the cluster can keep them in one slot.
+//
+// A command *spans* if it writes or waits on several slots; MSET, DEL and UNLINK are left out. Its *family* is the longest common prefix
+// of its keys, cut after its last colon if it has one: "bull:mail:", "queue", "unacked". The Detector of each node samples the commands
+// of its clients, and proposes a family when, for ten seconds,
+//   - such commands have kept coming, and were a tenth of all commands on the prefix;
+//   - one key has occurred in most of them. That work is serial anyway, so one slot loses nothing. A cache has no such key, and stays spread.
+//
+// A short pipeline of writes counts like such a command if all its keys recur, as Sidekiq's SADD and LPUSH do. In one slot it takes one
+// log entry instead of one for each write.
+//
+// Each node's status carries its proposals. The leader of the system group adds them up (Cluster.Choose), and moves the families with ten
+// commands a second. Proposals are only advice: a wrong or lost one costs speed, never data.
+//
+// Source: Serafini et al., Clay (VLDB 2016), for beginning at a hot key.
+//
+// Concurrency: Any goroutine may call Detector.Note and Detector.NotePipeline. Only samples take the lock. The package is pure.
+package family
