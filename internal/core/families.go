@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,16 +11,21 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/serving/family"
+	"github.com/quorddb/quord/internal/serving/mover"
 )
 
-// Package family finds the prefixes whose keys belong together. This file carries its proposals in the statuses, and describes them.
+// Package family finds the prefixes whose keys belong together. This file carries its proposals in the statuses, begins the
+// moves, and describes the families.
 
 // learner is this node's part in learning families.
 type learner struct {
 	report []wire.Family // for this node's status
+	// The leader of the system group uses these.
+	attempts family.Attempts
+	busy     bool // it counts the keys of families, or proposes their move
 }
 
-// tick renews this node's report.
+// tick renews this node's report. The leader of the system group also begins to learn the families that the nodes propose.
 func (l *learner) tick(c *Core) {
 	l.report = nil
 	if proposals := c.cfg.Families.Tick(c.now.Mono, c.Slots().Layout()); len(proposals) > 0 {
@@ -27,6 +33,62 @@ func (l *learner) tick(c *Core) {
 			l.report = append(l.report, wire.Family(p))
 		}
 	}
+	r := c.members.Registry()
+	if now := r.Layout(); l.busy || !(moverHost{c}).Leads() || notLearning(r) != "" || now != nil && now.Changing {
+		return
+	}
+	learn := l.attempts.Begin(c.now.Mono, wantedFamilies(c))
+	if len(learn) == 0 {
+		return
+	}
+	l.busy = true
+	SurveyMove(c, registry.BeginMove{Version: r.Layout().Number(), Learn: learn, Release: prefixesOf(r).Absorbed(learn)}, func(s mover.Survey, err error) {
+		if err != nil {
+			l.end(c, learn, err)
+			return
+		}
+		l.move(c, &s)
+	})
+}
+
+// move proposes the move of those surveyed families that are small enough, and that the operator has not forbidden meanwhile.
+func (l *learner) move(c *Core, s *mover.Survey) {
+	r, begin := c.members.Registry(), s.Begin
+	prefixes := prefixesOf(r)
+	begin.Learn = slices.DeleteFunc(slices.Clone(begin.Learn), func(p string) bool {
+		size := s.Families[p]
+		if size.Bytes > family.MaxBytes {
+			c.log.Warn("a prefix is too large to be kept together", "prefix", p, "bytes", size.Bytes, "limit_bytes", family.MaxBytes)
+		} else if prefixes.Admits(p) && notLearning(r) == "" {
+			return false
+		}
+		begin.Keys -= size.Keys
+		return true
+	})
+	if l.busy = len(begin.Learn) > 0; l.busy {
+		begin.Release = prefixes.Absorbed(begin.Learn)
+		c.Change(registry.Command{BeginMove: &begin}, func(err error) { l.end(c, begin.Learn, err) })
+	}
+}
+
+func (l *learner) end(c *Core, prefixes []string, err error) {
+	l.busy = false
+	if err != nil {
+		c.log.Warn("prefixes cannot be kept together at present", "prefixes", prefixes, "error", err)
+		return
+	}
+	c.log.Info("commands use the keys of these prefixes together: each moves into one slot", "prefixes", prefixes)
+}
+
+// notLearning returns the advice for a cluster that learns no families, or "".
+func notLearning(r *registry.Registry) string {
+	switch {
+	case !r.Settings().Has(format.MovedKeys):
+		return fmt.Sprintf("after `quord set format %d`, the cluster moves each prefix into one slot", format.MovedKeys.Since)
+	case r.Parameters()[family.Setting] == family.Manual:
+		return "they stay spread because of `quord set together manual`. `quord keyspace set PREFIX --together` moves one into a slot"
+	}
+	return ""
 }
 
 // prefixesOf returns the prefixes that stand in the way of a family.
@@ -70,14 +132,10 @@ func describeLearning(c *Core) *admin.FamilyStatus {
 	for _, p := range wantedFamilies(c) {
 		out.Proposed = append(out.Proposed, admin.Prefix{Prefix: p.Prefix, CommandsPerSecond: float64(p.Rate)})
 	}
-	switch {
-	case len(out.Proposed) == 0 && out.Learned == 0:
+	if len(out.Proposed) > 0 {
+		out.Advice = cmp.Or(notLearning(r), "the cluster moves each prefix into one slot, unless it has over 256 MiB, or a key over 32 MiB")
+	} else if out.Learned == 0 {
 		return nil
-	case len(out.Proposed) == 0:
-	case !r.Settings().Has(format.MovedKeys):
-		out.Advice = fmt.Sprintf("in one slot they would need no coordinator. From format %d on, keys can move there", format.MovedKeys.Since)
-	default:
-		out.Advice = "in one slot they would need no coordinator: `quord keyspace set PREFIX --together`"
 	}
 	return out
 }

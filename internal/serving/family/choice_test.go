@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
 )
@@ -55,5 +56,27 @@ func TestChoose(t *testing.T) {
 	}
 	if report := c.Report(proposals); len(report) != MaxProposals || report[0].Prefix != "new:0:" {
 		t.Errorf("the report is %v", report)
+	}
+}
+
+// A prefix that cannot move must neither keep others from moving, nor have all keys counted again and again.
+func TestAttempts(t *testing.T) {
+	var a Attempts
+	chosen := []Proposal{{"bad:", 99}, {"good:", 50}}
+	var bad, learned time.Duration
+	count := 0
+	for now := time.Hour; now < 25*time.Hour; now += 2 * time.Second {
+		switch got := a.Begin(now, chosen); {
+		case slices.Contains(got, "bad:"):
+			if count++; count == 1 && len(got) != 2 || count > 1 && now < bad+firstPause {
+				t.Fatalf("attempt %d at %v has %q", count, now, got)
+			}
+			bad = now
+		case len(got) > 0:
+			learned, chosen = now, chosen[:1]
+		}
+	}
+	if learned == 0 || learned > time.Hour+time.Minute || count > 10 || bad < 12*time.Hour {
+		t.Errorf("the good prefix is learned at %v, and the bad one tried %d times until %v", learned, count, bad)
 	}
 }

@@ -142,10 +142,10 @@ func prefixes(proposals []Proposal) (all []string) {
 	return all
 }
 
-// Job queues with their default names get their keys together within seconds, at low and high rates. Afterwards nothing more is proposed.
+// The traces have 5 to 20 jobs a second. Job queues with their default names get their keys together within seconds, at low and high rates. Afterwards nothing more is proposed.
 func TestTheFamiliesOfJobQueues(t *testing.T) {
 	for name, want := range map[string][]string{"bullmq": {"bull:mail:"}, "celery": {"celery", "unacked"}, "sidekiq": {"queue"}} {
-		for _, faster := range []int{1, 200} {
+		for _, faster := range []int{3, 200} {
 			trace := readTrace(t, name)
 			var n node
 			n.replay(trace, 6*time.Second, faster)

@@ -10,7 +10,8 @@
 // log entry instead of one for each write.
 //
 // Each node's status carries its proposals. The leader of the system group adds them up (Cluster.Choose), and moves the families with ten
-// commands a second. Proposals are only advice: a wrong or lost one costs speed, never data.
+// commands a second. Attempts spaces its tries if one cannot move.
+// Proposals are only advice: a wrong or lost one costs speed, never data.
 //
 // Source: Serafini et al., Clay (VLDB 2016), for beginning at a hot key.
 //
