@@ -110,6 +110,7 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 // job costs at most 1.2 times the log entries that it does on one tablet.
 func TestJobQueuesOnManyTablets(t *testing.T) {
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
+	t.Setenv("AHEAD", "1") // see story.js
 	for _, p := range jobPrograms {
 		t.Run(p.name, func(t *testing.T) {
 			cost := map[int]float64{}
@@ -171,6 +172,7 @@ func awaitFamilies(ctx context.Context, t *testing.T, c *cluster.Cluster, want [
 // entriesPerJob returns the log entries of all tablets for each job, while each program does at least 300.
 func entriesPerJob(ctx context.Context, t *testing.T, c *cluster.Cluster, when string, queues ...*jobQueue) float64 {
 	t.Helper()
+	total := func(metric string) float64 { return totalOf(sumOfMetric(ctx, t, c.Running(), metric)) }
 	count := func() (jobs int, entries float64) {
 		var all sync.WaitGroup
 		for _, q := range queues { // so that their numbers are about equally old
@@ -181,9 +183,10 @@ func entriesPerJob(ctx context.Context, t *testing.T, c *cluster.Cluster, when s
 			q.check(t, when)
 			jobs += q.done
 		}
-		return jobs, totalOf(sumOfMetric(ctx, t, c.Running(), "quord_log_entries_total"))
+		return jobs, total("quord_log_entries_total")
 	}
 	jobsBefore, entriesBefore := count()
+	commands, coordinated := total("quord_commands_total"), total("quord_coordinator_commands_total")
 	begun := time.Now()
 	for _, q := range queues {
 		for wanted := q.done + 300; q.done < wanted; {
@@ -192,7 +195,8 @@ func entriesPerJob(ctx context.Context, t *testing.T, c *cluster.Cluster, when s
 	}
 	jobs, entries := count()
 	jobs, entries = jobs-jobsBefore, entries-entriesBefore
-	t.Logf("%s: %.0f log entries for %d jobs in %s, %.2f for each", when, entries, jobs, took(begun), entries/float64(jobs))
+	t.Logf("%s: %.0f log entries for %d jobs in %s, %.2f for each; %.0f commands, %.0f at the coordinator", when, entries, jobs, took(begun),
+		entries/float64(jobs), total("quord_commands_total")-commands, total("quord_coordinator_commands_total")-coordinated)
 	return entries / float64(jobs)
 }
 

@@ -2,6 +2,9 @@
 // "ok" and the number of done jobs, when there are 20 more. Any error, and any job that is not done exactly once, makes it fail.
 //
 // Usage: story.js ADDRESS
+//
+// AHEAD in the environment bounds the jobs that are added and not done; the default is 20. A worker needs fewer commands for a job
+// if the next one is waiting, so only 1 gives each job the same commands.
 import { strict as assert } from "node:assert";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,6 +12,7 @@ import { Queue, Worker } from "bullmq";
 
 const [host, port] = process.argv[2].split(":");
 const options = { connection: { host, port: Number(port) } };
+const ahead = Number(process.env.AHEAD ?? 20);
 const runs = []; // by job
 let done = 0;
 let producing = true;
@@ -24,7 +28,7 @@ worker.on("error", fail).on("failed", (_, error) => fail(error)).on("completed",
 
 async function produce() {
   for (; producing; await sleep(30)) {
-    if (runs.length - done < 20) await queue.add("send", { n: runs.push(0) - 1 });
+    if (runs.length - done < ahead) await queue.add("send", { n: runs.push(0) - 1 });
   }
 }
 
