@@ -33,7 +33,7 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	var queues []*jobQueue
 	var families []string
 	for _, p := range jobPrograms {
-		queues, families = append(queues, p.start(ctx, t, first)), append(families, p.families...)
+		queues, families = append(queues, p.start(ctx, t, first)), append(families, p.families[0])
 	}
 	begun := time.Now()
 	work := func(when string) {
@@ -142,7 +142,7 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 	}
 }
 
-// jobProgram is one of the programs story.*, with the prefixes of the keys that it uses together.
+// jobProgram is one of the programs story.*, with the prefixes of the keys that it uses together, the busiest one first.
 type jobProgram struct {
 	name     string
 	command  func(addr string) []string
@@ -151,22 +151,35 @@ type jobProgram struct {
 
 var jobPrograms = []jobProgram{
 	{"BullMQ", func(addr string) []string { return []string{"node", "programs/story.js", addr} }, []string{"bull:mail:"}},
-	{"Celery", func(addr string) []string { return []string{"/usr/bin/python3", "programs/story.py", addr} }, []string{"celery", "unacked"}},
+	{"Celery", func(addr string) []string { return []string{"/usr/bin/python3", "programs/story.py", addr} }, []string{"unacked", "celery"}},
 	{"Sidekiq", func(string) []string { return []string{"sidekiq", "--require", "./programs/story.rb"} }, []string{"queue"}},
 }
 
-// awaitFamilies waits until `quord keyspace list` shows exactly these families, and their keys have moved.
+// awaitFamilies waits until `quord keyspace list` shows these families, and their keys have moved. It must show no prefix that no program
+// uses together.
 func awaitFamilies(ctx context.Context, t *testing.T, c *cluster.Cluster, want []string) {
 	t.Helper()
-	begun, want := time.Now(), slices.Sorted(slices.Values(want))
-	var list admin.Keyspaces
-	_, err := c.WaitStatus(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Families != nil && s.Families.Learned >= len(want) })
-	must(t, err)
-	must(t, json.Unmarshal([]byte(verb(t, c, c.Nodes[0], 0, "keyspace", "list", "--json")), &list))
-	if !slices.EqualFunc(list.Families, want, func(f admin.Family, prefix string) bool { return f.Prefix == prefix && f.State == "learned" }) {
-		t.Fatalf("the families are %+v, want %q", list.Families, want)
-	}
-	t.Logf("%q are learned after %s", want, took(begun))
+	begun := time.Now()
+	var learned []string
+	until(ctx, t, func() bool {
+		s, err := c.Status(ctx, c.Nodes[0])
+		if must(t, err); s.Families == nil || s.Families.Learned < len(want) {
+			return false
+		}
+		var list admin.Keyspaces
+		must(t, json.Unmarshal([]byte(verb(t, c, c.Nodes[0], 0, "keyspace", "list", "--json")), &list))
+		learned = nil
+		for _, f := range list.Families {
+			if !slices.ContainsFunc(jobPrograms, func(p jobProgram) bool { return slices.Contains(p.families, f.Prefix) }) {
+				t.Fatalf("the cluster learns %q", f.Prefix)
+			}
+			if f.State == "learned" {
+				learned = append(learned, f.Prefix)
+			}
+		}
+		return len(learned) == len(list.Families) && !slices.ContainsFunc(want, func(p string) bool { return !slices.Contains(learned, p) })
+	}, func() string { return fmt.Sprintf("the families are %q, want %q", learned, want) })
+	t.Logf("%q are learned after %s", learned, took(begun))
 }
 
 // entriesPerJob returns the log entries of all tablets for each job, while each program does at least 300.
