@@ -14,7 +14,7 @@ func TestPipelinesWithoutTheCoordinator(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 16})
 	ctx, n := within(t, 3*time.Minute, "the pipelines"), c.Nodes[1]
-	count := func(name string) float64 { return totalOf(sumOfMetric(ctx, t, c, name)) }
+	count := func(name string) float64 { return totalOf(sumOfMetric(ctx, t, c.Nodes, name)) }
 	// cost runs the program, and returns what it has added to the commands of the coordinator and to the syncs.
 	cost := func(args ...string) (coordinated, syncs float64) {
 		t.Helper()

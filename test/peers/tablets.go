@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/bench"
 	"github.com/quorddb/quord/test/cluster"
@@ -57,6 +59,13 @@ func (acrossTablets) fill(context.Context, options, *resp) error { return nil }
 func (acrossTablets) prepare(ctx context.Context, o options, server *resp, l load) error {
 	switch l {
 	case jobQueue:
+		if server.name == quordSixteen { // otherwise a long measurement would move the queue into one slot
+			client := redis.NewClient(&redis.Options{Addr: server.addrs[0]})
+			defer client.Close()
+			if err := client.ConfigSet(ctx, "together", "manual").Err(); err != nil {
+				return err
+			}
+		}
 		return installPrograms(ctx)
 	case readTen: // 19 of 20 keys exist
 		return server.fill(ctx, o, "SET read:__rand_int__ __data__", uint64(o.keys), 64, 3*int64(o.keys))
