@@ -17,7 +17,7 @@ import (
 
 const (
 	defaultBulkBytes = 4 << 20 // see Config.BulkBytes
-	maxBulks         = 32      // snapshots that are received in bulk at the same time; each has an open file and about 1 MiB
+	maxBulks         = 32      // snapshots that are received in bulk at the same time; each has an open file, 1 MiB and its longest value
 	maxBulkWriters   = 4       // goroutines that write them, if there are processors for so many
 )
 
@@ -95,7 +95,7 @@ func (b *bulks) wrote(in *incoming, n int, last bool, err error) {
 		return
 	case err != nil:
 		c.log.Warn("a snapshot was declined", "tablet", in.tablet.id, "error", err)
-		in.tablet.bulkFailed = true
+		in.tablet.bulkFailed = !errors.Is(err, kv.ErrNoRoom) // Writes would need twice as much
 		c.cancelIncoming(in.tablet)
 		return
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,9 @@ import (
 
 // An ingestion gives Pebble the tables of Bulks, and small ones with the other changes, in one record of its manifest. The journal has
 // no part in it. So a checkpoint comes first: afterwards no record that Open replays, and no memtable, has one of the keys or logs.
+//
+// Pebble takes a damaged record for the end of its manifest. The old data would then return, under the Writes that were meant for the new
+// one. So another checkpoint follows, and then a record in the journal that Open must not replay without it.
 
 // Ingest implements kv.Store.
 func (s *Store) Ingest(w *kv.Write, all []kv.Bulk) error {
@@ -34,21 +38,22 @@ func (s *Store) Ingest(w *kv.Write, all []kv.Bulk) error {
 	if err = errors.Join(err, check(w), w.CheckIngest(in.ranges)); err != nil {
 		return err
 	}
+	if err := s.Err(); err != nil { // the running checkpoint may never end
+		return err
+	}
 	defer s.checkpointer.signalEnd()
 	s.checkpointer.running.Lock()
 	defer s.checkpointer.running.Unlock()
 	if err := s.Err(); err != nil {
 		return err
 	}
-	s.applyMu.Lock()
-	s.absorb(&kv.Write{}, s.append(&kv.Write{})) // makes the versions stale at which the old data may be read
-	s.applyMu.Unlock()
+	s.appendOwn(&kv.Write{}) // makes the versions stale at which the old data may be read
 	if err := s.checkpoint(); err != nil {
 		return s.fail("checkpoint", err)
 	}
 	switch err := in.run(); {
 	case err == nil:
-		return s.Err()
+		return s.proveIngestion()
 	case s.Err() == nil && (errors.Is(err, kv.ErrInvalid) || errors.Is(err, kv.ErrCorrupt)):
 		return err
 	case s.Err() == nil && pebble.IsCorruptionError(err): // Pebble reads the tables that the new ones overlap, before it changes anything
@@ -56,6 +61,42 @@ func (s *Store) Ingest(w *kv.Write, all []kv.Bulk) error {
 	default:
 		return s.fail("ingest", err)
 	}
+}
+
+// appendOwn appends a Write that changes nothing, and returns its number.
+func (s *Store) appendOwn(w *kv.Write) uint64 {
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	number := s.append(w)
+	s.absorb(&kv.Write{}, number)
+	return number
+}
+
+// ingestedMark and the number of a Write (8 bytes) are both bounds of a DeleteRange, which earlier releases replay without an effect.
+const ingestedMark = "ingested"
+
+// proveIngestion returns when no damage can take the ingestion back unnoticed. The caller holds checkpointer.running.
+func (s *Store) proveIngestion() error {
+	bound := binary.BigEndian.AppendUint64([]byte(ingestedMark), s.appendOwn(&kv.Write{}))
+	err := s.checkpoint()
+	if err == nil {
+		err = s.journal.Sync(s.appendOwn(&kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: bound, Value: bound}}}))
+	}
+	if err != nil {
+		return s.fail("ingest", err)
+	}
+	return s.Err()
+}
+
+// ingestedUpTo returns the checkpoint that a Write of proveIngestion needs, or 0 for any other.
+func ingestedUpTo(w *kv.Write) uint64 {
+	if len(w.State) != 1 || w.State[0].Kind != kv.DeleteRange || !bytes.Equal(w.State[0].Key, w.State[0].Value) {
+		return 0
+	}
+	if number, ok := bytes.CutPrefix(w.State[0].Key, []byte(ingestedMark)); ok && len(number) == 8 {
+		return binary.BigEndian.Uint64(number)
+	}
+	return 0
 }
 
 // ingestion is one call of Ingest.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -298,5 +299,53 @@ func TestABulkLeavesRoom(t *testing.T) {
 	s.wantNoLooseTables()
 	_, err = fillBulk(s, 1, 0)
 	s.must(errors.Join(err, s.Close()))
+	s.wantNoLooseTables()
+}
+
+// Pebble ends its manifest at a damaged record. Wherever that is, the old replica does not return.
+func TestDamageTakesNoIngestionBack(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	s := openCopied(t, mem)
+	s.write(1)
+	s.must(s.ingest(2))
+	manifests := slices.DeleteFunc(s.files("MANIFEST"), func(path string) bool { return strings.Contains(path, markerPrefix) })
+	path := manifests[len(manifests)-1]
+	info, err := mem.Stat(path)
+	s.must(err)
+	refused := 0
+	for at := int64(0); at < info.Size(); at += 37 {
+		fs, b := mem.CrashClone(vfs.CrashCloneCfg{}), make([]byte, 1)
+		f, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
+		s.must(err)
+		_, err1 := f.ReadAt(b, at)
+		_, err2 := f.WriteAt([]byte{b[0] ^ 1}, at)
+		s.must(errors.Join(err1, err2, f.Close()))
+		opened, err := Open(Config{Dir: "data", FS: fs, Vital: "head"})
+		if err != nil {
+			refused++
+			continue
+		}
+		if g := (copied{opened, t, fs}).generation(); g != 2 {
+			t.Fatalf("damage at %d brings generation %d back", at, g)
+		}
+		s.must(opened.Close())
+	}
+	if refused == 0 {
+		t.Error("no damage was noticed: the test proves nothing")
+	}
+}
+
+func TestAnIngestionNeedsNoLinks(t *testing.T) {
+	s := openCopied(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpLink {
+			return fs.ErrPermission
+		}
+		return nil
+	})))
+	s.write(1)
+	s.must(s.ingest(2))
+	if g := s.generation(); g != 2 {
+		t.Errorf("generation %d", g)
+	}
 	s.wantNoLooseTables()
 }

@@ -21,7 +21,7 @@ func (s *Store) recover() error {
 	}
 	moved := after
 	s.journal, err = s.openJournal(after, secret, func(number uint64, payload []byte) error {
-		if err := s.replay(number, payload); err != nil || !s.checkpointDue(1) {
+		if err := s.replay(after, number, payload); err != nil || !s.checkpointDue(1) {
 			return err
 		}
 		c := s.capture(func() uint64 { return number })
@@ -43,11 +43,14 @@ func (s *Store) recover() error {
 	return s.journal.Release(moved)
 }
 
-// replay applies a Write from the journal.
-func (s *Store) replay(number uint64, payload []byte) error {
+// replay applies a Write from the journal. after is the checkpoint that Open has found.
+func (s *Store) replay(after, number uint64, payload []byte) error {
 	w, err := decodeWrite(payload)
 	if err != nil {
 		return err
+	}
+	if ingestedUpTo(w) > after {
+		return fmt.Errorf("%w: the list of tables lacks a copy of a replica that was complete: start with an empty directory as a new node", kv.ErrCorrupt)
 	}
 	defer s.unstage()
 	if err := s.stage(w.Log); err != nil {

@@ -66,6 +66,9 @@ func (fs watchedFS) Remove(name string) error {
 // Link implements vfs.FS. Pebble links the tables that it ingests, and removes their old names.
 func (fs watchedFS) Link(old, name string) error {
 	err := fs.FS.Link(old, name)
+	if err != nil && strings.HasSuffix(name, tableSuffix) { // some file systems have no links
+		err = fs.Rename(old, name)
+	}
 	if err == nil && strings.HasSuffix(name, tableSuffix) && fs.store.cfg.Vital != "" {
 		if err := fs.FS.Rename(parityName(old), parityName(name)); err != nil {
 			fs.store.cfg.Logger.Warn("a table of the store has no parity", "path", name, "cause", err)
