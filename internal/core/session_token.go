@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/serving/sessiontoken"
 )
 
@@ -15,7 +16,11 @@ func (c *Core) SessionToken() string {
 	for i, p := range c.tablets {
 		positions[i] = sessiontoken.Position{Tablet: p.id, Index: p.reads.Seen()}
 	}
-	return sessiontoken.Encode(c.members.Cluster(), positions)
+	var layout uint64
+	if r := c.members.Registry(); r != nil && r.Settings().Has(format.MovedKeys) {
+		layout = c.Slots().Layout().Number()
+	}
+	return sessiontoken.Encode(c.members.Cluster(), layout, positions)
 }
 
 // AdoptSession makes session reads at least as recent as a token of another node.
@@ -32,8 +37,9 @@ func (c *Core) AdoptSession(token []byte) error {
 		// This node has not heard of a split. The leader of the tablet that was split tells it.
 		c.tablet(c.Slots().Tablet(uint16(q.Tablet))).reads.Require(0, c.now.Mono)
 	}
+	moved := t.Layout > c.Slots().Layout().Number() // the client may have changed a key in a place that this node does not know
 	for _, p := range c.tablets {
-		if p.id >= uint32(t.Missing) {
+		if moved || p.id >= uint32(t.Missing) {
 			p.reads.Require(0, c.now.Mono)
 		}
 	}

@@ -35,7 +35,7 @@ func TestInventedTokensDoNoHarm(t *testing.T) {
 	cluster := n.Core().Membership().Cluster()
 	for _, positions := range [][]sessiontoken.Position{{{Tablet: 0, Index: 1 << 50}}, {{Tablet: 5, Index: 1 << 50}}, {{Tablet: 0}}} {
 		n.Do(func(c *core.Core) {
-			if err := c.AdoptSession([]byte(sessiontoken.Encode(cluster, positions))); err != nil {
+			if err := c.AdoptSession([]byte(sessiontoken.Encode(cluster, 0, positions))); err != nil {
 				t.Error(err)
 			}
 		})

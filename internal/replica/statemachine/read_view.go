@@ -122,6 +122,13 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 
 // Scan implements eval.View.
 func (v *readView) Scan(s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
+	if l, each := v.data.layout, fn; l.IsMoving() { // Get finds the key of the record in the same place
+		defer func(before bool) { v.newPlace = before }(v.newPlace)
+		fn = func(at uint16, hash uint64, key []byte, r record.Record) bool {
+			v.newPlace = at != l.Slot(v.selected, key)
+			return each(at, hash, key, r)
+		}
+	}
 	if err := v.scan(v.r.State, s, hash, fn); err != nil {
 		v.fail(err)
 	}

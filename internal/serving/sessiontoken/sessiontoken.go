@@ -3,7 +3,7 @@
 //
 // A token is text in URL-safe base64, so that it fits into a cookie. Its bytes are:
 //
-//	missing   uvarint  the first slot whose tablets had no room; 16384 if there are none
+//	missing   uvarint  the first slot whose tablets had no room; 16384 if there are none. Plus 16385 times Token.Layout
 //	for each tablet, in ascending order:
 //	  slot    uvarint  its first slot, minus the slot after that of the previous tablet
 //	  index   uvarint  of the last log entry that the clients may have seen; 0 if that is unknown
@@ -42,11 +42,13 @@ type Token struct {
 	Positions []Position
 	// Missing is the first slot whose tablets had no room in the token; slot.Count if none are missing.
 	Missing uint16
+	// Layout is the version of the layout, or 0 in a format whose keys do not move.
+	Layout uint64
 }
 
 // Encode returns the token with these positions, which ascend by tablet.
-func Encode(cluster ident.ClusterID, positions []Position) string {
-	const room = MaxSize/4*3 - checksumSize - binary.MaxVarintLen16
+func Encode(cluster ident.ClusterID, layout uint64, positions []Position) string {
+	const room = MaxSize/4*3 - checksumSize - binary.MaxVarintLen64
 	var list []byte
 	missing, next := uint64(slot.Count), uint32(0)
 	for _, p := range positions {
@@ -58,7 +60,7 @@ func Encode(cluster ident.ClusterID, positions []Position) string {
 		}
 		list, next = append(list, entry...), p.Tablet+1
 	}
-	b := append(binary.AppendUvarint(nil, missing), list...)
+	b := append(binary.AppendUvarint(nil, missing+layout*(slot.Count+1)), list...)
 	b = binary.BigEndian.AppendUint32(b, codec.KeyedChecksum(cluster[:], b))
 	return base64.RawURLEncoding.EncodeToString(b)
 }
@@ -80,18 +82,19 @@ func Decode(cluster ident.ClusterID, text []byte) (t Token, err error) {
 		return t, ErrInvalid
 	}
 	r := codec.NewReader(b)
-	missing, next := r.Uvarint(), uint64(0)
+	both, next := r.Uvarint(), uint64(0)
+	missing := both % (slot.Count + 1)
 	for !r.Failed() && !r.Done() {
 		first, index := r.Uvarint(), r.Uvarint()
-		if missing > slot.Count || first >= missing || next+first >= missing || index > maxIndex {
+		if first >= missing || next+first >= missing || index > maxIndex {
 			return t, ErrInvalid
 		}
 		t.Positions = append(t.Positions, Position{Tablet: uint32(next + first), Index: index})
 		next += first + 1
 	}
-	if r.Failed() || missing > slot.Count {
+	if r.Failed() {
 		return Token{}, ErrInvalid
 	}
-	t.Missing = uint16(missing)
+	t.Missing, t.Layout = uint16(missing), both/(slot.Count+1)
 	return t, nil
 }

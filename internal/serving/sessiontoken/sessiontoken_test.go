@@ -25,7 +25,7 @@ func TestTokensAreComplete(t *testing.T) {
 		for first := rapid.IntRange(0, slot.Count).Draw(t, "first"); first < slot.Count; first += step {
 			all = append(all, Position{uint32(first), rapid.Uint64Range(0, maxIndex).Draw(t, "index")})
 		}
-		text := Encode(cluster, all)
+		text := Encode(cluster, 0, all)
 		got, err := Decode(cluster, []byte(text))
 		if err != nil || len(text) > MaxSize {
 			t.Fatalf("%d bytes: %v", len(text), err)
@@ -42,7 +42,7 @@ func TestTokensAreComplete(t *testing.T) {
 
 // A token that was cut off, or comes from another cluster, is refused: its positions would have no meaning.
 func TestForeignTokens(t *testing.T) {
-	text := Encode(cluster, []Position{{0, 7}, {8192, 300}})
+	text := Encode(cluster, 0, []Position{{0, 7}, {8192, 300}})
 	for _, bad := range []string{"", "x", "!", text[:len(text)-1], text + "A"} {
 		if _, err := Decode(cluster, []byte(bad)); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%q: %v", bad, err)
