@@ -29,13 +29,11 @@ func TestGrowth(t *testing.T) {
 	}
 
 	join(ctx, t, c)
-	_, err = c.WaitHealthy(ctx, c.Nodes[0], func(s admin.Status) bool {
-		return s.Nodes.Up == 4 && s.EmptyNodes != nil && strings.Contains(s.EmptyNodes.Why, "may replace another one")
-	})
-	must(t, err)
-	if said := quord(ctx, t, c, "status"); !strings.Contains(said, "holds no data: tablet 0 stays whole") || !strings.Contains(said, "`quord split 0`") {
-		t.Errorf("quord status with four nodes:\n%s", said)
-	}
+	var said string
+	until(ctx, t, func() bool { // the node has to know the leader's reason, and the cluster to be healthy
+		said = quord(ctx, t, c, "status")
+		return strings.Contains(said, "holds no data: tablet 0 stays whole, because the newest node may replace") && strings.Contains(said, "`quord split 0`")
+	}, func() string { return "quord status with four nodes:\n" + said })
 
 	join(ctx, t, c)
 	awaitRing(t, c, c.Nodes[0], func(ring admin.Ring) error {
