@@ -123,22 +123,35 @@ func TestPowerCutDuringACopyInBulk(t *testing.T) {
 	}
 }
 
-// A replica gets its snapshot through turns if the store cannot take it in bulk, because of damage or of space. Meanwhile it is the old one.
+// A replica gets its snapshot through turns if the store cannot take it in bulk because of damage. Meanwhile it is the old one.
 func TestACopyInBulkFails(t *testing.T) {
-	for name, watch := range map[string]*bulkWatch{"damage": {refusal: kv.ErrCorrupt}, "space": {reserve: 1 << 30}} {
-		t.Run(name, func(t *testing.T) {
-			w, n := newOutdated(t, watch, nil)
-			n.Memory().SetCapacity(1 << 30)
-			n.Start()
-			w.until(time.Minute, "a snapshot through turns", func() bool { return stages(n) })
-			if g := n.Core().Replica(0); g == nil || g.Keys() != oldKeys {
-				t.Error("the old replica is out of service")
-			}
-			w.caughtUp(n)
-			if watch.bulks != 1 || watch.ingested > 0 {
-				t.Errorf("%d attempts in bulk, and %d ingestions", watch.bulks, watch.ingested)
-			}
-		})
+	watch := &bulkWatch{refusal: kv.ErrCorrupt}
+	w, n := newOutdated(t, watch, nil)
+	n.Start()
+	w.until(time.Minute, "a snapshot through turns", func() bool { return stages(n) })
+	if g := n.Core().Replica(0); g == nil || g.Keys() != oldKeys {
+		t.Error("the old replica is out of service")
+	}
+	w.caughtUp(n)
+	if watch.bulks != 1 || watch.ingested > 0 {
+		t.Errorf("%d attempts in bulk, and %d ingestions", watch.bulks, watch.ingested)
+	}
+}
+
+// Without room, a copy waits. The way through turns would need twice as much.
+func TestACopyInBulkWaitsForRoom(t *testing.T) {
+	watch := &bulkWatch{reserve: 1 << 30}
+	w, n := newOutdated(t, watch, nil)
+	n.Memory().SetCapacity(1 << 30)
+	n.Start()
+	w.until(time.Minute, "another attempt", func() bool { return watch.bulks > 1 || stages(n) })
+	if g := n.Core().Replica(0); stages(n) || g == nil || g.Keys() != oldKeys {
+		t.Fatal("the copy goes on without room")
+	}
+	n.Memory().SetCapacity(2 << 30)
+	w.caughtUp(n)
+	if watch.ingested != 1 {
+		t.Errorf("%d ingestions", watch.ingested)
 	}
 }
 

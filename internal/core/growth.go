@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/growth"
@@ -67,6 +68,7 @@ func (f *growthFacts) gather(c *Core) {
 	reg := c.members.Registry()
 	all := growth.Cluster{
 		Replicas: reg.Settings().Replicas, Tablets: len(c.tablets), Never: reg.Settings().NeverSplit, Coordinator: c.Rules().Coordinator,
+		LowerLimits: !reg.Settings().Has(format.CommandMemory),
 	}
 	f.disks = f.disks[:0]
 	for _, m := range reg.Members() {

@@ -42,6 +42,8 @@ type Cluster struct {
 	Idle  float64
 	// Never is the setting `split never`. Coordinator is false in format 1, in which a split makes spanning commands fail.
 	Never, Coordinator bool
+	// LowerLimits is set in a format in which a command may use less data across tablets than in one. No log records such a command.
+	LowerLimits bool
 }
 
 // Tablet is what a leader knows of its tablet.
@@ -178,7 +180,7 @@ func (l Limits) veto(n Need, c *Cluster, t *Tablet) Veto {
 		return Setting
 	case t.Huge:
 		return Huge
-	case t.Spanned && (!c.Coordinator || n == Share || n == LaterShare || n == Size && l.counted(c) <= c.Replicas):
+	case t.Spanned && (!c.Coordinator || n == Share || n == LaterShare || (n == Size || c.LowerLimits) && l.counted(c) <= c.Replicas):
 		return Spanned
 	case n != Load:
 		return NoVeto

@@ -111,3 +111,14 @@ func TestEachNewNodeHasItsOwnProbation(t *testing.T) {
 		t.Error("a fourth node that stays gets no share")
 	}
 }
+
+// A nightly job may use more than the coordinator of format 2 takes, and a restart forgets that.
+func TestFormat2KeepsATabletWholeThatAllNodesHold(t *testing.T) {
+	limits := Limits{Busy: time.Second}
+	for _, lower := range []bool{false, true} {
+		c := Cluster{Nodes: 3, Replicas: 3, Tablets: 1, Lanes: 4, Idle: 0.5, Coordinator: true, LowerLimits: lower}
+		if d := limits.Decide(&c, &Tablet{Slots: slot.Count, Busy: time.Minute, Spanned: true}); d.Splits() == lower {
+			t.Errorf("with lower limits across tablets (%t): %+v", lower, d)
+		}
+	}
+}
