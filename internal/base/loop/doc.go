@@ -7,7 +7,8 @@
 //	resume the tasks that are awake, kind by kind: Client, Reader, Worker, Writer
 //
 // So the commands of all clients reach the worker together, and each peer gets one write for all of them. A client that needed no
-// worker the last time does not wait for the steps of all other clients.
+// worker the last time does not wait for the steps of all other clients. If the steps of many clients take long and a processor is idle,
+// it takes some of them.
 //
 // # Nothing blocks the loop
 //
@@ -22,6 +23,6 @@
 //
 // # Concurrency
 //
-// A loop has one goroutine, the driver, and one more for each task that runs beside it. Loop.mu and stacks.mu are leaves. A Conn takes side.use before
-// Conn.fdMu or side.mu.
+// A loop has one goroutine, the driver, one that assists it at times, and one more for each task that runs beside it. Loop.mu and
+// stacks.mu are leaves. A Conn takes side.use before Conn.fdMu or side.mu.
 package loop

@@ -37,6 +37,9 @@ const (
 	// rounds. The replies to the writes of a whole sync would delay them for long.
 	checkEvery = 4
 	promptFor  = 256
+	// longStep is the mean time of a client's step from which an idle processor takes part in the round: for TLS, pipelines, or reads from
+	// the tables. For shorter steps, waking it costs more than it gives.
+	longStep = 12 * time.Microsecond * slowmotion.Stretch
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
@@ -147,8 +150,12 @@ func (l *Loop) serve(kind Kind, steps int) bool {
 		if i == 1 {
 			begun = time.Now()
 		} else if i > 0 && i%checkEvery == 0 {
-			if time.Since(begun) > maxTime {
+			took := time.Since(begun)
+			if took > maxTime {
 				break
+			}
+			if kind <= Client && i == checkEvery && steps >= 2*checkEvery && took > (checkEvery-1)*longStep && l.takeSpare() {
+				go l.assist(kind, steps-i)
 			}
 			if kind == Client && l.promptLeft > 0 {
 				if l.notify(l.poller.poll()); !l.serve(prompt, min(l.due(prompt), checkEvery)) {
@@ -165,6 +172,18 @@ func (l *Loop) serve(kind Kind, steps int) bool {
 		}
 	}
 	return true
+}
+
+// assist takes up to so many steps beside the driver, and then gives its processor back.
+func (l *Loop) assist(kind Kind, steps int) {
+	defer l.spare.Add(1)
+	for range steps {
+		t := l.pop(kind)
+		if t == nil {
+			return
+		}
+		t.resume(0)
+	}
 }
 
 // poll wakes the tasks whose sockets are ready. It waits for one unless a task is awake. It returns false at the end of the loop.

@@ -424,3 +424,36 @@ func TestAPromptClientDoesNotWaitForTheRound(t *testing.T) {
 		t.Errorf("a read has waited for all %d writers", n)
 	}
 }
+
+// With TLS, or data beyond memory, the steps of clients are too much for one processor. Here the driver stays in its fifth step.
+func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
+	const clients = 4 * checkEvery
+	l := newTestLoop(t)
+	(&Set{all: []*Loop{l}}).Unwatch()
+	var begun, ended atomic.Int32
+	others := make(chan struct{})
+	var all sync.WaitGroup
+	all.Add(clients)
+	l.NewTask(Worker).Run(func() {
+		l.spare.Store(1)
+		for range clients {
+			l.NewTask(Client).Start(func() {
+				defer all.Done()
+				if n := begun.Add(1); n <= checkEvery {
+					for start := time.Now(); time.Since(start) < 2*longStep; {
+					}
+				} else if n == checkEvery+1 {
+					select {
+					case <-others:
+					case <-time.After(10 * time.Second):
+						t.Error("one processor takes all steps")
+					}
+				}
+				if ended.Add(1) == clients-1 {
+					close(others)
+				}
+			})
+		}
+	})
+	all.Wait()
+}
