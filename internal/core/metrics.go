@@ -22,8 +22,8 @@ type Metrics struct {
 	// Found and Missed count the keys that the reads of this node's clients have looked up, and that existed or did not.
 	Found, Missed uint64
 	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
-	KeysRead              uint64
-	Sent                  uint64 // requests to other nodes
+	KeysRead uint64
+	Sent     uint64 // requests to other nodes
 	// LogEntries counts the entries that tablets have applied while this node led them.
 	LogEntries            uint64
 	Pending, PendingLimit int

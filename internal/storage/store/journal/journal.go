@@ -37,13 +37,13 @@ type Journal struct {
 
 	fileMu sync.Mutex
 	// All fields down to next are guarded by fileMu.
-	err     error
-	file    *writer // nil before the first write
-	memory  sectors
-	seed    uint32
-	live    []segment // files that are needed; the last one is file
-	spares  []uint64  // files for reuse, oldest first
-	next    uint64    // number of the next file
+	err    error
+	file   *writer // nil before the first write
+	memory sectors
+	seed   uint32
+	live   []segment // files that are needed; the last one is file
+	spares []uint64  // files for reuse, oldest first
+	next   uint64    // number of the next file
 
 	bufMu sync.Mutex
 	// buf holds the records up to last that are not yet written; both are guarded by bufMu. other is the second buffer,
