@@ -63,7 +63,7 @@ export function describeHealth() {
   const reasons = status.why.filter((text) => !text.includes("If it is gone for good")); // advice says the same, with the time left
   const proposed = (status.families?.proposed ?? []).slice(0, 5).map((p) => JSON.stringify(p.prefix));
   const related = proposed.length > 0 ? `commands use several keys of ${proposed.join(", ")} together: ${status.families?.advice}` : "";
-  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, related, status.empty_nodes?.why, status.upgrade.next_step].filter(Boolean);
+  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, related, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),
