@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The group growth measures what further nodes bring. A few cores cannot show that by throughput, so it counts the operations for each second of
+// The group growth measures the gain from more nodes. A few cores cannot show that by throughput, so it counts the operations for each second of
 // processor time of the busiest node. Each program has a cluster of its own, which grows from three nodes to twelve while the program runs.
 
 const (

@@ -141,7 +141,7 @@ type Status struct {
 // FamilyStatus describes the prefixes that the cluster keeps together by itself.
 type FamilyStatus struct {
 	Learned int `json:"learned"`
-	// Proposed holds further prefixes whose keys commands use together, the busiest one first. Advice tells what becomes of them.
+	// Proposed holds further prefixes whose keys commands use together, the busiest one first. Advice tells whether the cluster will move them.
 	Proposed []Prefix `json:"proposed"`
 	Advice   string   `json:"advice"`
 }

@@ -22,7 +22,7 @@ func GrowBuffer(b []byte, n int) []byte {
 	return append(make([]byte, 0, size+min(size, maxSharedBuffer/4)), b...)
 }
 
-// ReuseBuffer returns b without its content, or nil if it is too long to be kept. Nobody else may refer to its memory.
+// ReuseBuffer returns b without its content, or nil if it is too long to be kept. The caller must keep no other slice of b.
 func ReuseBuffer(b []byte) []byte {
 	if b = b[:0]; cap(b) <= keptBuffer {
 		return b

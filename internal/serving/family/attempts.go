@@ -11,7 +11,7 @@ const (
 	firstPause, lastPause = 10 * time.Second, 12 * time.Hour
 	// aloneFrom is the number of attempts after which a prefix is tried alone, so that it holds up no other.
 	aloneFrom = 2
-	// maxAttempts bounds the prefixes whose attempts are remembered.
+	// maxAttempts is the number of prefixes for which the leader remembers an attempt to move them.
 	maxAttempts = 1024
 )
 

@@ -130,7 +130,7 @@ func (m *Mover) newMove(r *registry.Registry) *move {
 	return v
 }
 
-// tick takes the next steps. noted is what the registry has.
+// tick takes the next steps. noted is the progress in the registry.
 func (v *move) tick(noted registry.Move) {
 	m := v.mover
 	if v.problem != "" && !v.back {

@@ -250,9 +250,9 @@ func (t *looseTable) close() error {
 func (s *Store) removeTables(tables []*looseTable) {
 	for _, t := range tables {
 		t.unused = true
-		_ = t.close()
-		_ = s.bareFS.Remove(t.path)
-		_ = s.bareFS.Remove(parityName(t.path))
+		_ = t.close()                           // its content is not needed
+		_ = s.bareFS.Remove(t.path)             // it is gone if Pebble has taken it
+		_ = s.bareFS.Remove(parityName(t.path)) // there may be none
 	}
 }
 

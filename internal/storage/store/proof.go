@@ -33,11 +33,7 @@ func (s *Store) prove() {
 	if s.journal.Durable() <= s.proof.upTo.Load() || s.Err() != nil {
 		return
 	}
-	var empty kv.Write
-	s.applyMu.Lock()
-	number := s.append(&empty)
-	s.absorb(&empty, number)
-	s.applyMu.Unlock()
+	number := s.appendOwn(&kv.Write{})
 	s.proof.upTo.Store(number)
 	if err := s.journal.Sync(number); err != nil {
 		_ = s.fail("sync", err) // the next caller of the store gets it

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
-// Appends in whole sectors and through the page cache alternate in one file, also in one that is reused. Neither damages what the other wrote.
+// Appends in whole sectors and through the page cache alternate in one file, also in one that is reused. No append damages an earlier record.
 func TestSectorsKeepEarlierRecords(t *testing.T) {
 	for _, system := range []bool{false, true} {
 		root := t.TempDir()
