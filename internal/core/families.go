@@ -28,7 +28,11 @@ type learner struct {
 // tick renews this node's report. The leader of the system group also begins to learn the families that the nodes propose.
 func (l *learner) tick(c *Core) {
 	l.report = nil
-	if proposals := c.cfg.Families.Tick(c.now.Mono, c.Slots().Layout()); len(proposals) > 0 {
+	var asked []string
+	if reports := familyReports(c); reports != nil {
+		asked = prefixesOf(c.members.Registry()).Asked(reports)
+	}
+	if proposals := c.cfg.Families.Tick(c.now.Mono, c.Slots().Layout(), asked); len(proposals) > 0 {
 		for _, p := range prefixesOf(c.members.Registry()).Report(proposals) {
 			l.report = append(l.report, wire.Family(p))
 		}
@@ -88,6 +92,11 @@ func notLearning(r *registry.Registry) string {
 	case r.Parameters()[family.Setting] == family.Manual:
 		return "they stay spread because of `quord set together manual`. `quord keyspace set PREFIX --together` moves one into a slot"
 	}
+	for _, w := range r.Layout().AllWritable() {
+		if w.Prefix == "" {
+			return fmt.Sprintf("they stay spread because %s is always writable: a prefix has keys in every database, and such keys cannot move", w.Keyspace)
+		}
+	}
 	return ""
 }
 
@@ -106,23 +115,32 @@ func prefixesOf(r *registry.Registry) *family.Cluster {
 	return all
 }
 
-// wantedFamilies returns the families that the nodes propose. It returns none while they would gain nothing: there is one tablet, and
-// spanning commands do not hinder its split.
-func wantedFamilies(c *Core) []family.Proposal {
-	var reported []family.Proposal
-	useful := len(c.tablets) > 1
+// familyReports returns the report of each live node. It returns nil if all are empty, and while families would gain nothing: there is one
+// tablet, and spanning commands do not hinder its split.
+func familyReports(c *Core) (reports [][]family.Proposal) {
+	useful, some := len(c.tablets) > 1, false
 	for _, id := range c.members.Members() {
 		if n, ok := c.members.Node(id); ok && n.Status != nil && c.members.Live(id) {
-			useful = useful || decisionOf(&n.Status.Growth).Hindered()
+			var report []family.Proposal
 			for _, f := range n.Status.Growth.Families {
-				reported = append(reported, family.Proposal(f))
+				report, some = append(report, family.Proposal(f)), true
 			}
+			reports, useful = append(reports, report), useful || decisionOf(&n.Status.Growth).Hindered()
 		}
 	}
-	if !useful || len(reported) == 0 {
+	if !useful || !some {
 		return nil
 	}
-	return prefixesOf(c.members.Registry()).Choose(reported)
+	return reports
+}
+
+// wantedFamilies returns the families that the nodes propose.
+func wantedFamilies(c *Core) []family.Proposal {
+	reports := familyReports(c)
+	if reports == nil {
+		return nil
+	}
+	return prefixesOf(c.members.Registry()).Choose(reports)
 }
 
 // describeLearning returns the families of a status, or nil.

@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -123,5 +124,54 @@ func TestAFamilyOutgrowsItsTablet(t *testing.T) {
 	workers := w.nodes[0].Core().StatusInfo().Workers
 	if n := w.nodes[0].Core().Slots().Len(); n != 2 || !slices.ContainsFunc(workers, func(w admin.Worker) bool { return w.Name == "keep keys together" }) {
 		t.Errorf("%d tablets, and %+v", n, workers)
+	}
+}
+
+// A program that spans once a night is not forgotten because another one's keys have moved, also not after a restart of all nodes.
+func TestAMoveKeepsTheMemoryOfOtherPrograms(t *testing.T) {
+	w := newQueueWorld(t, 964, 1, core.Growth{PerNode: 2})
+	w.client(w.nodes[2], "MSETNX", "report:a", "1", "report:b", "2")
+	w.work(5*time.Second, nil)
+	w.join()
+	w.work(time.Minute, w.learned)
+	w.work(30*time.Second, nil)
+	for _, n := range w.nodes {
+		n.Kill()
+		n.Start()
+	}
+	w.run(40 * time.Second)
+	if n := w.nodes[0].Core().Slots().Len(); n != 1 || !w.learned() {
+		t.Errorf("%d tablets have the layout %+v", n, w.layout())
+	}
+}
+
+// Two large families get tablets of their own, also if the first split leaves both in one half.
+func TestLargeFamiliesAreSeparated(t *testing.T) {
+	w := newQueueWorld(t, 965, 1, core.Growth{MaxBytes: 64 << 10})
+	prefixes := []string{"job:"}
+	at := func(i int) uint16 { return slot.Keyspace{Prefix: prefixes[i]}.Slot() }
+	for i := 0; len(prefixes) < 2; i++ {
+		if prefixes = append(prefixes, "other"+strconv.Itoa(i)); (at(0)^at(1))/(slot.Count/8) != 1 { // the third split parts them
+			prefixes = prefixes[:1]
+		}
+	}
+	w.change(w.nodes[0], registry.Command{BeginMove: &registry.BeginMove{Learn: prefixes}})
+	w.work(20*time.Second, w.learned)
+	for i := range 40 {
+		w.client(w.nodes[0], "SET", prefixes[i%2]+strconv.Itoa(i), strings.Repeat("x", 8<<10))
+	}
+	w.run(30 * time.Second)
+	if slots := w.nodes[0].Core().Slots(); slots.Len() != 4 || slots.Tablet(at(0)) == slots.Tablet(at(1)) {
+		t.Errorf("%d tablets, and the families are in %d and %d", slots.Len(), slots.Tablet(at(0)), slots.Tablet(at(1)))
+	}
+}
+
+// No family can be learned beside an always-writable database. The status has to say so, instead of announcing a move.
+func TestAnAlwaysWritableDatabaseIsNamed(t *testing.T) {
+	w := newQueueWorld(t, 966, 4, core.Growth{})
+	w.change(w.nodes[0], registry.Command{Writable: &registry.SetWritable{Keyspace: slot.Keyspace{Database: 3}, On: true}})
+	w.work(30*time.Second, nil)
+	if s := w.nodes[0].Core().StatusInfo().Families; s == nil || !strings.Contains(s.Advice, "database 3 is always writable") {
+		t.Errorf("the status is %+v", s)
 	}
 }

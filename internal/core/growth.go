@@ -119,25 +119,6 @@ func (f *growthFacts) disksOf(d *tablet.Descriptor) (fullest, emptiest int) {
 	return fullest, emptiest
 }
 
-// measureSpanning measures the commands of a tablet. The leader has the log record those that span, also if they leave no trace there:
-// reads, waits, MSET and DEL, and those that it has counted as a follower.
-func measureSpanning(c *Core, p *tabletState) {
-	rules := c.Rules()
-	p.use.Measure(c.now.Mono, &p.reads.Lookups().Meter, growth.Rules{Divisible: rules.Coordinator && !rules.Divide, Reading: !rules.OneLook})
-	if p.group != nil {
-		p.use.Follow(c.now.Mono, p.group.CrossSlot() > 0)
-	}
-	if p.led && p.use.Recent().Spanning > 0 && p.group.RecordCrossSlot(c.now.Mono) {
-		c.touch(p)
-	}
-}
-
-// hasSpanned reports whether a command of a tablet led here has spanned within the last day.
-func hasSpanned(c *Core, p *tabletState) bool {
-	last := p.group.CrossSlot()
-	return p.use.Spanned(c.now.Mono) || last > 0 && p.group.Time(c.now.Mono)-last < growth.Memory.Milliseconds()
-}
-
 // splitsFirst reports whether a tablet led here is split before it gets new replicas, because otherwise more data would be copied, and
 // part of it twice. A tablet that lacks a voter does not wait for that. want is the number of its targets.
 func (c *Core) splitsFirst(p *tabletState, want int) bool {
@@ -149,16 +130,28 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 	return p.splitting != nil || !p.oversized && c.now.Mono >= p.growAfter && c.growth.decide(c, p).Splits()
 }
 
-// uneven reports whether a split by size would not help: the tablet has the slot of a keyspace or a family, and nearly all
-// data would stay in one half. Otherwise such a tablet would be split again and again, until it has only this slot.
+// uneven reports whether a split by size would not help: nearly all data would stay in one half, and that has the slot of exactly one keyspace
+// or family. Otherwise such a tablet would be split again and again, until it has only this slot. Several of them are separated.
 func (s *splitting) uneven() bool {
-	l := s.group.Layout()
-	here := func(k slot.Keyspace) bool { return s.slots.Contains(k.Slot()) }
-	if !s.bySize || !slices.ContainsFunc(l.AllKept(), here) &&
-		!slices.ContainsFunc(l.Learned().Prefixes(), func(p string) bool { return here(slot.Keyspace{Prefix: p}) }) {
-		return false
-	}
 	order := s.count.Order()
 	all, upper := s.group.Sizes().Bytes.Total(), order.Bytes.Total()
-	return min(upper, all-upper) < all/16
+	if !s.bySize || min(upper, all-upper) >= all/16 {
+		return false
+	}
+	heavy, high := s.slots.Halves()
+	if upper > all-upper {
+		heavy = high
+	}
+	l := s.group.Layout()
+	keyspaces := slices.Clone(l.AllKept())
+	for _, prefix := range l.Learned().Prefixes() {
+		keyspaces = append(keyspaces, slot.Keyspace{Prefix: prefix})
+	}
+	kept := map[uint16]bool{}
+	for _, k := range keyspaces {
+		if heavy.Contains(k.Slot()) {
+			kept[k.Slot()] = true
+		}
+	}
+	return len(kept) == 1
 }

@@ -24,6 +24,7 @@ const (
 	splitBegin    = "begin"    // the leader begins the split
 	splitContinue = "continue" // the split has begun, maybe with another leader. If this leader has given up, it tells why
 	splitDryRun   = "dryrun"   // the leader only answers
+	splitSpanned  = "spanned " // and growth.Origins: see reminder. It is sent only after a move, so the leader knows it
 )
 
 func isSplit(commands []request.Command) bool {
@@ -119,6 +120,10 @@ func (s *operatorSplit) end(out admin.Split, err error) {
 // cross-slot commands, otherwise 0. If it has given up the split, it answers with the reason.
 func (c *Core) serveSplit(p *tabletState, commands []request.Command, w tablet.Waiter) request.Outcome {
 	word := string(commands[0].Args[1])
+	if takeReminder(p, word) {
+		w.Ended(request.Done, [][]byte{resp.AppendInt(nil, 0)})
+		return request.Accepted
+	}
 	if word == splitBegin {
 		p.splitProblem = ""
 	}

@@ -1,6 +1,9 @@
 package growth
 
-import "sync/atomic"
+import (
+	"cmp"
+	"sync/atomic"
+)
 
 // Kind tells how a command uses several slots.
 type Kind uint8
@@ -26,6 +29,7 @@ const (
 // Meter counts the commands of a tablet on one node: each one that uses several slots, and samples of all. A race may lose a sample.
 type Meter struct {
 	several [kinds]atomic.Uint32
+	origins [kinds]atomic.Uint64
 	huge    atomic.Uint32 // a bit for each Kind
 	samples atomic.Uint32
 	// ballot holds the slot that leads among the samples in its upper half, and the lead in the other (Boyer and Moore, MJRTY, 1981).
@@ -34,8 +38,9 @@ type Meter struct {
 }
 
 // Several counts a command on several slots, which has read or changed so many bytes.
-func (m *Meter) Several(k Kind, bytes int) {
+func (m *Meter) Several(k Kind, from Origins, bytes int) {
 	m.several[k].Add(1)
+	m.origins[k].Or(uint64(cmp.Or(from, Unrelated)))
 	if bytes > maxCoordinated {
 		m.huge.Or(1 << k)
 	}
@@ -70,17 +75,17 @@ func (m *Meter) Sample(slot uint16, one bool) {
 // Rules tell which commands on several slots span, besides the Joint ones.
 type Rules struct{ Divisible, Reading bool }
 
-// take returns the counts since the last call, and whether a spanning command was too large for the coordinator.
-func (m *Meter) take(r Rules) (c Counts, huge bool) {
+// take returns the counts since the last call, the origins of the spanning commands, and whether one was too large for the coordinator.
+func (m *Meter) take(r Rules) (c Counts, from Origins, huge bool) {
 	bits := m.huge.Swap(0)
 	for k, spans := range [kinds]bool{Joint: true, Divisible: r.Divisible, Reading: r.Reading} {
-		if n := m.several[k].Swap(0); spans {
-			c.Spanning, huge = c.Spanning+uint64(n), huge || bits&(1<<k) != 0
+		if n, origins := m.several[k].Swap(0), m.origins[k].Swap(0); spans {
+			c.Spanning, from, huge = c.Spanning+uint64(n), from|Origins(origins), huge || bits&(1<<k) != 0
 		}
 	}
 	c.Commands, c.OneSlot = uint64(m.samples.Swap(0))*sampleEvery, uint64(m.hits.Swap(0))*sampleEvery
 	if b := m.ballot.Swap(0); uint16(b) > 0 {
 		m.favourite.Store(b >> 16)
 	}
-	return c, huge
+	return c, from, huge
 }

@@ -1,6 +1,11 @@
 package growth
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+)
 
 const (
 	// Memory is how long a spanning command counts.
@@ -26,10 +31,19 @@ func (c *Counts) add(o Counts) {
 // Use is a node's memory of the commands of a tablet. Every replica counts the writes, so a new leader knows them. Only the tablet's log
 // keeps Spanned across restarts.
 type Use struct {
-	recent                  [periods]Counts // the current period first
-	period                  int64
-	spannedUntil, hugeUntil time.Duration
-	recorded                bool // at the last call of Follow
+	recent                [periods]Counts // the current period first
+	period                int64
+	spanned               []spanned // each origin is in at most one
+	graceUntil, hugeUntil time.Duration
+	// These are from the last call of Follow.
+	recorded bool
+	moves    uint64
+}
+
+// spanned has the origins whose latest spanning command counts until a time.
+type spanned struct {
+	from  Origins
+	until time.Duration
 }
 
 // Measure takes the commands that a Meter has counted since the last call.
@@ -40,23 +54,35 @@ func (u *Use) Measure(now time.Duration, m *Meter, r Rules) {
 		u.recent[0] = Counts{}
 	}
 	u.period = p
-	c, huge := m.take(r)
+	c, from, huge := m.take(r)
 	u.recent[0].add(c)
-	if c.Spanning > 0 {
-		u.spannedUntil = now + Memory
+	if from != 0 {
+		u.forget(from)
+		u.spanned = append(u.spanned, spanned{from, now + Memory})
 	}
 	if huge {
 		u.hugeUntil = now + Memory
 	}
 }
 
-// Follow takes whether the tablet's log records a spanning command. The log forgets them when a move has brought keys together, and
-// then the Use does, too.
-func (u *Use) Follow(now time.Duration, recorded bool) {
+func (u *Use) forget(from Origins) {
+	for i := range u.spanned {
+		u.spanned[i].from &^= from
+	}
+	u.spanned = slices.DeleteFunc(u.spanned, func(s spanned) bool { return s.from == 0 })
+}
+
+// Follow takes the tablet's layout, and whether its log records a spanning command. When a move has brought keys together, the log
+// forgets all commands, and the Use those on these keys.
+func (u *Use) Follow(now time.Duration, l *slot.Layout, recorded bool) {
 	if u.recorded && !recorded {
-		u.recent, u.spannedUntil = [periods]Counts{}, now+grace
+		u.graceUntil = now + grace
 	}
 	u.recorded = recorded
+	if !l.IsMoving() && l.MovesBegun() != u.moves {
+		u.moves, u.recent = l.MovesBegun(), [periods]Counts{}
+		u.forget(gathered(l))
+	}
 }
 
 // Recent returns the commands of about the last minute.
@@ -67,8 +93,26 @@ func (u *Use) Recent() (sum Counts) {
 	return sum
 }
 
-// Spanned reports whether a command has spanned within the last day.
-func (u *Use) Spanned(now time.Duration) bool { return now < u.spannedUntil }
+// Spanned reports whether a command has spanned within the last day, or keys have just moved.
+func (u *Use) Spanned(now time.Duration) bool { return now < u.graceUntil || u.origins(now) != 0 }
+
+// origins returns the origins of the last day.
+func (u *Use) origins(now time.Duration) (all Origins) {
+	for _, s := range u.spanned {
+		if now < s.until {
+			all |= s.from
+		}
+	}
+	return all
+}
+
+// Forgotten returns the origins of the spanning commands that the log has forgotten in a move, although their keys have not moved.
+func (u *Use) Forgotten(now time.Duration) Origins {
+	if u.recorded || u.moves == 0 {
+		return 0
+	}
+	return u.origins(now)
+}
 
 // Huge reports whether a command that is too large for the coordinator has spanned within the last day.
 func (u *Use) Huge(now time.Duration) bool { return now < u.hugeUntil }

@@ -3,6 +3,8 @@ package growth
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
 )
 
 // measured is a tablet whose meter is read every two seconds.
@@ -19,7 +21,7 @@ func (m *measured) run(d time.Duration, slotOf func(i int) int) Counts {
 		for i := range 2000 {
 			s := slotOf(i)
 			if s < 0 {
-				m.meter.Several(Joint, 100)
+				m.meter.Several(Joint, OriginOf("bull:mail:wait"), 100)
 			}
 			if i%10 == 0 {
 				m.seed++
@@ -84,7 +86,7 @@ func TestWhichCommandsSpan(t *testing.T) {
 	} {
 		var u Use
 		var m Meter
-		m.Several(c.kind, c.bytes)
+		m.Several(c.kind, 0, c.bytes)
 		u.Measure(time.Hour, &m, c.rules)
 		u.Measure(24*time.Hour, &m, Rules{true, true})
 		if u.Spanned(24*time.Hour) != c.spanned || u.Huge(24*time.Hour) != c.huge || u.Spanned(25*time.Hour) || u.Huge(25*time.Hour) || u.Recent() != (Counts{}) {
@@ -93,17 +95,37 @@ func TestWhichCommandsSpan(t *testing.T) {
 	}
 }
 
-// Commands whose keys have moved together must not keep a tablet whole for a day. Others get the time to show that they still span.
-func TestAMoveEndsTheMemory(t *testing.T) {
-	var m measured
-	m.run(10*time.Second, func(int) int { return -1 })
-	m.Follow(m.now, false) // the log has yet to record them
-	m.Follow(m.now, true)
-	if !m.Spanned(m.now + time.Hour) {
-		t.Error("the commands are forgotten without a move")
+// Commands whose keys have moved together must not keep a tablet whole for a day. Those of other programs must, however rare they are.
+func TestAMoveEndsTheMemoryOfItsKeys(t *testing.T) {
+	families, err := slot.NewFamilies([]string{"bull:mail:"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	m.Follow(m.now, false)
-	if !m.Spanned(m.now+grace-1) || m.Spanned(m.now+grace) || m.Recent().Spanning > 0 {
-		t.Errorf("after a move: %+v", m.Use)
+	learned := &slot.Layout{Version: 2, Begun: 1, Families: families}
+	for _, c := range []struct {
+		name   string
+		other  []string // the keys of an earlier command
+		layout *slot.Layout
+		stays  bool
+	}{
+		{"only the queue", nil, learned, false},
+		{"another program", []string{"report:a", "report:b"}, learned, true},
+		{"a key of each", []string{"bull:mail:wait", "report:b"}, learned, true},
+		{"the whole database", []string{"a", "b"}, &slot.Layout{Version: 2, Begun: 1, Kept: []slot.Keyspace{{}}}, false},
+	} {
+		var m measured
+		if c.other != nil {
+			m.meter.Several(Joint, Origins(0).With([]byte(c.other[0])).With([]byte(c.other[1])), 1)
+		}
+		m.run(70*time.Second, func(int) int { return -1 })
+		m.Follow(m.now, nil, false) // the log has yet to record them
+		m.Follow(m.now, nil, true)
+		if !m.Spanned(m.now + time.Hour) {
+			t.Errorf("%s: the commands are forgotten without a move", c.name)
+		}
+		m.Follow(m.now, c.layout, false)
+		if !m.Spanned(m.now+grace-1) || m.Spanned(m.now+23*time.Hour) != c.stays || (m.Forgotten(m.now) != 0) != c.stays || m.Spanned(m.now+Memory) {
+			t.Errorf("%s: after the move: %+v", c.name, m.Use)
+		}
 	}
 }

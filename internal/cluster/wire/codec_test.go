@@ -40,7 +40,7 @@ func someMessages() []Message {
 		&Survey{Ticket: 300},
 		&Response{ID: 298, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Time: 1_700_000_000_000},
 		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}, Rejected: Rejected{Kept: 5, Lost: 1}, Transactions: Transactions{Independent: 7}},
-		&NodeStatus{Version: "v", Growth: Growth{DiskUsed: 51, Need: 2, Veto: 1, Tablet: 8192, Families: []Family{{Prefix: "bull:mail:", Rate: 300}, {Prefix: "queue", Rate: 10}}}},
+		&NodeStatus{Version: "v", Growth: Growth{DiskUsed: 51, Need: 2, Veto: 1, Tablet: 8192, Families: []Family{{Prefix: "bull:mail:", Rate: 300, All: 900, Tied: true}, {Prefix: "queue", Rate: 10}}}},
 		&HintCopy{Ticket: 1 << 40, Hints: []byte("hints")},
 		&HintAck{Ticket: 1 << 40, Stored: true},
 		&HintNotice{News: HintsTimely, Number: 300, Stream: []byte("stream")},

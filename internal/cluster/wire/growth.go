@@ -13,14 +13,15 @@ type Growth struct {
 	// Need and Veto are the growth.Decision that keeps Tablet whole, which the node leads. Need is 0 if there is no such tablet.
 	Need, Veto uint8
 	Tablet     uint32
-	// Families lists the prefixes whose keys the node's clients use together, the busiest one first.
+	// Families lists the prefixes whose keys the clients of this node, or of another one, use together.
 	Families []Family
 }
 
-// Family is a prefix, with the number of commands a second that use several of its keys together.
+// Family is a family.Proposal.
 type Family struct {
-	Prefix string
-	Rate   uint64
+	Prefix    string
+	Rate, All uint64
+	Tied      bool
 }
 
 func (g *Growth) append(b []byte) []byte {
@@ -28,6 +29,9 @@ func (g *Growth) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(g.Families)))
 	for _, f := range g.Families {
 		b = binary.AppendUvarint(codec.AppendBlob(b, []byte(f.Prefix)), f.Rate)
+		if b = append(binary.AppendUvarint(b, f.All), 0); f.Tied {
+			b[len(b)-1] = 1
+		}
 	}
 	return b
 }
@@ -37,8 +41,8 @@ func decodeGrowth(r *codec.Reader) (g Growth) {
 		return g
 	}
 	g = Growth{DiskUsed: r.Byte(), Need: r.Byte(), Veto: r.Byte(), Tablet: r.Uvarint32()}
-	for range r.Count(2) {
-		g.Families = append(g.Families, Family{Prefix: string(r.Blob()), Rate: r.Uvarint()})
+	for range r.Count(4) {
+		g.Families = append(g.Families, Family{Prefix: string(r.Blob()), Rate: r.Uvarint(), All: r.Uvarint(), Tied: r.Byte() != 0})
 	}
 	return g
 }

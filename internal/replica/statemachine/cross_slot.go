@@ -26,7 +26,12 @@ func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l
 		kind = growth.Reading
 	}
 	if l != nil {
-		l.Meter.Several(kind, max(v.read, written, v.slots.renamed))
+		var from growth.Origins
+		c.EachKey(func(_ uint8, key []byte) bool {
+			from = from.With(key)
+			return from != growth.Unrelated
+		})
+		l.Meter.Several(kind, from, max(v.read, written, v.slots.renamed))
 	}
 	return kind == growth.Joint
 }

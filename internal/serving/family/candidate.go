@@ -5,6 +5,8 @@ import "time"
 const (
 	// window is the number of intervals that decide about a proposal.
 	window = 5
+	// answerAfter is the number of intervals for which a node watches a prefix that others propose, before it reports on it.
+	answerAfter = 2
 	// A node proposes a family from nodeRate commands a second, so that the clients of one may be spread over several nodes.
 	// It needs leastSamples to tell whether one key occurs in most commands.
 	nodeRate     = 2
@@ -17,6 +19,7 @@ const (
 type candidate struct {
 	intervals [window]counts // the current one first
 	age       int            // in intervals
+	asked     bool           // the cluster wants a report on it
 	// samples counts the spanning samples, and keys in how many of them the most frequent keys have occurred. A new key replaces the
 	// rarest one and begins at 1, so no count is too high. All counts are halved after each window.
 	samples uint32
@@ -29,6 +32,7 @@ type counts struct {
 	took          time.Duration
 	spanning, all uint32
 	seen          bool // there was a sample, perhaps a pipeline whose keys did not recur
+	tied          bool // see Proposal.Tied
 }
 
 type keyCount struct{ hash, count uint32 }
@@ -76,13 +80,11 @@ func (c *candidate) find(hash uint32) *keyCount {
 	return rarest
 }
 
-// endInterval begins the next interval. It returns the spanning commands a second if the prefix is a family, and otherwise 0.
-func (c *candidate) endInterval(took time.Duration) (rate uint64) {
+// endInterval begins the next interval. It returns the counts of the prefix, and whether they are worth a report.
+func (c *candidate) endInterval(took time.Duration) (p Proposal, report bool) {
 	c.intervals[0].took = took
 	c.age++
-	if c.age >= window {
-		rate = c.rate()
-	}
+	p = c.proposal()
 	copy(c.intervals[1:], c.intervals[:])
 	c.intervals[0] = counts{}
 	if c.age%window == 0 && c.samples >= 2*leastSamples {
@@ -91,15 +93,16 @@ func (c *candidate) endInterval(took time.Duration) (rate uint64) {
 			c.keys[i].count /= 2
 		}
 	}
-	return rate
+	return p, p.Rate > 0 || c.asked && c.age >= answerAfter
 }
 
-func (c *candidate) rate() uint64 {
+func (c *candidate) proposal() (p Proposal) {
 	var took time.Duration
 	var spanning, all, most uint64
 	idle := 0
 	for _, n := range c.intervals {
 		took, spanning, all = took+n.took, spanning+uint64(n.spanning), all+uint64(n.all)
+		p.Tied = p.Tied || n.tied
 		if n.spanning == 0 {
 			idle++
 		}
@@ -108,11 +111,12 @@ func (c *candidate) rate() uint64 {
 		most = max(most, uint64(k.count))
 	}
 	rate := spanning * uint64(time.Second) / uint64(took)
-	if idle > 1 || rate < nodeRate || 10*spanning < all || c.samples < leastSamples || 2*most <= uint64(c.samples) {
-		return 0
+	if c.age >= window && idle <= 1 && rate >= nodeRate && 10*spanning >= all && c.samples >= leastSamples && 2*most > uint64(c.samples) {
+		p.Rate = rate
 	}
-	return rate
+	p.All = all * uint64(time.Second) / uint64(took)
+	return p
 }
 
-// quiet reports whether the last two intervals had no sample.
-func (c *candidate) quiet() bool { return !c.intervals[1].seen && !c.intervals[2].seen }
+// quiet reports whether the last two intervals had no sample, and nobody asks for it.
+func (c *candidate) quiet() bool { return !c.asked && !c.intervals[1].seen && !c.intervals[2].seen }

@@ -10,7 +10,7 @@ import (
 const (
 	// leastRate is the number of spanning commands a second, on all nodes together, from which a family is learned.
 	leastRate = 10
-	// MaxProposals bounds the proposals in a node's status, and the families of one move.
+	// MaxProposals bounds the prefixes on which all nodes report, and so the families of one move. A node's status has at most twice as many.
 	MaxProposals = 32
 	// MaxBytes is the largest size of a family when it is learned.
 	MaxBytes = 256 << 20
@@ -42,31 +42,57 @@ func within(prefix string, others []string) bool {
 // Report returns the first proposals of a node that the cluster admits, for its status.
 func (c *Cluster) Report(proposals []Proposal) (report []Proposal) {
 	for _, p := range proposals {
-		if len(report) < MaxProposals && c.Admits(p.Prefix) {
+		if len(report) < 2*MaxProposals && c.Admits(p.Prefix) {
 			report = append(report, p)
 		}
 	}
 	return report
 }
 
-// Choose takes the reports of all nodes, and returns the families to learn, the busiest one first. Of two prefixes with keys in common it
-// takes the shorter one: otherwise its commands would still span.
-func (c *Cluster) Choose(reported []Proposal) (chosen []Proposal) {
-	rates := map[string]uint64{}
-	for _, p := range reported {
-		rates[p.Prefix] += min(p.Rate, 1<<32)
+// sum is a prefix in the reports of all nodes.
+type sum struct {
+	Proposal
+	nodes int
+}
+
+// busiest adds up the reports of the nodes, and returns the busiest prefixes that have enough spanning commands.
+func (c *Cluster) busiest(reports [][]Proposal) (list []sum) {
+	sums := map[string]sum{}
+	for _, p := range slices.Concat(reports...) {
+		s := sums[p.Prefix]
+		sums[p.Prefix] = sum{Proposal{p.Prefix, s.Rate + min(p.Rate, 1<<32), s.All + min(p.All, 1<<32), s.Tied || p.Tied}, s.nodes + 1}
 	}
-	for prefix, rate := range rates {
-		if rate >= leastRate && c.Admits(prefix) {
-			chosen = append(chosen, Proposal{prefix, rate})
+	for _, s := range sums {
+		if s.Rate >= leastRate && c.Admits(s.Prefix) {
+			list = append(list, s)
+		}
+	}
+	slices.SortFunc(list, func(a, b sum) int { return busiestFirst(a.Proposal, b.Proposal) })
+	return list[:min(len(list), MaxProposals)]
+}
+
+// Asked takes the report of each node, and returns the prefixes on which all nodes have to report: the clients of a node that does not
+// propose a prefix may use it as a cache.
+func (c *Cluster) Asked(reports [][]Proposal) (prefixes []string) {
+	for _, s := range c.busiest(reports) {
+		prefixes = append(prefixes, s.Prefix)
+	}
+	return prefixes
+}
+
+// Choose takes the report of each node, and returns the families to learn, the busiest one first. Of two prefixes with keys in common it
+// takes the shorter one: otherwise its commands would still span.
+func (c *Cluster) Choose(reports [][]Proposal) (chosen []Proposal) {
+	for _, s := range c.busiest(reports) {
+		if s.nodes == len(reports) && 10*s.Rate >= s.All && !s.Tied {
+			chosen = append(chosen, s.Proposal)
 		}
 	}
 	all := slices.Clone(chosen)
 	chosen = slices.DeleteFunc(chosen, func(p Proposal) bool {
 		return slices.ContainsFunc(all, func(o Proposal) bool { return o != p && strings.HasPrefix(p.Prefix, o.Prefix) })
 	})
-	slices.SortFunc(chosen, busiestFirst)
-	return chosen[:max(min(len(chosen), MaxProposals, slot.MaxFamilies-len(c.Learned)), 0)]
+	return chosen[:max(min(len(chosen), slot.MaxFamilies-len(c.Learned)), 0)]
 }
 
 // Absorbed returns the families that end because shorter prefixes are learned.

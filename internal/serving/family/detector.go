@@ -28,10 +28,14 @@ const (
 	MaxPipeline = 4
 )
 
-// Proposal is a family, with its spanning commands a second.
+// Proposal is what a node has seen of a prefix.
 type Proposal struct {
 	Prefix string
-	Rate   uint64
+	// Rate is the number of spanning commands a second, and 0 if they make no family at this node. All counts all commands on the prefix.
+	Rate, All uint64
+	// Tied is set if a command has used one of its keys together with a {tag} of the same slot, as in user:1 and {user:1}:cart. A family
+	// would part them.
+	Tied bool
 }
 
 // Sampler picks the samples among the commands of one session. The value is the state of a linear congruential generator; any will do.
@@ -118,9 +122,12 @@ func (d *Detector) sample(cmd *eval.Command, joint bool, weight uint32) {
 	used := usedKeys{layout: d.layout.Load()}
 	cmd.EachKey(func(database uint8, key []byte) bool {
 		used.add(database, key)
-		return joint
+		return joint || used.count < tableSize
 	})
-	prefix := used.family()
+	var prefix []byte
+	if joint {
+		prefix = used.family()
+	}
 	if prefix == nil && !d.watching.Load() {
 		return
 	}
@@ -131,12 +138,13 @@ func (d *Detector) sample(cmd *eval.Command, joint bool, weight uint32) {
 			c.add(used.hashes[:used.count], weight)
 		}
 	}
-	for n := slot.MinFamily; n <= min(len(used.first), slot.MaxFamily); n++ {
+	for n := slot.MinFamily; n <= min(len(used.untagged), slot.MaxFamily); n++ {
 		if d.lengths[n] == 0 {
 			continue
 		}
-		if c := d.candidates[string(used.first[:n])]; c != nil {
-			c.intervals[0].all += weight
+		if c := d.candidates[string(used.untagged[:n])]; c != nil {
+			now := &c.intervals[0]
+			now.all, now.tied = now.all+weight, now.tied || used.tagged && !used.several
 		}
 	}
 }
@@ -147,19 +155,23 @@ func (d *Detector) candidate(prefix []byte) *candidate {
 	if c != nil || len(d.candidates) >= maxCandidates {
 		return c
 	}
+	return d.add(string(prefix))
+}
+
+func (d *Detector) add(prefix string) *candidate {
 	if d.candidates == nil {
 		d.candidates = map[string]*candidate{}
 	}
-	c = new(candidate)
-	d.candidates[string(prefix)] = c
+	c := new(candidate)
+	d.candidates[prefix] = c
 	d.lengths[len(prefix)]++
 	d.watching.Store(true)
 	return c
 }
 
-// Tick takes the time and the current layout. It should be called every two seconds. It returns the proposals, the busiest one first.
-// The caller must not modify them.
-func (d *Detector) Tick(now time.Duration, l *slot.Layout) []Proposal {
+// Tick takes the time, the current layout, and the result of Cluster.Asked. It should be called every two seconds. It returns the answers
+// for those prefixes, and then its own proposals, the busiest one first. The caller must not modify them.
+func (d *Detector) Tick(now time.Duration, l *slot.Layout, asked []string) []Proposal {
 	if d == nil {
 		return nil
 	}
@@ -172,17 +184,29 @@ func (d *Detector) Tick(now time.Duration, l *slot.Layout) []Proposal {
 	}
 	d.began, d.proposals = now, nil
 	d.shift.Store(uint32(min(bits.Len32(d.picked.Swap(0)/maxSamples), maxShift)))
+	var own []Proposal
 	for prefix, c := range d.candidates {
-		if rate := c.endInterval(took); rate > 0 {
-			d.proposals = append(d.proposals, Proposal{prefix, rate})
+		c.asked = slices.Contains(asked, prefix)
+		p, report := c.endInterval(took)
+		if p.Prefix = prefix; report && c.asked {
+			d.proposals = append(d.proposals, p)
+		} else if report {
+			own = append(own, p)
 		}
 		if c.quiet() {
 			delete(d.candidates, prefix)
 			d.lengths[len(prefix)]--
 		}
 	}
+	for _, prefix := range asked {
+		if d.candidates[prefix] == nil {
+			d.add(prefix)
+		}
+	}
 	d.watching.Store(len(d.candidates) > 0)
 	slices.SortFunc(d.proposals, busiestFirst)
+	slices.SortFunc(own, busiestFirst)
+	d.proposals = append(d.proposals, own...)
 	return d.proposals
 }
 
@@ -193,7 +217,7 @@ func busiestFirst(a, b Proposal) int {
 // usedKeys describes the keys of one command.
 type usedKeys struct {
 	layout          *slot.Layout
-	first           []byte
+	first, untagged []byte // the first key, and the first one without a {tag}
 	common          int    // length of the prefix of first that all keys have
 	slot            uint16 // of first
 	several, tagged bool
@@ -212,7 +236,11 @@ func (u *usedKeys) add(database uint8, key []byte) {
 		}
 		u.common, u.several = n, u.several || u.layout.Slot(database, key) != u.slot
 	}
-	u.tagged = u.tagged || bytes.IndexByte(key, '{') >= 0
+	if bytes.IndexByte(key, '{') >= 0 {
+		u.tagged = true
+	} else if u.untagged == nil {
+		u.untagged = key
+	}
 	if u.count < len(u.hashes) {
 		if h := hashOf(key); !slices.Contains(u.hashes[:u.count], h) {
 			u.hashes[u.count], u.count = h, u.count+1

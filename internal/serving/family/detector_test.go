@@ -23,13 +23,14 @@ type node struct {
 	now, next time.Duration
 	proposed  []Proposal // at the last tick
 	ever      []string
+	asked     []string
 	queues    map[int]*eval.Transaction // by connection
 }
 
 // at advances the time.
 func (n *node) at(now time.Duration) {
 	for n.now = now; n.next <= now; n.next += interval {
-		n.proposed = n.Tick(n.next, n.layout)
+		n.proposed = n.Tick(n.next, n.layout, n.asked)
 		for _, p := range n.proposed {
 			if !slices.Contains(n.ever, p.Prefix) {
 				n.ever = append(n.ever, p.Prefix)
@@ -153,7 +154,7 @@ func TestTheFamiliesOfJobQueues(t *testing.T) {
 				t.Errorf("%s, %d times as fast: %q are proposed too early", name, faster, n.ever)
 			}
 			n.replay(trace, 6*time.Second, faster)
-			if got := prefixes(new(Cluster).Choose(n.proposed)); !slices.Equal(got, want) {
+			if got := prefixes(new(Cluster).Choose([][]Proposal{n.proposed})); !slices.Equal(got, want) {
 				t.Errorf("%s, %d times as fast: %q are chosen of %v, want %q", name, faster, got, n.proposed, want)
 			}
 			n.layout = &slot.Layout{Version: 1}
@@ -161,7 +162,7 @@ func TestTheFamiliesOfJobQueues(t *testing.T) {
 				n.layout.Kept = slot.With(n.layout.Kept, slot.Keyspace{Prefix: p}, true)
 			}
 			n.replay(trace, 10*time.Second, faster)
-			if got := new(Cluster).Choose(n.proposed); len(got) > 0 {
+			if got := new(Cluster).Choose([][]Proposal{n.proposed}); len(got) > 0 {
 				t.Errorf("%s, %d times as fast: %v are still chosen", name, faster, got)
 			}
 		}
@@ -259,5 +260,38 @@ func TestManyFamilies(t *testing.T) {
 	})
 	if got := prefixes(n.proposed); len(got) != 24 || !strings.HasPrefix(got[23], "bull:") {
 		t.Errorf("%q", got)
+	}
+}
+
+// What one node sees says little: the same keys may be a cache for the clients of another one, or tied to tags there.
+func TestAllNodesHaveASay(t *testing.T) {
+	for _, c := range []struct {
+		name, there string
+		rates       [2]int // of the transactions at the first node, and of the commands at the second
+		learned     bool
+	}{
+		{"other keys", "GET page:%d", [2]int{50, 3000}, true},
+		{"some reads", "GET user:%d", [2]int{50, 200}, true},
+		{"half of the rate at each", "MULTI; SET user:%d v; SADD user:index k; EXEC", [2]int{6, 6}, true},
+		{"too rare", "GET page:%d", [2]int{6, 6}, false},
+		{"a cache", "GET user:%d", [2]int{50, 3000}, false},
+		{"tags alone", "RENAME {user:%d}:a {user:%[1]d}:b", [2]int{50, 20}, true},
+		{"writes with a tag", "MULTI; SADD {user:%d}:cart v; INCR user:%[1]d; EXEC", [2]int{50, 2}, false},
+		{"reads with a tag", "MGET user:%d {user:%[1]d}:cart", [2]int{50, 200}, false},
+	} {
+		var cluster Cluster
+		var nodes [2]node
+		learned, count := false, 0
+		for range 15 {
+			for i, text := range []string{"MULTI; SET user:%d v; SADD user:index k; EXEC", c.there} {
+				nodes[i].run(interval, c.rates[i], func(int) string { count++; return fmt.Sprintf(text, count) })
+			}
+			reports := [][]Proposal{nodes[0].proposed, nodes[1].proposed}
+			nodes[0].asked, nodes[1].asked = cluster.Asked(reports), cluster.Asked(reports)
+			learned = learned || slices.Contains(prefixes(cluster.Choose(reports)), "user:")
+		}
+		if learned != c.learned {
+			t.Errorf("%s: learned is %v, with the reports %v and %v", c.name, learned, nodes[0].proposed, nodes[1].proposed)
+		}
 	}
 }

@@ -9,8 +9,9 @@
 // A short pipeline of writes counts like such a command if all its keys recur, as Sidekiq's SADD and LPUSH do. In one slot it takes one
 // log entry instead of one for each write.
 //
-// Each node's status carries its proposals. The leader of the system group adds them up (Cluster.Choose), and moves the families with ten
-// commands a second. Attempts spaces its tries if one cannot move.
+// Each node's status carries its proposals. If those of a prefix add up to ten commands a second, every node watches it, and reports what its own
+// clients do with it (Cluster.Asked). The leader of the system group moves it if the tenth holds for all nodes together, and no command ties
+// its keys to a {tag} (Cluster.Choose). Attempts spaces its tries if one cannot move.
 // Proposals are only advice: a wrong or lost one costs speed, never data.
 //
 // Source: Serafini et al., Clay (VLDB 2016), for beginning at a hot key.
