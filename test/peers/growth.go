@@ -15,6 +15,8 @@ import (
 
 // The group growth measures the gain from more nodes. A few cores cannot show that by throughput, so it counts the operations for each second of
 // processor time of the busiest node. Each program has a cluster of its own, which grows from three nodes to twelve while the program runs.
+// The nodes are capped while they are measured. Otherwise three nodes would be saturated and twelve would not, and a node that waits
+// does less in each turn.
 
 const (
 	fewNodes, manyNodes = 3, 12
@@ -139,6 +141,10 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	defer stop()
 	var first, last cpuSample
 	var sampling error
+	lift, err := g.capNodes(o.cores)
+	if err != nil {
+		return m, fmt.Errorf("%w; -cap 0 measures without a cap", err)
+	}
 	m.operations, err = g.row.program(running, o, g.c.Addresses(), func(done int64) {
 		if running.Err() != nil {
 			return
@@ -150,7 +156,7 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 			stop()
 		}
 	})
-	if err := errors.Join(err, sampling, ctx.Err()); err != nil {
+	if err := errors.Join(err, lift(), sampling, ctx.Err()); err != nil {
 		return m, err
 	}
 	after, err := g.requests(ctx)
@@ -161,6 +167,25 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	m.perSecond = float64(last.done-first.done) / last.busiest(first).Seconds()
 	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations), g.failed}
 	return m, err
+}
+
+// capNodes gives each node so many cores, until lift is called.
+func (g *growing) capNodes(cores float64) (lift func() error, err error) {
+	var lifts []func() error
+	lift = func() (err error) {
+		for _, l := range lifts {
+			err = errors.Join(err, l())
+		}
+		return err
+	}
+	for i := 0; cores > 0 && i < len(g.c.Nodes); i++ {
+		l, err := cluster.CapCPU(g.c.Nodes[i].PID(), cores)
+		if err != nil {
+			return nil, errors.Join(err, lift())
+		}
+		lifts = append(lifts, l)
+	}
+	return lift, nil
 }
 
 // requests returns the number of requests that the nodes have sent each other.
@@ -212,8 +237,12 @@ func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
 const maxMGETRequests = 8.4
 
 func writeGrowth(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.\n\n",
-		machine(), o.each, o.size, o.keys, o.duration)
+	capped := "no cap"
+	if o.cores > 0 {
+		capped = fmt.Sprint("each node capped to ", o.cores, " core")
+	}
+	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.\n\n",
+		machine(), capped, o.each, o.size, o.keys, o.duration)
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range growthRows {

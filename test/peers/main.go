@@ -33,7 +33,8 @@ type options struct {
 	duration    time.Duration
 	keys, size  int
 	connections int
-	each        int // connections for each node in the group growth
+	each        int     // connections for each node in the group growth
+	cores       float64 // for each node in that group
 	out         string
 	only        string
 	limits, doc bool
@@ -56,6 +57,7 @@ func main() {
 	flag.IntVar(&o.size, "size", 100, "bytes of a value")
 	flag.IntVar(&o.connections, "connections", 50, "client connections, spread over all nodes")
 	flag.IntVar(&o.each, "each", 128, "connections, or jobs under way, for each node in the group growth")
+	flag.Float64Var(&o.cores, "cap", 0.1, "cores of each node in the group growth while it is measured; needs root. 0 means no cap")
 	flag.StringVar(&o.out, "out", "", "directory for the results (default bench-results in the repository's root)")
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
 	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
