@@ -31,7 +31,7 @@ func TestList(t *testing.T) {
 		index := func() int { return rapid.IntRange(0, max(len(model)-1, 0)).Draw(t, "index") }
 		remove := func(from, n int) {
 			n = min(n, len(model)-from)
-			estimated = (estimated || n > 128) && n < len(model)
+			estimated = estimated || n > 128
 			l.Remove(from, n)
 			model = slices.Delete(model, from, from+max(n, 0))
 		}
@@ -85,7 +85,7 @@ func TestList(t *testing.T) {
 				if r, _ := v.Get(key); r.Elements.Number > 0 {
 					large++
 				}
-				if !estimated {
+				if estimated = estimated && len(model) > 0; !estimated { // an empty list is deleted with its estimate
 					mustKnowSize(t, v)
 				}
 				l = open()

@@ -36,6 +36,7 @@ const (
 	wholeKey keyPart = iota
 	keptTTL          // the value, by SET with KEEPTTL
 	keySum
+	firstTTL // the latest TTL at the time of the first one, which has kept an earlier TTL from ending
 	keyTTL
 	oneField
 	fieldSum
@@ -69,23 +70,20 @@ func (d *digest) add(e *held) {
 	}
 	switch {
 	case kind == hint.Set && len(args) == 4 && e.Command.Spec.Name == "set":
-		d.remove(subject{part: keySum})
-		d.remove(subject{part: keptTTL})
+		d.supersede(subject{part: keySum}, subject{part: keptTTL})
 		d.put(subject{part: keptTTL}, e, args)
 	case kind == hint.Set, kind == hint.Delete:
 		d.replace(e, args)
 		d.expires = expiryOf(e)
 	case kind == hint.Expire:
-		d.remove(subject{part: keyTTL})
-		d.put(subject{part: keyTTL}, e, args)
-		d.expires = expiryOf(e)
+		d.expire(e)
 	case kind == hint.Increment:
 		d.increment(subject{part: keySum}, e, []byte("incrby"), e.Key())
 	case kind == hint.IncrementField:
 		d.increment(subject{fieldSum, string(args[2])}, e, args[:3]...)
 	case kind != hint.None:
 		for pair := range slices.Chunk(args[2:], kind.FieldStep()) {
-			d.remove(subject{fieldSum, string(pair[0])})
+			d.supersede(subject{fieldSum, string(pair[0])}, subject{oneField, string(pair[0])})
 			d.put(subject{oneField, string(pair[0])}, e, slices.Concat(args[:2], pair))
 		}
 	}
@@ -97,16 +95,40 @@ func (d *digest) replace(e *held, args [][]byte) {
 	d.put(subject{part: wholeKey}, e, args)
 }
 
-// put sets the command for a subject. It keeps its place if there is one already.
+// expire adds a hint that sets the TTL.
+func (d *digest) expire(e *held) {
+	args := e.Command.Args
+	if d.expires = expiryOf(e); d.expires != 0 {
+		args = [][]byte{[]byte("pexpireat"), e.Key(), strconv.AppendInt(nil, d.expires, 10)}
+	}
+	d.put(subject{part: firstTTL}, e, args)
+	d.remove(subject{part: keyTTL})
+	d.put(subject{part: keyTTL}, e, e.Command.Args)
+}
+
+// put sets the command for a subject. It keeps its place if there is one already, and up to the first TTL also its time.
 func (d *digest) put(of subject, e *held, args [][]byte) *step {
 	s := d.latest[of]
 	if s == nil {
-		s = &step{order: d.added}
+		s = &step{order: d.added, from: e}
 		d.added++
 		d.steps, d.latest[of] = append(d.steps, s), s
 	}
-	s.from, s.args = e, args
+	if first := d.latest[subject{part: firstTTL}]; first == nil || s.order > first.order {
+		s.from = e
+	}
+	s.args = args
 	return s
+}
+
+// supersede drops the sum of increments, before the step for its value is put. That step takes its place, unless it has an earlier one.
+// Otherwise a TTL in between would find no key.
+func (d *digest) supersede(sum, value subject) {
+	if s := d.latest[sum]; s != nil && d.latest[value] == nil {
+		d.latest[value] = s
+		delete(d.latest, sum)
+	}
+	d.remove(sum)
 }
 
 func byOrder(a, b *step) int { return cmp.Compare(a.order, b.order) }
@@ -180,7 +202,7 @@ func fieldsOf(c *request.Command) (fields [][]byte, distance int, ok bool) {
 func (d *digest) appendFor(dst []hint.Hint, c *request.Command) []hint.Hint {
 	steps := d.steps
 	if fields, distance, ok := fieldsOf(c); ok && len(steps) > fewSteps {
-		steps = append(slices.Clone(steps[:fewSteps]), d.latest[subject{part: keyTTL}])
+		steps = append(slices.Clone(steps[:fewSteps]), d.latest[subject{part: firstTTL}], d.latest[subject{part: keyTTL}])
 		for i := 0; i < len(fields); i += distance {
 			steps = append(steps, d.latest[subject{oneField, string(fields[i])}], d.latest[subject{fieldSum, string(fields[i])}])
 		}

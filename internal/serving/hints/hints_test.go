@@ -280,6 +280,35 @@ func TestADigestHasTheEffectOfItsHints(t *testing.T) {
 	})
 }
 
+// A TTL stays when a later command replaces the one that has created the key.
+func TestAPreviewKeepsTheTTL(t *testing.T) {
+	for _, lines := range [][]string{
+		{"incr k", "expire k 9", "set k 5 keepttl"},
+		{"set k 4 keepttl", "expire k 9", "incr k", "set k 5 keepttl"},
+		{"hincrby k f 1", "expire k 9", "hset k f 5"},
+	} {
+		n := newNode(t)
+		for _, line := range lines {
+			n.do(line)
+		}
+		if got := n.do("ttl k"); got != ":9\r\n" {
+			t.Errorf("after %q, the TTL is %q", lines, got)
+		}
+	}
+}
+
+// A counter whose TTL is renewed again and again outlives its first TTL.
+func TestAPreviewFollowsARenewedTTL(t *testing.T) {
+	n := newNode(t)
+	n.do("set k 8 ex 2")
+	for i := range 5 {
+		n.At(n.now + time.Second)
+		if got, want := n.do("incr k")+n.do("expire k 2"), fmt.Sprintf(":%d\r\n:1\r\n", 9+i); got != want {
+			t.Fatalf("after %d s: %q, want %q", i+1, got, want)
+		}
+	}
+}
+
 func FuzzDecodeCopy(f *testing.F) {
 	f.Add(copyOf(1, 1, 2).Hints)
 	f.Fuzz(func(t *testing.T, b []byte) {
