@@ -18,7 +18,11 @@ import (
 func tuneCollector(ctx context.Context, cfg config.Serve) {
 	if os.Getenv("GOGC") == "" {
 		g := &growth{set: debug.SetGCPercent, load: busyPercent, heap: busyPercent}
-		go followLoad(ctx, node.ProcessTime, g.setForLoad)
+		go followLoad(ctx, measureLoad, func(percent int) {
+			if g.setForLoad(percent); percent == restPercent {
+				debug.FreeOSMemory()
+			}
+		})
 		afterEachCollection(ctx, func() {
 			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 			metrics.Read(heap)
@@ -84,10 +88,30 @@ const (
 	// loadEvery is how often the load is measured, and idleShare the share of a processor below which a node is idle.
 	loadEvery = 5 * time.Second
 	idleShare = 0.03
+	// A node is idle, too, if it allocates less than the live data in slowGarbage measurements. Thousands of tablets need some processor
+	// time without any client.
+	slowGarbage = 16
 )
 
-// followLoad sets the percentage for the garbage collector until ctx ends. used returns the processor time of this process.
-func followLoad(ctx context.Context, used func() time.Duration, set func(percent int)) {
+// load is the work of this process since its start.
+type load struct {
+	cpu             time.Duration
+	allocated, live uint64 // bytes
+}
+
+func measureLoad() load {
+	heap := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	metrics.Read(heap)
+	return load{node.ProcessTime(), heap[0].Value.Uint64(), heap[1].Value.Uint64()}
+}
+
+// busySince reports whether the process was busy since the measurement before.
+func (l load) busySince(last load) bool {
+	return l.cpu-last.cpu >= time.Duration(idleShare*float64(loadEvery)) && slowGarbage*(l.allocated-last.allocated) >= l.live
+}
+
+// followLoad sets the percentage for the garbage collector until ctx ends.
+func followLoad(ctx context.Context, used func() load, set func(percent int)) {
 	percent, last, idle := busyPercent, used(), 0
 	set(percent)
 	ticker := time.NewTicker(loadEvery)
@@ -100,7 +124,7 @@ func followLoad(ctx context.Context, used func() time.Duration, set func(percent
 		}
 		now, want := used(), busyPercent
 		switch idle++; {
-		case now-last >= time.Duration(idleShare*float64(loadEvery)):
+		case now.busySince(last):
 			idle = 0
 		case idle < restAfter:
 			want = idlePercent

@@ -18,7 +18,7 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var used atomic.Int64
 		var percents []int
-		go followLoad(ctx, func() time.Duration { return time.Duration(used.Load()) }, func(percent int) {
+		go followLoad(ctx, func() load { return load{cpu: time.Duration(used.Load())} }, func(percent int) {
 			percents = append(percents, percent)
 		})
 		for _, share := range []float64{0.5, 0.001, 0.002, 0.04, 0.001, 0.001, 0.001, 0.001, 0.04} {
@@ -32,6 +32,15 @@ func TestAnIdleNodeKeepsASmallHeap(t *testing.T) {
 			t.Errorf("the percentages were %v, want %v", percents, want)
 		}
 	})
+}
+
+// Thousands of idle tablets take some processor time, and make little garbage. That must not earn them four times their size.
+func TestLittleGarbageIsNoLoad(t *testing.T) {
+	for allocated, want := range map[uint64]bool{5 << 20: false, 50 << 20: true} {
+		if got := (load{cpu: loadEvery / 20, allocated: allocated, live: 200 << 20}).busySince(load{}); got != want {
+			t.Errorf("after %d bytes, busy is %v", allocated, got)
+		}
+	}
 }
 
 // The collector's limit follows --memory, and never exceeds the machine.
