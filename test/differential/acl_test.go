@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -137,7 +138,7 @@ func randomRules(random *rand.Rand, samples [][]string) (rules []string) {
 		}, sample[min(1, len(sample)-1)])
 		word = word[:min(len(word), 20)]
 		pattern := pick("*", word, word[:len(word)/2]+"*", "*"+word[len(word)/2:], "*[0-4]")
-		rule := pick("+", "+", "-") + pick("@all", "@"+pick(command.CategoryNames()...), "@"+pick("read", "write", "slow", "fast"), sample[0], sample[0]+"|"+word)
+		rule := pick("+", "+", "-") + pick("@all", "@"+pick(categoriesOfRedis7...), "@"+pick("read", "write", "slow", "fast"), sample[0], sample[0]+"|"+word)
 		switch random.IntN(8) {
 		case 0, 1, 2:
 			rule = pick("~", "%R~", "%W~", "%RW~") + pattern
@@ -245,3 +246,6 @@ func loadFileOfRedis(t *testing.T, addr string) {
 	verb(t, 1, "NOPERM", "users", "dump", "--addr", addr, "--user", "replica")
 	verb(t, 0, "user app on sanitize-payload #pbkdf2-sha256:", "users", "dump", "--addr", addr)
 }
+
+// categoriesOfRedis7 lacks the categories of the modules of Redis 8.
+var categoriesOfRedis7 = (eval.JSONCategory - 1).Names()

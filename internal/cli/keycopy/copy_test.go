@@ -267,8 +267,8 @@ func TestAQueueIsReadWhileItMoves(t *testing.T) {
 // A key that a server refuses is deleted there, with all its parts, and the keys behind it are stored. A key of a module is refused, too.
 func TestOtherKeysAreStoredAfterARefusedOne(t *testing.T) {
 	from := script{
-		"SCAN 0 COUNT 1000": {[]any{"0", []any{"json"}}},
-		"TYPE json":         {"ReJSON-RL"}, "PTTL json": {int64(-1)},
+		"SCAN 0 COUNT 1000": {[]any{"0", []any{"series"}}},
+		"TYPE series":       {"TSDB-TYPE"}, "PTTL series": {int64(-1)},
 	}
 	var sent, refused []string
 	w := Writer{
@@ -303,10 +303,10 @@ func TestOtherKeysAreStoredAfterARefusedOne(t *testing.T) {
 	)
 	wantSent := []string{
 		"MULTI", "DEL s", "SADD s a", "EXEC", "MULTI", "SADD s huge", "EXEC", "DEL s",
-		"SET x huge", "SET y 1", "DEL x", "DEL json",
+		"SET x huge", "SET y 1", "DEL x", "DEL series",
 	}
 	wantRefused := []string{
-		"0 s: ERR an argument is over the limit", "0 x: ERR an argument is over the limit", "0 json: the type ReJSON-RL cannot be copied",
+		"0 s: ERR an argument is over the limit", "0 x: ERR an argument is over the limit", "0 series: the type TSDB-TYPE cannot be copied",
 	}
 	if err != nil || !reflect.DeepEqual(sent, wantSent) || !reflect.DeepEqual(refused, wantRefused) {
 		t.Errorf("%v\nsent %q\nwant %q\nrefused %q\nwant    %q", err, sent, wantSent, refused, wantRefused)

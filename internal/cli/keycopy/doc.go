@@ -31,7 +31,7 @@
 // neither side holds more than a part of a collection in memory. A collection that changes while it is read may miss changes, or
 // have an element of a list twice. A large stream loses its pending entries that were deleted, because no command creates those.
 //
-// A key that cannot be copied does not end a copy: one of a module, or one that exceeds a limit of the target. Writer.Refused is called
+// A key that cannot be copied does not end a copy: one of an unknown module, or one that exceeds a limit of the target. Writer.Refused is called
 // for it, and the target does not have it afterwards. All other errors end the copy.
 //
 // Storing a key replaces its earlier value. So an import that was interrupted can be repeated, from the first line of any key.

@@ -3,6 +3,8 @@ package keycopy
 import (
 	"context"
 	"slices"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // Key is a key with its value, or with a part of a large collection.
@@ -45,8 +47,8 @@ func (t Type) isOther() bool {
 	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream}, t)
 }
 
-// isOfModule reports whether t is the type of a module of Redis. Their names have nine characters.
-func (t Type) isOfModule() bool { return len(t) == 9 }
+// isOfModule reports whether t is the type of a module of Redis that Quord lacks. Their names have nine characters.
+func (t Type) isOfModule() bool { return len(t) == 9 && rdb.ModuleKind(string(t)) == 0 }
 
 // IsPayload reports whether the only element of the key is a payload of DUMP.
 func (k *Key) IsPayload() bool { return k.Type == Stream && k.Build == nil || k.Type.isOther() }

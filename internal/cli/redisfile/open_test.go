@@ -55,26 +55,26 @@ func commands(all ...string) string {
 func TestFiles(t *testing.T) {
 	const (
 		noChecksum = "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-		jsonType   = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03" // ReJSON-RL, version 3
+		otherType  = "\x81\x49\xe2\x52\x38\xdf\x91\x2c\x03" // SeJSON-RL, version 3
 		oneString  = "REDIS0009\x00\x01a\x011" + noChecksum
 	)
 	for name, c := range map[string]struct{ file, want string }{
 		"zipmap, seconds": {"REDIS0003\xfe\x02\xfd\x02\x00\x00\x00\x09\x01h\x09\x01\x01f\x01\x02v..\xff\xff", "2 h 2000 [f v] <nil>"},
 		"module": {
-			"REDIS0009\xf7" + jsonType + "\x02\x02\x00\x07\x01j" + jsonType + "\x05\x02{}\x04........\x00" + oneString[9:],
-			"0 a 0 [1] <nil>|0 j 0 [] the type ReJSON-RL of a module cannot be copied",
+			"REDIS0009\xf7" + otherType + "\x02\x02\x00\x07\x01j" + otherType + "\x05\x02{}\x04........\x00" + oneString[9:],
+			"0 a 0 [1] <nil>|0 j 0 [] the type SeJSON-RL of a module cannot be copied",
 		},
 		"preamble":            {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
 		"bytes after the end": {oneString + "0123abc", "0 a 0 [1] <nil>"},
 		"relative expiry":     {commands("SET a 1 EX 5000"), "0 a later [1] <nil>"},
 		"script":              {commands("SCRIPT LOAD return", "EVAL redis.call('SET',KEYS[1],7) 1 a"), "0 a 0 [7] <nil>"},
 		"flush":               {commands("SET a 1", "FLUSHALL ASYNC", "SET b 1"), "0 b 0 [1] <nil>"},
-		"command of a module": {commands("JSON.SET j $ 1"), `0 j 0 [] "JSON.SET" in the append-only file fails: ERR unknown command "JSON.SET"`},
+		"command of a module": {commands("TS.ADD j 1 1"), `0 j 0 [] "TS.ADD" in the append-only file fails: ERR unknown command "TS.ADD"`},
 		"refused value that moves": {
 			commands("SET a 1", "X.ADD a 1", "RENAME a b", "MOVE b 1", "DEL a b", "SWAPDB 1 2"),
 			`2 b 0 [] "X.ADD" in the append-only file fails: ERR unknown command "X.ADD"`,
 		},
-		"flushed module's key": {commands("JSON.SET j $ 1", "FLUSHDB", "SET j 1"), "0 j 0 [1] <nil>"},
+		"flushed module's key": {commands("TS.ADD j 1 1", "FLUSHDB", "SET j 1"), "0 j 0 [1] <nil>"},
 		"array": { // as Redis 8.8 writes it
 			"REDIS0014\x1c\x01r\x02\x00\x03\x03\x05hello\x04\x01\x0c\x00\x00\x00\x00\x00\x00\x00" + oneString[9:],
 			"0 a 0 [1] <nil>|0 r 0 [] the type array cannot be copied",
@@ -85,7 +85,7 @@ func TestFiles(t *testing.T) {
 			"0 h 0 [f v g 5] <nil>|0 p 0 [f w g 9] <nil>",
 		},
 		"data of a module at a key": {"REDIS0015\xf3\x01name\x02\x05\x00" + oneString[9:], "0 a 0 [1] <nil>"},
-		"deleted module's key":      {commands("JSON.SET j $ 1", "DEL j", "SET j 1"), "0 j 0 [1] <nil>"},
+		"deleted module's key":      {commands("TS.ADD j 1 1", "DEL j", "SET j 1"), "0 j 0 [1] <nil>"},
 	} {
 		if got, err := content(t, c.file); strings.Join(got, "|") != c.want || err != nil {
 			t.Errorf("%s: %q, %v, want %q", name, got, err, c.want)

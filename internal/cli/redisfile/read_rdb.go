@@ -22,7 +22,7 @@ const (
 
 var types = map[rdb.Kind]keycopy.Type{
 	rdb.String: keycopy.String, rdb.List: keycopy.List, rdb.Set: keycopy.Set,
-	rdb.SortedSet: keycopy.SortedSet, rdb.Hash: keycopy.Hash, rdb.Stream: keycopy.Stream,
+	rdb.SortedSet: keycopy.SortedSet, rdb.Hash: keycopy.Hash, rdb.Stream: keycopy.Stream, rdb.JSON: rdb.JSONType, rdb.Bloom: rdb.BloomType,
 }
 
 // readRDB passes the content of an RDB file to v, and returns the commands after it. It calls module for the data of a

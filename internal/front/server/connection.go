@@ -166,7 +166,7 @@ func (c *session) hello(args [][]byte, out []byte) []byte {
 	out = resp.AppendInt(resp.AppendBulk(out, "id"), c.id)
 	out = appendPair(out, "mode", mode(c.clusterAware))
 	out = appendPair(out, "role", helloRole(c))
-	return resp.AppendArray(resp.AppendBulk(out, "modules"), 0)
+	return moduleList(c, nil, resp.AppendBulk(out, "modules"))
 }
 
 func appendPair(out []byte, key, value string) []byte {

@@ -77,7 +77,7 @@ var handlers = map[string]handler{
 
 	"role": role, "lastsave": (*session).lastSave, "save": save,
 	"bgsave": bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
-	"lolwut": (*session).lolwut, "module|list": reply([]byte("*0\r\n")),
+	"lolwut": (*session).lolwut, "module|list": moduleList,
 	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
 
 	"dbsize": (*session).dbSize, "scan": (*session).scan, "randomkey": (*session).randomKey, "keys": (*session).matchingKeys,

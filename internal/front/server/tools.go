@@ -30,6 +30,10 @@ func (c *session) lolwut(_ [][]byte, out []byte) []byte {
 	return resp.AppendVerbatim(out, ring+"\nQuord "+c.srv.backend.Identity().Version+", like Redis ver. "+resp.RedisVersion+"\n")
 }
 
+func moduleList(c *session, _ [][]byte, out []byte) []byte {
+	return command.AppendModules(out, c.srv.backend.Format())
+}
+
 func appendNames(out []byte, names []string) []byte {
 	out = resp.AppendArray(out, len(names))
 	for _, name := range names {

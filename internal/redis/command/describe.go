@@ -95,7 +95,9 @@ func appendCommandList(out []byte, filter [][]byte) []byte {
 		}
 		switch what := filter[2]; {
 		case eval.EqualFold(filter[1], "module"):
-			accept = func(s *eval.Spec) bool { return eval.EqualFold(what, "quord") && s.Group == "module" }
+			accept = func(s *eval.Spec) bool {
+				return eval.EqualFold(what, "quord") && s.Group == "module" || inModule(s, what)
+			}
 		case eval.EqualFold(filter[1], "aclcat"):
 			c := eval.CategoryOf(what)
 			accept = func(s *eval.Spec) bool { return s.ACL()&c != 0 }

@@ -17,7 +17,7 @@ const (
 	errIdleTime = "ERR Invalid IDLETIME value, must be >= 0"
 	errFreq     = "ERR Invalid FREQ value, must be >= 0 and <= 255"
 	errChecksum = "ERR DUMP payload version or checksum are wrong"
-	errFormat   = "ERR Bad data format"
+	errFormat   = eval.ErrPayload
 )
 
 // evalDump returns a value in the format of Redis, without its expiry.
@@ -106,6 +106,8 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)
+	case formatOfRestore(args) > v.Format():
+		return resp.AppendError(out, errFormat)
 	case errors.Is(err, rdb.ErrTooLarge) && grown:
 		return resp.AppendError(out, memory.Named(fmt.Sprintf("ERR the value takes more than %d bytes", limit)))
 	case errors.Is(err, rdb.ErrTooLarge):
@@ -115,12 +117,25 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	case grown && value.HasElementAbove(maxElement-len(args[1])):
 		return resp.AppendError(out, errLongElement)
 	}
+	t := findType(func(t *eval.Type) bool { return t.Payload == value.Kind })
+	if t == nil {
+		return resp.AppendError(out, errFormat)
+	}
+	var undo func()
+	if t.Module != nil {
+		undo = v.Savepoint()
+	}
 	existed := eval.Remove(v, args[1])
 	if at != 0 && at <= v.Now() {
 		eval.NotifyStored(v, eval.GenericEvent, "restore", args[1], 0, existed)
 		return resp.AppendOK(out)
 	}
-	findType(func(t *eval.Type) bool { return t.Payload == value.Kind }).Restore(v, args[1], value)
+	if t.Module == nil {
+		t.Restore(v, args[1], value)
+	} else if problem = t.Module.Load(v, args[1], value.Module()); problem != "" {
+		undo()
+		return resp.AppendError(out, problem)
+	}
 	if at != 0 {
 		r, _ := v.Get(args[1])
 		r.ExpireAt = at

@@ -33,6 +33,10 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	since, ok := resp.ParseInt(args[2])
 	p, err := parts.Parse(encoded)
+	t := typeOfPart(encoded)
+	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || t.Since() > v.Format()) {
+		err = kind.Unknown()
+	}
 	switch {
 	case !ok || since < 0:
 		return resp.AppendError(out, eval.ErrNotInteger)
@@ -56,7 +60,7 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		undo()
 		return resp.AppendInt(out, 1)
 	case p.Number == stored:
-		problem = storePart(v, key, &p)
+		problem = storePart(v, t, key, &p)
 	}
 	if problem != "" {
 		undo()
@@ -83,12 +87,12 @@ func shiftExpiries(p *parts.Part, by int64) {
 
 // storePart stores the first part of a key, or adds the next one. problem is the text of an error, after which the caller undoes
 // the changes.
-func storePart(v eval.View, key []byte, p *parts.Part) (problem string) {
+func storePart(v eval.View, t *eval.Type, key []byte, p *parts.Part) (problem string) {
 	replaces := p.Type == parts.String && p.Number == 0 // and sets the expiry
 	if p.Number == 0 && !replaces {
 		v.Delete(key)
 	}
-	problem = findType(func(t *eval.Type) bool { return t.Part == p.Type }).AddPart(v, key, p)
+	problem = t.AddPart(v, key, p)
 	if problem != "" || replaces && p.Last {
 		return problem
 	}

@@ -60,12 +60,12 @@ var aclCommands = []eval.Spec{{
 	},
 }}
 
-// moduleCommands answer the questions of tools that connect. There are no modules.
+// moduleCommands answer the questions of tools that connect. See AppendModules.
 var moduleCommands = []eval.Spec{{
 	Name: "module", Summary: "Commands about modules.", Since: "4.0.0", Complexity: "Depends on the subcommand.", Arity: -2,
 	Subcommands: []*eval.Spec{
 		{
-			Name: "list", Summary: "Lists the modules: there are none.", Since: "4.0.0", Complexity: eval.Constant, Arity: 2,
+			Name: "list", Summary: "Lists the modules of Redis whose commands are built in.", Since: "4.0.0", Complexity: eval.Constant, Arity: 2,
 			Flags: eval.Admin | eval.NoScript, Tips: []string{"nondeterministic_output_order"},
 		},
 		eval.HelpFor("5.0.0"),

@@ -121,7 +121,7 @@ var genericCommands = []eval.Spec{
 			eval.Optional(eval.After("IDLETIME", eval.Argument{Name: "seconds", Type: "integer"})),
 			eval.Optional(eval.After("FREQ", eval.Argument{Name: "frequency", Type: "integer"})),
 		},
-		Scope: eval.OneRecord, Eval: evalRestore, Reach: reachOfRestore,
+		Scope: eval.OneRecord, Eval: evalRestore, OptionFormat: formatOfRestore, Reach: reachOfRestore,
 	},
 	{
 		Name: "object", Summary: "Commands about the representation of a value.", Since: "2.2.3",

@@ -17,7 +17,7 @@ const (
 	ExpiredEvent
 	EvictedEvent
 	StreamEvent
-	ModuleEvent // for modules, which Quord does not have
+	ModuleEvent // for the types of Redis's modules
 	NewEvent    // a key was created
 	// KeyChannel: __keyspace@<db>__:<key>. The messages are the names of events.
 	KeyChannel

@@ -359,11 +359,13 @@ const (
 	BlockingCategory
 	HyperLogLogCategory
 	GeoCategory
+	JSONCategory
+	BloomCategory
 )
 
 var CategoryNames = [...]string{
 	"keyspace", "read", "write", "string", "fast", "slow", "admin", "dangerous", "connection", "scripting", "bitmap",
-	"hash", "list", "set", "sortedset", "pubsub", "transaction", "stream", "blocking", "hyperloglog", "geo",
+	"hash", "list", "set", "sortedset", "pubsub", "transaction", "stream", "blocking", "hyperloglog", "geo", "json", "bloom",
 }
 
 // Names returns the category names for ACL CAT, without the '@'.

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -17,12 +18,14 @@ type Type struct {
 	Part    parts.Type
 	// Sections holds the commands.
 	Sections []Section
+	// Module is set if Redis has the type in a module.
+	Module *Module
 
 	// Encoding returns the reply of OBJECT ENCODING: the encoding that Redis 7.0 gives to such a value when it is new.
 	Encoding func(v View, key []byte, r *record.Record) string
 	// Dump appends the payload of DUMP.
 	Dump func(v View, key []byte, r *record.Record, out []byte) []byte
-	// Restore stores a value, which is not empty, under a key that does not exist.
+	// Restore stores a value, which is not empty, under a key that does not exist. A Module has Load instead.
 	Restore func(v View, key []byte, value *rdb.Value)
 	// NextPart adds the elements from the position at on to a part of a backup, as long as they fit. It moves the position to
 	// the next element, and reports whether there is none. The first position is all zeros.
@@ -36,6 +39,28 @@ type Type struct {
 	// Len returns the number of elements at any key, and false if it holds another type. It is set if commands wait for
 	// elements (see ElementsOf).
 	Len func(v View, key []byte) (n int, ok bool)
+}
+
+// Module describes the module of Redis that has a type. The type's first section has the Group of the module's commands.
+type Module struct {
+	// Name and Version are those of MODULE LIST, where libraries look for the type.
+	Name    string
+	Version int64
+	// Rule brings the type. Older formats refuse its payloads and parts as unknown.
+	Rule *format.Rule
+	// Load is like Type.Restore, but has to check the value. problem is the text of an error, after which the caller undoes the changes.
+	Load func(v View, key []byte, m *rdb.ModuleReader) (problem string)
+}
+
+// ErrPayload is the error of RESTORE for a malformed value.
+const ErrPayload = "ERR Bad data format"
+
+// Since returns the first format that has the type.
+func (t *Type) Since() format.Number {
+	if t.Module == nil {
+		return format.Oldest
+	}
+	return t.Module.Rule.Since
 }
 
 // Section is a section of the command table. All its commands have the Group and the Categories.

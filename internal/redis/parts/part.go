@@ -19,6 +19,8 @@ const (
 	SortedSet
 	Hash
 	Stream
+	JSON
+	Bloom
 )
 
 // Head is the beginning of a part.
@@ -33,7 +35,7 @@ type Head struct {
 // Part is a decoded part. Only the fields of its type are set.
 type Part struct {
 	Head
-	// Texts holds the next bytes of a string, the elements of a list, or the members of a set.
+	// Texts holds the next bytes of a string, the elements of a list, the members of a set, or the texts of a later type.
 	Texts   [][]byte
 	Members []collection.Scored
 	Fields  []collection.Field
@@ -67,6 +69,17 @@ type Counters struct {
 // The kinds of the elements of a stream.
 const entryTag, groupTag, consumerTag, pendingTag, countersTag = 'e', 'g', 'c', 'p', 's'
 
+// TypeOf returns the type of an encoded part, or 0 if it is empty. It checks nothing.
+func TypeOf(b []byte) Type {
+	if len(b) == 0 {
+		return 0
+	}
+	return Type(b[0])
+}
+
+// Unknown returns the error of a version that lacks the type.
+func (t Type) Unknown() error { return fmt.Errorf("a value has the type %d: %w", t, ErrUnknown) }
+
 // ParseHead decodes the beginning of a part.
 func ParseHead(b []byte) (Head, error) {
 	r := codec.NewReader(b)
@@ -77,8 +90,8 @@ func parseHead(r *codec.Reader) (Head, error) {
 	kind, last := Type(r.Byte()), r.Byte()
 	h := Head{Type: kind, Last: last == 1, Number: r.Uvarint(), ExpireAt: decodeTime(r)}
 	switch {
-	case kind > Stream:
-		return Head{}, fmt.Errorf("a value has the type %d: %w", kind, ErrUnknown)
+	case kind > Bloom:
+		return Head{}, kind.Unknown()
 	case r.Failed() || kind == 0 || last > 1:
 		return Head{}, fmt.Errorf("the beginning of a value is %w", ErrDamaged)
 	}

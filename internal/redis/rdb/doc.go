@@ -13,7 +13,7 @@
 // The package writes version 10, that of Redis 7.0, and every later version of Redis and Valkey reads it. Only hashes
 // with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect.
 //
-// It reads the payloads of Redis 2.6 to 8.10 and Valkey 7.2 to 9.0, except modules and arrays.
+// It reads the payloads of Redis 2.6 to 8.10 and Valkey 7.2 to 9.0, except arrays, and modules other than JSON and Bloom filters.
 //
 // # Format
 //
@@ -28,6 +28,7 @@
 //	 3 sorted set            count; for each member: text, score as decimal text with its own length byte
 //	 4 hash                  count; for each field: text, text
 //	 5 sorted set            count; for each member: text, score as a double
+//	 7 value of a module     module.go
 //	10 list, 12 sorted set, 13 hash    a ziplist as text
 //	11 set                   an intset as text
 //	14 list                  count, ziplists as texts

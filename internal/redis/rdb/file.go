@@ -29,7 +29,6 @@ const (
 	recordEnd       = 255
 
 	// These types occur only in files.
-	typeModule     = 7
 	typeHashZipmap = 9
 	typeArray      = 28
 
@@ -65,9 +64,10 @@ type File struct {
 	r        reader
 	version  int
 	database int
-	encoding byte // of the value that comes next
-	preamble bool // the file says that it begins an append-only file
-	names    int  // bytes of all templates
+	encoding byte   // of the value that comes next
+	module   uint64 // the number at its beginning, if it is that of a module
+	preamble bool   // the file says that it begins an append-only file
+	names    int    // bytes of all templates
 }
 
 // Record is a key, a library of functions, or data of a module.
@@ -77,7 +77,7 @@ type Record struct {
 	Database int
 	Key      []byte // nil if the record has no key
 	ExpireAt int64  // in milliseconds since 1970; 0 means never
-	// Module is the name of the type of a module's data, which File skips.
+	// Module is the name of the type of a module's data. File skips the data, unless it has a Kind.
 	Module string
 	// Array is set for a key with an array of Redis 8.8, which File skips.
 	Array bool
@@ -143,7 +143,9 @@ func (f *File) Next() (Record, error) {
 		case typeLibrary:
 			return Record{Library: r.name()}, f.failure()
 		case recordModule:
-			return Record{Module: r.skipModule()}, f.failure()
+			next = Record{Module: moduleName(r.number())}
+			r.skipModuleData()
+			return next, f.failure()
 		default:
 			return f.key(b[0], next)
 		}
@@ -168,7 +170,11 @@ func (f *File) key(encoding byte, next Record) (Record, error) {
 	}
 	next.Database, next.Key = f.database, append([]byte{}, f.r.name()...)
 	if encoding == typeModule {
-		next.Module = f.r.skipModule()
+		f.module = f.r.number()
+		next.Module = moduleName(f.module)
+		if next.Kind = ModuleKind(next.Module); next.Kind == 0 {
+			f.r.skipModuleData()
+		}
 	}
 	if next.Array {
 		f.r.skipArray()
@@ -179,7 +185,7 @@ func (f *File) key(encoding byte, next Record) (Record, error) {
 // Parts has the functions that take the parts of a value. The bytes are valid only during a call. After one has returned
 // false, the File is unusable.
 type Parts struct {
-	Element func([]byte) bool // a string, or an element of a list or a set
+	Element func([]byte) bool // a string, an element of a list or a set, or the payload of a module's value
 	Member  func([]byte, float64) bool
 	Field   func(Field) bool
 	Entry   func(StreamEntry) bool
@@ -196,6 +202,10 @@ func (f *File) Value(p Parts) error {
 	switch kind := kinds[f.encoding]; {
 	case f.encoding == typeHashZipmap:
 		r.zipmap(p.Field)
+	case f.encoding == typeModule:
+		if payload := r.modulePayload(f.module); r.err == nil {
+			p.Element(payload)
+		}
 	case kind == String:
 		if text := r.name(); r.err == nil {
 			p.Element(text)
@@ -260,38 +270,6 @@ func (r *reader) takeOrZeros(n int) []byte {
 		return b
 	}
 	return make([]byte, n)
-}
-
-// skipModule skips the data of a module, and returns the name of its type. The data begins with a number that has this name.
-func (r *reader) skipModule() string {
-	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	id, name := r.number(), make([]byte, 9)
-	for i := range name {
-		name[i] = letters[id>>(58-6*i)&63]
-	}
-	r.skipModuleData()
-	return string(name)
-}
-
-// skipModuleData skips values that each begin with their kind.
-func (r *reader) skipModuleData() {
-	for r.err == nil {
-		r.left = maxStreamed
-		switch r.number() {
-		case 0: // the end
-			return
-		case 1, 2: // integers
-			r.number()
-		case 3: // a float
-			r.take(4)
-		case 4: // a double
-			r.take(8)
-		case 5:
-			r.name()
-		default:
-			r.fail(ErrFormat)
-		}
-	}
 }
 
 // skipArray skips an array: a count; 0, or 1 and an index; for each element its index, its kind and its value.

@@ -30,6 +30,8 @@ const (
 	SortedSet
 	Hash
 	Stream
+	JSON  // of a module, see module.go
+	Bloom // of a module
 )
 
 // The types in the first byte of a payload.
@@ -40,6 +42,7 @@ const (
 	typeSortedSetText  = 3 // with scores as text
 	typeHash           = 4
 	typeSortedSet      = 5
+	typeModule         = 7
 	typeListZiplist    = 10
 	typeSetIntset      = 11
 	typeSortedZiplist  = 12
@@ -130,6 +133,9 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
 	if int(v.encoding) < len(kinds) {
 		v.Kind = kinds[v.encoding]
 	}
+	if v.encoding == typeModule {
+		v.Kind = ModuleKindOf(payload)
+	}
 	if v.Kind == 0 || v.encoding == typeHashValkey && !valkey || v.encoding >= typeHashTemplatePack && version != Redis810 {
 		return nil, ErrFormat
 	}
@@ -148,6 +154,10 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
 	case Stream:
 		r.entries(func(StreamEntry) bool { v.Len++; return true })
 		v.stream = r.streamInfo(v.encoding)
+	case JSON, Bloom:
+		for r.number(); r.moduleItem(nil); {
+			v.Len++
+		}
 	}
 	switch {
 	case r.err != nil:
@@ -163,6 +173,9 @@ func (v *Value) reader() *reader { return &reader{b: v.body, left: v.limit} }
 
 // HasElementAbove reports whether an element, or a field with its value, may take more than n bytes.
 func (v *Value) HasElementAbove(n int) bool {
+	if v.encoding == typeModule { // its type divides the items
+		return false
+	}
 	if v.Kind == Hash && 2*v.longest > n {
 		for f := range v.Fields() {
 			if len(f.Name)+len(f.Value) > n {

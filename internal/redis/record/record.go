@@ -21,6 +21,11 @@ const (
 	SortedSet
 	Hash
 	Stream
+	JSON
+	Bloom
+
+	// LastKind is the highest number that a format has.
+	LastKind = Bloom
 )
 
 // String returns the reply of the command TYPE for k.
@@ -38,6 +43,10 @@ func (k Kind) String() string {
 		return "hash"
 	case Stream:
 		return "stream"
+	case JSON:
+		return "ReJSON-RL"
+	case Bloom:
+		return "MBbloom--"
 	}
 	return "unknown"
 }
@@ -197,7 +206,7 @@ func DecodeOwn(b []byte) (Record, error) { return decodeBody(b[:len(b)-4]) }
 // decodeBody decodes a record without its checksum.
 func decodeBody(body []byte) (Record, error) {
 	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
-	if r.Kind > Stream || body[1]&^knownFlags != 0 {
+	if r.Kind > LastKind || body[1]&^knownFlags != 0 {
 		return Record{}, format.Unknown(fmt.Sprintf("a record of the kind %d with the flags %#x", body[0], body[1]))
 	}
 	rest := body[10:]

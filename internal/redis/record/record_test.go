@@ -37,7 +37,7 @@ func TestDamageIsNoticed(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		some := rapid.SliceOfN(rapid.Byte(), 0, 40)
 		r := record.Record{
-			Kind: record.Kind(rapid.ByteMax(byte(record.Stream)).Draw(rt, "kind")), ExpireAt: rapid.Int64().Draw(rt, "expiry"),
+			Kind: record.Kind(rapid.ByteMax(byte(record.LastKind)).Draw(rt, "kind")), ExpireAt: rapid.Int64().Draw(rt, "expiry"),
 			Version: rapid.Uint64().Draw(rt, "version"), Value: some.Draw(rt, "value"),
 			PartsExpireAt: rapid.Int64().Draw(rt, "part"),
 			Elements:      record.Elements{Slot: rapid.Uint16().Draw(rt, "slot"), Number: rapid.Uint64Min(1).Draw(rt, "number")},

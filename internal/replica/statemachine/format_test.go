@@ -93,7 +93,7 @@ func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
 		},
 		"record": func(f *formatTablet) (Result, error) {
 			key := record.AppendKey(nil, 0, slot.Of([]byte("k")), []byte("k"))
-			r := record.Record{Kind: record.Stream + 1}
+			r := record.Record{Kind: record.LastKind + 1}
 			if _, err := f.store.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: key, Value: r.Append(nil, key)}}}, false); err != nil {
 				t.Fatal(err)
 			}

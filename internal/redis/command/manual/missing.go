@@ -17,7 +17,7 @@ var missing = []struct{ reason, commands string }{
 	},
 	{"Only a resharding of Redis Cluster needs them.", "cluster|countkeysinslot cluster|getkeysinslot restore-asking"},
 	{"MIGRATE at a Redis server moves keys to Quord. Keys never have to be moved between nodes of a cluster.", "migrate"},
-	{"There are no modules.", "module|load module|loadex module|unload"},
+	{"Modules cannot be loaded.", "module|load module|loadex module|unload"},
 	{"They examine the inside of a Redis process.", "debug pfdebug pfselftest"},
 	{"SCAN on `--addr` covers the whole cluster.", "clusterscan"},
 	{"`quord ring` shows the load of each tablet.", "cluster|slot-stats"},

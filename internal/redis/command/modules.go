@@ -1,0 +1,55 @@
+package command
+
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// AppendModules appends the reply to MODULE LIST: the modules of Redis whose types a format has.
+func AppendModules(out []byte, f format.Number) []byte {
+	var modules []*eval.Module
+	for _, t := range types {
+		if t.Module != nil && t.Since() <= f {
+			modules = append(modules, t.Module)
+		}
+	}
+	out = resp.AppendArray(out, len(modules))
+	for _, m := range modules {
+		out = resp.AppendBulk(resp.AppendBulk(resp.AppendMap(out, 4), "name"), m.Name)
+		out = resp.AppendInt(resp.AppendBulk(out, "ver"), m.Version)
+		out = resp.AppendBulk(resp.AppendBulk(out, "path"), "")
+		out = resp.AppendArray(resp.AppendBulk(out, "args"), 0)
+	}
+	return out
+}
+
+// inModule reports whether a command belongs to the module with a name.
+func inModule(s *eval.Spec, name []byte) bool {
+	t := findType(func(t *eval.Type) bool { return t.Module != nil && eval.EqualFold(name, t.Module.Name) })
+	return t != nil && s.Group == t.Sections[0].Group
+}
+
+// formatOfRestore is the OptionFormat of RESTORE: the first format with the type of the payload.
+func formatOfRestore(args [][]byte) format.Number {
+	kind := rdb.ModuleKindOf(args[3])
+	if t := findType(func(t *eval.Type) bool { return t.Payload == kind }); t != nil {
+		return t.Since()
+	}
+	return format.Oldest
+}
+
+// formatOfStore is the OptionFormat of QUORD.STORE: the first format with the type of the part.
+func formatOfStore(args [][]byte) format.Number {
+	if t := typeOfPart(args[3]); t != nil {
+		return t.Since()
+	}
+	return format.Oldest
+}
+
+// typeOfPart returns the type of an encoded part, or nil.
+func typeOfPart(encoded []byte) *eval.Type {
+	return findType(func(t *eval.Type) bool { return t.Part == parts.TypeOf(encoded) })
+}
