@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -33,7 +34,10 @@ func (s *Store) Ingest(w *kv.Write, all []kv.Bulk) error {
 		if b.err != errFinished {
 			err = errUnfinished
 		}
-		in.bulks, in.ranges, in.filled = append(in.bulks, b), append(in.ranges, b.order.Ranges...), append(in.filled, b.filled...)
+		in.filters, in.ranges, in.filled = append(in.filters, b.filter), append(in.ranges, b.order.Ranges...), append(in.filled, b.filled...)
+		for _, t := range b.tables {
+			in.paths = append(in.paths, t.path)
+		}
 	}
 	if err = errors.Join(err, check(w), w.CheckIngest(in.ranges)); err != nil {
 		return err
@@ -41,6 +45,31 @@ func (s *Store) Ingest(w *kv.Write, all []kv.Bulk) error {
 	if err := s.Err(); err != nil { // the running checkpoint may never end
 		return err
 	}
+	return s.unlessWedged(func() error { return s.ingest(&in) })
+}
+
+// unlessWedged calls fn on another goroutine. It does not wait for that once Pebble is wedged, or slowAfter after the store has failed:
+// Pebble may then hold its locks for ever, and the node has to exit.
+func (s *Store) unlessWedged(fn func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- fn() }()
+	select {
+	case err := <-done:
+		return err
+	case <-s.failed:
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-s.wedged:
+	case <-time.After(slowAfter):
+		s.wedge()
+	}
+	return s.Err()
+}
+
+// ingest carries out an ingestion between two checkpoints.
+func (s *Store) ingest(in *ingestion) error {
 	defer s.checkpointer.signalEnd()
 	s.checkpointer.running.Lock()
 	defer s.checkpointer.running.Unlock()
@@ -99,11 +128,13 @@ func ingestedUpTo(w *kv.Write) uint64 {
 	return 0
 }
 
-// ingestion is one call of Ingest.
+// ingestion is one call of Ingest. It may outlive the call, and so the Bulks.
 type ingestion struct {
 	store *Store
 	write *kv.Write
-	bulks []*bulk
+	// paths and filters are those of the tables and the keys of the Bulks.
+	paths   []string
+	filters []*keyFilter
 	// ranges are those of the Bulks. filled are the ones for which they have tables.
 	ranges, filled [][2][]byte
 	groups         []kv.Group // afterwards
@@ -129,11 +160,9 @@ func (in *ingestion) run() error {
 	for _, t := range in.tables {
 		paths = append(paths, t.path)
 	}
-	for _, b := range in.bulks {
-		for _, t := range b.tables {
-			paths = append(paths, t.path)
-		}
-		if b.filter != s.keys.filter.Load() { // it was renewed, and lacks the keys
+	paths = append(paths, in.paths...)
+	for _, filter := range in.filters {
+		if filter != s.keys.filter.Load() { // it was renewed, and lacks the keys
 			s.keys.filter.Store(nil)
 		}
 	}

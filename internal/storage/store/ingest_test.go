@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -348,4 +349,32 @@ func TestAnIngestionNeedsNoLinks(t *testing.T) {
 		t.Errorf("generation %d", g)
 	}
 	s.wantNoLooseTables()
+}
+
+// Pebble gives up while an ingestion is inside it, which then never returns. The node must be able to exit.
+func TestAnIngestionDoesNotWaitForAWedgedPebble(t *testing.T) {
+	inside, release := make(chan struct{}), make(chan struct{})
+	hang := sync.OnceFunc(func() { close(inside); <-release })
+	s := openCopied(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpLink {
+			hang()
+		}
+		return nil
+	})))
+	s.write(1)
+	ended := make(chan error, 1)
+	go func() { ended <- errors.Join(s.ingest(2), s.Close()) }()
+	<-inside
+	s.wedge()
+	_ = s.fail("pebble gave up", errors.New("no manifest"))
+	select {
+	case err := <-ended:
+		if !errors.Is(err, kv.ErrFailed) {
+			t.Errorf("the ingestion and Close: %v", err)
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("the ingestion or Close waits for Pebble")
+	}
+	close(release)
+	s.must(s.WedgeCheckpoint()())
 }
