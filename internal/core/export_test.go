@@ -5,6 +5,10 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -70,3 +74,11 @@ func HoldMover(c *Core, held bool) {
 type idleMover struct{ moverHost }
 
 func (idleMover) Leads() bool { return false }
+
+// Coordinate gives the request of another node to the coordinator, which runs on this one.
+func Coordinate(c *Core, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
+	return c.txn.coordinator.Take(c.tablet(0).group, id, 0, commands, w)
+}
+
+// TakePosition does what the router does with a position in the coordinator's reply.
+func TakePosition(c *Core, p txn.Position) { routerView{c}.Prepared(nil, p) }

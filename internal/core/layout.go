@@ -41,6 +41,20 @@ type layoutChanges struct {
 	writable writableKeyspaces
 	settles  bool          // this node counts the keys for the change that is under way, or ends it
 	again    time.Duration // when it tries again after it could not
+	heard    uint64        // the highest version for which hear has acted
+}
+
+// hear is called with the version of the layout in which the coordinator has executed a request of this node's clients. If this node lacks
+// it, the request may have used a key in a place that the node does not know. So the next session read of each tablet asks its leader.
+// Once for each version suffices: a tablet that a key has left knows of that move.
+func (l *layoutChanges) hear(c *Core, version uint64) {
+	if version <= max(l.heard, c.Slots().Layout().Number()) {
+		return
+	}
+	l.heard = version
+	for _, p := range c.tablets {
+		p.reads.Require(0, c.now.Mono)
+	}
 }
 
 // learnLayout adopts a layout if it is newer than that which this node knows.

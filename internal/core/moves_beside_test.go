@@ -6,10 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/sessiontoken"
 	"github.com/quorddb/quord/internal/sim"
@@ -57,18 +62,15 @@ func TestABackupHasKeysOfAllTypesInTheirNewPlaces(t *testing.T) {
 	}
 }
 
-// A node has missed a whole move. A client comes to it from one that has never read the tablet which the key has left.
-func TestATokenTellsOfAMove(t *testing.T) {
-	w := newRing(t, 3, 5)
-	k := jobKeys(1)[0]
+// missMove cuts a node off whose clients have read a key from its own replica. Then the key moves. other has never held its old place.
+func (w *world) missMove(k string) (late, other *sim.Machine) {
 	holds := func(n *sim.Machine) bool { return n.Core().HasReplica(oldTablet(k)) }
-	late := w.nodes[slices.IndexFunc(w.nodes, holds)]
+	late = w.nodes[slices.IndexFunc(w.nodes, holds)]
 	w.storeOwnNames(late, []string{k})
-	session := request.Level{Kind: request.Session}
-	w.answered(time.Second, late.AskAt(session, "GET", k))
+	w.answered(time.Second, late.AskAt(request.Level{Kind: request.Session}, "GET", k))
 	w.run(time.Second)
 	w.Split(late)
-	other := w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return !holds(n) })]
+	other = w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return !holds(n) })]
 	w.run(5 * time.Second)
 	w.client(other, "EXISTS", k)
 	w.beginMove(other, jobsTogether)
@@ -76,6 +78,25 @@ func TestATokenTellsOfAMove(t *testing.T) {
 		l := other.Core().Slots().Layout()
 		return l.Number() > 0 && !l.IsMoving()
 	})
+	return late, other
+}
+
+// mustNotGoBack checks that a session read of a key gives the value "new", or fails. Then it ends the partition.
+func (w *world) mustNotGoBack(n *sim.Machine, k string) {
+	w.t.Helper()
+	w.run(time.Millisecond)
+	c := n.AskAt(request.Level{Kind: request.Session}, "GET", k)
+	if w.answered(20*time.Second, c); c.OK() && c.Reply() != bulk("new") {
+		w.t.Errorf("a session read goes back to %q", c.Reply())
+	}
+	w.Heal()
+}
+
+// A node has missed a whole move. A client comes to it from one that has never read the tablet which the key has left.
+func TestATokenTellsOfAMove(t *testing.T) {
+	w := newRing(t, 3, 5)
+	k := jobKeys(1)[0]
+	late, other := w.missMove(k)
 	w.want("SET", w.client(other, "SET", k, "new"), "+OK\r\n")
 	// Only the position of the key's new tablet says something new.
 	token := sessiontoken.Encode(other.Core().Membership().Cluster(), other.Core().Slots().Layout().Number(), nil)
@@ -87,12 +108,63 @@ func TestATokenTellsOfAMove(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	w.run(time.Millisecond)
-	c := late.AskAt(session, "GET", k)
-	if w.answered(20*time.Second, c); c.OK() && c.Reply() != bulk("new") {
-		t.Errorf("a session read goes back to %q", c.Reply())
+	w.mustNotGoBack(late, k)
+}
+
+// keptReplies is a tablet.Waiter.
+type keptReplies struct{ replies [][]byte }
+
+func (k *keptReplies) Ended(_ request.Outcome, replies [][]byte) { k.replies = slices.Clone(replies) }
+
+// A node has missed a whole move, and hears nothing but the coordinator's reply to a write of its client. That names only the new tablet.
+func TestTheCoordinatorTellsOfAMove(t *testing.T) {
+	w := newRing(t, 3, 5)
+	k := jobKeys(1)[0]
+	late, _ := w.missMove(k)
+	w.run(time.Second)
+	var answer keptReplies
+	others := slices.DeleteFunc(w.Running(), func(n *sim.Machine) bool { return n == late })
+	others[slices.IndexFunc(others, func(n *sim.Machine) bool { return n.Core().Replica(0) != nil && n.Core().Replica(0).Serving() })].Do(func(c *core.Core) {
+		core.Coordinate(c, statemachine.RequestID{Node: ident.NodeID{1}, Boot: 1, Number: 1, Low: 1}, []request.Command{multi(nil, "SET "+k+" new")}, &answer)
+	})
+	w.until(10*time.Second, "the reply", func() bool { return len(answer.replies) == 2 })
+	positions, err := txn.DecodePositions(answer.replies[1])
+	if err != nil || len(positions) != 1 || positions[0].Tablet != jobsTablet {
+		t.Fatalf("the positions: %+v, %v", positions, err)
 	}
-	w.Heal()
+	late.Do(func(c *core.Core) { core.TakePosition(c, positions[0]) })
+	w.mustNotGoBack(late, k)
+}
+
+// A listener that cleans up after `expired` must not destroy the next key of that name. That may be in another tablet, or be created by
+// the coordinator in the same one.
+func TestExpiredPrecedesTheNextCreation(t *testing.T) {
+	for _, moving := range []bool{true, false} {
+		w := newRing(t, 3, 1)
+		n, k := w.nodes[0], jobKeys(20)
+		w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "Kx$"}}})
+		w.storeOwnNames(n, k)
+		if moving {
+			w.pausedMove(n)
+		}
+		w.run(time.Second)
+		events := map[string]string{}
+		w.OnPublish = func(m pubsub.Message) { events[string(m.Channel)] += string(m.Payload) + " " }
+		for _, key := range k { // the sweep comes first for some
+			w.client(n, "PEXPIRE", key, "10")
+			w.run(11 * time.Millisecond)
+			w.want("SET", w.coordinated(n, "SET", key, key), "+OK\r\n")
+		}
+		w.run(time.Second)
+		for _, key := range k {
+			if got := events["__keyspace@0__:"+key]; got != "expired set " {
+				t.Errorf("the events of %s, which is moving (%t): %s", key, moving, got)
+			}
+		}
+		if got := n.Core().Metrics().Expired; got != uint64(len(k)) {
+			t.Errorf("%d keys are counted as expired", got)
+		}
+	}
 }
 
 // Clients get no more space on a full disk, and neither does a move.

@@ -88,8 +88,8 @@ func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Key
 		case l.Changing && !slices.Contains(l.Next, k):
 			shown.State = "ending"
 		}
-		if m := r.Move(); l.Moving && shown.State != "in force" {
-			shown.Move = &admin.Move{Keys: max(m.Keys, m.Moved), Moved: m.Moved, Cancelled: m.Turned, Problem: m.Problem}
+		if shown.State != "in force" {
+			shown.Move = describeMove(r)
 		}
 		promises = append(promises, "All keys are in one slot, so transactions, scripts and commands can use any of them together.")
 	}

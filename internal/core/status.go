@@ -314,6 +314,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	c.explainTime(&out)
 	explainWritable(&out, c.members.Registry().Layout())
+	explainMoves(&out, c.members.Registry())
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
 	out.Families = describeLearning(c)

@@ -157,6 +157,7 @@ func (h transactionHost) Unlocked(t uint32) {
 
 // Prepared implements router.Tablets.
 func (v routerView) Prepared(used []uint32, p txn.Position) []uint32 {
+	v.core.layouts.hear(v.core, p.Layout)
 	if v.core.namedTablet(p.Tablet) == nil {
 		return used
 	}

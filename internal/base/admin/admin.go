@@ -136,6 +136,8 @@ type Status struct {
 	EmptyNodes *EmptyNodes `json:"empty_nodes,omitempty"`
 	// Families is nil if the cluster has learned none, and none is proposed.
 	Families *FamilyStatus `json:"families,omitempty"`
+	// Move is nil unless keys are moving to other slots.
+	Move *Move `json:"move,omitempty"`
 }
 
 // FamilyStatus describes the prefixes that the cluster keeps together by itself.

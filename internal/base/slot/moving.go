@@ -53,6 +53,12 @@ func (l *Layout) HasTwoPlaces(database uint8, key []byte) bool {
 	return l.IsMoving() && l.Slot(database, key) != l.NewSlot(database, key)
 }
 
+// Strands reports whether no command finds a key that is stored in a slot, although it is no key of a ledger. A recovery leaves such keys
+// when it sets a tablet back to before the end of a move.
+func (l *Layout) Strands(database uint8, key []byte, at uint16) bool {
+	return l != nil && at != l.Slot(database, key) && at != l.NewSlot(database, key) && l.LedgerOf(key) == nil
+}
+
 // Move returns the next version of a layout without a change, in which the keys move to the slots that these keyspaces and families give
 // them.
 func (l *Layout) Move(kept []Keyspace, families *Families) (*Layout, error) {

@@ -82,6 +82,8 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.endMove(c.EndMove)
 	case c.AdoptLayout != nil:
 		return r.adoptLayout(c.AdoptLayout)
+	case c.NoteRescue != nil:
+		return r.noteRescue(c.NoteRescue)
 	case c.Writable != nil:
 		return r.setWritable(c.Writable)
 	case c.SettleWritable != nil:

@@ -40,6 +40,7 @@ type encoded struct {
 	Layout    *slot.Layout `json:"layout,omitempty"`
 	Withdrawn Withdrawn    `json:"withdrawn,omitzero"`
 	Move      Move         `json:"move,omitzero"`
+	Rescue    Rescue       `json:"rescue,omitzero"`
 	Released  []string     `json:"released,omitempty"`
 
 	Policies policy.Policies `json:"policies,omitempty"`
@@ -64,7 +65,7 @@ func decodeSlots(first []uint16, tablets int) (*slot.Map, error) {
 
 // Encode returns the encoded registry. Equal registries have equal bytes.
 func (r *Registry) Encode() []byte {
-	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.move, r.released, r.policies, r.users, r.authorities}
+	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.move, r.rescue, r.released, r.policies, r.users, r.authorities}
 	if r.slots != nil && !r.slots.Equal(slot.Uniform(r.settings.Tablets)) {
 		e.Slots = r.slots.First()
 	}
@@ -101,7 +102,7 @@ func Decode(b []byte) (*Registry, error) {
 
 // registry returns the registry, or an error if it breaks an invariant.
 func (e *encoded) registry() (*Registry, error) {
-	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Move, e.Released, e.Policies, e.Users, e.Authorities}
+	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Move, e.Rescue, e.Released, e.Policies, e.Users, e.Authorities}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
@@ -173,7 +174,7 @@ func (r *Registry) validate() error {
 		return err
 	}
 	if r.cluster.IsZero() {
-		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List)+len(r.released) != 0 || r.move != (Move{}) || r.layout != nil || r.withdrawn != (Withdrawn{}) {
+		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List)+len(r.released) != 0 || r.move != (Move{}) || r.rescue != (Rescue{}) || r.layout != nil || r.withdrawn != (Withdrawn{}) {
 			return errors.New("members or settings without a cluster")
 		}
 		return nil
@@ -198,6 +199,9 @@ func (r *Registry) validate() error {
 	}
 	if err := checkLayout(r.layout); err != nil {
 		return err
+	}
+	if !r.rescue.valid() {
+		return fmt.Errorf("the search after a recovery: %+v", r.rescue)
 	}
 	if refusal := checkReleased(r.released); refusal != nil {
 		return refusal

@@ -36,6 +36,7 @@ type Command struct {
 	NoteMove    *NoteMove    `json:"note_move,omitempty"`
 	EndMove     *EndMove     `json:"end_move,omitempty"`
 	AdoptLayout *slot.Layout `json:"adopt_layout,omitempty"`
+	NoteRescue  *NoteRescue  `json:"note_rescue,omitempty"`
 
 	Writable       *SetWritable    `json:"writable,omitempty"`
 	SettleWritable *SettleWritable `json:"settle_writable,omitempty"`
@@ -158,7 +159,7 @@ var errOneOf = errors.New("want exactly one of init, admit, update, set_state, r
 // check returns an error unless exactly one field is set.
 func (c *Command) check() error {
 	n := 0
-	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.BeginMove != nil, c.TurnMove != nil, c.NoteMove != nil, c.EndMove != nil, c.AdoptLayout != nil, c.Writable != nil, c.SettleWritable != nil, c.ChangePolicy != nil, c.ChangeAuthorities != nil, c.ChangeUsers != nil} {
+	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.BeginMove != nil, c.TurnMove != nil, c.NoteMove != nil, c.EndMove != nil, c.AdoptLayout != nil, c.NoteRescue != nil, c.Writable != nil, c.SettleWritable != nil, c.ChangePolicy != nil, c.ChangeAuthorities != nil, c.ChangeUsers != nil} {
 		if set {
 			n++
 		}

@@ -183,6 +183,7 @@ func (r *Registry) adoptLayout(l *slot.Layout) *Error {
 	if l.Version > r.layout.Number() {
 		r.layout, r.move = l, Move{}
 		r.revision++
+		r.recovered(slot.All)
 	}
 	return nil
 }

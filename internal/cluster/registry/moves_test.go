@@ -116,3 +116,45 @@ func TestARestartDuringAMove(t *testing.T) {
 		}
 	}
 }
+
+// Each kind of recovery asks for a search. Only one that has begun after the latest recovery, and outside a move, ends it.
+func TestARecoveryAsksForARescue(t *testing.T) {
+	r := withMoves(t)
+	restart := Restart{Node: r.members[0].ID, Replica: 9, Epoch: 9}
+	must(t, r, Command{Restart: &restart})
+	first := r.Rescue()
+	if !first.Due() || first.Slots() != r.Slots().Range(0) {
+		t.Fatalf("after a restart: %+v", first)
+	}
+	moving, _ := r.Plan(&BeginMove{Learn: []string{"queue"}})
+	must(t, r, Command{AdoptLayout: moving})
+	since := r.Rescue().Since
+	if r.Rescue().Slots() != slot.All {
+		t.Errorf("after the registry was set back: %+v", r.Rescue())
+	}
+	refused(t, r, Command{NoteRescue: &NoteRescue{Since: since, Version: 1, Done: true}}, ErrStale, "again")
+	must(t, r, Command{EndMove: &EndMove{Version: 1}})
+	refused(t, r, Command{NoteRescue: &NoteRescue{Since: since, Version: 1, Done: true}}, ErrStale, "again")
+	refused(t, r, Command{NoteRescue: &NoteRescue{Since: first.Since, Version: 2, Done: true}}, ErrStale, "again")
+	if decoded, err := Decode(r.Encode()); err != nil || decoded.Rescue() != r.Rescue() {
+		t.Errorf("the encoded search: %v", err)
+	}
+	must(t, r, Command{NoteRescue: &NoteRescue{Since: since, Version: 2, Done: true}})
+	if r.Rescue().Due() {
+		t.Errorf("after the end: %+v", r.Rescue())
+	}
+}
+
+// Nodes compare checksums of the encoded registry, also with nodes of the release of format 2.
+func TestFormat2EncodesItsLayoutAsBefore(t *testing.T) {
+	r := newTestRegistry(t, 1)
+	r.settings.Format, r.members[0].Format = 2, 2
+	must(t, r, Command{BeginLayout: &BeginLayout{Kept: []slot.Keyspace{{Prefix: "s:"}}}})
+	must(t, r, Command{EndLayout: &EndLayout{Version: 1}})
+	must(t, r, Command{BeginLayout: &BeginLayout{Version: 2, Kept: []slot.Keyspace{}}})
+	must(t, r, Command{EndLayout: &EndLayout{Version: 3}})
+	must(t, r, Command{Restart: &Restart{Node: r.members[0].ID, Replica: 9, Epoch: 9}})
+	if b := string(r.Encode()); !strings.HasSuffix(strings.TrimSpace(b), `"layout":{"version":4,"kept":[]}}`) {
+		t.Errorf("the registry: %s", b)
+	}
+}

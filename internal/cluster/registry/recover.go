@@ -24,6 +24,7 @@ func (r *Registry) Recover(cluster ident.ClusterID, slots *slot.Map, survivors [
 	n := r.Clone()
 	n.revision++
 	n.cluster, n.slots, n.ring, n.members, n.restarts = cluster, slots, n.revision, nil, nil
+	n.recovered(slot.All)
 	n.former = append(n.former, r.cluster)
 	if extra := len(n.former) - maxFormer; extra > 0 {
 		n.former = slices.Delete(n.former, 0, extra)

@@ -31,6 +31,7 @@ type Registry struct {
 	layout     *slot.Layout // never changed in place
 	withdrawn  Withdrawn
 	move       Move
+	rescue     Rescue
 	released   []string // never changed in place
 	policies   policy.Policies
 	users      acl.Users

@@ -47,6 +47,7 @@ func (r *Registry) restart(c *Restart) *Error {
 		r.restarts = slices.Insert(slices.Clone(r.restarts), i, *c)
 	}
 	r.revision++
+	r.recovered(r.slots.Range(c.Tablet))
 	return nil
 }
 

@@ -39,6 +39,9 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 		args := command.RandomKey(command.Cursor(s, rand.Uint64()), rand.IntN(command.RandomSpread))
 		slots := c.srv.backend.Slots() // the tablet may have been split since its keys were counted
 		r := fanout.About(slots.Range(slots.Tablet(s)), false, c.command(args...))
+		if scansInRounds(c.srv.backend) { // a session read of the key must find it, so this node has to know of its move
+			r.Layout = slots.Layout().Number()
+		}
 		c.srv.fanout.Ask([]*request.Request{r})
 		if c.srv.fanout.Divided(r) != nil {
 			continue

@@ -229,6 +229,20 @@ func (h *Hash) eachExpiry(fn func(field []byte, expiry int64) bool) {
 	})
 }
 
+// Backdate gives the earliest expiry to the fields that have expired by a time, so that they have by every clock.
+func (h *Hash) Backdate(by int64) {
+	var due [][]byte
+	h.eachExpiry(func(field []byte, expiry int64) bool {
+		if expiry <= by {
+			due = append(due, bytes.Clone(field))
+		}
+		return expiry <= by || h.entries.large == nil
+	})
+	for _, field := range due {
+		h.set(field, nil, 1)
+	}
+}
+
 // ExpireFields deletes at most limit expired fields and returns their number.
 func (h *Hash) ExpireFields(limit int) (expired int) {
 	r, now := &h.entries.record, h.store.Now()

@@ -27,6 +27,7 @@ func evalMove(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	v.Select(from)
 	copyRecord(v, r, to, args[1])
+	keepExpired(v, &r, args[1], to, args[1])
 	v.Delete(args[1])
 	v.Notify(eval.GenericEvent, "move_from", args[1])
 	v.Select(to)

@@ -20,13 +20,20 @@ import (
 type Mover interface {
 	// Move empties the old place of a key, and reports whether it had a live record. The key stays as it is for clients.
 	Move(key []byte) bool
+	// Rescue empties a slot that strands a key, and reports whether it had a live record. That becomes the key, unless this exists.
+	Rescue(key []byte, at uint16) bool
 }
+
+// MovesKeys reports whether a command is _move or _rescue.
+func MovesKeys(s *eval.Spec) bool { return s != nil && (s.Name == "_move" || s.Name == "_rescue") }
+
+const errNoMover = "ERR only the coordinator moves keys"
 
 // evalMoveKeys implements _move key [key ...]. It returns the number of keys that have left their old places.
 func evalMoveKeys(v eval.View, args [][]byte, out []byte) []byte {
 	m, ok := v.(Mover)
 	if !ok {
-		return resp.AppendError(out, "ERR only the coordinator moves keys")
+		return resp.AppendError(out, errNoMover)
 	}
 	var moved int64
 	for _, key := range args[1:] {
@@ -35,6 +42,30 @@ func evalMoveKeys(v eval.View, args [][]byte, out []byte) []byte {
 		}
 	}
 	return resp.AppendInt(out, moved)
+}
+
+// evalRescue implements _rescue key slot [key slot ...]. It returns the number of live records that have left these slots.
+func evalRescue(v eval.View, args [][]byte, out []byte) []byte {
+	m, ok := v.(Mover)
+	if !ok {
+		return resp.AppendError(out, errNoMover)
+	}
+	var slots []uint16
+	for i := 2; i < len(args); i += 2 {
+		if at, ok := resp.ParseInt(args[i]); ok && at >= 0 && at < slot.Count {
+			slots = append(slots, uint16(at))
+		}
+	}
+	if 1+2*len(slots) != len(args) {
+		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	var rescued int64
+	for i, at := range slots {
+		if m.Rescue(args[1+2*i], at) {
+			rescued++
+		}
+	}
+	return resp.AppendInt(out, rescued)
 }
 
 // Swapper is a View whose databases may have been exchanged.
@@ -51,11 +82,16 @@ type UnmovedQuery struct {
 	Count, Least int64
 	// Planned is a move that has not begun. nil means the move of the tablet's layout.
 	Planned *slot.Layout
+	// Stranded asks for the keys that the tablet's layout strands instead, also for expired and unfinished ones.
+	Stranded bool
 }
 
 // Command returns the arguments of _unmoved.
 func (q *UnmovedQuery) Command() [][]byte {
-	return [][]byte{[]byte("_unmoved"), q.Cursor, strconv.AppendInt(nil, q.Count, 10), strconv.AppendInt(nil, q.Least, 10), q.Planned.Append(nil)}
+	return [][]byte{
+		[]byte("_unmoved"), q.Cursor, strconv.AppendInt(nil, q.Count, 10), strconv.AppendInt(nil, q.Least, 10), q.Planned.Append(nil),
+		strconv.AppendBool(nil, q.Stranded),
+	}
 }
 
 // Unmoved answers an UnmovedQuery.
@@ -73,6 +109,7 @@ type Unmoved struct {
 type UnmovedKey struct {
 	Name []byte
 	Size int64
+	Slot uint16 // in which it is stored
 }
 
 // The records that are no live keys in old places.
@@ -85,7 +122,7 @@ const (
 	StrandedKey
 )
 
-// evalUnmoved implements _unmoved cursor count least layout. The reply has the fields of Unmoved, then the name and size of each key.
+// evalUnmoved implements _unmoved cursor count least layout stranded. The reply has the fields of Unmoved, then those of each key.
 func evalUnmoved(v eval.View, args [][]byte, out []byte) []byte {
 	count, ok := resp.ParseInt(args[2])
 	least, ok2 := resp.ParseInt(args[3])
@@ -97,14 +134,14 @@ func evalUnmoved(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok || !ok2 || count < 1 || !r.Done() || !c.Done() {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
-	planned := l != nil
+	planned, stranded := l != nil, string(args[5]) == "true"
 	if !planned {
 		l = v.Layout()
 	}
 	var u Unmoved
 	now, start, names := v.Now(), v.Spend(0), 0
 	defer v.Select(v.Selected())
-	for db := from; db < record.Databases && u.Next == nil; db, cursor = db+1, 0 {
+	for db := from; db < record.Databases && u.Next == nil && l != nil; db, cursor = db+1, 0 {
 		position := func(cursor uint64) []byte { return binary.BigEndian.AppendUint64([]byte{db}, cursor) }
 		if len(u.Keys) > 0 {
 			u.Next = position(0)
@@ -127,7 +164,8 @@ func evalUnmoved(v eval.View, args [][]byte, out []byte) []byte {
 			u.Looked++
 			size := int64(len(r.Value)) + collection.ElementBytes(&r)
 			switch {
-			case !l.HasTwoPlaces(u.Database, key):
+			case stranded && l.Strands(u.Database, key, at):
+			case stranded, !l.HasTwoPlaces(u.Database, key):
 				return true
 			case planned && at == l.NewSlot(u.Database, key) && !r.Expired(now):
 				size = StrandedKey
@@ -141,14 +179,14 @@ func evalUnmoved(v eval.View, args [][]byte, out []byte) []byte {
 			if len(u.Keys) == 0 {
 				u.First = position(here)
 			}
-			u.Keys, names = append(u.Keys, UnmovedKey{bytes.Clone(key), size}), names+len(key)
+			u.Keys, names = append(u.Keys, UnmovedKey{bytes.Clone(key), size, at}), names+len(key)
 			return true
 		})
 	}
-	out = resp.AppendBulk(resp.AppendBulk(resp.AppendArray(out, 4+2*len(u.Keys)), u.First), u.Next)
+	out = resp.AppendBulk(resp.AppendBulk(resp.AppendArray(out, 4+3*len(u.Keys)), u.First), u.Next)
 	out = resp.AppendInt(resp.AppendInt(out, u.Looked), int64(u.Database))
 	for _, k := range u.Keys {
-		out = resp.AppendInt(resp.AppendBulk(out, k.Name), k.Size)
+		out = resp.AppendInt(resp.AppendInt(resp.AppendBulk(out, k.Name), k.Size), int64(k.Slot))
 	}
 	return out
 }
@@ -163,11 +201,13 @@ func ParseUnmoved(reply []byte) (u Unmoved, err error) {
 	u.Next, reply, errs[2] = resp.BulkAt(reply)
 	u.Looked, reply, errs[3] = resp.IntAt(reply)
 	database, reply, errs[4] = resp.IntAt(reply)
-	for err = errors.Join(errs[:]...); n > 4 && err == nil; n -= 2 {
+	for err = errors.Join(errs[:]...); n > 4 && err == nil; n -= 3 {
 		var k UnmovedKey
-		if k.Name, reply, err = resp.BulkAt(reply); err == nil {
-			k.Size, reply, err = resp.IntAt(reply)
-		}
+		var at int64
+		k.Name, reply, errs[0] = resp.BulkAt(reply)
+		k.Size, reply, errs[1] = resp.IntAt(reply)
+		at, reply, errs[2] = resp.IntAt(reply)
+		k.Slot, err = uint16(at), errors.Join(errs[:3]...)
 		u.Keys = append(u.Keys, k)
 	}
 	if err != nil || len(reply) > 0 || database < 0 || database >= record.Databases {

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
@@ -36,10 +37,29 @@ func rename(v eval.View, from, to []byte) (problem string) {
 	if !bytes.Equal(from, to) {
 		r, _ := v.Take(from)
 		longstring.Put(v, to, r)
+		keepExpired(v, &r, from, v.Selected(), to)
 		v.Notify(eval.GenericEvent, "rename_from", from)
 		v.Notify(eval.GenericEvent, "rename_to", to)
 	}
 	return ""
+}
+
+// Clocks is a View in which each key has the time of its own tablet.
+type Clocks interface {
+	// TimeOf returns the time of a key.
+	TimeOf(key []byte) int64
+	// KeepExpired makes those fields of a hash expired that have expired by the time of another key.
+	KeepExpired(key []byte, by int64)
+}
+
+// keepExpired is called when a key of a database has got the record of a key of the selected one. Its tablet may have an earlier time.
+func keepExpired(v eval.View, r *record.Record, from []byte, database uint8, to []byte) {
+	if c, ok := v.(Clocks); ok && r.PartsExpireAt != 0 && v.Format().Has(format.SettledExpiries) {
+		by := c.TimeOf(from)
+		defer v.Select(v.Selected())
+		v.Select(database)
+		c.KeepExpired(to, by)
+	}
 }
 
 // copyOptions parses the options of COPY. to is the database of the copy, by default that of the key. problem is the error text,
@@ -90,6 +110,7 @@ func evalCopy(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendInt(out, 0)
 	}
 	copyRecord(v, r, to, args[2])
+	keepExpired(v, &r, args[1], to, args[2])
 	v.Select(to)
 	v.Notify(eval.GenericEvent, "copy_to", args[2])
 	v.Select(from)

@@ -135,12 +135,17 @@ var internalCommands = []eval.Spec{
 	{
 		Name: "_unmoved", Summary: "Lists keys that a move has yet to bring to their new slots.", Since: "0.1.0", Format: format.MovedKeys.Since,
 		Complexity: "O(N) where N is the number of keys, some at a time.",
-		Arity:      5, Flags: eval.ReadOnly | eval.Internal, Scope: eval.SeveralRecords, Eval: evalUnmoved,
+		Arity:      6, Flags: eval.ReadOnly | eval.Internal, Scope: eval.SeveralRecords, Eval: evalUnmoved,
 	},
 	{
 		Name: "_move", Summary: "Brings keys to their new slots, at the coordinator.", Since: "0.1.0", Format: format.MovedKeys.Since,
 		Complexity: "O(N) where N is the size of the values.", Arity: -2,
 		Flags: eval.Write | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RW", Scope: eval.SeveralRecords, Eval: evalMoveKeys,
+	},
+	{
+		Name: "_rescue", Summary: "Brings keys back that a recovery has left in other slots, at the coordinator.", Since: "0.1.0", Format: format.MovedKeys.Since,
+		Complexity: "O(N) where N is the size of the values.", Arity: -3,
+		Flags: eval.Write | eval.Internal, First: 1, Last: -1, Step: 2, KeyFlags: "RW", Scope: eval.SeveralRecords, Eval: evalRescue,
 	},
 	{
 		Name: "_random", Summary: "Returns a key near a cursor.", Since: "0.1.0", Complexity: eval.Constant,

@@ -318,17 +318,65 @@ func (v *draftView) leaveOld(key []byte) (had bool) {
 
 // Move implements command.Mover.
 func (v *draftView) Move(key []byte) bool {
-	if k, _ := v.use(key); k.New || !v.data.layout.HasTwoPlaces(v.selected, key) {
+	k, now := v.use(key)
+	if k.New || !v.data.layout.HasTwoPlaces(v.selected, key) {
 		return v.leaveOld(key)
 	}
 	r, found := v.Take(key)
 	if found {
-		events := len(v.m.Events)
-		v.selectPlace(true)
-		v.writeView.Put(key, r)
-		v.m.Events = v.m.Events[:events]
+		v.arrive(key, r, now)
 	}
 	return found
+}
+
+// Rescue implements command.Mover. It sets no stamps, because it is no write that waiting hints should yield to.
+func (v *draftView) Rescue(key []byte, at uint16) bool {
+	if !v.data.layout.Strands(v.selected, key, at) {
+		return false
+	}
+	defer func(on bool) { v.stamps.on = on }(v.stamps.on)
+	v.stamps.on = false
+	_, exists := v.Peek(key)
+	k := txn.Key{Database: uint8(v.db), Name: string(key), Stranded: at + 1}
+	now := v.draft.cfg.Source.Use(k)
+	v.selectPlaceOf(k)
+	r, found := v.stored(key)
+	switch {
+	case found && exists:
+		v.writeView.Delete(key)
+	case found:
+		v.readElements(&r)
+		v.writeView.Take(key)
+		v.arrive(key, r, now)
+	}
+	return found
+}
+
+// arrive stores a record that has left another place of its key, whose tablet has a time. Clients see no change.
+func (v *draftView) arrive(key []byte, r record.Record, now int64) {
+	events := len(v.m.Events)
+	v.selectPlace(v.data.layout.HasTwoPlaces(v.selected, key))
+	v.writeView.Put(key, r)
+	if r.PartsExpireAt != 0 {
+		v.KeepExpired(key, now)
+	}
+	v.m.Events = v.m.Events[:events]
+}
+
+// TimeOf implements command.Clocks.
+func (v *draftView) TimeOf(key []byte) int64 {
+	_, now := v.use(key)
+	return now
+}
+
+// KeepExpired implements command.Clocks.
+func (v *draftView) KeepExpired(key []byte, by int64) {
+	if r, found := v.Get(key); !found || r.PartsExpireAt == 0 || r.PartsExpireAt > by {
+		return
+	}
+	h, _ := collection.OpenHash(v, key)
+	h.Backdate(by)
+	h.Save()
 }
 
 // Holds implements eval.View.
@@ -448,12 +496,16 @@ func (v *draftView) Delete(key []byte) {
 // Take implements eval.View. It reads all elements, because the other key gets a copy of them.
 func (v *draftView) Take(key []byte) (record.Record, bool) {
 	r, found := v.Get(key)
-	if r.Elements.Number != 0 {
-		v.Elements(r.Elements).Scan(nil, nil, func(_, _ []byte) bool { return true })
-	}
+	v.readElements(&r)
 	v.leaveOld(key)
 	v.writeView.Take(key)
 	return r, found
+}
+
+func (v *draftView) readElements(r *record.Record) {
+	if r.Elements.Number != 0 {
+		v.Elements(r.Elements).Scan(nil, nil, func(_, _ []byte) bool { return true })
+	}
 }
 
 // size returns the size of the selected database before the batch, or zero if the batch has cleared it.

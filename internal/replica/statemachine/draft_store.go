@@ -69,6 +69,9 @@ func (s *draftStore) Get(stored []byte) ([]byte, error) {
 func (s *draftStore) keyOf(stored []byte) txn.Key {
 	_, db, _ := record.AreaOf(stored)
 	at, _, name, _ := record.ParseKey(stored) // a view has made it
+	if s.layout.Strands(uint8(db), name, at) {
+		return txn.Key{Database: uint8(db), Name: string(name), Stranded: at + 1}
+	}
 	return txn.Key{Database: uint8(db), Name: string(name), New: s.layout.HasTwoPlaces(uint8(db), name) && at != s.layout.Slot(uint8(db), name)}
 }
 

@@ -85,3 +85,54 @@ func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
 		}
 	}
 }
+
+// emptyNewPlaces is a timedSource during a move that has not reached its keys. The new places have the time 997.
+type emptyNewPlaces struct{ timedSource }
+
+func (s emptyNewPlaces) Use(k txn.Key) int64 {
+	if k.New || k.Database != 0 {
+		return 997
+	}
+	return s.timedSource.Use(k)
+}
+
+func (s emptyNewPlaces) Record(k txn.Key, needsValue bool) (*record.Record, bool) {
+	if k.New || k.Database != 0 {
+		return nil, false
+	}
+	return s.timedSource.Record(k, needsValue)
+}
+
+// A field that has expired in its tablet stays so in one whose time is behind. A live one keeps its expiry. Format 2 stays as it was.
+func TestAnExpiredFieldDoesNotReturn(t *testing.T) {
+	moving, _ := (*slot.Layout)(nil).Move([]slot.Keyspace{{Prefix: "ha"}}, nil)
+	for _, c := range []struct {
+		layout   *slot.Layout
+		command  string
+		database uint8
+		key      string
+	}{
+		{nil, "RENAME hash behind", 0, "behind"},
+		{nil, "COPY hash behind REPLACE", 0, "behind"},
+		{nil, "MOVE hash 1", 1, "hash"},
+		{moving, "_move hash", 0, "hash"},
+	} {
+		left := func(f format.Number, expireAt int64) string {
+			source := emptyNewPlaces{timedSource{keys: map[string]timedKey{"hash": {1003, expireAt}, "behind": {997, 0}}}}
+			d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Layout: c.layout, Format: f, MaxValue: 100})
+			first, second := words(strings.Fields(c.command)...), words("HPEXPIRETIME", c.key, "FIELDS", "1", "f")
+			second.Database = c.database
+			if reply, _ := d.Evaluate(&first, Circumstances{Time: 1003}); reply[0] == '-' {
+				t.Fatalf("%s: %s", c.command, reply)
+			}
+			reply, _ := d.Evaluate(&second, Circumstances{Time: 997})
+			return strings.Fields(string(reply))[1]
+		}
+		if expired, live := left(format.Newest, 1002), left(format.Newest, 1004); expired != ":-2" || live != ":1004" {
+			t.Errorf("%s: an expired field has the expiry %s, and a live one %s", c.command, expired, live)
+		}
+		if c.layout == nil && left(format.Transactions.Since, 1002) != ":1002" {
+			t.Errorf("%s has changed in format 2", c.command)
+		}
+	}
+}

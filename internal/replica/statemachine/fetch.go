@@ -47,7 +47,7 @@ func (a *Applier) Fetch(r *ReadContext, f *txn.Fetch) (answer txn.Answer, err er
 // find answers a want.
 func (v *readView) find(w *txn.Want) (f txn.Found) {
 	v.Select(w.Key.Database)
-	v.newPlace = w.Key.New
+	v.newPlace, v.stranded = w.Key.New, w.Key.Stranded
 	if w.Kind == txn.Listing {
 		f.Range, f.Elements = page(w, v.list)
 		return f

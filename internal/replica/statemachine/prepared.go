@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -74,10 +75,13 @@ func (a *Applier) step(e *Entry, logTime int64) (Result, error) {
 		return Result{Outcome: request.Invalid}, nil
 	}
 	var n uint64
+	var expired int
 	var err error
 	switch message := e.Commands[0].Args[1]; e.Commands[0].Spec {
 	case txn.PrepareCommand:
+		before := a.context.Keys.Total()
 		n, err = a.prepare(d, message, logTime)
+		expired = int(before - a.context.Keys.Total())
 	case txn.CommitCommand:
 		n, err = a.commit(d, message)
 	case txn.FinishCommand:
@@ -91,7 +95,7 @@ func (a *Applier) step(e *Entry, logTime int64) (Result, error) {
 	if err != nil {
 		return Result{Outcome: request.Invalid}, nil //nolint:nilerr // all replicas refuse the same damaged message
 	}
-	return Result{Outcome: request.Done, Replies: [][]byte{resp.AppendInt(nil, int64(n))}}, nil
+	return Result{Outcome: request.Done, Replies: [][]byte{resp.AppendInt(nil, int64(n))}, Expired: expired}, nil
 }
 
 // prepare applies a txn.Prepare. It returns the log index of the locks, or 0 if it refuses the batch.
@@ -107,8 +111,15 @@ func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error
 	case b.locks != nil && p.Part < b.parts:
 		return b.locks.Index, nil
 	case b.locks == nil:
-		if p.Part > 0 || p.Batch.Serial <= b.finished || !a.valid(d, &p, logTime) {
+		if p.Part > 0 || p.Batch.Serial <= b.finished {
 			return 0, nil
+		}
+		dead, valid := a.valid(d, &p, logTime)
+		if !valid {
+			return 0, nil
+		}
+		if a.context.Format.Has(format.SettledExpiries) {
+			a.bury(d, dead, p.Time)
 		}
 		b.locks = txn.NewLocks(&p, a.context.Index)
 		a.state.Time = max(a.state.Time, p.Time) // keys that the batch found expired stay so
@@ -121,11 +132,12 @@ func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error
 	return b.locks.Index, nil
 }
 
-// valid reports whether the tablet still has what a batch has read.
-func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
+// valid reports whether the tablet still has what a batch has read. dead lists the absent keys among that with a record which
+// nobody will use again.
+func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) (dead []txn.Key, ok bool) {
 	m := &a.context
 	if p.Basis != a.state.basis() || p.Applied != 0 && p.Applied+1 != m.Index {
-		return false
+		return nil, false
 	}
 	v := d.newWriteView(m)
 	defer v.release()
@@ -134,7 +146,7 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
 	before := m.savepoint()
 	for _, c := range p.Checks {
 		v.Select(c.Key.Database)
-		v.selectPlace(c.Key.New)
+		v.selectPlaceOf(c.Key)
 		key := []byte(c.Key.Name)
 		r, present := v.Get(key)
 		changed := present != c.Present || c.Versioned && v.version(key, false) != c.Version
@@ -143,13 +155,40 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) bool {
 		if a.tx.err != nil && a.lostForGood() {
 			m.rollback(before)
 			m.CorruptCount++
-			return false
+			return nil, false
 		}
 		if changed || expired {
-			return false
+			return nil, false
+		}
+		if !present && a.tx.err == nil {
+			if r, stored := v.stored(key); stored && (!r.Building(p.Time) || c.Key.Stranded != 0) {
+				dead = append(dead, c.Key)
+			}
 		}
 	}
-	return true
+	return dead, true
+}
+
+// bury deletes the records of keys that a batch has found expired at a time. So `expired` is published before the events of the batch,
+// which may create such a key again, also in another tablet.
+func (a *Applier) bury(d *Data, dead []txn.Key, now int64) {
+	m := &a.context
+	v := d.newWriteView(m)
+	defer v.release()
+	v.now = now
+	for _, k := range dead {
+		before, events := m.savepoint(), len(m.Events)
+		v.Select(k.Database)
+		v.selectPlaceOf(k)
+		v.Delete([]byte(k.Name))
+		if a.tx.err != nil && a.lostForGood() {
+			m.rollback(before)
+			m.CorruptCount++
+		}
+		if k.Stranded != 0 { // the key of that name may be live
+			m.Events = m.Events[:events]
+		}
+	}
 }
 
 // finish applies a txn.Finish. It returns the log index if it applies changes, and otherwise 0.

@@ -51,7 +51,7 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 
 func (v *writeView) replayKey(c *txn.Change) {
 	v.Select(c.Key.Database)
-	v.selectPlace(c.Key.New)
+	v.selectPlaceOf(c.Key)
 	key := []byte(c.Key.Name)
 	old, had := v.stored(key)
 	switch {

@@ -23,6 +23,7 @@ type view struct {
 	selected uint8           // the selected database
 	db       record.Database // its number in stored keys
 	newPlace bool            // a key with two places is looked for in the new one
+	stranded uint16          // like txn.Key.Stranded
 	resp3    bool
 	key      []byte // scratch
 	spare    spareElements
@@ -95,6 +96,9 @@ func (v *view) released() view {
 
 // slotOf returns the slot of a key in the selected database.
 func (v *view) slotOf(key []byte) uint16 {
+	if v.stranded != 0 {
+		return v.stranded - 1
+	}
 	if v.newPlace {
 		return v.data.layout.NewSlot(v.selected, key)
 	}

@@ -109,6 +109,9 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	if r.Failure != nil {
 		g.failure = r.Failure
 	}
+	if g.leading {
+		l.expired += r.Expired
+	}
 	if e.Kind != statemachine.Dismissal {
 		g.cut.last = nil
 	}
@@ -128,9 +131,6 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		return g.applySplit(l, &e)
 	case statemachine.Expiry:
 		g.clock.moreExpired = r.MoreExpired
-		if g.leading {
-			l.expired += r.Expired
-		}
 		return nil
 	case statemachine.Eviction:
 		g.eviction.freed += r.Freed

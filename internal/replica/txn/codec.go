@@ -28,10 +28,15 @@ type Key struct {
 	Name     string
 	// New is set for the new place of a key that has two (slot.Layout.HasTwoPlaces). It is encoded as 16 more in the database.
 	New bool
+	// Stranded is 0, or 1 plus a slot that strands the key (slot.Layout.Strands). It is encoded as 16 times 1 plus itself more in the database.
+	Stranded uint16
 }
 
 // Slot returns the slot of the key, or of its place.
 func (k Key) Slot(l *slot.Layout) uint16 {
+	if k.Stranded != 0 {
+		return k.Stranded - 1
+	}
 	if k.New {
 		return l.NewSlot(k.Database, []byte(k.Name))
 	}
@@ -39,12 +44,17 @@ func (k Key) Slot(l *slot.Layout) uint16 {
 }
 
 func (k Key) append(dst []byte) []byte {
-	return append(appendNumbers(dst, bit(k.New)*record.Databases+uint64(k.Database), uint64(len(k.Name))), k.Name...)
+	place := bit(k.New)
+	if k.Stranded != 0 {
+		place = 1 + uint64(k.Stranded)
+	}
+	return append(appendNumbers(dst, place*record.Databases+uint64(k.Database), uint64(len(k.Name))), k.Name...)
 }
 
 func decodeKey(r *codec.Reader) Key {
-	where := below(r, 2*record.Databases)
-	return Key{Database: uint8(where % record.Databases), Name: string(r.Blob()), New: where >= record.Databases}
+	where := below(r, (2+slot.Count)*record.Databases)
+	place := uint16(where / record.Databases)
+	return Key{Database: uint8(where % record.Databases), Name: string(r.Blob()), New: place == 1, Stranded: max(place, 1) - 1}
 }
 
 // Element is an element of a large collection.

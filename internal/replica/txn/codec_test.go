@@ -40,17 +40,17 @@ func again(kind uint8, b []byte) ([]byte, error) {
 
 // examples returns a message of each kind, in which no field is zero.
 func examples() [][]byte {
-	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key", true}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
+	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key", true, 0}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
 	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
 	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
 	return [][]byte{
-		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}}}).Append(nil),
+		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}, {Key: Key{15, "stranded", false, 16384}}}}).Append(nil),
 		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15}).Append(nil),
 		Finish{id, true}.Append(nil),
 		Question{id, 1024}.Append(nil),
-		AppendPositions(nil, []Position{{1024, 2048, 7}}),
+		AppendPositions(nil, []Position{{1024, 2048, 7, 8}}),
 		NewLocks(p, 7).Append(nil),
 	}
 }

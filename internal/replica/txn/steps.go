@@ -2,6 +2,7 @@ package txn
 
 import (
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -104,10 +105,18 @@ type Position struct {
 	Tablet uint32
 	End    uint16
 	Index  uint64
+	// Layout is the version of the batch's layout, or 0 before the first move. All positions of a list have the same.
+	Layout uint64
 }
+
+// withLayout and a Layout other than 0 precede encoded positions. No list of them is so long.
+const withLayout = slot.Count + 1
 
 // AppendPositions appends encoded positions. They follow the replies to a request to the coordinator, as if they were another one.
 func AppendPositions(dst []byte, list []Position) []byte {
+	if len(list) > 0 && list[0].Layout != 0 {
+		dst = appendNumbers(dst, withLayout, list[0].Layout)
+	}
 	dst = appendNumbers(dst, uint64(len(list)))
 	for _, p := range list {
 		dst = appendNumbers(dst, uint64(p.Tablet), uint64(p.End), p.Index)
@@ -118,7 +127,17 @@ func AppendPositions(dst []byte, list []Position) []byte {
 // DecodePositions decodes the output of AppendPositions.
 func DecodePositions(b []byte) ([]Position, error) {
 	r := codec.NewReader(b)
-	list := decodeList(&r, func() Position { return Position{uint32(decodeEnd(&r)), decodeEnd(&r), r.Uvarint()} })
+	var layout uint64
+	if r.Uvarint() == withLayout {
+		layout = r.Uvarint()
+	}
+	if layout == 0 {
+		r = codec.NewReader(b)
+	}
+	list := decodeList(&r, func() Position { return Position{uint32(decodeEnd(&r)), decodeEnd(&r), r.Uvarint(), layout} })
+	if layout != 0 && len(list) == 0 {
+		r.Fail()
+	}
 	return list, end(&r)
 }
 

@@ -148,6 +148,10 @@ func tooLong(replies [][]byte) bool {
 // results returns the replies to each request, with the positions of the tablets that it has used.
 func (b *batch) results() (list []statemachine.CommitResult) {
 	items := b.items
+	var layout uint64
+	if l := b.data.slots.Layout(); l.MovesBegun() > 0 {
+		layout = l.Version
+	}
 	for _, p := range b.requests {
 		result := statemachine.CommitResult{ID: p.id}
 		var positions []txn.Position
@@ -159,7 +163,7 @@ func (b *batch) results() (list []statemachine.CommitResult) {
 			for _, used := range items[i].parts {
 				if used.prepared && used.listedFor != p {
 					used.listedFor = p
-					positions = append(positions, txn.Position{Tablet: used.tablet(), End: used.slots.End, Index: used.index})
+					positions = append(positions, txn.Position{Tablet: used.tablet(), End: used.slots.End, Index: used.index, Layout: layout})
 				}
 			}
 		}

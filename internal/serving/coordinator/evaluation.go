@@ -143,7 +143,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		return true
 	}
 	at, room := e.circumstances(i)
-	fills := room == request.DiskFull && it.command.Spec != nil && it.command.Spec.Name == "_move" // it needs space, but no more maxmemory
+	fills := room == request.DiskFull && command.MovesKeys(it.command.Spec) // it needs space, but no more maxmemory
 	if (fills || room != request.Accepted && it.command.Growth() == eval.DataGrowth) && it.problem == "" {
 		if room != request.Busy {
 			it.reply, it.last = resp.AppendError(nil, request.NoRoom(room).Error()), false

@@ -15,6 +15,12 @@
 // A move is never withdrawn. It turns: the next version exchanges old and new places. The Mover turns it if a key cannot move. If one cannot
 // move back either, the coordinator goes on serving the keys, and the registry names the problem.
 //
+// # After a recovery
+//
+// A recovered tablet may be from before the end of any number of moves. It gets the newest layout, which strands the keys that had yet to
+// leave it (slot.Layout.Strands). So each recovery records a registry.Rescue. The Mover then walks through the recovered tablets, beside
+// any move, and has the coordinator _rescue the stranded records: each becomes its key, unless that exists. Until then the key is absent.
+//
 // # Invariants
 //
 //   - A live key is in at most one place, because one batch changes both. If a recovery leaves it in both, the new place wins.

@@ -3,6 +3,7 @@ package mover
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
@@ -45,7 +46,8 @@ type Mover struct {
 	host    Host
 	now     time.Duration
 	surveys []*survey
-	move    *move // nil unless this node carries one out
+	move    *move   // nil unless this node carries one out
+	rescue  *rescue // likewise
 	// proposing is set while a command is on its way to the registry. The next one is not proposed before proposeAt.
 	proposing bool
 	proposeAt time.Duration
@@ -53,24 +55,32 @@ type Mover struct {
 
 // move is the work for one version of the layout.
 type move struct {
-	walk
-	mover    *Mover
+	carrier
 	restarts []registry.Restart // of the registry when the walk began
 	back     bool               // the move has turned
-	waiting  []keys             // for a _move
-	moving   int                // requests with _move that are under way
-	moved    int64
 	notedAt  time.Duration
+}
+
+// carrier is a walk that has the coordinator take the listed keys away.
+type carrier struct {
+	walk
+	mover *Mover
+	// refused handles the refusal of a single key.
+	refused func(k keys, problem string)
+	waiting []keys
+	moving  int // requests to the coordinator that are under way
+	moved   int64
 	// problem tells why the part blocked cannot go on.
 	problem string
 	blocked *part
 }
 
-// keys are those of one _move.
+// keys are those of one _move or _rescue.
 type keys struct {
 	part     *part
 	database uint8
-	names    [][]byte
+	list     []command.UnmovedKey
+	bytes    int64
 }
 
 // New returns a Mover without work.
@@ -78,7 +88,8 @@ func New(host Host) *Mover { return &Mover{host: host} }
 
 // Busy reports whether Tick has something to do.
 func (m *Mover) Busy() bool {
-	return len(m.surveys) > 0 || m.move != nil || (m.host.Registry().Layout().IsMoving() || m.registryLags()) && m.host.Leads()
+	r := m.host.Registry()
+	return len(m.surveys) > 0 || m.move != nil || m.rescue != nil || (r.Layout().IsMoving() || r.Rescue().Due() || m.registryLags()) && m.host.Leads()
 }
 
 // registryLags reports whether tablets have a newer layout than the registry. At the leader of the system group, only a recovery causes that.
@@ -109,6 +120,7 @@ func (m *Mover) Tick(now time.Duration) {
 		}
 		m.move.tick(r.Move())
 	}
+	m.tickRescue(r)
 }
 
 // propose proposes a command, unless another one is under way or has just been.
@@ -121,12 +133,13 @@ func (m *Mover) propose(c registry.Command) {
 }
 
 func (m *Mover) newMove(r *registry.Registry) *move {
-	v := &move{mover: m, restarts: r.Restarts(), back: r.Move().Turned != "", moved: r.Move().Moved, notedAt: m.now}
+	v := &move{carrier: carrier{mover: m, moved: r.Move().Moved}, restarts: r.Restarts(), back: r.Move().Turned != "", notedAt: m.now}
+	v.refused = func(k keys, problem string) { v.block(k.part, problem) }
 	v.walk = walk{host: m.host, version: r.Layout().Version, query: command.UnmovedQuery{Count: maxKeys}, listed: v.take, failed: v.retry}
 	if r.Move().Large {
 		v.query.Least = largeKey
 	}
-	v.begin()
+	v.begin(slot.All)
 	return v
 }
 
@@ -139,14 +152,9 @@ func (v *move) tick(noted registry.Move) {
 	}
 	if len(v.parts) == 0 && v.query.Least > 0 {
 		v.query.Least = 0
-		v.begin()
+		v.begin(slot.All)
 	}
-	v.step(m.now)
-	for len(v.waiting) > 0 && v.moving < maxMoves {
-		k := v.waiting[0]
-		v.waiting = v.waiting[1:]
-		v.send(k)
-	}
+	v.carry()
 	switch {
 	case len(v.parts) == 0 && v.query.Least == 0:
 		m.propose(registry.Command{EndMove: &registry.EndMove{Version: v.version}})
@@ -168,26 +176,52 @@ func (v *move) take(p *part, u *command.Unmoved) {
 	if v.back { // there is no other way
 		limit = max(limit, v.host.CommandMemory())
 	}
-	next, bytes := keys{part: p, database: u.Database}, int64(0)
+	next := keys{part: p, database: u.Database}
 	for _, k := range u.Keys {
 		if problem := obstacle(u.Database, k, limit); problem != "" {
 			v.block(p, problem)
 			return
 		}
-		if k.Size != command.ExpiredKey && (len(next.names) == 0 || !p.singly && bytes+k.Size <= maxBytes) {
-			next.names, bytes = append(next.names, k.Name), bytes+k.Size
+		if k.Size != command.ExpiredKey {
+			next.offer(k)
 		}
 	}
-	if len(next.names) == 0 {
+	if len(next.list) == 0 {
 		p.after = v.mover.now + retryAfter
 		return
 	}
 	p.busy, v.waiting = true, append(v.waiting, next)
 }
 
+// offer adds a key if there is room.
+func (k *keys) offer(key command.UnmovedKey) {
+	if len(k.list) == 0 || !k.part.singly && k.bytes+key.Size <= maxBytes {
+		k.list, k.bytes = append(k.list, key), k.bytes+key.Size
+	}
+}
+
+// carry takes a step of the walk, and sends keys that wait.
+func (v *carrier) carry() {
+	v.step(v.mover.now)
+	for len(v.waiting) > 0 && v.moving < maxMoves {
+		k := v.waiting[0]
+		v.waiting = v.waiting[1:]
+		v.send(k)
+	}
+}
+
 // send has the coordinator move keys.
-func (v *move) send(k keys) {
-	cmd := request.NewCommand(append([][]byte{[]byte("_move")}, k.names...)...)
+func (v *carrier) send(k keys) {
+	args := [][]byte{[]byte("_move")}
+	if v.query.Stranded {
+		args[0] = []byte("_rescue")
+	}
+	for _, key := range k.list {
+		if args = append(args, key.Name); v.query.Stranded {
+			args = append(args, strconv.AppendUint(nil, uint64(key.Slot), 10))
+		}
+	}
+	cmd := request.NewCommand(args...)
 	cmd.Database = k.database
 	r := &request.Request{Commands: []request.Command{cmd}, Owner: owner(func(r *request.Request) { v.sent(k, r) })}
 	pipeline.AimAtCoordinator(r, v.host.Slots())
@@ -195,8 +229,8 @@ func (v *move) send(k keys) {
 	v.host.Submit(r)
 }
 
-// sent handles the end of a _move.
-func (v *move) sent(k keys, r *request.Request) {
+// sent handles the coordinator's answer.
+func (v *carrier) sent(k keys, r *request.Request) {
 	v.moving--
 	k.part.busy = false
 	if r.Failure != nil {
@@ -207,27 +241,27 @@ func (v *move) sent(k keys, r *request.Request) {
 	case err == nil:
 		v.moved += n
 		v.unblock(k.part)
-	case len(k.names) > 1:
+	case len(k.list) > 1:
 		k.part.singly = true
 	default:
 		refusal, _, _ := resp.Parse(r.Replies[0]) // the coordinator has built it
-		v.block(k.part, aboutKey(k.database, k.names[0], "cannot move: "+string(refusal.Text)))
+		v.refused(k, aboutKey(k.database, k.list[0].Name, "cannot move: "+string(refusal.Text)))
 	}
 }
 
 // retry handles a request without a result. No timeout ends a move.
-func (v *move) retry(p *part, err error) {
+func (v *carrier) retry(p *part, err error) {
 	p.after = v.mover.now + retryAfter
 	if !errors.As(err, new(*request.Failure)) {
 		v.block(p, err.Error())
 	}
 }
 
-func (v *move) block(p *part, problem string) {
+func (v *carrier) block(p *part, problem string) {
 	v.problem, v.blocked, p.after = problem, p, v.mover.now+obstacleAfter
 }
 
-func (v *move) unblock(p *part) {
+func (v *carrier) unblock(p *part) {
 	if v.blocked == p {
 		v.problem, v.blocked = "", nil
 	}

@@ -61,7 +61,7 @@ func (m *Mover) Survey(begin registry.BeginMove, done func(Survey, error)) {
 		listed: func(p *part, u *command.Unmoved) { s.add(arrived, u); s.pass(p, u) },
 		failed: func(_ *part, err error) { s.fail(err) },
 	}
-	s.begin()
+	s.begin(slot.All)
 	m.surveys = append(m.surveys, s)
 }
 
@@ -100,7 +100,8 @@ func obstacle(database uint8, k command.UnmovedKey, limit int64) string {
 	case k.Size == command.UnfinishedKey:
 		problem = "is being stored by a restore or an import, or one has left it unfinished: wait, or replace it by SET"
 	case k.Size == command.StrandedKey:
-		problem = "was left in another slot by a recovery, and would replace the key of that name: export the database, flush it, and import it"
+		problem = "was left in another slot by a recovery, and would replace the key of that name: try again when `quord status` is healthy. " +
+			"If the recovery was before format 3, export the database, flush it, and import it"
 	default:
 		return ""
 	}

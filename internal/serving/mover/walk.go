@@ -40,10 +40,12 @@ type part struct {
 	singly bool          // several keys at once could not be moved
 }
 
-// begin gives the walk all tablets.
-func (w *walk) begin() {
+// begin gives the walk all tablets with some of these slots.
+func (w *walk) begin(within slot.Range) {
 	for slots, i := w.host.Slots(), 0; i < slots.Len(); i++ {
-		w.parts = append(w.parts, &part{slots: slots.At(i)})
+		if t := slots.At(i); t.First < within.End && within.First < t.End {
+			w.parts = append(w.parts, &part{slots: t})
+		}
 	}
 }
 
