@@ -30,6 +30,8 @@ type cluster struct {
 	id     string
 	addrs  []string // the present node first
 	client *client.Client
+	// patience is the constant; tests lower it.
+	patience time.Duration
 	// job is set if each connection has to supersede the writes of the earlier ones.
 	job string
 	// doubt is set once a write of the job without an attempt has got no answer. It could undo any later one.
@@ -39,7 +41,7 @@ type cluster struct {
 // connect connects to the node of a login, and learns the other members.
 func connect(ctx context.Context, l client.Login) (*cluster, error) {
 	l.Protocol, l.Database = 3, 0
-	c := &cluster{login: l, addrs: []string{l.Addr}}
+	c := &cluster{login: l, addrs: []string{l.Addr}, patience: patience}
 	ring, err := c.dial(ctx)
 	if err != nil {
 		return nil, err
@@ -78,7 +80,7 @@ func (c *cluster) begin(job string) {
 
 // another returns a second connection.
 func (c *cluster) another() *cluster {
-	return &cluster{login: c.login, id: c.id, addrs: slices.Clone(c.addrs)}
+	return &cluster{login: c.login, id: c.id, addrs: slices.Clone(c.addrs), patience: c.patience}
 }
 
 func (c *cluster) close() {
@@ -113,7 +115,7 @@ func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error 
 		}
 		c.close() // an interruption has closed the client, too
 		if until.IsZero() {
-			until = time.Now().Add(patience)
+			until = time.Now().Add(c.patience)
 		}
 		if err == nil || time.Now().After(until) {
 			return err

@@ -62,7 +62,7 @@ func (r *restoring) checkLedgers(ctx context.Context, c *Content) error {
 // addLedgers adds the ledgers without their leaves.
 func (r *restoring) addLedgers(ctx context.Context, c *Content) error {
 	for _, l := range c.ledgers {
-		if _, err := r.cluster.do(ctx, "QUORD.LEDGER", "ADD", l.Prefix, l.ID.String()); err != nil {
+		if err := r.changeLayout(ctx, "QUORD.LEDGER", "ADD", l.Prefix, l.ID.String()); err != nil {
 			return fmt.Errorf("the ledger %q cannot be added: %w\nno key was written", l.Prefix, err)
 		}
 	}

@@ -112,6 +112,7 @@ type restoring struct {
 	maxValue int           // of the cluster
 	memory   int           // see admin.Status.CommandMemory
 	done     admin.Restore // all keys before its position are stored
+	waited   bool          // the log says that the restore waits for a move
 }
 
 // findStart decides whether the restore begins or continues, or returns why it must not.
@@ -202,7 +203,7 @@ func (r *restoring) keepTogether(ctx context.Context, all []keyspace) error {
 		if !k.Together {
 			continue
 		}
-		if _, err := r.cluster.do(ctx, k.set("TOGETHER")...); err != nil {
+		if err := r.changeLayout(ctx, k.set("TOGETHER")...); err != nil {
 			return fmt.Errorf("a keyspace of the backup cannot be kept together: %w\nno key was written", err)
 		}
 	}
@@ -225,7 +226,7 @@ func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset erro
 		if policies == nil {
 			continue
 		}
-		if _, err := r.cluster.do(ctx, k.set(policies...)...); err != nil {
+		if err := r.changeLayout(ctx, k.set(policies...)...); err != nil {
 			unset = errors.Join(unset, fmt.Errorf("the policies %v of the keyspace %v are not restored: %w", policies, k.set()[2:], err))
 		}
 	}

@@ -167,10 +167,10 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 // flush executes the batch. After a failure that may pass, it repeats all commands from the failed one on, so that the parts of a key
 // stay in order.
 func (s *storer) flush(ctx context.Context) error {
-	for until := time.Now().Add(patience); len(s.batch) > 0; {
+	for until := time.Now().Add(s.cluster.patience); len(s.batch) > 0; {
 		n, err := s.send(ctx)
 		if n > 0 {
-			until = time.Now().Add(patience)
+			until = time.Now().Add(s.cluster.patience)
 		}
 		s.batch = s.batch[n:]
 		switch code := client.Code(err); {
@@ -180,6 +180,9 @@ func (s *storer) flush(ctx context.Context) error {
 			err = errNoPart
 		case code == client.Superseded && time.Now().Before(until): // a stalled node has begun an attempt too late
 			s.cluster.close()
+			err = pause(ctx, retryPause)
+		case code == "TRYAGAIN" && s.keysMove(ctx):
+			until = time.Now().Add(s.cluster.patience)
 			err = pause(ctx, retryPause)
 		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
 			err = pause(ctx, retryPause)

@@ -1,0 +1,40 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// While keys move to other slots, their tablets refuse QUORD.STORE, and keyspaces do not change. A move may take hours, so it does not
+// count against the patience.
+
+// keysMove reports whether a move is under way that nothing holds up. Then it tells the user that the restore waits.
+func (r *restoring) keysMove(ctx context.Context) bool {
+	var s admin.Status
+	if err := r.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Move == nil || s.Move.Problem != "" || s.Tablets.Unavailable > 0 {
+		return false
+	}
+	if !r.waited {
+		r.waited = true
+		fmt.Fprintln(r.Log, "quord: the restore waits while the cluster moves keys to other slots")
+	}
+	r.Show(fmt.Sprintf("waiting: %d of about %d keys have moved", s.Move.Moved, s.Move.Keys))
+	return true
+}
+
+// changeLayout executes a command that waits for the end of a move, or begins one.
+func (r *restoring) changeLayout(ctx context.Context, command ...any) error {
+	for {
+		for r.keysMove(ctx) {
+			if err := pause(ctx, retryPause); err != nil {
+				return err
+			}
+		}
+		if _, err := r.cluster.do(ctx, command...); !client.MayBeLate(err) || !r.keysMove(ctx) {
+			return err
+		}
+	}
+}
