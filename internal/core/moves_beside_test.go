@@ -181,3 +181,34 @@ func TestAMoveStopsAtAFullDisk(t *testing.T) {
 	}
 	w.mustHaveOnce(n, k)
 }
+
+// The writes of an import belong to an attempt. They are served during a move, also if it begins under them, unless they are superseded.
+func TestAnImportIsServedDuringAMove(t *testing.T) {
+	w := newRing(t, 3, 1)
+	n, k := w.nodes[0], jobKeys(40)
+	for tab := range slots.Tablets() {
+		w.want("the attempt", w.reply(n.Submit(&request.Request{
+			Tablet: tab, TabletEnd: slots.Range(tab).End, Write: true, Commands: []request.Command{line("_attempt", "import", "7")},
+		})), "+OK\r\n")
+	}
+	plan := func(attempt uint32, keys []string, suffix string) *sim.Pipeline {
+		var commands [][]string
+		for _, key := range keys {
+			commands = append(commands, []string{"DEL", key}, []string{"SET", "other" + key, "1"}, []string{"SET", key, key + suffix})
+		}
+		return n.PlanAttempt(attempt, commands)
+	}
+	early := plan(7, k[:20], "")
+	w.pausedMove(n)
+	for i, q := range []*sim.Pipeline{early, plan(7, k[20:], ""), plan(6, k, "late")} {
+		q.Send()
+		w.until(30*time.Second, "the pipeline", q.Over)
+		for _, reply := range q.Replies {
+			if superseded := i == 2; (reply[0] == '-') != superseded || superseded && !strings.HasPrefix(reply, "-SUPERSEDED") {
+				t.Fatalf("pipeline %d has the reply %q", i, reply)
+			}
+		}
+	}
+	w.endOfMove()
+	w.mustHaveOnce(n, k)
+}

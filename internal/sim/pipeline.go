@@ -37,8 +37,11 @@ type Pipeline struct {
 
 // Plan groups commands by the tablets that the machine's node knows now. They concern database 0. SCRIPT LOAD is sent to
 // the home of the script.
-func (m *Machine) Plan(commands [][]string) *Pipeline {
-	q := &Pipeline{p: m.proc}
+func (m *Machine) Plan(commands [][]string) *Pipeline { return m.PlanAttempt(0, commands) }
+
+// PlanAttempt is like Plan for a connection whose writes belong to an attempt.
+func (m *Machine) PlanAttempt(attempt uint32, commands [][]string) *Pipeline {
+	q := &Pipeline{p: m.proc, conn: pipeline.Connection{Attempt: attempt}}
 	q.plan = pipeline.New(q)
 	slots := q.Slots()
 	q.plan.Begin(slots, &q.conn)

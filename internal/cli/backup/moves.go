@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
@@ -10,6 +11,9 @@ import (
 
 // While keys move to other slots, their tablets refuse QUORD.STORE, and keyspaces do not change. A move may take hours, so it does not
 // count against the patience.
+
+// lookEvery is the interval at which a restore that waits asks for the status.
+const lookEvery = time.Second / 2
 
 // keysMove reports whether a move is under way that nothing holds up. Then it tells the user that the restore waits.
 func (r *restoring) keysMove(ctx context.Context) bool {
@@ -25,13 +29,19 @@ func (r *restoring) keysMove(ctx context.Context) bool {
 	return true
 }
 
+// awaitMove waits as long as keysMove holds. It sends no writes, because a node retries a refused one, and that delays those of others.
+func (r *restoring) awaitMove(ctx context.Context) (err error) {
+	for err == nil && r.keysMove(ctx) {
+		err = pause(ctx, lookEvery)
+	}
+	return err
+}
+
 // changeLayout executes a command that waits for the end of a move, or begins one.
 func (r *restoring) changeLayout(ctx context.Context, command ...any) error {
 	for {
-		for r.keysMove(ctx) {
-			if err := pause(ctx, retryPause); err != nil {
-				return err
-			}
+		if err := r.awaitMove(ctx); err != nil {
+			return err
 		}
 		if _, err := r.cluster.do(ctx, command...); !client.MayBeLate(err) || !r.keysMove(ctx) {
 			return err

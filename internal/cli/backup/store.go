@@ -182,8 +182,8 @@ func (s *storer) flush(ctx context.Context) error {
 			s.cluster.close()
 			err = pause(ctx, retryPause)
 		case code == "TRYAGAIN" && s.keysMove(ctx):
+			err = s.awaitMove(ctx)
 			until = time.Now().Add(s.cluster.patience)
-			err = pause(ctx, retryPause)
 		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
 			err = pause(ctx, retryPause)
 		}

@@ -34,8 +34,8 @@ const (
 // Connection holds what the earlier commands of a pipeline mean for the later ones. It outlasts the plans, because a
 // pipeline may need many. The zero value is ready for use.
 type Connection struct {
-	// Attempt is that of the connection's writes (request.Command.Attempt), or 0. Only tablets can refuse a superseded one, so the
-	// connection then has the zero Rules. It may change only while the plan is empty.
+	// Attempt is that of the connection's writes (request.Command.Attempt), or 0. Such a connection has the zero Rules, and uses
+	// the coordinator only during a move. It may change only while the plan is empty.
 	Attempt uint32
 
 	wrote bool // a write of the pipeline may have been applied, or is about to be

@@ -70,7 +70,7 @@ func (p *Plan) join(cmd *request.Command, size int, o Options) place {
 		r.follows, r.anywhere = true, true
 		p.joint, p.floor, p.order.spec = r, r.wave+1, nil
 	}
-	return p.joint.add(cmd, size)
+	return p.fence(p.joint.add(cmd, size))
 }
 
 // escalate sends a command that its tablet has refused to the coordinator, and with it the later calls of the same script.

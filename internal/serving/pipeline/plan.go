@@ -130,6 +130,9 @@ func (p *Plan) followAttempt() {
 
 // use sets the tablets by which commands are grouped.
 func (p *Plan) use(slots *slot.Map) {
+	if p.attempt != 0 && slots.Layout().IsMoving() { // no tablet serves the keys that move
+		p.rules, p.conn.ordered = Rules{Coordinator: true, Divide: true}, true
+	}
 	p.slots, p.ordering = slots, p.rules.Coordinator && (slots.Len() > 1 || slots.Layout().IsMoving())
 }
 
