@@ -12,14 +12,14 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
-// A leader that runs no turn keeps its tablet as long as it announces that it is busy, and no longer. A slow disk stands for the script.
+// A leader that runs no turn keeps its tablet as long as it announces that it is busy, and no longer.
 func TestABusyLeaderStays(t *testing.T) {
 	w := newRing(t, 350, 3)
 	busy, follower := w.Leader(0), w.Follower(0)
 	w.must(busy, "SET", key(0), "first")
 	term := follower.Core().Replica(0).Term()
-	busy.SlowDisk(1000 * time.Hour)
 	busy.Ask("SET", key(0), "second")
+	busy.Occupy()
 	const every = 250 * time.Millisecond
 	for lasted := every; lasted < 10*time.Second; lasted += every {
 		w.run(every)
@@ -37,7 +37,6 @@ func TestABusyLeaderStays(t *testing.T) {
 	}
 	w.until(5*time.Second, "a new term", func() bool { return follower.Core().Replica(0).Term() > term })
 	busy.Kill()
-	busy.SlowDisk(time.Millisecond)
 	busy.Start()
 	w.settled(time.Minute)
 }

@@ -30,6 +30,7 @@ type Process struct {
 
 	waiting   bool // waits for the disk
 	overlaps  bool // takes turns meanwhile
+	occupied  bool // see Machine.Occupy
 	gathering bool // takes turns for a moment before it begins the sync
 	paused    bool // stopped by a signal, without noticing
 	woke      time.Duration
@@ -140,9 +141,9 @@ func (p *Process) turns() {
 			p.w.violate("%s takes turns without end", p.m.Name())
 			return
 		}
-		if c.HasWork() && (!p.waiting || p.overlaps) {
+		if c.HasWork() && (!p.waiting || p.overlaps) && !p.occupied {
 			p.turn()
-		} else if p.waiting || p.gathering {
+		} else if p.waiting || p.gathering || p.occupied {
 			c.BeforeSync(p.send)
 			break
 		} else if !c.Syncs().Needed() {
@@ -213,6 +214,9 @@ func (m *Machine) HoldSyncs() (release func()) {
 		m.EndSync()
 	}
 }
+
+// Occupy makes the machine's process take no further turn, as in a script that never ends. Its connections stay.
+func (m *Machine) Occupy() { m.proc.occupied = true }
 
 // EndSync ends the sync that HoldSyncs holds, if there is one.
 func (m *Machine) EndSync() {

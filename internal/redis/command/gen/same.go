@@ -61,9 +61,14 @@ func Same(args [][]byte, a, b []byte) bool {
 	if a[0] == '-' && b[0] == '-' && expiresFields(name) {
 		return true // Quord has the texts of Redis 7.4. Valkey has others, and may report another one of two mistakes.
 	}
+	if name == "hsetex" && string(a) == ":0\r\n" && wrongExpiry.Match(b) {
+		return true // Valkey looks at the expiry only if the conditions hold
+	}
 	unit, ok := timed[name]
 	return ok && sameTimes(unit, a, b)
 }
+
+var wrongExpiry = regexp.MustCompile(`^-ERR (value is not an integer|invalid expire time)`)
 
 func expiresFields(name string) bool {
 	return slices.ContainsFunc(fieldExpiryShapes, func(s shape) bool { return s.name == name })

@@ -13,7 +13,7 @@ var differences = map[string]string{
 	"flushall":          "On `--cluster-addr`, empties the tablets that the node leads, one after another.",
 	"flushdb":           "On `--cluster-addr`, empties the tablets that the node leads, one after another.",
 	"hexpire":           "Refuses two conditions at a time, like Redis 7.4. Valkey 9 allows XX with GT or LT.",
-	"hsetex":            "Has the options NX and XX of Valkey 9.1.",
+	"hsetex":            "Has the options NX and XX of Valkey 9.1. Refuses a wrong expiry also if a condition fails.",
 	"hscan":             "NOVALUES needs format 2.",
 	"zscan":             "NOSCORES needs format 2.",
 	"xread":             "The ID + needs format 2. It returns the last entry that exists, also if a later one was deleted.",
