@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 func TestScale(t *testing.T) {
@@ -26,7 +29,7 @@ func TestScale(t *testing.T) {
 			t.Errorf("%q: exit %d with %q, want %d with %q", c.args, code, &out, c.code, c.says)
 		}
 	}
-	if b, err := os.ReadFile(filepath.Join(dir, "nodes-idle.svg")); err != nil || !bytes.Contains(b, []byte("statuses, format 2")) {
+	if b, err := os.ReadFile(filepath.Join(dir, "nodes-idle.svg")); err != nil || !bytes.Contains(b, fmt.Append(nil, "statuses, format ", format.Newest)) {
 		t.Errorf("the figure of idle nodes: %v\n%s", err, b)
 	}
 }

@@ -114,7 +114,11 @@ func (m *mutation) catchByTest(root, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r, err := runTests(root, m.pkg, []string{m.test}, overlay)
+	reuse, err := reuseFlag(dir)
+	if err != nil {
+		return "", err
+	}
+	r, err := runTests(root, m.pkg, []string{m.test}, overlay, reuse)
 	if err != nil {
 		return "", err
 	}

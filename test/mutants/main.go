@@ -21,6 +21,13 @@ type options struct {
 }
 
 func main() {
+	if len(os.Args) > 3 && os.Args[1] == asTool {
+		if err := runTool(os.Args[2], os.Args[3], os.Args[4:]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	var o options
 	flag.StringVar(&o.only, "run", "", "run only mutations whose file name matches this regular expression")
 	flag.IntVar(&o.parallel, "parallel", runtime.GOMAXPROCS(0), "how many mutants are built and run at a time")

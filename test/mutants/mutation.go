@@ -108,7 +108,8 @@ func (m *mutation) apply(root string) (map[string]string, error) {
 		if n := strings.Count(texts[path], e.old); n != 1 {
 			return nil, fmt.Errorf("%s: %s holds this %d times, want once:\n%s", m.file, e.path, n, e.old)
 		}
-		texts[path] = strings.Replace(texts[path], e.old, e.new, 1)
+		before, after, _ := strings.Cut(texts[path], e.old)
+		texts[path] = keepLines(before, after, e)
 	}
 	return texts, nil
 }
