@@ -38,7 +38,7 @@ func (l *learner) tick(c *Core) {
 		}
 	}
 	r := c.members.Registry()
-	if now := r.Layout(); l.busy || !(moverHost{c}).Leads() || notLearning(r) != "" || now != nil && now.Changing {
+	if now := r.Layout(); l.busy || !(moverHost{c}).Leads() || notLearning(r) != "" || now != nil && now.Changing || r.Rescue().Due() {
 		return
 	}
 	learn := l.attempts.Begin(c.now.Mono, wantedFamilies(c))

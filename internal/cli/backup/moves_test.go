@@ -14,7 +14,7 @@ import (
 
 // movingCluster serves one connection. Its move ends when it has answered three statuses, unless it has a problem. Until then it refuses
 // all writes.
-func movingCluster(l net.Listener, problem string) {
+func movingCluster(l net.Listener, problem, code string) {
 	conn, err := l.Accept()
 	if err != nil {
 		return
@@ -36,7 +36,7 @@ func movingCluster(l net.Listener, problem string) {
 		case strings.Contains(text, "QUORD.STATUS"), strings.Contains(text, "QUORD.RING"):
 			reply = []byte("%0\r\n")
 		case strings.Contains(text, "QUORD.") && left > 0:
-			reply = []byte("-TRYAGAIN the keys move\r\n")
+			reply = []byte("-" + code + " the keys move\r\n")
 		}
 		if _, err := conn.Write(reply); err != nil {
 			return
@@ -57,14 +57,19 @@ func TestARestoreWaitsForAMove(t *testing.T) {
 			return r.keepTogether(ctx, []keyspace{k})
 		},
 	}
+	steps["a key beside others"] = steps["a key"]
 	for name, step := range steps {
+		code := "TRYAGAIN"
+		if name == "a key beside others" {
+			code = "UNCERTAIN"
+		}
 		for _, problem := range []string{"", "a key is too large"} {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)
 			}
 			var server sync.WaitGroup
-			server.Go(func() { movingCluster(l, problem) })
+			server.Go(func() { movingCluster(l, problem, code) })
 			c, err := connect(t.Context(), client.Login{Addr: l.Addr().String()})
 			if err != nil {
 				t.Fatal(err)

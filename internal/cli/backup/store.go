@@ -181,7 +181,7 @@ func (s *storer) flush(ctx context.Context) error {
 		case code == client.Superseded && time.Now().Before(until): // a stalled node has begun an attempt too late
 			s.cluster.close()
 			err = pause(ctx, retryPause)
-		case code == "TRYAGAIN" && s.keysMove(ctx):
+		case (code == "TRYAGAIN" || code == "UNCERTAIN") && s.keysMove(ctx): // other tablets may have taken their part
 			err = s.awaitMove(ctx)
 			until = time.Now().Add(s.cluster.patience)
 		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):

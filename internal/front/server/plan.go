@@ -160,8 +160,9 @@ func (c *session) pass(b *batch, k *call, spec *eval.Spec, args [][]byte) (*call
 	if pause := c.srv.pause.Load(); pause == nil || !c.srv.holds(pause, spec, args) {
 		return k, true
 	}
-	user := c.rights.now()
+	user, noLoop := c.rights.now(), b.caching
 	k = c.finishEarlier(b)
+	b.caching = noLoop
 	c.task.Leave()
 	if c.waitForPause(spec, args) {
 		c.pipeline.Waited()

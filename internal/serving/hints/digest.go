@@ -28,6 +28,7 @@ type digest struct {
 type subject struct {
 	part  keyPart
 	field string
+	late  bool // the step comes after the first TTL. The stored key may have expired in between, so earlier steps take no later hints
 }
 
 type keyPart uint8
@@ -68,23 +69,24 @@ func (d *digest) add(e *held) {
 	if d.expires != 0 && e.Time > d.expires {
 		d.replace(e, [][]byte{[]byte("del"), e.Key()})
 	}
+	late := d.latest[subject{part: firstTTL}] != nil
 	switch {
 	case kind == hint.Set && len(args) == 4 && e.Command.Spec.Name == "set":
-		d.supersede(subject{part: keySum}, subject{part: keptTTL})
-		d.put(subject{part: keptTTL}, e, args)
+		d.supersede(subject{keySum, "", late}, subject{keptTTL, "", late})
+		d.put(subject{keptTTL, "", late}, e, args)
 	case kind == hint.Set, kind == hint.Delete:
 		d.replace(e, args)
 		d.expires = expiryOf(e)
 	case kind == hint.Expire:
 		d.expire(e)
 	case kind == hint.Increment:
-		d.increment(subject{part: keySum}, e, []byte("incrby"), e.Key())
+		d.increment(subject{keySum, "", late}, e, []byte("incrby"), e.Key())
 	case kind == hint.IncrementField:
-		d.increment(subject{fieldSum, string(args[2])}, e, args[:3]...)
+		d.increment(subject{fieldSum, string(args[2]), late}, e, args[:3]...)
 	case kind != hint.None:
 		for pair := range slices.Chunk(args[2:], kind.FieldStep()) {
-			d.supersede(subject{fieldSum, string(pair[0])}, subject{oneField, string(pair[0])})
-			d.put(subject{oneField, string(pair[0])}, e, slices.Concat(args[:2], pair))
+			d.supersede(subject{fieldSum, string(pair[0]), late}, subject{oneField, string(pair[0]), late})
+			d.put(subject{oneField, string(pair[0]), late}, e, slices.Concat(args[:2], pair))
 		}
 	}
 }
@@ -101,23 +103,24 @@ func (d *digest) expire(e *held) {
 	if d.expires = expiryOf(e); d.expires != 0 {
 		args = [][]byte{[]byte("pexpireat"), e.Key(), strconv.AppendInt(nil, d.expires, 10)}
 	}
-	d.put(subject{part: firstTTL}, e, args)
+	if first := d.latest[subject{part: firstTTL}]; first != nil {
+		first.args = args
+	} else {
+		d.put(subject{part: firstTTL}, e, args)
+	}
 	d.remove(subject{part: keyTTL})
 	d.put(subject{part: keyTTL}, e, e.Command.Args)
 }
 
-// put sets the command for a subject. It keeps its place if there is one already, and up to the first TTL also its time.
+// put sets the command for a subject. It keeps its place if there is one already.
 func (d *digest) put(of subject, e *held, args [][]byte) *step {
 	s := d.latest[of]
 	if s == nil {
-		s = &step{order: d.added, from: e}
+		s = &step{order: d.added}
 		d.added++
 		d.steps, d.latest[of] = append(d.steps, s), s
 	}
-	if first := d.latest[subject{part: firstTTL}]; first == nil || s.order > first.order {
-		s.from = e
-	}
-	s.args = args
+	s.from, s.args = e, args
 	return s
 }
 
@@ -204,7 +207,9 @@ func (d *digest) appendFor(dst []hint.Hint, c *request.Command) []hint.Hint {
 	if fields, distance, ok := fieldsOf(c); ok && len(steps) > fewSteps {
 		steps = append(slices.Clone(steps[:fewSteps]), d.latest[subject{part: firstTTL}], d.latest[subject{part: keyTTL}])
 		for i := 0; i < len(fields); i += distance {
-			steps = append(steps, d.latest[subject{oneField, string(fields[i])}], d.latest[subject{fieldSum, string(fields[i])}])
+			for _, late := range [...]bool{false, true} {
+				steps = append(steps, d.latest[subject{oneField, string(fields[i]), late}], d.latest[subject{fieldSum, string(fields[i]), late}])
+			}
 		}
 		steps = slices.DeleteFunc(steps, func(s *step) bool { return s == nil })
 		slices.SortFunc(steps, byOrder)

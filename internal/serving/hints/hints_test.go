@@ -309,6 +309,19 @@ func TestAPreviewFollowsARenewedTTL(t *testing.T) {
 	}
 }
 
+// The stored key may expire before the first TTL of the hints. Later writes must not be folded into steps from before that.
+func TestAHintAfterATTLKeepsItsTime(t *testing.T) {
+	var hints []*held
+	for i, line := range []string{"incr k", "expire k 9", "incr k"} {
+		hints = append(hints, &held{key: new(keyHints), Hint: hint.Hint{Command: parse(line), Time: int64(1 + i)}})
+	}
+	get := parse("get k")
+	steps := digestOf(hints).appendFor(nil, &get)
+	if last := steps[len(steps)-1]; last.Command.Spec.Name != "incrby" || string(last.Command.Args[2]) != "1" || last.Time != 3 {
+		t.Errorf("the last step is %q at %d", last.Command.Args, last.Time)
+	}
+}
+
 func FuzzDecodeCopy(f *testing.F) {
 	f.Add(copyOf(1, 1, 2).Hints)
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -17,7 +17,15 @@ const (
 func (q *pendingRequest) renumber() {
 	if s := &q.route.sequence; q.req.Coordinated && !q.maybeExecuted && q.number == s.low() {
 		s.done(q.number)
-		q.number = s.take()
+		q.takeNumber()
+	}
+}
+
+// takeNumber gives a write the next number of its tablet, and with it its origin.
+func (q *pendingRequest) takeNumber() {
+	if q.number = q.route.sequence.take(); q.req.Named {
+		id := q.router.requestID(q)
+		q.req.Origin = id.Origin(q.route.tablet)
 	}
 }
 

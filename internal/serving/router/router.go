@@ -169,11 +169,7 @@ func (r *Router) submit(req *request.Request, admitted admission) {
 	if req.Write && step {
 		q.number = unsequenced | q.id
 	} else if req.Write {
-		q.number = t.sequence.take()
-		if req.Named {
-			id := r.requestID(q)
-			req.Origin = id.Origin(t.tablet)
-		}
+		q.takeNumber()
 	}
 	r.pending[q.id] = q
 	q.timeouts.deadlines.push(timeout{request: q, at: q.deadline})

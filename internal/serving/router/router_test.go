@@ -466,3 +466,22 @@ func TestASplitContinuesTheNumbers(t *testing.T) {
 }
 
 func (*node) Prepared(used []uint32, p txn.Position) []uint32 { return append(used, p.Tablet) }
+
+// A request that the coordinator refuses gets another number. A client with NOLOOP must know the origin of the attempt that is executed.
+func TestTheOriginFollowsTheNumber(t *testing.T) {
+	n := newNode(t, 7)
+	n.replica = Replica{Leading: true}
+	n.outcome = request.Busy
+	cl := &client{}
+	cl.Request = request.Request{Write: true, Coordinated: true, Named: true, Owner: cl, Commands: []request.Command{request.NewCommand([]byte("INCR"), []byte("k"))}}
+	n.Submit(&cl.Request)
+	n.pass(100 * time.Millisecond)
+	for _, q := range n.pending {
+		if id := n.requestID(q); id.Number < 2 || cl.Origin != id.Origin(0) {
+			t.Errorf("attempt %d has the origin %x, and the client knows %x", id.Number, id.Origin(0), cl.Origin)
+		}
+	}
+	if len(n.pending) != 1 {
+		t.Errorf("%d requests are under way", len(n.pending))
+	}
+}
