@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -204,6 +205,24 @@ func TestACutUnderLoad(t *testing.T) {
 		if open := n.Core().Backups().Snapshots(); open > 0 {
 			t.Errorf("%s has %d snapshots after the end", n.Name(), open)
 		}
+	}
+}
+
+// A replica that has slept through a cut gets it together with later entries. Its snapshot must not have these.
+func TestALateReplicaHasTheMomentOfTheCut(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 2903, Tablets: 2}, 3)
+	late := slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n != w.Leader(0) && n != w.Leader(slot.Count/2) })
+	via := w.nodes[(late+1)%3]
+	chains := w.chains(via)
+	w.run(30 * time.Millisecond)
+	resume := w.nodes[late].Pause()
+	c, lacking := w.checkedCut(via, 1, chains, func() {
+		w.run(30 * time.Millisecond)
+		resume()
+		w.run(200 * time.Millisecond)
+	})
+	if c == nil || lacking > 0 {
+		t.Fatalf("%d replicas lack a snapshot of %+v", lacking, c)
 	}
 }
 
