@@ -59,7 +59,7 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 		}
 	}
 	for name := range ours {
-		if _, there := theirs[name]; !there && !strings.HasPrefix(name, "quord.") {
+		if _, there := theirs[name]; !there && !strings.HasPrefix(name, "quord.") && !strings.HasPrefix(name, "json.") {
 			t.Errorf("Valkey does not have %s", name)
 		}
 	}
@@ -69,7 +69,7 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 func TestLaterCommandsHaveTheInfoOfValkey(t *testing.T) {
 	server := newTestValkey(t)
 	for _, s := range command.List() {
-		if s.Format <= format.Oldest || s.First == 0 || strings.HasPrefix(s.Name, "quord.") {
+		if s.Format <= format.Oldest || s.First == 0 || strings.HasPrefix(s.Name, "quord.") || s.Group == "json" {
 			continue
 		}
 		want := infoOf(t, do(t, server, "COMMAND", "INFO", s.Name))

@@ -95,7 +95,7 @@ func fillForExamples(t *testing.T, admin *redis.Client) {
 	fills := map[string][]any{
 		"string": {"SET", "5"}, "bitmap": {"SET", "5"}, "generic": {"RPUSH", "1", "2"}, "module": {"SET", "5"}, "hash": {"HSET", "1", "5"},
 		"list": {"RPUSH", "1", "2"}, "set": {"SADD", "1", "2"}, "sorted-set": {"ZADD", "1", "1"}, "geo": {"GEOADD", "1", "1", "1"},
-		"stream": {"XADD", "1", "f", "v"}, "hyperloglog": {"PFADD", "a"},
+		"stream": {"XADD", "1", "f", "v"}, "hyperloglog": {"PFADD", "a"}, "json": {"JSON.SET", "$", `{"1":[1]}`},
 	}
 	_, err := admin.Pipelined(t.Context(), func(p redis.Pipeliner) error {
 		for group, fill := range fills {

@@ -23,6 +23,7 @@ var (
 	MovedKeys          = define(three, "Keys move to another slot while they are used, so `--together` begins and ends also for a keyspace with keys. Tablets then forget that commands have used several slots.")
 	OneLook            = define(three, "MGET, EXISTS and TOUCH on several tablets mostly ask each of them once, and a MULTI that only reads needs no coordinator.")
 	IndependentCalls   = define(three, "`quord set pipelines independent` lets calls of one script run side by side.")
+	JSON               = define(three, "Keys can hold JSON documents, with the commands `JSON.*`.")
 	SettledExpiries    = define(three, "Across tablets, `expired` precedes the next event of its key, and RENAME, COPY and MOVE bring no expired field back.")
 )
 

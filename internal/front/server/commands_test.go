@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -28,13 +30,14 @@ func TestHandshakes(t *testing.T) {
 	c.want(`"x"`, "ECHO", "x")
 	c.wantPrefix("(error) ERR wrong number of arguments for 'ping' command", "PING", "a", "b")
 	c.wantPrefix("(error) ERR wrong number of arguments for 'echo' command", "ECHO")
-	c.want(`["server" "redis" "version" "7.2.4" "proto" (integer) 2 "id" (integer) 1 "mode" "standalone" "role" "master" "modules" []]`,
+	c.wantPrefix(`["server" "redis" "version" "7.2.4" "proto" (integer) 2 "id" (integer) 1 "mode" "standalone" "role" "master" "modules" [["name" `,
 		"HELLO")
+	c.wantPrefix(`[["name" "ReJSON" "ver" (integer) 80800 "path" "" "args" []]`, "MODULE", "LIST")
 	c.want(`(error) NOPROTO unsupported protocol version`, "HELLO", "4")
 	c.want(`(error) ERR Protocol version is not an integer or out of range`, "HELLO", "x")
 	c.want(`(error) ERR Syntax error in HELLO option 'what'`, "HELLO", "3", "what")
 	c.raw("HELLO 3 SETNAME me\r\n", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n"+
-		"$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n")
+		"$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n"+string(command.AppendModules(nil, format.Newest)))
 	c.want(`"me"`, "CLIENT", "GETNAME")
 	c.raw("GET none\r\nHELLO 2\r\n", "_\r\n*14\r\n")
 	if _, err := c.conn.Read(make([]byte, 4096)); err != nil {

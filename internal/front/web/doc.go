@@ -8,7 +8,7 @@
 //	lookup     the way of a key through the ring
 //	routes     the fingers and successors of a node
 //	keys       a page of the keys with a prefix
-//	value      the beginning of a value
+//	value      the beginning of a value, or one level of a JSON document
 //	notable    the hot keys, and the largest collection
 //	keyspaces  the keyspaces and their promises
 //	slowlog    the slow log of this node

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -24,6 +25,8 @@ type value struct {
 	Length  int64      `json:"length"`
 	Columns []string   `json:"columns"`
 	Rows    [][]string `json:"rows"`
+	// Nodes has one level of a JSON document instead of the table. Length then counts all nodes of that level.
+	Nodes []jsonNode `json:"nodes,omitzero"`
 }
 
 // reader says how to read a type: the command for its length, and that for its beginning with the arguments after the key.
@@ -58,6 +61,9 @@ func readValue(q *query) (any, error) {
 	}
 	if string(kind.Text) == "none" {
 		return nil, &failure{http.StatusNotFound, "the key does not exist any more"}
+	}
+	if string(kind.Text) == rdb.JSONType {
+		return readDocument(q, name, q.Get("path"))
 	}
 	r, known := readers[string(kind.Text)]
 	if !known {

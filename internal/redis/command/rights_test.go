@@ -159,7 +159,7 @@ func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
 
 // A file of users from Redis 8 loads, and gives the same rights to the commands that Quord has. A misspelt name stays an error.
 func TestRulesMayNameCommandsOfRedis8(t *testing.T) {
-	const rules = "+@read +delex -xackdel +vadd +json.get -ft.config|set -hotkeys|start -cluster|migration +@json -@search"
+	const rules = "+@read +delex -xackdel +vadd +ts.get -ft.config|set -hotkeys|start -cluster|migration +@timeseries -@search"
 	users, err := command.RuleTable().ParseFile("user a on ~* "+strings.ToUpper(rules), nil)
 	if err != nil || !strings.HasSuffix(users[0].Line(), rules) {
 		t.Fatalf("%v, %v", users, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/types/hash"
+	"github.com/quorddb/quord/internal/redis/types/json"
 	"github.com/quorddb/quord/internal/redis/types/list"
 	"github.com/quorddb/quord/internal/redis/types/set"
 	"github.com/quorddb/quord/internal/redis/types/str"
@@ -15,7 +16,7 @@ import (
 )
 
 // types lists the types of values.
-var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type}
+var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type, &json.Type}
 
 // typeOf finds a type by its kind.
 var typeOf = indexTypes(types)

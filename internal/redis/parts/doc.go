@@ -36,7 +36,7 @@
 //	              'c' name (text), last seen, last active (varint each)        a consumer
 //	              'p' ID, consumer (text), delivered at (varint), deliveries   a pending entry
 //	              's' last ID, highest deleted ID, entries ever added          the end of the last part
-//	7 JSON        the next pieces of the document (text each); see package types/json
+//	7 JSON        the whole document as JSON (text), in a single part
 //	8 Bloom       texts, which the package of the type defines
 //
 // An ID consists of two numbers. A part of a stream repeats the group that it continues.

@@ -33,6 +33,8 @@ var samples = map[string]sample{
 	"set":    {"SADD $key $element", "SORT_RO $key ALPHA"},
 	"zset":   {"ZADD $key 1.5 $element", "ZRANGE $key 0 -1 WITHSCORES"},
 	"stream": {"XADD $key * f $element", "XRANGE $key - +"},
+
+	"ReJSON-RL": {`JSON.MERGE $key $ {"$element":[1.5]}`, "JSON.GET $key"},
 }
 
 // A value of any type stays the same wherever it is copied or moved to.

@@ -247,7 +247,8 @@ func TestHistoryCostsNothing(t *testing.T) {
 		}
 	}
 	for _, s := range command.List() {
-		if s.Where == eval.Tablet && s.Group != "module" && !tried[s.Name] {
+		// The commands on JSON documents read pieces only by their keys, so they step over no deleted ones.
+		if s.Where == eval.Tablet && s.Group != "module" && s.Group != "json" && !tried[s.Name] {
 			t.Errorf("%s was not tried", s.Name)
 		}
 	}

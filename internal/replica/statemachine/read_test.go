@@ -59,6 +59,8 @@ func TestSeveralRecordsAreOfOneMoment(t *testing.T) {
 			c = words("eval_ro", "return redis.call('mget', 'a', 'b')", "0")
 		case spec.Name == "evalsha_ro" || spec.Name == "fcall_ro":
 			continue // the same with another name for the script
+		case spec.Last == -2: // a path follows the keys
+			c = words(spec.Name, a, b, "$")
 		case spec.Derived:
 			c = words(spec.Name, "set a", "by", "*", "get", "*")
 		case spec.Count > 0:

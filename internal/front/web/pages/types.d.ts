@@ -34,7 +34,8 @@ interface HotKey extends Named { db: number; reads: number; writes: number; copi
 interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null }
 interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
-interface Value { type: string; length: number; columns: string[]; rows: string[][] }
+interface Value { type: string; length: number; columns: string[]; rows: string[][]; nodes?: JSONNode[] }
+interface JSONNode { name: string; type: string; bytes: number; text: string; path: string }
 interface Keyspace { prefix: string; db: number; promise: string }
 interface SlowCommand { time_s: number; took_us: number; command: string; client: string }
 

@@ -3,6 +3,7 @@
 import { get, latestOnly } from "./api.js";
 import { byId, code, fill, html, note, problem, table } from "./dom.js";
 import { plural } from "./format.js";
+import { tree } from "./tree.js";
 
 const begin = latestOnly();
 
@@ -22,10 +23,11 @@ export async function showValue(key, db) {
   /** @type {Child[]} */
   let content;
   try {
+    const where = { id: key.id, db };
     /** @type {Value} */
-    const { type, length, columns, rows } = await get("value", { id: key.id, db });
+    const { type, length, columns, rows, nodes } = await get("value", where);
     const inBytes = type === "string" || columns.length === 0;
-    content = [
+    content = nodes ? [note("JSON"), html("div", { class: "scroll", tabindex: 0 }, tree(nodes, length, where, true))] : [
       note(`${type}, ${plural(length, inBytes ? "byte" : "element")}`, !inBytes && rows.length < length && `, of which ${rows.length} are shown`),
       html("div", { class: "scroll", tabindex: 0 }, table(columns, rows.map((row) => row.map(code)))),
     ];

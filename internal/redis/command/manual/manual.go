@@ -21,6 +21,7 @@ Commands, transactions and scripts are atomic on any keys. They are faster if th
 always lie together. So do all keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `.
 
 [limits.md](limits.md#commands) has the bounds of commands, for example of COPY and LREM on millions of elements.
+[json.md](json.md) describes the paths of JSON documents.
 
 When several clients wait for elements of the same key, the one that has waited longest gets the next element, unless a command that
 does not wait, such as LPOP, takes it first. After the failure of a client's node, the next client may get the element a second later.
@@ -34,6 +35,7 @@ var titles = []struct{ group, title string }{
 	{"set", "Sets"},
 	{"sorted-set", "Sorted sets"},
 	{"stream", "Streams"},
+	{"json", "JSON"},
 	{"geo", "Places"},
 	{"hyperloglog", "HyperLogLogs"},
 	{"bitmap", "Bitmaps"},

@@ -1,0 +1,134 @@
+package jsontext
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"strconv"
+)
+
+func isDigit(c byte) bool { return c-'0' < 10 }
+
+// digits skips digits and returns them.
+func (p *parser) digits() []byte {
+	rest, n := p.src[p.at:], 0
+	for n < len(rest) && isDigit(rest[n]) {
+		n++
+	}
+	p.at += n
+	return rest[:n]
+}
+
+func (p *parser) number() error {
+	start := p.at
+	if p.next() == '-' {
+		p.at++
+	}
+	var fraction, exponent []byte
+	whole := p.digits()
+	valid := len(whole) == 1 || len(whole) > 1 && whole[0] != '0'
+	if valid && p.next() == '.' {
+		p.at++
+		fraction = p.digits()
+		valid = len(fraction) > 0
+	}
+	if valid && p.next()|0x20 == 'e' {
+		if p.at++; p.next() == '+' || p.next() == '-' {
+			p.at++
+		}
+		exponent = p.digits()
+		valid = len(exponent) > 0
+	}
+	text := p.src[start:p.at]
+	switch {
+	case !valid:
+		return p.fail("invalid number")
+	case exponent == nil && fraction == nil && isInteger(text), exponent == nil && fraction != nil && isShortest(whole, fraction):
+		return nil
+	case !p.meter.Spend(2 * NumberWork(text)):
+		return ErrWork
+	case p.position() > MaxSize: // only numbers grow
+		return ErrTooLarge
+	}
+	f, err := strconv.ParseFloat(string(text), 64)
+	if err != nil {
+		return p.fail("number out of range")
+	}
+	p.omit(start)
+	p.out = AppendFloat(p.out, f)
+	return nil
+}
+
+// isInteger reports whether 64 bits hold a number without a fraction and an exponent. No integer is -0.
+func isInteger(text []byte) bool {
+	const lowest, highest = "-9223372036854775808", "18446744073709551615"
+	if len(text) < len(highest) {
+		return string(text) != "-0"
+	}
+	if text[0] == '-' {
+		return len(text) == len(lowest) && string(text) <= lowest
+	}
+	return len(text) == len(highest) && string(text) <= highest
+}
+
+// isShortest reports whether a decimal is certain to be canonical. A float64 tells all decimals of 15 digits apart.
+func isShortest(whole, fraction []byte) bool {
+	return len(whole)+len(fraction) <= 15 && (len(fraction) == 1 || fraction[len(fraction)-1] != '0') &&
+		(whole[0] != '0' || !bytes.HasPrefix(fraction, []byte("00000")))
+}
+
+// NumberWork returns the work of converting a number. Many digits or an extreme exponent may need long arithmetic.
+func NumberWork(text []byte) int {
+	if e := bytes.IndexAny(text, "eE"); len(text) > 25 || e >= 0 && len(bytes.TrimLeft(text[e+1:], "+-")) > 2 {
+		return 20_000
+	}
+	return 32 + 4*len(text)
+}
+
+// AppendFloat appends the canonical text of a finite number.
+func AppendFloat(dst []byte, f float64) []byte {
+	if abs := math.Abs(f); abs == 0 || abs >= 1e-5 && abs < 1e16 {
+		if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); f == math.Trunc(f) {
+			dst = append(dst, ".0"...)
+		}
+		return dst
+	}
+	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
+	e := bytes.LastIndexByte(dst, 'e') + 1
+	exponent, _ := strconv.Atoi(string(dst[e:])) // such as +16 or -07
+	return strconv.AppendInt(dst[:e], int64(exponent), 10)
+}
+
+// Number is a number for arithmetic. An integer above the range of int64 counts as a float64, as in Redis.
+type Number struct {
+	Float float64 // is always set
+	Int   int64   // is set if IsInt is
+	IsInt bool
+}
+
+// ReadNumber returns the value of a number.
+func ReadNumber(text []byte) Number {
+	if KindOf(text) == Integer {
+		if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {
+			return Number{Float: float64(n), Int: n, IsInt: true}
+		}
+	}
+	f, _ := strconv.ParseFloat(string(text), 64)
+	return Number{Float: f}
+}
+
+// Append appends the canonical text of the number.
+func (n Number) Append(dst []byte) []byte {
+	if n.IsInt {
+		return strconv.AppendInt(dst, n.Int, 10)
+	}
+	return AppendFloat(dst, n.Float)
+}
+
+// Compare returns -1, 0 or 1 if n is less than, equal to or greater than o.
+func (n Number) Compare(o Number) int {
+	if n.IsInt && o.IsInt {
+		return cmp.Compare(n.Int, o.Int)
+	}
+	return cmp.Compare(n.Float, o.Float)
+}
