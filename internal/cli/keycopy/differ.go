@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // Differ makes the keys of a server equal to those of another one. It compares them first and writes only differences: a small key
@@ -218,6 +220,9 @@ func (d *Differ) same(a, b *Key) bool {
 	}
 	if a.Type == Stream {
 		return samePayload(a.Elements[0], b.Elements[0])
+	}
+	if a.Type == rdb.JSONType {
+		return sameDocument(a.Elements[0], b.Elements[0])
 	}
 	return slices.Equal(ordered(a), ordered(b))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/jsondump"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -63,6 +64,10 @@ func TestFiles(t *testing.T) {
 		"module": {
 			"REDIS0009\xf7" + otherType + "\x02\x02\x00\x07\x01j" + otherType + "\x05\x02{}\x04........\x00" + oneString[9:],
 			"0 a 0 [1] <nil>|0 j 0 [] the type SeJSON-RL of a module cannot be copied",
+		},
+		"document": {
+			"REDIS0009\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x03[1]\x00" + noChecksum + commands("JSON.ARRAPPEND j $ 2"),
+			"0 j 0 [" + string(jsondump.Append(nil, []byte("[1,2]"))) + "] <nil>",
 		},
 		"preamble":            {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
 		"bytes after the end": {oneString + "0123abc", "0 a 0 [1] <nil>"},
