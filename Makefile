@@ -95,10 +95,11 @@ packages:
 		/usr/sbin/haproxy=haproxy node=nodejs npm=npm sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 
-# The expiry of single fields is compared with Valkey, if micromamba can install it.
+# The commands that Debian's Redis lacks are compared with Valkey and with Redis 8, if micromamba can install them.
 .PHONY: valkey
 valkey:
 	@tools/conda.sh valkey 9.1 valkey-server
+	@tools/conda.sh redis 8.8 redis-server
 
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.

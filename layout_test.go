@@ -76,7 +76,7 @@ var layout = map[string]struct {
 	"internal/redis/ledger":          {pure, "codec collection ident slot"},
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/parts":           {pure, "codec collection record slot"},
-	"internal/redis/geo":             {pure, ""},
+	"internal/redis/geo":             {pure, "lua/elementary"},
 	"internal/redis/hyperloglog":     {pure, ""},
 	"internal/redis/jsontext":        {pure, ""},
 	"internal/redis/jsondoc":         {pure, "codec jsontext"},
@@ -184,7 +184,7 @@ var layout = map[string]struct {
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy slot"},
 	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},
-	"internal/cli/redisfile":  {shell, "command keycopy rdb resp scratch"},
+	"internal/cli/redisfile":  {shell, "command keycopy rdb resp scratch types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy rdb redisfile"},
 }
 

@@ -41,6 +41,8 @@ func TestUsersAgreeWithRedis(t *testing.T) {
 	t.Run("random rules", func(t *testing.T) { compareDecisions(t, newTestRedis(t), dialNode(t, addr)) })
 	t.Run("names", func(t *testing.T) { nameAllCommands(t, newTestRedis(t), dialNode(t, addr)) })
 	t.Run("names of Valkey", func(t *testing.T) { nameAllCommands(t, newTestValkey(t), dialNode(t, addr)) })
+	t.Run("names of Redis 8", func(t *testing.T) { nameAllCommands(t, newTestRedis8(t), dialNode(t, addr)) })
+	t.Run("databases", func(t *testing.T) { compareDatabaseRules(t, newTestValkey(t), addr) })
 	t.Run("users.acl", func(t *testing.T) { loadFileOfRedis(t, addr) })
 }
 
@@ -110,7 +112,11 @@ func readable(t *testing.T, reply []byte, as []rewrite) string {
 }
 
 func compareDialogue(t *testing.T, reference, node *Redis, as []rewrite) {
-	for _, line := range dialogue {
+	compareLines(t, reference, node, dialogue, as)
+}
+
+func compareLines(t *testing.T, reference, node *Redis, lines []string, as []rewrite) {
+	for _, line := range lines {
 		words := strings.Fields(line)
 		if strings.Contains(line, ",") {
 			words = strings.Split(line, ",")

@@ -37,7 +37,7 @@ func TestFormat2AgreesWithValkey(t *testing.T) {
 	}
 }
 
-// A user who misses a command or an option of Valkey finds the reason in doc/commands.md.
+// Quord has all options of Valkey. A user who misses a command finds the reason in doc/commands.md.
 func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 	theirs := optionsOf(t, do(t, newTestValkey(t), "COMMAND", "DOCS"))
 	ours := optionsOf(t, command.AppendCommand(nil, [][]byte{[]byte("command"), []byte("docs")}))
@@ -53,13 +53,13 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 			continue
 		}
 		for _, option := range slices.Sorted(maps.Keys(theirs[name])) {
-			if listed := manual.MissingOption(name, option); options[option] == listed {
-				t.Errorf("%s %s: in the table %t, listed as missing %t", name, option, options[option], listed)
+			if !options[option] {
+				t.Errorf("%s lacks the option %s", name, option)
 			}
 		}
 	}
 	for name := range ours {
-		if _, there := theirs[name]; !there && !strings.HasPrefix(name, "quord.") && !strings.HasPrefix(name, "json.") {
+		if _, there := theirs[name]; !there && !strings.HasPrefix(name, "quord.") && !ofRedis8(name) {
 			t.Errorf("Valkey does not have %s", name)
 		}
 	}
@@ -69,7 +69,7 @@ func TestCommandsAndOptionsOfValkeyAreThereOrExplained(t *testing.T) {
 func TestLaterCommandsHaveTheInfoOfValkey(t *testing.T) {
 	server := newTestValkey(t)
 	for _, s := range command.List() {
-		if s.Format <= format.Oldest || s.First == 0 || strings.HasPrefix(s.Name, "quord.") || s.Group == "json" {
+		if s.Format <= format.Oldest || s.First == 0 || strings.HasPrefix(s.Name, "quord.") || ofRedis8(s.Name) {
 			continue
 		}
 		want := infoOf(t, do(t, server, "COMMAND", "INFO", s.Name))

@@ -25,6 +25,10 @@ var (
 	IndependentCalls   = define(three, "`quord set pipelines independent` lets calls of one script run side by side.")
 	JSON               = define(three, "Keys can hold JSON documents, with the commands `JSON.*`.")
 	SettledExpiries    = define(three, "Across tablets, `expired` precedes the next event of its key, and RENAME, COPY and MOVE bring no expired field back.")
+	Strings3           = define(three, "DELEX, DIGEST, INCREX, `SET ... IFNE`, IFDEQ and IFDNE, and `BITOP DIFF`, DIFF1, ANDOR and ONE work.")
+	SortedSets3        = define(three, "`AGGREGATE COUNT` and `GEOSEARCH ... BYPOLYGON` work.")
+	Streams3           = define(three, "XACKDEL, XDELEX, XNACK, XCFGSET, XIDMPRECORD, `XREADGROUP ... CLAIM`, `XADD ... IDMP`, and trimming with KEEPREF, DELREF or ACKED work. RESTORE keeps their state.")
+	DatabaseRules      = define(three, "The ACL rules `db=` and `resetdbs` restrict a user to some databases.")
 )
 
 // The rules of format 2.

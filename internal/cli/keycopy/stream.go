@@ -11,10 +11,11 @@ import (
 )
 
 // A payload of DUMP has to fit into one command, so a large stream is copied as the commands that build it: first its entries, then its
-// counters, its consumer groups and their pending entries.
+// counters, its settings, its consumer groups and their pending entries. No command reads the
+// messages of idempotent producers, so only those of a file are copied.
 
 // builds are the commands that build a stream.
-var builds = []string{"XADD", "XSETID", "XGROUP", "XCLAIM"}
+var builds = []string{"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", "XIDMPRECORD"}
 
 // build returns a command of k.Build with the key.
 func (k *Key) build(words []string) []any {
@@ -191,7 +192,8 @@ func (s *streamReader) state(ctx context.Context) error {
 	if added, ok := all[0]["entries-added"]; ok { // since Redis 7
 		set = append(set, "ENTRIESADDED", added, "MAXDELETEDID", all[0]["max-deleted-entry-id"])
 	}
-	if err := s.part(ctx, append(build, set)); err != nil {
+	build = append(append(build, set), buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"])...)
+	if err := s.part(ctx, build); err != nil {
 		return err
 	}
 	groups, err := s.describe(ctx, "XINFO", "GROUPS", s.key.Name)
@@ -218,7 +220,7 @@ func (s *streamReader) group(ctx context.Context, g map[string]string) error {
 		return err
 	}
 	for _, c := range consumers {
-		if c["name"] != "" || c["pending"] == "0" { // a source with released entries lacks this one, and XCLAIM creates it
+		if c["name"] != "" || c["pending"] == "0" { // see Writer.forOlderStreams, whose XCLAIM creates this one
 			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, c["name"]})
 		}
 	}
@@ -254,7 +256,11 @@ func (s *streamReader) pending(ctx context.Context, group string, page [][]any) 
 		}
 		id, consumer, idle, deliveries := entry[0], entry[1], entry[len(entry)-2], entry[len(entry)-1]
 		option := "IDLE"
-		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // XNACK has released the entry, and anybody may claim it at once
+		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // anybody may claim the entry at once
+			if consumer == "" {
+				build = append(build, buildReleased(group, fmt.Sprint(id), fmt.Sprint(deliveries)))
+				continue
+			}
 			option, idle = "TIME", 0
 		}
 		build = append(build, []string{

@@ -29,7 +29,8 @@ func buildOf(v *rdb.Value) (build [][]string) {
 	for e := range v.Entries() {
 		build = append(build, BuildEntry(e))
 	}
-	return append(build, BuildState(v.Stream())...)
+	// Servers forget the expired messages of producers at different times.
+	return append(build, slices.DeleteFunc(BuildState(v.Stream()), func(words []string) bool { return words[0] == "XIDMPRECORD" })...)
 }
 
 // BuildEntry returns the command of Key.Build that adds an entry to a stream.
@@ -44,14 +45,25 @@ func BuildEntry(e rdb.StreamEntry) []string {
 // BuildState returns the commands of Key.Build that follow the entries of a stream.
 func BuildState(s *rdb.StreamInfo) (build [][]string) {
 	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
+	if p := s.Producers; p != nil {
+		build = append(build, buildSettings(strconv.FormatUint(p.Seconds, 10), strconv.FormatUint(p.Each, 10))...)
+		for _, m := range p.Messages {
+			build = append(build, []string{"XIDMPRECORD", string(m.Producer), string(m.Name), formatID(m.ID)})
+		}
+	}
 	for _, g := range s.Groups {
-		g = g.Owned()
 		name := string(g.Name)
 		build = append(build, []string{"XGROUP", "CREATE", name, formatID(g.Last), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)})
-		for _, c := range g.Consumers {
-			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, string(c.Name)})
+		for i, c := range g.Consumers {
+			if len(c.Name) > 0 || !slices.ContainsFunc(g.Pending, func(p rdb.Pending) bool { return p.Consumer == i }) { // as in streamReader.group
+				build = append(build, []string{"XGROUP", "CREATECONSUMER", name, string(c.Name)})
+			}
 		}
 		for _, p := range g.Pending {
+			if p.Consumer < 0 || len(g.Consumers[p.Consumer].Name) == 0 && p.Delivered == 0 {
+				build = append(build, buildReleased(name, formatID(p.ID), strconv.FormatUint(p.Deliveries, 10)))
+				continue
+			}
 			build = append(build, []string{
 				"XCLAIM", name, string(g.Consumers[p.Consumer].Name), "0", formatID(p.ID), "TIME", strconv.FormatInt(p.Delivered, 10),
 				"RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",

@@ -22,6 +22,7 @@ type Writer struct {
 	written  []string // names of the keys that Before does not know yet
 	last     string   // the latest of them; the other parts of a large key follow
 	skip     bool     // the last key was refused, so its other parts are not sent
+	hasXNack *bool    // nil until a stream needs the answer
 	database int
 	commands [][]any
 	names    []string // of each command's key
@@ -53,6 +54,12 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 	}
 	if w.skip {
 		return nil
+	}
+	if k.Type == Stream {
+		var err error
+		if k, err = w.forOlderStreams(ctx, k); err != nil {
+			return err
+		}
 	}
 	if k.Type == String || k.Type == Stream || k.IsPayload() {
 		w.add(k)
@@ -133,7 +140,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	for i := 0; i < len(replies); i++ {
 		err := problem(replies[i])
-		if err == nil {
+		if err == nil || w.commands[i][0] == "XIDMPRECORD" && isRefusal(err) { // the entry of the message may be deleted
 			continue
 		}
 		name := w.names[i]

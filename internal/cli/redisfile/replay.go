@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
+	streamtype "github.com/quorddb/quord/internal/redis/types/stream"
 )
 
 // maxRefused bounds the keys of a replay that cannot be copied.
@@ -125,6 +126,16 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 			for _, key := range c.Args[1:] {
 				delete(r.refused, name{database, string(key)})
 			}
+		case "xadd":
+			add, record := streamtype.Replayed(c.Args)
+			if add != nil {
+				err = r.apply(ctx, database, add)
+			}
+			if err == nil && record != nil {
+				err = r.remember(ctx, database, record)
+			}
+		case "xidmprecord":
+			err = r.remember(ctx, database, c.Args)
 		default:
 			err = r.apply(ctx, database, c.Args)
 		}
@@ -135,14 +146,24 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 	}
 }
 
-// apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. They are also refused if one of them
-// is, because the command may carry a wrong value to the others.
-func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
+// remember executes an XIDMPRECORD. It may fail without harm, because its entry may be deleted.
+func (r *replay) remember(ctx context.Context, database int, args [][]byte) error {
+	_, _, err := r.do(ctx, database, wordsOf(args)...)
+	return err
+}
+
+func wordsOf(args [][]byte) []any {
 	words := make([]any, len(args))
 	for i, arg := range args {
 		words[i] = arg
 	}
-	_, refusal, err := r.do(ctx, database, words...)
+	return words
+}
+
+// apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. They are also refused if one of them
+// is, because the command may carry a wrong value to the others.
+func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
+	_, refusal, err := r.do(ctx, database, wordsOf(args)...)
 	if err != nil || refusal == nil && len(r.refused) == 0 {
 		return err
 	}

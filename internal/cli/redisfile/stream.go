@@ -51,11 +51,18 @@ func (s *stream) add(words []string, now int64) (err error) {
 		g.Consumers = append(g.Consumers, rdb.Consumer{Name: []byte(words[3]), Seen: now})
 	case words[0] == "XCLAIM":
 		g := &s.info.Groups[len(s.info.Groups)-1]
+		if words[2] == "" { // XCLAIM creates this one
+			*g = g.WithNameless()
+		}
 		g.Pending = append(g.Pending, rdb.Pending{
 			ID:        streamID(words[4]),
 			Consumer:  slices.IndexFunc(g.Consumers, func(c rdb.Consumer) bool { return string(c.Name) == words[2] }),
 			Delivered: number("TIME", now-number("IDLE", 0)), Deliveries: uint64(number("RETRYCOUNT", 1)),
 		})
+	case words[0] == "XNACK":
+		g := &s.info.Groups[len(s.info.Groups)-1]
+		g.Pending = append(g.Pending, rdb.Pending{ID: streamID(words[5]), Consumer: -1, Deliveries: uint64(number("RETRYCOUNT", 0))})
+	case words[0] == "XCFGSET": // the versions of the file have no idempotent producers
 	default:
 		return fmt.Errorf("key %q: unexpected command %s", s.key.Key, words[0])
 	}
@@ -65,6 +72,6 @@ func (s *stream) add(words []string, now int64) (err error) {
 // writeTo writes the stream, unless s is nil.
 func (s *stream) writeTo(f *rdb.FileWriter) {
 	if s != nil {
-		f.Payload(s.key, rdb.AppendStream(nil, &s.info, slices.Values(s.entries)))
+		f.Payload(s.key, rdb.AppendStream(nil, s.info.Plain(), slices.Values(s.entries)))
 	}
 }

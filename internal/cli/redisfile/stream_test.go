@@ -1,6 +1,7 @@
 package redisfile
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 func TestStreamRefusesAWrongID(t *testing.T) {
@@ -42,7 +44,10 @@ func TestAReleasedJobStaysPending(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		g := v.Stream().Groups[0]
+		if released := v.Stream().Groups[0].Released(); len(released) != 1 || released[0].ID.Time != 2 {
+			t.Errorf("the released entries are %v", released)
+		}
+		g := v.Stream().Plain().Groups[0] // for an older target
 		for _, p := range g.Pending {
 			got = append(got, fmt.Sprintf("%d %q %d %d", p.ID.Time, g.Consumers[p.Consumer].Name, p.Delivered, p.Deliveries))
 		}
@@ -50,5 +55,30 @@ func TestAReleasedJobStaysPending(t *testing.T) {
 	}}, nil)
 	if want := []string{`1 "w" 1798281417212 1`, `2 "" 0 3`}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("the pending entries are %q, want %q: %v", got, want, err)
+	}
+}
+
+// Redis writes the XADD of an idempotent producer into its append-only file with the ID, and a duplicate without one.
+func TestIdempotentProducersInAnAppendOnlyFile(t *testing.T) {
+	r, err := newReplay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.server.Close()
+	var file []byte
+	for _, line := range []string{
+		"xadd s idmp p a 1-0 f v", "xadd s idmp p a * f v", "xadd s maxlen = 0 idmpauto p 2-0 f v", "xadd s 3-0 idmp v", "xidmprecord s p b 1-0",
+	} {
+		file = resp.AppendArray(file, len(strings.Fields(line)))
+		for word := range strings.FieldsSeq(line) {
+			file = resp.AppendBulk(file, word)
+		}
+	}
+	if err := r.execute(t.Context(), bytes.NewReader(file)); err != nil || len(r.refused) > 0 {
+		t.Fatalf("%v; refused: %v", err, r.refused)
+	}
+	info, _, err := r.do(t.Context(), 0, "XINFO", "STREAM", "s")
+	if got := fmt.Sprint(info); err != nil || !strings.Contains(got, "entries-added 3") || !strings.Contains(got, "iids-added 1") {
+		t.Errorf("the stream is %s: %v", got, err)
 	}
 }

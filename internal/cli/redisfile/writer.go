@@ -92,7 +92,11 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 		f.Payload(key, rdb.AppendString(nil, []byte(k.Elements[0])))
 		return nil
 	case k.IsPayload():
-		f.Payload(key, []byte(k.Elements[0]))
+		payload, err := rdb.PlainPayload([]byte(k.Elements[0]), len(k.Elements[0])) // Quord does not compress
+		if err != nil {
+			return fmt.Errorf("key %q: %w", k.Name, err)
+		}
+		f.Payload(key, payload)
 		return nil
 	case k.Type == keycopy.Stream:
 		if !k.More {

@@ -119,10 +119,8 @@ func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
 	if spec.Where != eval.Tablet && (spec.Where != eval.Cluster || spec.Inside == nil) {
 		q.own, p.own = true, true
-		if q.entry.name == "select" {
-			if n, problem := command.ParseDatabase(q.args[1]); problem == "" {
-				p.database = n
-			}
+		if n, selects := q.selects(); selects {
+			p.database = n
 		}
 		return
 	}

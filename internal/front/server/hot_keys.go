@@ -61,19 +61,22 @@ func notePipeline(c *session, calls []call) {
 // quordStatus implements QUORD.STATUS. It adds the hot keys of all nodes, and names only keys that the user may read.
 func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	s := c.srv
-	hides := func(key string) bool { return !mayRead(&c.rights.now().Rights, []byte(key)) }
+	hides := func(database int, key string) bool {
+		return !mayRead(&c.rights.now().Rights, uint8(database), []byte(key))
+	}
+	hidesPrefix := func(p admin.Prefix) bool { return c.rights.now().RestrictsDatabases() || hides(0, p.Prefix) } // it may be of any database
 	return s.operator.Status(s.ctx, out, func(status *admin.Status) {
 		keys := hot.Sum(append(s.hot.Metrics().Hottest, s.othersHotKeys.ask(s.backend)...))
-		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Key) })
+		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
 		status.HotKeys = keys[:min(len(keys), shownHotKeys)]
-		if largest := status.LargestCollection; largest != nil && hides(largest.Key) {
+		if largest := status.LargestCollection; largest != nil && hides(largest.Database, largest.Key) {
 			status.LargestCollection = nil
 		}
 		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), func(p admin.Prefix) bool {
-			return !strings.HasSuffix(p.Prefix, ":") && hides(p.Prefix) // it is a whole key
+			return !strings.HasSuffix(p.Prefix, ":") && hidesPrefix(p) // it is a whole key
 		})
 		if f := status.Families; f != nil {
-			f.Proposed = slices.DeleteFunc(f.Proposed, func(p admin.Prefix) bool { return hides(p.Prefix) })
+			f.Proposed = slices.DeleteFunc(f.Proposed, func(p admin.Prefix) bool { return hidesPrefix(p) })
 		}
 	})
 }

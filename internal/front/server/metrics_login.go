@@ -15,7 +15,7 @@ import (
 // MayReadMetrics reports whether a password is that of a user who may run INFO.
 func (s *Server) MayReadMetrics(ctx context.Context, user, password string, client net.Addr) bool {
 	account, info := s.loginOverHTTP(ctx, "/metrics", user, password, client), [][]byte{[]byte("info")}
-	return account != nil && command.Lookup(info[0]).CheckRights(&account.Now().Rights, info).Reason == acl.Allowed
+	return account != nil && command.Lookup(info[0]).CheckRights(&account.Now().Rights, 0, info).Reason == acl.Allowed
 }
 
 // loginOverHTTP returns the account with a name and a password, or nil. Wrong passwords delay the next ones from the same address, as

@@ -90,12 +90,20 @@ func (r *rights) check(e *entry, args [][]byte) (problem string) {
 	if v.All() {
 		return ""
 	}
-	refusal := e.spec.CheckRights(&v.Rights, args)
+	refusal := e.spec.CheckRights(&v.Rights, r.database(), args)
 	if refusal.Reason == acl.Allowed || refusal.BySort() && r.c.transaction.open { // EXEC finds the latter
 		return ""
 	}
 	r.c.last.Store(e)
 	return r.refuse(e, refusal, r.context())
+}
+
+// database returns the database of the next command. Within a transaction, the queued SELECTs count.
+func (r *rights) database() uint8 {
+	if t := &r.c.transaction; t.selects {
+		return t.database
+	}
+	return uint8(r.c.database.Load())
 }
 
 // rejects is check for the last call of a batch. It appends the error to the replies.
@@ -139,9 +147,10 @@ func (r *rights) restrict(cmd *request.Command) (added int) {
 
 // changedRules are the reasons in the error for a queued command that the user may no longer execute.
 var changedRules = map[acl.Reason]string{
-	acl.NoCommand: "no permission to execute the command or subcommand",
-	acl.NoKey:     "no permission to touch the specified keys",
-	acl.NoChannel: "no permission to access one of the channels used as arguments",
+	acl.NoDatabase: "no permission to access the specified database",
+	acl.NoCommand:  "no permission to execute the command or subcommand",
+	acl.NoKey:      "no permission to touch the specified keys",
+	acl.NoChannel:  "no permission to access one of the channels used as arguments",
 }
 
 // refusedSpec stands for a refused command in a transaction. Its flag keeps it from MONITOR.
@@ -150,10 +159,13 @@ var refusedSpec = &eval.Spec{Name: "refused", Flags: eval.Admin}
 // recheck checks the commands of a transaction at EXEC. A refused one becomes a command of the session that answers with the error.
 // As in Redis, the others are executed.
 func (r *rights) recheck(queue []queuedCommand) {
-	v := r.now()
+	v, database := r.now(), uint8(r.c.database.Load())
 	for i := 0; i < len(queue) && !v.All(); i++ {
-		refusal := queue[i].entry.spec.CheckRights(&v.Rights, queue[i].args)
+		refusal := queue[i].entry.spec.CheckRights(&v.Rights, database, queue[i].args)
 		if refusal.Reason == acl.Allowed {
+			if n, selects := queue[i].selects(); selects {
+				database = n
+			}
 			continue
 		}
 		problem := r.refuse(queue[i].entry, refusal, "multi")

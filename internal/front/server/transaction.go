@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -20,6 +21,9 @@ type transaction struct {
 	refused   bool // a command could not be queued, so EXEC will discard the transaction
 	queue     []queuedCommand
 	watched   map[watchedKey]watchedState
+	// database is that of the latest valid SELECT in the queue, if selects is set.
+	database uint8
+	selects  bool
 
 	size int // memory of the queue and the watched keys, in bytes
 	// The first copied commands of the queue have memory of their own. The others alias the input buffer.
@@ -59,6 +63,15 @@ func (q *queuedCommand) size() int {
 		n += len(a)
 	}
 	return n
+}
+
+// selects returns the database of a valid SELECT.
+func (q *queuedCommand) selects() (database uint8, ok bool) {
+	if q.entry.name != "select" {
+		return 0, false
+	}
+	database, problem := command.ParseDatabase(q.args[1])
+	return database, problem == ""
 }
 
 func (c *session) multi(_ [][]byte, out []byte) []byte {
@@ -112,6 +125,9 @@ func (c *session) queueCommand(b *batch, k *call, cmd resp.Command) {
 		return
 	}
 	k.queued = true
+	if n, selects := q.selects(); selects {
+		t.database, t.selects = n, true
+	}
 	b.inline = append(b.inline, "+QUEUED\r\n"...)
 	if !t.refused {
 		t.queue = append(t.queue, q)

@@ -64,7 +64,7 @@ func (r *rights) keepsFeeds() bool {
 		return true
 	}
 	monitor := [][]byte{[]byte("monitor")}
-	if c.monitoring.Load() && command.Resolve(monitor).CheckRights(&v.Rights, monitor).Reason != acl.Allowed {
+	if c.monitoring.Load() && command.Resolve(monitor).CheckRights(&v.Rights, 0, monitor).Reason != acl.Allowed {
 		return false
 	}
 	c.srv.readers.mu.Lock()
@@ -119,7 +119,7 @@ func (r *rights) administer(change func(ctx context.Context) error) error {
 func aboutUsers(c *session, args [][]byte, out []byte) []byte {
 	var reply []byte
 	err := c.rights.administer(func(ctx context.Context) (err error) {
-		reply, err = c.srv.users.Handle(ctx, c.srv.cfg.Now(), args)
+		reply, err = c.srv.users.Handle(ctx, c.srv.cfg.Now(), uint8(c.database.Load()), args)
 		return err
 	})
 	if err != nil {

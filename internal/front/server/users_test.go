@@ -283,3 +283,13 @@ func TestARevokedRightEndsItsFeed(t *testing.T) {
 		plain.want(`"PONG"`, "PING")
 	}
 }
+
+// A node of format 2 cannot parse a rule about databases, so no user may have one before the format is raised.
+func TestRulesAboutDatabasesNeedFormat3(t *testing.T) {
+	node := newFakeNode(t, 1)
+	node.format = format.DatabaseRules.Since - 1
+	c := newTestServer(t, Config{}, node).dial()
+	c.wantPrefix("(error) ERR a rule about databases needs format 3", "ACL", "SETUSER", "u", "db=1")
+	c.wantPrefix("(error) ERR user u: a rule about databases needs format 3", "QUORD.USERS", "LOAD", "user u (resetdbs)")
+	c.want(`"OK"`, "ACL", "SETUSER", "u", "alldbs")
+}

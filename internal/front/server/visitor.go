@@ -75,12 +75,14 @@ func (v *Visitor) Check(words ...string) error {
 }
 
 // MayRead reports whether the user may read a key or ask for its type.
-func (v *Visitor) MayRead(key []byte) bool { return mayRead(&v.account.Now().Rights, key) }
+func (v *Visitor) MayRead(database uint8, key []byte) bool {
+	return mayRead(&v.account.Now().Rights, database, key)
+}
 
-func mayRead(r *acl.Rights, key []byte) bool {
+func mayRead(r *acl.Rights, database uint8, key []byte) bool {
 	allows := func(name string) bool {
 		args := [][]byte{[]byte(name), key}
-		return command.Resolve(args).CheckRights(r, args).Reason == acl.Allowed
+		return command.Resolve(args).CheckRights(r, database, args).Reason == acl.Allowed
 	}
 	return allows("GET") || allows("TYPE")
 }
@@ -90,7 +92,7 @@ func (v *Visitor) refusal(words ...string) eval.Refusal {
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
-	return command.Resolve(args).CheckRights(&v.account.Now().Rights, args)
+	return command.Resolve(args).CheckRights(&v.account.Now().Rights, 0, args)
 }
 
 // Connect returns a connection within the process on which the user is logged in. The caller must close it.

@@ -76,8 +76,16 @@ func (d *Directory) Set(ctx context.Context, name string, rules []string) error 
 		case ownPassword && u.NoPassword:
 			return acl.Change{}, ErrOwnPassword
 		}
-		return acl.Change{Users: []acl.Stored{s.storing(name, u)}}, nil
+		return acl.Change{Users: []acl.Stored{s.storing(name, u)}}, d.checkFormat(u)
 	})
+}
+
+// checkFormat returns an error if a node of the cluster's format could not parse the user.
+func (d *Directory) checkFormat(u *acl.User) error {
+	if !u.RestrictsDatabases() {
+		return nil
+	}
+	return d.cfg.Store.Format().Require(format.DatabaseRules, "a rule about databases")
 }
 
 // SetDefaultPassword executes CONFIG SET requirepass with the slow hash of the password, or "" for none.
@@ -119,6 +127,9 @@ func (d *Directory) load(ctx context.Context, text string, replace, dryRun bool)
 	compute := func(s *state) (c acl.Change, _ error) {
 		done = admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}
 		for _, u := range file {
+			if err := d.checkFormat(u.User); err != nil {
+				return c, fmt.Errorf("user %s: %w", u.Name, err)
+			}
 			c.Users, done.Stored = append(c.Users, s.storing(u.Name, u.User)), append(done.Stored, u.Name)
 		}
 		for _, other := range s.stored.List {

@@ -18,9 +18,10 @@ import (
 // call is the execution of one command.
 type call struct {
 	*Directory
-	ctx  context.Context
-	now  time.Time
-	args [][]byte
+	ctx      context.Context
+	now      time.Time
+	database uint8 // the client's
+	args     [][]byte
 }
 
 // commands are the commands about users, by their names in the command table. Each appends its reply to out.
@@ -34,8 +35,8 @@ func Handles(name string) bool { return commands[name] != nil }
 
 // Handle executes a command for which Handles is true, and returns its reply. The caller has checked the number of arguments, and
 // turns an error into a reply.
-func (d *Directory) Handle(ctx context.Context, now time.Time, args [][]byte) ([]byte, error) {
-	return commands[command.Resolve(args).FullName()](call{d, ctx, now, args}, nil)
+func (d *Directory) Handle(ctx context.Context, now time.Time, database uint8, args [][]byte) ([]byte, error) {
+	return commands[command.Resolve(args).FullName()](call{d, ctx, now, database, args}, nil)
 }
 
 var errSyntax = errors.New("syntax error")
@@ -77,18 +78,35 @@ func (c call) getUser(out []byte) ([]byte, error) {
 		return resp.AppendNull(out), nil
 	}
 	u := c.withOwnPassword(a.Name, a.Now().User)
-	out = appendTexts(resp.AppendBulk(resp.AppendMap(out, 6), "flags"), resp.AppendSet, u.Flags())
+	out = appendTexts(resp.AppendBulk(resp.AppendMap(out, 3+fieldsOf(&u.Selectors[0])), "flags"), resp.AppendSet, u.Flags())
 	out = appendTexts(resp.AppendBulk(out, "passwords"), resp.AppendArray, u.Passwords)
 	out = appendSelector(out, &u.Selectors[0])
 	out = resp.AppendArray(resp.AppendBulk(out, "selectors"), len(u.Selectors)-1)
 	for _, s := range u.Selectors[1:] {
-		out = appendSelector(resp.AppendMap(out, 3), &s)
+		out = appendSelector(resp.AppendMap(out, fieldsOf(&s)), &s)
 	}
 	return out, nil
 }
 
+// fieldsOf returns the number of fields that appendSelector appends. The databases are left out unless they are restricted, so that
+// clients of Redis get the reply that they know.
+func fieldsOf(s *acl.Selector) int {
+	if s.Databases() == "" {
+		return 3
+	}
+	return 4
+}
+
 func appendSelector(out []byte, s *acl.Selector) []byte {
-	return appendPair(appendPair(appendPair(out, "commands", s.Commands()), "keys", s.Keys()), "channels", s.Channels())
+	out = appendPair(appendPair(appendPair(out, "commands", s.Commands()), "keys", s.Keys()), "channels", s.Channels())
+	switch rule := s.Databases(); rule {
+	case "":
+		return out
+	case "resetdbs":
+		return appendPair(out, "databases", "")
+	default:
+		return appendPair(out, "databases", rule)
+	}
 }
 
 func (c call) names(out []byte) ([]byte, error) {
@@ -117,7 +135,7 @@ func (c call) dryRun(out []byte) ([]byte, error) {
 	if spec == nil {
 		return out, nil
 	}
-	if refusal := spec.CheckRights(&a.Now().Rights, tried); refusal.Reason != acl.Allowed {
+	if refusal := spec.CheckRights(&a.Now().Rights, c.database, tried); refusal.Reason != acl.Allowed {
 		return resp.AppendBulk(out, refusal.Explain(a.Name)), nil
 	}
 	return resp.AppendOK(out), nil

@@ -59,7 +59,7 @@ func (c *Console) keys(q *query) (any, error) {
 			return nil, err
 		}
 		for _, name := range reply.Elems[1].Elems {
-			if q.visitor.MayRead(name.Text) {
+			if q.visitor.MayRead(q.database, name.Text) {
 				names = append(names, string(name.Text))
 			}
 		}

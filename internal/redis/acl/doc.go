@@ -1,4 +1,4 @@
-// Package acl holds the users and their rights, in the rule language of Redis 7.
+// Package acl holds the users and their rights, in the rule language of Redis 7 with the databases of Valkey 9.1.
 //
 // A Table lists the commands that rules can name. A User is the result of rules: passwords, and Rights. Rights.Check decides
 // about the Needs of one command. Users is the part of the registry that stores all users, as text.
@@ -17,7 +17,7 @@
 // # Format
 //
 // The text of a user is its line in ACL LIST without "user NAME": rules with one space between them. The text of rights has
-// only the rules about keys, channels and commands. A stored rule about an unknown command or category has no effect, because
+// only the rules about keys, channels, databases and commands. A stored rule about an unknown command or category has no effect, because
 // a newer version may have stored it.
 //
 // The package is pure.

@@ -19,6 +19,7 @@ const (
 		"Try 'resetkeys' to start with an empty list of patterns"
 	errAfterAllChannels cause = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. " +
 		"Try 'resetchannels' to start with an empty list of channels"
+	errDatabaseRange  cause = "The provided database ID is out of range"
 	errNoSuchPassword cause = "The password you are trying to remove from the user does not exist"
 	errBadHash        cause = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	errOtherSalt      cause = "The hash has another salt than the user's other passwords. Put 'resetpass' before it"
@@ -53,12 +54,17 @@ const Redacted = "(redacted)"
 
 // keywords are the rules that are words.
 var keywords = split("on off nopass resetpass reset clearselectors allkeys resetkeys allchannels resetchannels allcommands nocommands " +
-	"alldbs sanitize-payload skip-sanitize-payload )")
+	"alldbs resetdbs sanitize-payload skip-sanitize-payload )")
 
 // WithoutSecret returns a rule for a log. A word that is no rule may be a password without its >, so it is not shown either.
 func WithoutSecret(rule string) string {
-	if rule == "" || strings.ContainsAny(rule[:1], "+-~%&(><#!") || slices.Contains(keywords, lower(rule)) {
+	if rule == "" || strings.ContainsAny(rule[:1], "+-~%&(><#!") || slices.Contains(keywords, lower(rule)) || isListOfDatabases(rule) {
 		return redacted(rule)
 	}
 	return Redacted
+}
+
+func isListOfDatabases(rule string) bool {
+	list, ok := strings.CutPrefix(lower(rule), databasesRule)
+	return ok && strings.Trim(list, "0123456789,)") == ""
 }

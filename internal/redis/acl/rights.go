@@ -2,13 +2,13 @@ package acl
 
 import "slices"
 
-// Rights are the commands, keys and channels that a user may use.
+// Rights are the commands, keys, channels and databases that a user may use.
 type Rights struct {
 	// Selectors has at least one element. The first one is made of the rules outside of parentheses.
 	Selectors []Selector
 
-	all  bool
-	text string
+	all, restrictsDatabases bool
+	text                    string
 }
 
 // Needs are the rights that one command needs.
@@ -20,6 +20,14 @@ type Needs struct {
 	// Channels are patterns of PSUBSCRIBE if Patterns is set.
 	Channels [][]byte
 	Patterns bool
+	// Databases may be left out unless the rights restrict them.
+	Databases []Database
+}
+
+// Database is a database that a command uses. Name is the argument that stands for it in an error.
+type Database struct {
+	Number uint8
+	Name   []byte
 }
 
 // Key is a key that a command uses. With the access ReadAll, Name is the option that needs this right.
@@ -34,15 +42,16 @@ type Reason uint8
 // The reasons.
 const (
 	Allowed Reason = iota
+	NoDatabase
 	NoCommand
 	NoKey
 	NoChannel
 )
 
 // String returns the word for the reason in ACL LOG.
-func (r Reason) String() string { return [...]string{"", "command", "key", "channel"}[r] }
+func (r Reason) String() string { return [...]string{"", "database", "command", "key", "channel"}[r] }
 
-// Check returns Allowed if one selector meets all needs. Otherwise at is the position of the refused key or channel.
+// Check returns Allowed if one selector meets all needs. Otherwise at is the position of the refused database, key or channel.
 func (r *Rights) Check(n *Needs) (reason Reason, at int) {
 	for i := range r.Selectors {
 		lacks, where := r.Selectors[i].check(n)
@@ -60,7 +69,7 @@ func (r *Rights) Check(n *Needs) (reason Reason, at int) {
 // returns false, Check decides.
 func (r *Rights) AllowsOneKey(command int, key []byte, access Access) bool {
 	s := &r.Selectors[0]
-	return s.commands.has(command) && (s.allKeys || s.table.grants(s.keys, key, access))
+	return !s.databases.restricted && s.commands.has(command) && (s.allKeys || s.table.grants(s.keys, key, access))
 }
 
 // All reports whether the rights allow everything, so that no check is needed.
@@ -73,7 +82,9 @@ func (r *Rights) AllowsChannel(name []byte, isPattern bool) bool {
 
 // ReadsAllKeys reports whether a client may learn of every key, whatever commands the rights allow.
 func (r *Rights) ReadsAllKeys() bool {
-	return slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allKeys || s.table.grants(s.keys, nil, ReadAll) })
+	return slices.ContainsFunc(r.Selectors, func(s Selector) bool {
+		return !s.databases.restricted && (s.allKeys || s.table.grants(s.keys, nil, ReadAll))
+	})
 }
 
 // String returns the rules that make the rights.
@@ -82,6 +93,7 @@ func (r *Rights) String() string { return r.text }
 // seal computes the fields that follow from the selectors.
 func (r *Rights) seal() {
 	r.all = slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.allowsAll() })
+	r.restrictsDatabases = slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.databases.restricted })
 	r.text = r.Selectors[0].String()
 	for _, s := range r.Selectors[1:] {
 		r.text += " (" + s.String() + ")"

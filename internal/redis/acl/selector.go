@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Selector is a set of commands, keys and channels. A user may execute a command if one selector allows all that it needs.
+// Selector is a set of commands, keys, channels and databases. A user may execute a command if one selector allows all that it needs.
 type Selector struct {
 	table    *Table
 	commands commandSet
@@ -18,6 +18,8 @@ type Selector struct {
 	allKeys, allChannels bool
 	keys, channels       []pattern
 	joined               bool // allKeys stems from %R~* and %W~*, after which Redis accepts further patterns
+
+	databases databases
 }
 
 func (t *Table) newSelector() Selector {
@@ -30,8 +32,8 @@ func (s Selector) clone() Selector {
 	return s
 }
 
-// apply applies a rule about keys, channels or commands.
-func (s *Selector) apply(rule string) error {
+// apply applies a rule about keys, channels, databases or commands.
+func (s *Selector) apply(rule string) (err error) {
 	if hasSpace(rule) {
 		return errSyntax
 	}
@@ -44,7 +46,10 @@ func (s *Selector) apply(rule string) error {
 		return s.applyToCommands("+" + allCommands)
 	case name == "nocommands":
 		return s.applyToCommands("-" + allCommands)
-	case name == "alldbs": // Valkey writes this into users.acl
+	case name == "alldbs", name == "resetdbs":
+		s.databases = databases{restricted: name == "resetdbs"}
+	case strings.HasPrefix(name, databasesRule):
+		s.databases, err = parseDatabases(name[len(databasesRule):])
 	case rule[0] == '~', rule[0] == '%':
 		return s.addKeys(rule)
 	case rule[0] == '&':
@@ -54,7 +59,7 @@ func (s *Selector) apply(rule string) error {
 	default:
 		return errSyntax
 	}
-	return nil
+	return err
 }
 
 // addKeys applies ~pattern, %R~pattern, %W~pattern or %RW~pattern.
@@ -140,13 +145,18 @@ func (s *Selector) applyToCommands(rule string) error {
 	return nil
 }
 
-// allowsAll reports whether the selector allows every command, key and channel.
+// allowsAll reports whether the selector allows every command, key, channel and database.
 func (s *Selector) allowsAll() bool {
-	return s.allKeys && s.allChannels && len(s.commandRules) == 1 && s.commandRules[0][0] == '+'
+	return s.allKeys && s.allChannels && !s.databases.restricted && len(s.commandRules) == 1 && s.commandRules[0][0] == '+'
 }
 
-// check returns the first need that the selector does not meet. at is the position of its key or channel.
+// check returns the first need that the selector does not meet. at is the position of its database, key or channel.
 func (s *Selector) check(n *Needs) (reason Reason, at int) {
+	for i, d := range n.Databases {
+		if !s.databases.allows(int(d.Number)) {
+			return NoDatabase, i
+		}
+	}
 	if !s.commands.has(n.Command) && !s.allowsFirst(n.Command, n.First) {
 		return NoCommand, 0
 	}
@@ -213,5 +223,5 @@ func (s *Selector) String() string {
 	if s.allChannels {
 		reset = ""
 	}
-	return strings.Join(split(s.Keys()+" "+reset+" "+s.Channels()+" "+s.Commands()), " ")
+	return strings.Join(split(s.Keys()+" "+reset+" "+s.Channels()+" "+s.Databases()+" "+s.Commands()), " ")
 }

@@ -11,10 +11,10 @@ import (
 // is empty.
 //
 // The value of its record consists of Length, Added and the number of the newest group (uvarint each), Last, MaxDeleted and
-// first (16 bytes each). Its elements:
+// first (16 bytes each), and Producers if the stream has used them. Its elements:
 //
 //	'e'  ID (16 bytes, big endian)   the fields and values of an entry, each with its length as uvarint
-//	     and those of the consumer groups, see Group
+//	     and those of the consumer groups and the producers, see Group and Producers
 type Stream struct {
 	head
 	// Length is the number of entries.
@@ -23,6 +23,8 @@ type Stream struct {
 	Added uint64
 	// Last is the ID of the entry that was added last, and MaxDeleted the highest ID of a deleted one.
 	Last, MaxDeleted StreamID
+	// Producers describes the idempotent producers.
+	Producers Producers
 
 	groups uint64 // number of the newest group
 	// first is a lower bound for the IDs of the entries. Reads begin there: it takes time to pass over deleted entries in the
@@ -48,6 +50,7 @@ func OpenStream(s Store, key []byte) (x Stream, found, ok bool) {
 	r := codec.NewReader(h.record.Value)
 	x.Length, x.Added, x.groups = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	x.Last, x.MaxDeleted, x.first = decodeStreamID(r.Bytes(16)), decodeStreamID(r.Bytes(16)), decodeStreamID(r.Bytes(16))
+	x.Producers = decodeProducers(r.Rest())
 	return x, true, true
 }
 
@@ -71,7 +74,7 @@ func (x *Stream) Save() {
 	for _, n := range [...]uint64{x.Length, x.Added, x.groups} {
 		b = binary.AppendUvarint(b, n)
 	}
-	x.save(1, x.first.append(x.MaxDeleted.append(x.Last.append(b))))
+	x.save(1, x.Producers.append(x.first.append(x.MaxDeleted.append(x.Last.append(b)))))
 }
 
 // SetLast changes Last and, if they are given, Added and MaxDeleted.
@@ -185,6 +188,13 @@ func (x *Stream) Delete(id StreamID) bool {
 		x.MaxDeleted = id
 	}
 	return true
+}
+
+// Cut is like Delete, but counts as trimming: MaxDeleted stays as it is.
+func (x *Stream) Cut(id StreamID) {
+	before := x.MaxDeleted
+	x.Delete(id)
+	x.MaxDeleted = before
 }
 
 // Trim deletes the oldest entries: at most limit, and only while more than length are left and their IDs are below below.

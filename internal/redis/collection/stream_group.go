@@ -5,16 +5,21 @@ import (
 	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Group is a consumer group of a stream. An entry that was delivered to a consumer is pending until it is acknowledged.
 //
 // A group has a number, which no other group of the stream ever has. Its elements, with numbers as uvarint:
 //
-//	'g'  name                                number, Last (16 bytes), Read (varint), Pending
+//	'g'  name                                number, Last (16 bytes), Read (varint), Pending, [Released, turns, indexed (16)]
 //	'c'  number  name of a consumer          Consumer.SeenAt, Consumer.ActiveAt (8 bytes each), Consumer.Pending
-//	'p'  number  ID (16)                     a pending entry: PendingEntry.DeliveredAt (8), Deliveries, name of the consumer
-//	'o'  number  name of a consumer (length, bytes)  ID (16)   the same by consumer; no value
+//	'p'  number  ID (16)                     a pending entry: PendingEntry.DeliveredAt (8), [turn], Deliveries, name of the consumer
+//	'o'  number  name of a consumer (length, bytes)  ID (16)   the same by consumer, unless it is released; no value
+//	't'  number  0 if released, else 1  DeliveredAt (8)  Turn (8)  ID (16)   the same by time, see Group.Index; no value
+//
+// The parts in brackets exist from format.Streams3 on. A turn is 0x80 0x00, which is no uvarint of an older format, and a uvarint:
+// twice PendingEntry.Turn, and 1 more if the entry is released.
 type Group struct {
 	stream *Stream
 	Name   []byte
@@ -24,8 +29,13 @@ type Group struct {
 	Read int64
 	// Pending is the number of pending entries.
 	Pending uint64
+	// Released is the number of pending entries that have no consumer.
+	Released uint64
 
 	number uint64
+	turns  uint64 // the latest PendingEntry.Turn
+	// indexed is the ID up to which the pending entries are also stored by time. It is zero if none is.
+	indexed StreamID
 }
 
 const (
@@ -33,6 +43,9 @@ const (
 	consumerElement = 'c'
 	pendingElement  = 'p'
 	ownerElement    = 'o'
+	timeElement     = 't'
+
+	turnMark = "\x80\x00"
 )
 
 // Consumer is a consumer of a group.
@@ -53,6 +66,20 @@ type PendingEntry struct {
 	// DeliveredAt is the time of the last delivery, in milliseconds since 1970.
 	DeliveredAt int64
 	Deliveries  uint64
+	// Released is set if the consumer has given the entry back. It has no Consumer then, and DeliveredAt is 0.
+	Released bool
+	// Turn orders the deliveries and releases of a group within a millisecond. It is 0 if an older format has stored the entry.
+	Turn uint64
+}
+
+// OwnedBy reports whether the entry is pending for a consumer. The name of a consumer may be empty.
+func (p *PendingEntry) OwnedBy(consumer []byte) bool {
+	return !p.Released && bytes.Equal(p.Consumer, consumer)
+}
+
+// IdleFor reports whether some milliseconds have passed at the time now since the last delivery. A released entry is idle for any time.
+func (p *PendingEntry) IdleFor(millis, now int64) bool {
+	return p.Released || now-p.DeliveredAt >= millis
 }
 
 // Group returns a group of the stream.
@@ -71,6 +98,9 @@ func (x *Stream) decodeGroup(name, b []byte) Group {
 	r := codec.NewReader(b)
 	g := Group{stream: x, Name: bytes.Clone(name), number: r.Uvarint()}
 	g.Last, g.Read, g.Pending = decodeStreamID(r.Bytes(16)), r.Varint(), r.Uvarint()
+	if len(r.Rest()) > 0 {
+		g.Released, g.turns, g.indexed = r.Uvarint(), r.Uvarint(), decodeStreamID(r.Bytes(16))
+	}
 	return g
 }
 
@@ -93,6 +123,9 @@ func (x *Stream) CreateGroup(name []byte, last StreamID, read int64) {
 func (g *Group) Save() {
 	b := g.Last.append(binary.AppendUvarint(nil, g.number))
 	b = binary.AppendUvarint(binary.AppendVarint(b, g.Read), g.Pending)
+	if g.turns > 0 || !g.indexed.IsZero() {
+		b = g.indexed.append(binary.AppendUvarint(binary.AppendUvarint(b, g.Released), g.turns))
+	}
 	g.stream.large.Put(append([]byte{groupElement}, g.Name...), b)
 	g.stream.changed = true
 }
@@ -100,7 +133,11 @@ func (g *Group) Save() {
 // Destroy deletes the group.
 func (g *Group) Destroy() {
 	g.stream.large.Delete(append([]byte{groupElement}, g.Name...))
-	for _, kind := range []byte{consumerElement, pendingElement, ownerElement} {
+	kinds := []byte{consumerElement, pendingElement, ownerElement}
+	if !g.indexed.IsZero() {
+		kinds = append(kinds, timeElement)
+	}
+	for _, kind := range kinds {
 		lower := g.key(kind)
 		g.stream.large.DeleteRange(lower, after(lower))
 	}
@@ -151,15 +188,19 @@ func (g *Group) SaveConsumer(c *Consumer) {
 
 // DeleteConsumer deletes a consumer with its pending entries, and returns their number. The caller saves the group.
 func (g *Group) DeleteConsumer(c *Consumer) uint64 {
-	var ids []StreamID
-	g.ConsumerEntries(c.Name, StreamID{}, LastStreamID, func(p PendingEntry) bool { ids = append(ids, p.ID); return true })
-	for _, id := range ids {
-		g.drop(id, c.Name)
+	var owned []PendingEntry
+	g.ConsumerEntries(c.Name, StreamID{}, LastStreamID, func(p PendingEntry) bool {
+		p.Consumer = c.Name // instead of a copy for each
+		owned = append(owned, p)
+		return true
+	})
+	for i := range owned {
+		g.drop(&owned[i])
 	}
-	g.Pending -= uint64(len(ids))
+	g.Pending -= uint64(len(owned))
 	g.stream.large.Delete(append(g.key(consumerElement), c.Name...))
 	g.stream.changed = true
-	return uint64(len(ids))
+	return uint64(len(owned))
 }
 
 func (g *Group) pendingKey(id StreamID) []byte { return id.append(g.key(pendingElement)) }
@@ -176,7 +217,13 @@ func (g *Group) Entry(id StreamID) (p PendingEntry, ok bool) {
 
 func decodePending(id StreamID, b []byte) PendingEntry {
 	r := codec.NewReader(b)
-	p := PendingEntry{ID: id, DeliveredAt: int64(r.Uint64()), Deliveries: r.Uvarint()}
+	p := PendingEntry{ID: id, DeliveredAt: int64(r.Uint64())}
+	if bytes.HasPrefix(r.Rest(), []byte(turnMark)) {
+		r.Bytes(uint64(len(turnMark)))
+		n := r.Uvarint()
+		p.Turn, p.Released = n>>1, n&1 == 1
+	}
+	p.Deliveries = r.Uvarint()
 	p.Consumer = bytes.Clone(r.Rest())
 	return p
 }
@@ -203,24 +250,73 @@ func (g *Group) ConsumerEntries(consumer []byte, from, to StreamID, fn func(p Pe
 	})
 }
 
-// SavePending stores a pending entry. before is the entry with the same ID that it replaces, or nil. The caller updates the
-// numbers of pending entries.
+// SavePending stores a pending entry, and gives it the next Turn. before is the entry with the same ID that it replaces, or nil; it may
+// be p. The caller updates Group.Pending and Consumer.Pending, and saves the group.
 func (g *Group) SavePending(p *PendingEntry, before *PendingEntry) {
+	if before != nil {
+		g.unindex(before)
+	}
+	if g.stream.store.Format().Has(format.Streams3) {
+		p.Turn = g.turns + 1
+	}
+	g.putPending(p, before)
+}
+
+// AddReleased stores a released entry from a copy of the group, with the Turn that it has there. It must not be pending yet. The caller
+// saves the group.
+func (g *Group) AddReleased(id StreamID, deliveries, turn uint64) {
+	g.putPending(&PendingEntry{ID: id, Deliveries: deliveries, Released: true, Turn: min(max(turn, 1), maxTurn)}, nil)
+	g.Pending++
+}
+
+// maxTurn bounds a Turn from outside, so that the later ones can be stored.
+const maxTurn = 1 << 62
+
+func (g *Group) putPending(p, before *PendingEntry) {
 	b := binary.BigEndian.AppendUint64(nil, uint64(p.DeliveredAt))
-	g.stream.large.Put(g.pendingKey(p.ID), append(binary.AppendUvarint(b, p.Deliveries), p.Consumer...))
-	if before == nil || !bytes.Equal(before.Consumer, p.Consumer) {
-		if before != nil {
-			g.stream.large.Delete(g.ownerKey(before.Consumer, p.ID))
+	if p.Turn > 0 {
+		n := p.Turn << 1
+		if p.Released {
+			n++
 		}
-		g.stream.large.Put(g.ownerKey(p.Consumer, p.ID), nil)
+		b, g.turns = binary.AppendUvarint(append(b, turnMark...), n), max(g.turns, p.Turn)
+	}
+	g.stream.large.Put(g.pendingKey(p.ID), append(binary.AppendUvarint(b, p.Deliveries), p.Consumer...))
+	if before == nil || p.Released || !before.OwnedBy(p.Consumer) {
+		if before != nil {
+			g.disown(before)
+		}
+		g.own(p)
+	}
+	if g.isIndexed(p.ID) {
+		g.stream.large.Put(g.timeKey(p), nil)
 	}
 	g.stream.changed = true
 }
 
+// own adds an entry to those of its consumer, or to the released ones.
+func (g *Group) own(p *PendingEntry) {
+	if p.Released {
+		g.Released++
+		return
+	}
+	g.stream.large.Put(g.ownerKey(p.Consumer, p.ID), nil)
+}
+
+// disown undoes own.
+func (g *Group) disown(p *PendingEntry) {
+	if p.Released {
+		g.Released--
+		return
+	}
+	g.stream.large.Delete(g.ownerKey(p.Consumer, p.ID))
+}
+
 // drop deletes a pending entry.
-func (g *Group) drop(id StreamID, consumer []byte) {
-	g.stream.large.Delete(g.pendingKey(id))
-	g.stream.large.Delete(g.ownerKey(consumer, id))
+func (g *Group) drop(p *PendingEntry) {
+	g.stream.large.Delete(g.pendingKey(p.ID))
+	g.disown(p)
+	g.unindex(p)
 	g.stream.changed = true
 }
 
@@ -230,12 +326,31 @@ func (g *Group) Acknowledge(id StreamID) bool {
 	if !found {
 		return false
 	}
-	g.drop(id, p.Consumer)
+	g.drop(&p)
 	g.Pending--
+	g.uncount(&p)
+	return true
+}
+
+// Release takes an entry from its consumer, so that any other can claim it at once. before is the pending entry, or nil if there is none.
+// The caller saves the group.
+func (g *Group) Release(id StreamID, deliveries uint64, before *PendingEntry) {
+	g.SavePending(&PendingEntry{ID: id, Deliveries: deliveries, Released: true}, before)
+	if before == nil {
+		g.Pending++
+		return
+	}
+	g.uncount(before)
+}
+
+// uncount subtracts an entry from the number of those that are pending for its consumer.
+func (g *Group) uncount(p *PendingEntry) {
+	if p.Released {
+		return
+	}
 	c, _ := g.Consumer(p.Consumer)
 	c.Pending--
 	g.SaveConsumer(&c)
-	return true
 }
 
 // LastEntry calls fn for the pending entry with the highest ID, if there is one.

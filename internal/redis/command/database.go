@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -42,6 +43,18 @@ func moveDestination(args [][]byte) (database uint8, key []byte, ok bool) {
 	}
 	database, problem := ParseDatabase(args[2])
 	return database, args[1], problem == ""
+}
+
+// namedDatabases is the Databases of SELECT and SWAPDB. If a number is invalid, the command uses none.
+func namedDatabases(args [][]byte) (list []acl.Database) {
+	for _, word := range args[1:] {
+		n, problem := ParseDatabase(word)
+		if problem != "" {
+			return nil
+		}
+		list = append(list, acl.Database{Number: n, Name: word})
+	}
+	return list
 }
 
 // ParseDatabase parses the number of a database. problem is the error text, or empty.

@@ -79,11 +79,13 @@ func TestOlderFormatsKeepTrimmingAndTheOrderOfSets(t *testing.T) {
 		line, old, is string
 	}{
 		{format.TrimsBySize, "xtrim s maxlen ~ 0", ":0", ":1"},
+		{format.TrimsBySize, "xtrim top maxlen 0", ":0", ":1"},
 		{format.SortedIntegers, "smembers k", "~3 $2 10 $1 9 $3 100", "~3 $1 9 $2 10 $3 100"},
 	} {
 		for f, want := range map[format.Number]string{c.rule.Since - 1: c.old, c.rule.Since: c.is} {
 			view := &memview.View{Rules: f, Max: 100}
 			run(view, words("xadd s 1-1 f v"))
+			run(view, words("xadd top 18446744073709551615-18446744073709551615 f v"))
 			run(view, words("sadd k 10 9 100"))
 			if got := strings.Join(strings.Fields(run(view, words(c.line))), " "); got != want {
 				t.Errorf("%s in format %d: %q, want %q", c.line, f, got, want)

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"bytes"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -41,8 +43,13 @@ func formatOfRestore(args [][]byte) format.Number {
 	return format.Oldest
 }
 
-// formatOfStore is the OptionFormat of QUORD.STORE: the first format with the type of the part.
+// formatOfStore is the OptionFormat of QUORD.STORE: the first format with the type and the elements of the part.
 func formatOfStore(args [][]byte) format.Number {
+	if parts.TypeOf(args[3]) == parts.Stream {
+		if p, err := parts.Parse(bytes.Join(args[3:], nil)); err == nil && p.NeedsStreams3() {
+			return format.Streams3.Since
+		}
+	}
 	if t := typeOfPart(args[3]); t != nil {
 		return t.Since()
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -36,6 +37,9 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 	t := typeOfPart(encoded)
 	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || t.Since() > v.Format()) {
 		err = kind.Unknown()
+	}
+	if p.NeedsStreams3() && !v.Format().Has(format.Streams3) {
+		err = parts.ErrElements
 	}
 	switch {
 	case !ok || since < 0:

@@ -55,13 +55,13 @@ func TestEveryKeyThatACommandUsesIsChecked(t *testing.T) {
 				}
 			}
 			checked++
-			if s.CheckRights(rightsOf(t, others), args).Reason != acl.NoKey {
+			if s.CheckRights(rightsOf(t, others), 0, args).Reason != acl.NoKey {
 				t.Fatalf("%s uses the key %q without the right", gen.Format(args), key)
 			}
 		}
 	}
 	for _, group := range allGroups {
-		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true})
+		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true, Format3: true})
 		view := &memview.View{Time: 1_000_000, Max: 4096}
 		for range 1000 {
 			try(view, commands.Next())
@@ -133,7 +133,7 @@ func TestACheckDoesNotAllocate(t *testing.T) {
 	for _, line := range []string{"get key:1", "set key:1 v", "mget key:1 key:2"} {
 		args := words(line)
 		s := command.Resolve(args)
-		if n := testing.AllocsPerRun(10, func() { s.CheckRights(r, args) }); n != 0 {
+		if n := testing.AllocsPerRun(10, func() { s.CheckRights(r, 0, args) }); n != 0 {
 			t.Errorf("the check of %s allocates %v times", line, n)
 		}
 	}
@@ -143,14 +143,14 @@ func BenchmarkCheckRights(b *testing.B) {
 	r, args := rightsOf(b, tenPatterns), words("get key:000012345")
 	s := command.Resolve(args)
 	for b.Loop() {
-		s.CheckRights(r, args)
+		s.CheckRights(r, 0, args)
 	}
 }
 
 func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
 	program := rightsOf(t, "~* &* +@read +@write")
 	for _, s := range command.List() {
-		allowed := s.CheckRights(program, [][]byte{[]byte(s.Name), []byte("invoice:")}).Reason == acl.Allowed
+		allowed := s.CheckRights(program, 0, [][]byte{[]byte(s.Name), []byte("invoice:")}).Reason == acl.Allowed
 		if s.Flags&eval.Admin != 0 && allowed || s.Name == "quord.append" && !allowed {
 			t.Errorf("%s is allowed: %t", s.Name, allowed)
 		}
@@ -159,14 +159,14 @@ func TestReadingAndWritingIncludeNoAdministration(t *testing.T) {
 
 // A file of users from Redis 8 loads, and gives the same rights to the commands that Quord has. A misspelt name stays an error.
 func TestRulesMayNameCommandsOfRedis8(t *testing.T) {
-	const rules = "+@read +delex -xackdel +vadd +ts.get -ft.config|set -hotkeys|start -cluster|migration +@timeseries -@search"
+	const rules = "+@read +gcra -arget +vadd +ts.get -ft.config|set -hotkeys|start -cluster|migration +@timeseries -@search"
 	users, err := command.RuleTable().ParseFile("user a on ~* "+strings.ToUpper(rules), nil)
 	if err != nil || !strings.HasSuffix(users[0].Line(), rules) {
 		t.Fatalf("%v, %v", users, err)
 	}
 	for _, s := range command.List() {
 		args := words(s.Name + " k")
-		if got, want := s.CheckRights(&users[0].Rights, args), s.CheckRights(rightsOf(t, "~* +@read"), args); got.Reason != want.Reason {
+		if got, want := s.CheckRights(&users[0].Rights, 0, args), s.CheckRights(rightsOf(t, "~* +@read"), 0, args); got.Reason != want.Reason {
 			t.Errorf("%s: %v, want %v", s.Name, got.Reason, want.Reason)
 		}
 	}

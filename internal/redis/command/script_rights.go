@@ -78,11 +78,11 @@ func callerOf(v eval.View) (eval.View, *caller) {
 }
 
 // refusal returns the right that the caller lacks for a command of the script. A nil caller has all rights.
-func (c *caller) refusal(s *eval.Spec, args [][]byte) eval.Refusal {
+func (c *caller) refusal(v eval.View, s *eval.Spec, args [][]byte) eval.Refusal {
 	if c == nil {
 		return eval.Refusal{}
 	}
-	return s.CheckRights(c.rights, args)
+	return s.CheckRightsIn(v.Format(), c.rights, v.Selected(), args)
 }
 
 // RefusedEffect is the first word of the effect by which the front end learns of a refused call. The reason, the object and the

@@ -50,7 +50,7 @@ var connectionCommands = []eval.Spec{
 	},
 	{
 		Name: "select", Summary: "Selects a database.", Since: "1.0.0", Complexity: eval.Constant,
-		Arity: 2, Flags: always | eval.Fast, Inside: evalSelect, Arguments: []eval.Argument{{Name: "index", Type: "integer"}},
+		Arity: 2, Databases: namedDatabases, Flags: always | eval.Fast, Inside: evalSelect, Arguments: []eval.Argument{{Name: "index", Type: "integer"}},
 	},
 	{
 		Name: "quit", Summary: "Closes the connection.", Since: "1.0.0", Complexity: eval.Constant,
@@ -241,7 +241,7 @@ var serverCommands = []eval.Spec{
 	{
 		Name: "flushall", Summary: "Removes all keys of all databases.", Since: "1.0.0",
 		Complexity: "O(N) where N is the number of tablets.",
-		Arity:      -1, Flags: eval.Write, Where: eval.Cluster, Inside: evalFlushAll, Categories: eval.KeyspaceCategory | eval.DangerousCategory,
+		Arity:      -1, Flags: eval.Write, Where: eval.Cluster, Inside: evalFlushAll, Databases: eval.AllDatabases, Categories: eval.KeyspaceCategory | eval.DangerousCategory,
 		Tips:      []string{"request_policy:all_shards", "response_policy:all_succeeded"},
 		Arguments: []eval.Argument{flushArg},
 	},
@@ -259,7 +259,7 @@ var serverCommands = []eval.Spec{
 	},
 	{
 		Name: "swapdb", Summary: "Exchanges two databases.", Since: "4.0.0", Complexity: "O(N) where N is the number of tablets.",
-		Arity: 3, Flags: eval.Write | eval.Fast, Categories: eval.KeyspaceCategory | eval.DangerousCategory, Where: eval.Cluster, Inside: evalSwapDB,
+		Arity: 3, Databases: namedDatabases, Flags: eval.Write | eval.Fast, Categories: eval.KeyspaceCategory | eval.DangerousCategory, Where: eval.Cluster, Inside: evalSwapDB,
 		Arguments: []eval.Argument{{Name: "index1", Type: "integer"}, {Name: "index2", Type: "integer"}},
 	},
 	{

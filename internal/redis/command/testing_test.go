@@ -86,7 +86,7 @@ func cutReply(b []byte) (rest []byte, ok bool) {
 	n, err := strconv.Atoi(string(b[1:i]))
 	kind, rest := b[0], b[i+2:]
 	switch kind {
-	case '+', '-', '_', ',':
+	case '+', '-', '_', ',', '#':
 		return rest, !bytes.ContainsAny(b[:i], "\r\n")
 	case ':':
 		return rest, err == nil

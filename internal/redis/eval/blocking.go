@@ -21,7 +21,8 @@ type Blocking struct {
 	// Timeout returns how long the command waits; 0 means forever. It returns false if the command does not wait, or if its
 	// arguments are invalid, which its evaluation reports.
 	Timeout func(args [][]byte) (time.Duration, bool)
-	// Question returns the arguments of the condition behind the two numbers, and its name before them.
+	// Question returns the arguments of the condition behind the two numbers, and its name before them. A condition replies with the number
+	// of clients that could have a result now. A negative reply means none, but that time alone changes this after as many milliseconds.
 	Question func(args [][]byte) (name string, rest [][]byte)
 }
 
@@ -46,11 +47,12 @@ func HasWaited(condition [][]byte) { condition[2] = []byte("1") }
 // ConditionOn returns the condition for one of the keys of a condition whose Rivals are not empty.
 func ConditionOn(condition [][]byte, key string) [][]byte {
 	one := slices.Clone(condition[:ConditionStart+1])
-	if _, isNumber := resp.ParseInt(one[ConditionStart]); !isNumber {
+	n, isNumber := resp.ParseInt(one[ConditionStart])
+	if !isNumber {
 		return append(one, []byte(key))
 	}
 	one[ConditionStart] = []byte("1")
-	return append(one, []byte(key), []byte(">"), condition[len(condition)-1])
+	return slices.Concat(one, [][]byte{[]byte(key), []byte(">")}, condition[ConditionStart+1+2*n:])
 }
 
 // ConditionStart is the position of the arguments of a condition behind the two numbers.
@@ -135,7 +137,7 @@ func Rivals(condition [][]byte) string {
 	switch {
 	case !isNumber:
 		return string(kind)
-	case len(condition) == ConditionStart+1+2*int(n)+1:
+	case len(condition) > ConditionStart+1+2*int(n):
 		return "group " + string(condition[len(condition)-1])
 	}
 	return ""

@@ -3,6 +3,7 @@ package eval
 import (
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -47,9 +48,8 @@ func (o ExpireOptions) Allow(at, present int64) bool {
 
 // SetOptions holds the options of SET and GETEX.
 type SetOptions struct {
-	NX, XX, IfEq, Get, KeepTTL, Persist bool
-	// Equals is the value that IfEq asks for.
-	Equals []byte
+	NX, XX, Get, KeepTTL, Persist bool
+	If                            Comparison
 	// Unit is the form of Expire, or NoExpiry.
 	Unit   ExpireUnit
 	Expire []byte
@@ -71,16 +71,25 @@ var expireWords = [...]string{EX: "ex", PX: "px", EXAT: "exat", PXAT: "pxat"}
 // ParseSet parses the options of SET, or the smaller set of GETEX. If an option is repeated, the last one counts. ok is
 // false for unknown options and for those that exclude each other.
 func ParseSet(words [][]byte, getex bool) (o SetOptions, ok bool) {
+	return parseSet(format.Oldest, words, getex)
+}
+
+// ParseSetIn is like ParseSet for SET itself, which has gained conditions.
+func ParseSetIn(f format.Number, words [][]byte) (o SetOptions, ok bool) {
+	return parseSet(f, words, false)
+}
+
+func parseSet(f format.Number, words [][]byte, getex bool) (o SetOptions, ok bool) {
 	for i := 0; i < len(words); i++ {
 		w := words[i]
 		switch {
-		case !getex && EqualFold(w, "nx") && !o.XX && !o.IfEq:
+		case !getex && EqualFold(w, "nx") && !o.XX && !o.If.Given():
 			o.NX = true
-		case !getex && EqualFold(w, "xx") && !o.NX && !o.IfEq:
+		case !getex && EqualFold(w, "xx") && !o.NX && !o.If.Given():
 			o.XX = true
-		case !getex && EqualFold(w, "ifeq") && !o.NX && !o.XX && !o.IfEq && i+1 < len(words):
+		case !getex && o.takesComparison(f, w) && i+1 < len(words):
 			i++
-			o.IfEq, o.Equals = true, words[i]
+			o.If = Comparison{ComparisonOf(w), words[i]}
 		case !getex && EqualFold(w, "get"):
 			o.Get = true
 		case !getex && EqualFold(w, "keepttl") && o.Unit == NoExpiry:
@@ -88,7 +97,7 @@ func ParseSet(words [][]byte, getex bool) (o SetOptions, ok bool) {
 		case getex && EqualFold(w, "persist") && o.Unit == NoExpiry:
 			o.Persist = true
 		default:
-			unit := expireUnitOf(w)
+			unit := ExpireUnitOf(w)
 			if unit == NoExpiry || o.KeepTTL || o.Persist || (o.Unit != NoExpiry && o.Unit != unit) || i+1 == len(words) {
 				return o, false
 			}
@@ -99,7 +108,14 @@ func ParseSet(words [][]byte, getex bool) (o SetOptions, ok bool) {
 	return o, true
 }
 
-func expireUnitOf(w []byte) ExpireUnit {
+// takesComparison reports whether a word names a comparison that may follow the options so far.
+func (o *SetOptions) takesComparison(f format.Number, word []byte) bool {
+	kind := ComparisonOf(word)
+	return !o.NX && !o.XX && !o.If.Given() && (kind == IfEqual || kind != 0 && f.Has(format.Strings3))
+}
+
+// ExpireUnitOf returns the unit that a word names, or NoExpiry.
+func ExpireUnitOf(w []byte) ExpireUnit {
 	for unit := EX; unit <= PXAT; unit++ {
 		if EqualFold(w, expireWords[unit]) {
 			return unit

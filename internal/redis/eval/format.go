@@ -2,6 +2,10 @@ package eval
 
 import "github.com/quorddb/quord/internal/base/format"
 
+// NewestSyntax is the format in which the front end parses the arguments of a command. It refuses the options that the cluster's
+// format lacks afterwards (see Command.Needs).
+const NewestSyntax = format.Newest
+
 // In returns s if a format has the command, and otherwise nil. s may be nil.
 func (s *Spec) In(f format.Number) *Spec {
 	if s == nil || s.Format > f {

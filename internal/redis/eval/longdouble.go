@@ -15,6 +15,8 @@ const (
 
 var (
 	ZeroLongDouble = new(big.Float).SetPrec(mantissaBits)
+	// MaxLongDouble is the largest finite number.
+	MaxLongDouble = new(big.Float).SetMantExp(new(big.Float).SetUint64(1<<mantissaBits-1), 16384-mantissaBits)
 	// overflow is the smallest power of two that is too large; underflow is the largest number that rounds to zero.
 	overflow  = new(big.Float).SetMantExp(big.NewFloat(1), 16384)
 	underflow = new(big.Float).SetMantExp(big.NewFloat(1), -16446)

@@ -3,9 +3,12 @@ package eval
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/record"
 )
 
 // specRights holds the facts about a command that each check of rights needs.
@@ -42,22 +45,30 @@ func accessOf(flags string) (access acl.Access) {
 // Refusal is the right that a user lacks for a command. Its Reason is acl.Allowed if the user lacks none.
 type Refusal struct {
 	Reason acl.Reason
-	// Object is the name of the command, the key or the channel. If AllKeys is set, it is an option that reads any key.
+	// Object is the name of the command, the key, the channel or the database. If AllKeys is set, it is an option that reads any key.
 	Object  []byte
 	AllKeys bool
 }
 
-// CheckRights returns the right that a client lacks for the command. The number of arguments may be wrong.
-func (s *Spec) CheckRights(r *acl.Rights, args [][]byte) Refusal {
+// CheckRights returns the right that a client in a database lacks for the command. The number of arguments may be wrong.
+func (s *Spec) CheckRights(r *acl.Rights, database uint8, args [][]byte) Refusal {
+	return s.CheckRightsIn(NewestSyntax, r, database, args)
+}
+
+// CheckRightsIn is like CheckRights for the call of a script, whose arguments have the syntax of a format.
+func (s *Spec) CheckRightsIn(f format.Number, r *acl.Rights, database uint8, args [][]byte) Refusal {
 	if s.Flags&NoAuth != 0 || s.rights.oneKey && len(args) > 1 && r.AllowsOneKey(s.rights.number, args[1], s.rights.access) {
 		return Refusal{}
 	}
-	return s.checkAllRights(r, args)
+	return s.checkAllRights(f, r, database, args)
 }
 
-func (s *Spec) checkAllRights(r *acl.Rights, args [][]byte) Refusal {
+func (s *Spec) checkAllRights(f format.Number, r *acl.Rights, database uint8, args [][]byte) Refusal {
 	var few [4]acl.Key
-	n := acl.Needs{Command: s.rights.number, Keys: s.appendNeededKeys(few[:0], args)}
+	n := acl.Needs{Command: s.rights.number, Keys: s.appendNeededKeys(f, few[:0], args)}
+	if r.RestrictsDatabases() {
+		n.Databases = s.neededDatabases(database, args)
+	}
 	if len(args) > 1 {
 		n.First = args[1]
 	}
@@ -65,6 +76,8 @@ func (s *Spec) checkAllRights(r *acl.Rights, args [][]byte) Refusal {
 		n.Channels, n.Patterns = s.channels(args), s.Name == "psubscribe"
 	}
 	switch reason, at := r.Check(&n); reason {
+	case acl.NoDatabase:
+		return Refusal{Reason: reason, Object: n.Databases[at].Name}
 	case acl.NoCommand:
 		return Refusal{Reason: reason, Object: []byte(s.FullName())}
 	case acl.NoKey:
@@ -75,9 +88,39 @@ func (s *Spec) checkAllRights(r *acl.Rights, args [][]byte) Refusal {
 	return Refusal{}
 }
 
+// neededDatabases returns the databases that the command uses if the client has selected one.
+func (s *Spec) neededDatabases(selected uint8, args [][]byte) (list []acl.Database) {
+	switch {
+	case s.Databases != nil && s.Takes(len(args)):
+		return s.Databases(args)
+	case isBroadcast(s, args):
+		return AllDatabases(args)
+	case s.Destination != nil && s.Takes(len(args)):
+		if other, _, ok := s.Destination(args); ok {
+			list = append(list, acl.Database{Number: other, Name: strconv.AppendInt(nil, int64(other), 10)})
+		}
+	case s.Flags&PubSub != 0, s.First == 0 && s.ACL()&(KeyspaceCategory|ReadCategory|WriteCategory) == 0:
+		return nil
+	}
+	return append(list, acl.Database{Number: selected, Name: args[0]})
+}
+
+// AllDatabases is the Databases of a command that uses all.
+func AllDatabases(args [][]byte) (list []acl.Database) {
+	for n := range uint8(record.Databases) {
+		list = append(list, acl.Database{Number: n, Name: args[0]})
+	}
+	return list
+}
+
+// isBroadcast reports whether the command is CLIENT TRACKING with BCAST, which tells of the keys of all databases.
+func isBroadcast(s *Spec, args [][]byte) bool {
+	return s.Name == "tracking" && slices.ContainsFunc(args, func(a []byte) bool { return EqualFold(a, "bcast") })
+}
+
 // UsedKeys returns the keys that the arguments name.
 func (s *Spec) UsedKeys(args [][]byte) (names [][]byte) {
-	for _, key := range s.appendNeededKeys(nil, args) {
+	for _, key := range s.appendNeededKeys(NewestSyntax, nil, args) {
 		if key.Access != acl.ReadAll {
 			names = append(names, key.Name)
 		}
@@ -98,17 +141,17 @@ func (s *Spec) channels(args [][]byte) [][]byte {
 
 // appendNeededKeys appends all keys that the evaluation of a command may use. A search for keywords would not do: a client could name
 // a group "streams", or a pattern "store", and so hide a key.
-func (s *Spec) appendNeededKeys(keys []acl.Key, args [][]byte) []acl.Key {
+func (s *Spec) appendNeededKeys(f format.Number, keys []acl.Key, args [][]byte) []acl.Key {
 	switch {
 	case s.rights.plain:
 	case s.Flags&PubSub != 0:
 		return keys
 	case s.Name == "quord.lookup" && len(args) > 1:
 		return append(keys, acl.Key{Name: args[1]})
-	case s.Name == "tracking" && slices.ContainsFunc(args, func(a []byte) bool { return EqualFold(a, "bcast") }):
+	case isBroadcast(s, args):
 		return append(keys, acl.Key{Name: []byte("BCAST"), Access: acl.ReadAll})
 	case s.Keyword != "":
-		if names, ok := s.ParseKeys(args); ok {
+		if names, ok := s.ParseKeys(f, args); ok {
 			for _, key := range names {
 				keys = append(keys, acl.Key{Name: key, Access: s.rights.access})
 			}
@@ -169,6 +212,8 @@ func (r Refusal) Reply(prefix, user string) string {
 		return "ERR " + string(r.Object) + " option of SORT denied due to insufficient ACL permissions."
 	case r.AllKeys, r.Reason == acl.NoCommand:
 		return prefix + r.Explain(user)
+	case r.Reason == acl.NoDatabase:
+		return prefix + "No permissions to access database"
 	}
 	return prefix + "No permissions to access a " + r.Reason.String()
 }
@@ -181,6 +226,8 @@ func (r Refusal) Explain(user string) string {
 		what = "read all keys, which " + string(r.Object) + " needs"
 	case r.Reason == acl.NoCommand:
 		what = "run the '" + string(r.Object) + "' command"
+	case r.Reason == acl.NoDatabase:
+		what = "access database " + string(r.Object)
 	}
 	return "User " + user + " has no permissions to " + what
 }
@@ -201,6 +248,8 @@ func (s *Spec) FlagsOfKey(args [][]byte, at int) string {
 		return s.OtherKeyFlags
 	case s.Name == "set" && !has(3, "get"):
 		return "OW update"
+	case s.Name == "delex" && len(args) < 3:
+		return "RM delete"
 	case s.Name == "bitfield" && !has(2, "set", "incrby"):
 		return "RO access"
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -35,11 +36,13 @@ type Spec struct {
 	// Keyword is set if the keys follow a word, which is searched from the position First on. They are the first half of the
 	// arguments after it. ParseKeys then finds them as the evaluation does, and returns false if the arguments are invalid.
 	Keyword   string
-	ParseKeys func(args [][]byte) (keys [][]byte, ok bool)
+	ParseKeys func(f format.Number, args [][]byte) (keys [][]byte, ok bool)
 	// Target is set if a key that receives the result stands outside of the others.
 	Target *Target
 	// Destination is set if the command may write a key of another database. It returns false if it does not.
 	Destination func(args [][]byte) (database uint8, key []byte, ok bool)
+	// Databases is set if the arguments, and not the client's choice, tell which databases the command uses.
+	Databases func(args [][]byte) []acl.Database
 	// Derived is set if the command reads further keys, whose names follow from the data.
 	Derived bool
 	// KeyFlags describes the command's use of its keys, in the terms of COMMAND INFO. OtherKeyFlags, if not empty, is the

@@ -22,7 +22,7 @@ func sin(x float64) float64 {
 	return x * sum
 }
 
-// cos returns the cosine of x, which is between -π/2 and π/2.
+// cos returns the cosine of x, which is between -π and π.
 func cos(x float64) float64 { return sin(math.Pi/2 - math.Abs(x)) }
 
 // asin returns the arc sine of x, which is between 0 and 1.

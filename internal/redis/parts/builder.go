@@ -83,8 +83,26 @@ func (b *Builder) Consumer(c *collection.Consumer) {
 
 // Pending adds a pending entry of the latest group.
 func (b *Builder) Pending(p *collection.PendingEntry) {
+	if p.Released {
+		b.added(binary.AppendUvarint(binary.AppendUvarint(appendID(append(b.b, releasedTag), p.ID), p.Deliveries), p.Turn))
+		return
+	}
 	e := codec.AppendBlob(appendID(append(b.b, pendingTag), p.ID), p.Consumer)
 	b.added(binary.AppendUvarint(binary.AppendVarint(e, p.DeliveredAt), p.Deliveries))
+}
+
+// Producers adds the settings and the counters of a stream's idempotent producers.
+func (b *Builder) Producers(p *collection.Producers) {
+	e := append(b.b, producersTag)
+	for _, n := range [...]uint64{p.Seconds, p.Each, p.Added, p.Duplicates} {
+		e = binary.AppendUvarint(e, n)
+	}
+	b.added(e)
+}
+
+// Message adds a message of a producer.
+func (b *Builder) Message(m collection.Message) {
+	b.added(appendID(codec.AppendBlob(codec.AppendBlob(append(b.b, messageTag), m.Producer), m.Name), m.ID))
 }
 
 // Counters ends the last part of a stream.

@@ -35,6 +35,9 @@
 //	              'g' name (text), last delivered ID, entries read (varint)    a group; the next 'c' and 'p' belong to it
 //	              'c' name (text), last seen, last active (varint each)        a consumer
 //	              'p' ID, consumer (text), delivered at (varint), deliveries   a pending entry
+//	              'n' ID, deliveries, turn                                     a pending entry that is released
+//	              'i' seconds, each, added, duplicates                         collection.Producers
+//	              'm' producer (text), name (text), ID                         a message of a producer
 //	              's' last ID, highest deleted ID, entries ever added          the end of the last part
 //	7 JSON        the whole document as JSON (text), in a single part
 //	8 Bloom       texts, which the package of the type defines

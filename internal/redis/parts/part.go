@@ -3,6 +3,7 @@ package parts
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/collection"
@@ -41,6 +42,9 @@ type Part struct {
 	Fields  []collection.Field
 	Entries []Entry
 	Groups  []Group
+	// Producers is set in one part of a stream that has used them, before those with the Messages. It lacks the numbers of these.
+	Producers *collection.Producers
+	Messages  []collection.Message
 	// Counters is set in the last part of a stream.
 	Counters *Counters
 }
@@ -80,6 +84,19 @@ func TypeOf(b []byte) Type {
 // Unknown returns the error of a version that lacks the type.
 func (t Type) Unknown() error { return fmt.Errorf("a value has the type %d: %w", t, ErrUnknown) }
 
+// These kinds exist from format.Streams3 on.
+const releasedTag, producersTag, messageTag = 'n', 'i', 'm'
+
+// ErrElements is returned for elements that are malformed, or of a kind that a format lacks.
+var ErrElements = fmt.Errorf("the elements of a value are %w", ErrDamaged)
+
+// NeedsStreams3 reports whether the part has elements that exist from format.Streams3 on.
+func (p *Part) NeedsStreams3() bool {
+	return p.Producers != nil || len(p.Messages) > 0 || slices.ContainsFunc(p.Groups, func(g Group) bool {
+		return slices.ContainsFunc(g.Pending, func(e collection.PendingEntry) bool { return e.Released })
+	})
+}
+
 // ParseHead decodes the beginning of a part.
 func ParseHead(b []byte) (Head, error) {
 	r := codec.NewReader(b)
@@ -112,7 +129,7 @@ func Parse(b []byte) (p Part, err error) {
 		p.parseElement(&r)
 	}
 	if r.Failed() || p.Type == Stream && p.Last != (p.Counters != nil) {
-		return Part{}, fmt.Errorf("the elements of a value are %w", ErrDamaged)
+		return Part{}, ErrElements
 	}
 	return p, nil
 }
@@ -157,6 +174,12 @@ func (p *Part) parseStreamElement(r *codec.Reader) {
 		g.Consumers = append(g.Consumers, collection.Consumer{Name: r.Blob(), SeenAt: r.Varint(), ActiveAt: r.Varint()})
 	case tag == pendingTag && g != nil:
 		g.Pending = append(g.Pending, collection.PendingEntry{ID: parseID(r), Consumer: r.Blob(), DeliveredAt: r.Varint(), Deliveries: r.Uvarint()})
+	case tag == releasedTag && g != nil:
+		g.Pending = append(g.Pending, collection.PendingEntry{ID: parseID(r), Deliveries: r.Uvarint(), Turn: r.Uvarint(), Released: true})
+	case tag == producersTag:
+		p.Producers = &collection.Producers{Seconds: r.Uvarint(), Each: r.Uvarint(), Added: r.Uvarint(), Duplicates: r.Uvarint()}
+	case tag == messageTag:
+		p.Messages = append(p.Messages, collection.Message{Producer: r.Blob(), Name: r.Blob(), ID: parseID(r)})
 	case tag == countersTag:
 		p.Counters = &Counters{Last: parseID(r), MaxDeleted: parseID(r), Added: r.Uvarint()}
 	default:

@@ -11,7 +11,8 @@
 // # Versions
 //
 // The package writes version 10, that of Redis 7.0, and every later version of Redis and Valkey reads it. Only hashes
-// with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect.
+// with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect. Streams with idempotent
+// producers or released entries need version 14, that of Redis 8.8.
 //
 // It reads the payloads of Redis 2.6 to 8.10 and Valkey 7.2 to 9.0, except arrays, and modules other than JSON and Bloom filters.
 //

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -17,7 +18,9 @@ import (
 //	  number of consumers; for each: name, time when it was seen (8 bytes), from type 21 on: time when it was active
 //	    (8 bytes), number of its pending entries; for each: id (16 bytes)
 //	  from type 27 on: number of pending entries without a consumer; for each: id (16 bytes)
-//	from type 26 on: settings and ids for idempotent producers, which the package skips
+//	from type 26 on: seconds for which messages are remembered, their number for each producer, number of producers; for each:
+//	  name, number of its messages; for each: name, id
+//	from type 26 on: number of messages ever remembered, number of duplicates
 //
 // Ids that are not in a fixed size are two lengths. The listpack of a node begins with a master entry:
 //
@@ -46,6 +49,44 @@ type StreamInfo struct {
 	// Added is the number of entries that were ever added.
 	Added  uint64
 	Groups []Group
+	// Producers is nil if the stream has never had an idempotent producer, and has the default settings for them.
+	Producers *Producers
+}
+
+// Producers is the state of the idempotent producers of a stream.
+type Producers struct {
+	// Seconds is how long a message is remembered, and Each how many of them for each producer.
+	Seconds, Each uint64
+	// Added counts the messages that were ever remembered, and Duplicates those that came again.
+	Added, Duplicates uint64
+	// Messages holds the messages of one producer after the other, each from the oldest on.
+	Messages []Message
+}
+
+// Message is a message of a producer, and the entry that it became.
+type Message struct {
+	Producer, Name []byte
+	ID             StreamID
+}
+
+// defaultSetting is the default of Redis for Producers.Seconds and Producers.Each.
+const defaultSetting = 100
+
+// NewProducers returns the state of a new stream.
+func NewProducers() *Producers { return &Producers{Seconds: defaultSetting, Each: defaultSetting} }
+
+// Plain returns the stream without what only Redis 8.6 and later know: it has no Producers, and its groups are Owned.
+func (s StreamInfo) Plain() *StreamInfo {
+	s.Groups, s.Producers = slices.Clone(s.Groups), nil
+	for i := range s.Groups {
+		s.Groups[i] = s.Groups[i].Owned()
+	}
+	return &s
+}
+
+// IsPlain reports whether Plain loses nothing.
+func (s *StreamInfo) IsPlain() bool {
+	return s.Producers == nil && !slices.ContainsFunc(s.Groups, Group.hasReleased)
 }
 
 // Group is a consumer group.
@@ -59,19 +100,41 @@ type Group struct {
 	Pending []Pending
 }
 
+func (g Group) hasReleased() bool {
+	return slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer < 0 })
+}
+
+// Released returns the pending entries without a consumer, in the order of their release.
+func (g Group) Released() []Pending {
+	released := slices.DeleteFunc(slices.Clone(g.Pending), func(p Pending) bool { return p.Consumer >= 0 })
+	slices.SortStableFunc(released, func(a, b Pending) int { return cmp.Compare(a.Turn, b.Turn) })
+	return released
+}
+
 // Owned returns the group with a consumer for each pending entry. Those that XNACK has released belong to the one with an empty name,
 // from which any other can claim them.
 func (g Group) Owned() Group {
-	if !slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer < 0 }) {
+	if !g.hasReleased() {
 		return g
 	}
-	added := 0
-	if len(g.Consumers) == 0 || len(g.Consumers[0].Name) > 0 { // they are ordered by name
-		g.Consumers, added = append([]Consumer{{}}, g.Consumers...), 1
-	}
+	g = g.WithNameless()
 	g.Pending = slices.Clone(g.Pending)
 	for i := range g.Pending {
-		g.Pending[i].Consumer = max(g.Pending[i].Consumer+added, 0)
+		g.Pending[i].Consumer = max(g.Pending[i].Consumer, 0)
+	}
+	return g
+}
+
+// WithNameless returns the group with a consumer that has an empty name. It is the first one, because they are ordered by name.
+func (g Group) WithNameless() Group {
+	if len(g.Consumers) > 0 && len(g.Consumers[0].Name) == 0 {
+		return g
+	}
+	g.Consumers, g.Pending = append([]Consumer{{}}, g.Consumers...), slices.Clone(g.Pending)
+	for i := range g.Pending {
+		if g.Pending[i].Consumer >= 0 {
+			g.Pending[i].Consumer++
+		}
 	}
 	return g
 }
@@ -90,6 +153,8 @@ type Pending struct {
 	Consumer   int
 	Delivered  int64
 	Deliveries uint64
+	// Turn ascends in the order in which the entries without a consumer were released.
+	Turn uint64
 }
 
 // Entries yields the entries of a stream by ascending id. Their fields are valid until the next step.
@@ -235,7 +300,7 @@ func (r *reader) streamInfo(encoding byte) *StreamInfo {
 		s.Groups = append(s.Groups, r.group(encoding))
 	}
 	if encoding >= typeStream4 {
-		r.skipProducers()
+		s.Producers = r.producers()
 	}
 	return s
 }
@@ -265,6 +330,9 @@ func (r *reader) group(encoding byte) (g Group) {
 		}
 		g.Pending[i].Consumer = consumer
 		owned++
+		if consumer < 0 {
+			g.Pending[i].Turn = uint64(owned)
+		}
 	}
 	g.Consumers = make([]Consumer, 0, r.count(leastConsumer))
 	for i := range cap(g.Consumers) {
@@ -296,24 +364,24 @@ func (r *reader) name() []byte {
 	return t.bytes
 }
 
-// skipProducers skips the stream's list of idempotent producers.
-func (r *reader) skipProducers() {
-	var t text
-	r.number() // how long their ids are remembered
-	r.number() // how many are remembered
+// producers decodes the state of the idempotent producers. It returns nil if that is the state of a new stream.
+func (r *reader) producers() *Producers {
+	p := &Producers{Seconds: r.number(), Each: r.number()}
 	for range r.count(2) {
-		r.text(&t)
+		producer := r.name()
 		for range r.count(3) {
-			r.text(&t)
-			r.streamID()
+			p.Messages = append(p.Messages, Message{producer, r.name(), r.streamID()})
 			if r.err != nil { // the counts of a file are not bounded by its length
-				return
+				return nil
 			}
 		}
 		if r.err != nil {
-			return
+			return nil
 		}
 	}
-	r.number() // ids added
-	r.number() // duplicates
+	p.Added, p.Duplicates = r.number(), r.number()
+	if p.Seconds == defaultSetting && p.Each == defaultSetting && p.Added == 0 && p.Duplicates == 0 && len(p.Messages) == 0 {
+		return nil
+	}
+	return p
 }

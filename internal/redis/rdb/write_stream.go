@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -13,10 +14,14 @@ const (
 	nodeBytes   = 4096
 )
 
-// AppendStream appends the payload of a stream. s describes it, and entries yields its entries by ascending id.
+// AppendStream appends the payload of a stream. s describes it, and entries yields its entries by ascending id. Unless
+// s.IsPlain, the payload has the version of Redis 8.8.
 func AppendStream(dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []byte {
-	start := len(dst)
-	dst, nodes := beginCount(append(dst, typeStream2))
+	start, encoding := len(dst), byte(typeStream5)
+	if s.IsPlain() {
+		encoding = typeStream2
+	}
+	dst, nodes := beginCount(append(dst, encoding))
 	var n nodeWriter
 	var length uint64
 	var first StreamID
@@ -43,9 +48,42 @@ func AppendStream(dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []by
 	dst = appendLength(dst, s.Added)
 	dst = appendLength(dst, uint64(len(s.Groups)))
 	for i := range s.Groups {
-		dst = s.Groups[i].Owned().appendTo(dst)
+		dst = s.Groups[i].appendTo(dst, encoding)
 	}
-	return seal(dst, start, writtenVersion)
+	if encoding == typeStream2 {
+		return seal(dst, start, writtenVersion)
+	}
+	return seal(cmp.Or(s.Producers, NewProducers()).appendTo(dst), start, Redis88)
+}
+
+// PlainPayload turns the payload of a stream of Redis 8.8 into one that Redis 7.0 reads (see StreamInfo.Plain), and returns any other
+// payload as it is. limit is that of Parse.
+func PlainPayload(payload []byte, limit int) ([]byte, error) {
+	if len(payload) == 0 || payload[0] != typeStream5 {
+		return payload, nil
+	}
+	v, err := Parse(payload, limit)
+	if err != nil {
+		return nil, err
+	}
+	return AppendStream(nil, v.Stream().Plain(), v.Entries()), nil
+}
+
+func (p *Producers) appendTo(dst []byte) []byte {
+	dst, producers := beginCount(appendLength(appendLength(dst, p.Seconds), p.Each))
+	for rest := p.Messages; len(rest) > 0; producers.n++ {
+		n := 1
+		for n < len(rest) && bytes.Equal(rest[n].Producer, rest[0].Producer) {
+			n++
+		}
+		dst = appendLength(appendText(dst, rest[0].Producer), uint64(n))
+		for _, m := range rest[:n] {
+			dst = appendStreamID(appendText(dst, m.Name), m.ID)
+		}
+		rest = rest[n:]
+	}
+	producers.end(dst)
+	return appendLength(appendLength(dst, p.Added), p.Duplicates)
 }
 
 func appendStreamID(dst []byte, id StreamID) []byte {
@@ -56,7 +94,7 @@ func appendRawID(dst []byte, id StreamID) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Time), id.Number)
 }
 
-func (g Group) appendTo(dst []byte) []byte {
+func (g Group) appendTo(dst []byte, encoding byte) []byte {
 	dst = appendText(dst, g.Name)
 	dst = appendStreamID(dst, g.Last)
 	dst = appendLength(dst, uint64(g.Read))
@@ -66,16 +104,28 @@ func (g Group) appendTo(dst []byte) []byte {
 		p := &g.Pending[i]
 		dst = binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered))
 		dst = appendLength(dst, p.Deliveries)
-		owned[p.Consumer] = append(owned[p.Consumer], p.ID)
+		if p.Consumer >= 0 {
+			owned[p.Consumer] = append(owned[p.Consumer], p.ID)
+		}
 		pending.n++
 	}
 	pending.end(dst)
 	dst = appendLength(dst, uint64(len(g.Consumers)))
 	for i := range g.Consumers {
 		dst = binary.LittleEndian.AppendUint64(appendText(dst, g.Consumers[i].Name), uint64(g.Consumers[i].Seen))
+		if encoding >= typeStream3 {
+			dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(g.Consumers[i].Active, -1)))
+		}
 		dst = appendLength(dst, uint64(len(owned[i])))
 		for _, id := range owned[i] {
 			dst = appendRawID(dst, id)
+		}
+	}
+	if encoding >= typeStream5 {
+		released := g.Released()
+		dst = appendLength(dst, uint64(len(released)))
+		for _, p := range released {
+			dst = appendRawID(dst, p.ID)
 		}
 	}
 	return dst

@@ -215,14 +215,17 @@ func TestLargeWorkStaysAtTheLeader(t *testing.T) {
 // For random values of all types, a copy gives the reply of the leader to each random read of one key.
 func TestCopiesReplyLikeTheLeader(t *testing.T) {
 	answered := map[string]bool{}
-	for i, group := range append(gen.Groups(), "") {
+	for i, group := range append(gen.Groups(), "", "", "stream") {
 		n := newNode(t)
 		n.leader.Rules = []format.Number{format.Number(2), format.Oldest}[i%2]
-		commands := gen.New(gen.Config{Seed: uint64(i), Group: group, Large: group != "", Valkey: true, Format2: true, Now: n.leader.Time, MaxValue: 100_000})
+		if i > len(gen.Groups()) { // once more, with the commands of format 3
+			n.leader.Rules = format.Newest
+		}
+		commands := gen.New(gen.Config{Seed: uint64(i), Group: group, Large: group != "", Valkey: true, Format2: true, Format3: i > len(gen.Groups()), Now: n.leader.Time, MaxValue: 100_000})
 		for step := range 1500 {
 			cmd := request.NewCommand(commands.Next()...)
 			if step == 300 { // large collections of format 1 stay as they are
-				n.leader.Rules = format.Number(2)
+				n.leader.Rules = max(n.leader.Rules, format.Number(2))
 			}
 			if cmd.Spec == nil || cmd.Spec.Eval == nil || !cmd.Spec.CheckArity(len(cmd.Args)) {
 				continue

@@ -125,7 +125,8 @@ func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.D
 		w.reply(q, 0, request.Done)
 		return request.Accepted
 	}
-	if ready, o := w.check(q); ready > w.promised(q.claim) || o != request.Done {
+	ready, o := w.check(q)
+	if ready > w.promised(q.claim) || o != request.Done {
 		w.reply(q, ready, o)
 		return request.Accepted
 	}
@@ -134,10 +135,22 @@ func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.D
 		w.queue(k).add(q)
 	}
 	heap.Push(&w.ends, q)
+	w.hasten(q, ready)
 	if ticket != "" {
 		q.ticket, w.tickets[ticket] = ticket, q
 	}
 	return request.Accepted
+}
+
+// hasten lets a waiting condition end when time alone will make it hold, if its result tells so (see eval.Blocking). The client asks again then.
+func (w *Waits) hasten(q *wait, result int) {
+	if result >= 0 || q.ended {
+		return
+	}
+	if at := w.now + time.Duration(min(int64(-result), maxWait.Milliseconds()))*time.Millisecond; at < q.until {
+		q.until = at
+		heap.Fix(&w.ends, q.index)
+	}
 }
 
 // remember copies the arguments of a condition, which aliased a buffer.
@@ -248,9 +261,11 @@ func (w *Waits) recheck(fn func(q *wait) bool) {
 		if !fn(q) {
 			continue
 		}
-		if ready, o := w.check(q); ready > w.promised(q.claim) || o != request.Done {
+		ready, o := w.check(q)
+		if ready > w.promised(q.claim) || o != request.Done {
 			w.answer(q, ready, o)
 		}
+		w.hasten(q, ready)
 	}
 }
 
@@ -277,6 +292,8 @@ func (w *Waits) wake(queue *waitQueue) {
 		}
 		switch {
 		case r.failed:
+		case r.ready < 0:
+			w.hasten(q, r.ready)
 		case r.outcome == request.Done && r.ready <= w.promised(q.claim):
 			r.failed = true
 			if failed++; failed == len(queue.texts) {

@@ -37,6 +37,10 @@ type Config struct {
 	Valkey bool
 	// Format2 adds the commands and options of the group that format 2 has introduced. Valkey 9.1 has them.
 	Format2 bool
+	// Format3 does the same for format 3. Redis 8.8 or Valkey 9.1 has them, or a module of Redis.
+	Format3 bool
+	// Without leaves out these commands, but for the options that Format2 and Format3 add.
+	Without []string
 	// Databases adds SELECT, so that the sequence uses several databases.
 	Databases bool
 	// Group selects the commands of one type; see Groups. Some commands on all types, and some on strings, are among them. Empty
@@ -75,11 +79,15 @@ func New(cfg Config) *Sequence {
 	if cfg.Group != "" {
 		all = slices.Concat(groups[cfg.Group], common())
 	}
+	all = slices.DeleteFunc(slices.Clone(all), func(s shape) bool { return slices.Contains(cfg.Without, s.name) })
 	if cfg.Valkey {
 		all = slices.Concat(all, valkeyShapes[cfg.Group])
 	}
 	if cfg.Format2 {
 		all = slices.Concat(all, format2Shapes[cfg.Group])
+	}
+	if cfg.Format3 {
+		all = slices.Concat(all, format3Shapes[cfg.Group])
 	}
 	for _, shape := range all {
 		if s.wanted(shape.name) {
@@ -164,7 +172,7 @@ func (s *Sequence) spoil(args [][]byte) [][]byte {
 		name = "expire"
 	}
 	switch name {
-	case "restore", "set", "msetex", "setex", "psetex", "getex", "expire", "pexpire", "expireat", "pexpireat":
+	case "restore", "set", "msetex", "increx", "setex", "psetex", "getex", "expire", "pexpire", "expireat", "pexpireat":
 		if s.oneIn(2) || last == 0 {
 			return append(args, []byte("extra"))
 		}

@@ -124,7 +124,12 @@ func dumpedStream(value *rdb.Value) (parts []string) {
 	for _, g := range s.Groups {
 		parts = append(parts, fmt.Sprintf("%q %v %v", g.Name, g.Last, g.Read))
 		for _, p := range g.Pending {
-			parts = append(parts, fmt.Sprintf("%v of %q, %d times", p.ID, g.Consumers[p.Consumer].Name, p.Deliveries))
+			if p.Consumer >= 0 {
+				parts = append(parts, fmt.Sprintf("%v of %q, %d times", p.ID, g.Consumers[p.Consumer].Name, p.Deliveries))
+			}
+		}
+		for i, p := range g.Released() {
+			parts = append(parts, fmt.Sprintf("%v is release %d of %q, %d times", p.ID, i, g.Name, p.Deliveries))
 		}
 	}
 	return parts

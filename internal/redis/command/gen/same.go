@@ -27,7 +27,7 @@ func Same(args [][]byte, a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	for _, start := range []string{"-NOGROUP ", "-ERR Unrecognized XCLAIM option"} {
+	for _, start := range []string{"-NOGROUP ", "-ERR Unrecognized XCLAIM option", "-ERR Unrecognized XNACK option"} {
 		if bytes.HasPrefix(a, []byte(start)) && bytes.HasPrefix(b, []byte(start)) {
 			return true // Redis repeats a name only up to its first NUL byte
 		}
@@ -47,6 +47,8 @@ func Same(args [][]byte, a, b []byte) bool {
 	case "blmove", "brpoplpush": // after a wait, Redis replies with another null than at once
 		none := map[string]bool{"*-1\r\n": true, "$-1\r\n": true}
 		return none[string(a)] && none[string(b)]
+	case "xreadgroup":
+		return slices.ContainsFunc(args, func(word []byte) bool { return lower(word) == "claim" }) && sameOrder(times, a, b)
 	case "get":
 		return sameString(a, b)
 	case "sort", "sort_ro":

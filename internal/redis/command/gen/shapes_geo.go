@@ -4,11 +4,12 @@ import "strconv"
 
 // Places lie in a few regions, one of them at the date line. Distances are short enough for Redis to search correctly.
 var (
+	regions     = [][2]float64{{13, 38}, {-122, 37}, {0, 0}, {151, -33}}
 	coordinates = part(func(s *Sequence, args [][]byte) [][]byte {
 		if s.oneIn(60) {
 			return float(s, float(s, args))
 		}
-		region := choose(s, [][2]float64{{13, 38}, {-122, 37}, {0, 0}, {151, -33}})
+		region := choose(s, regions)
 		for _, degrees := range region {
 			args = append(args, strconv.AppendFloat(nil, degrees+float64(s.rand.IntN(2000)-1000)/1000, 'f', -1, 64))
 		}

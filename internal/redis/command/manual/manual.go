@@ -13,7 +13,8 @@ import (
 
 const introduction = `# Commands
 
-Quord follows the commands, options and error texts of Redis 7.2. This page is generated from the command table; COMMAND DOCS and
+Quord follows the commands, options and error texts of Redis 7.2, and has what Redis 8.8 and Valkey 9.1 have added for the same types.
+This page is generated from the command table; COMMAND DOCS and
 COMMAND INFO return the same at run time, for tools.
 
 Commands, transactions and scripts are atomic on any keys. They are faster if the keys lie in one tablet; otherwise they need the
@@ -73,7 +74,7 @@ func Page() string {
 	for _, m := range missing {
 		fmt.Fprintf(&b, "| %s | %s |\n", shown(strings.Fields(m.commands)), m.reason)
 	}
-	writeMissingOptions(&b)
+	b.WriteString(missingOfRedis8)
 	writeMissingInScripts(&b)
 	return b.String()
 }

@@ -320,7 +320,7 @@ func evalHSetEX(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	allExist, noneExists, options := fieldConditions(options)
 	o, ok := eval.ParseSet(options, false)
-	if !ok || o.IfEq || o.Get || allExist && noneExists {
+	if !ok || o.If.Given() || o.Get || allExist && noneExists {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	at, problem := expiryOfFields(&o, v.Now(), "hsetex")

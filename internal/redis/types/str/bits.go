@@ -3,12 +3,10 @@ package str
 import (
 	"encoding/binary"
 	"math/bits"
-	"strconv"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -262,110 +260,4 @@ func (r bitRange) find(b []byte, bit byte) int64 {
 		return at + int64(bits.LeadingZeros8(behind^same))
 	}
 	return r.end
-}
-
-// maxBitOpBytes bounds the bytes that one BITOP reads. Every replica reads them before it goes on with its log, which
-// takes about 100 ms for this maximum. It grows with the memory of a command (eval.Growing).
-const maxBitOpBytes = 256 << 20
-
-// Reading a string in pieces counts up to 1/pieceShare more than its bytes.
-const pieceShare = 8
-
-// bitOp is an operation of BITOP.
-type bitOp uint8
-
-const (
-	bitAnd bitOp = iota
-	bitOr
-	bitXor
-	bitNot
-)
-
-func parseBitOp(name []byte) (op bitOp, ok bool) {
-	for i, word := range [...]string{bitAnd: "and", bitOr: "or", bitXor: "xor", bitNot: "not"} {
-		if eval.EqualFold(name, word) {
-			return bitOp(i), true
-		}
-	}
-	return 0, false
-}
-
-func evalBitOp(v eval.View, args [][]byte, out []byte) []byte {
-	op, ok := parseBitOp(args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrSyntax)
-	}
-	if op == bitNot && len(args) != 4 {
-		return resp.AppendError(out, errBitOpNot)
-	}
-	var value []byte
-	read := 0
-	most, named := eval.Growing(v, maxBitOpBytes)
-	for i, key := range args[3:] {
-		s, _, ok := longstring.Open(v, key)
-		if !ok {
-			return resp.AppendError(out, eval.ErrWrongType)
-		}
-		if read += s.Len(); read > most {
-			return resp.AppendError(out, named("ERR the strings have more than "+strconv.Itoa(most)+" bytes together")+
-				"; combine fewer at a time")
-		}
-		if s.HasPieces() { // maxBitOpBytes bounds the bytes of the strings, however they are stored
-			v.CountRead(-s.Len() / pieceShare)
-		}
-		b := s.Bytes(0, s.Len())
-		if missing := len(b) - len(value); missing > 0 {
-			value = append(value, make([]byte, missing)...)
-		}
-		if i == 0 {
-			copy(value, b)
-		} else {
-			op.apply(value, b)
-		}
-	}
-	if op == bitNot {
-		op.apply(value, value)
-	}
-	existed := false
-	if len(value) == 0 {
-		existed = eval.Remove(v, args[2])
-	} else {
-		longstring.Put(v, args[2], record.Record{Kind: record.String, Value: value})
-	}
-	eval.NotifyStored(v, eval.StringEvent, "set", args[2], len(value), existed)
-	return resp.AppendInt(out, int64(len(value)))
-}
-
-// apply combines b into a, which is at least as long. b counts as followed by zeros.
-func (op bitOp) apply(a, b []byte) {
-	rest := a[len(b):]
-	for ; len(b) >= 8; a, b = a[8:], b[8:] {
-		x, y := binary.NativeEndian.Uint64(a), binary.NativeEndian.Uint64(b)
-		switch op {
-		case bitAnd:
-			x &= y
-		case bitOr:
-			x |= y
-		case bitXor:
-			x ^= y
-		case bitNot:
-			x = ^y
-		}
-		binary.NativeEndian.PutUint64(a, x)
-	}
-	for i, y := range b {
-		switch op {
-		case bitAnd:
-			a[i] &= y
-		case bitOr:
-			a[i] |= y
-		case bitXor:
-			a[i] ^= y
-		case bitNot:
-			a[i] = ^y
-		}
-	}
-	if op == bitAnd {
-		clear(rest)
-	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func evalSet(v eval.View, args [][]byte, out []byte) []byte {
-	o, ok := eval.ParseSet(args[3:], false)
+	o, ok := eval.ParseSetIn(v.Format(), args[3:])
 	if !ok {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
@@ -32,15 +32,25 @@ func Set(v eval.View, name string, key, value []byte, o *eval.SetOptions, out []
 	}
 	var old record.Record
 	var found bool
-	if o.IfEq || o.Get {
+	if o.If.Given() || o.Get {
 		old, found = v.Get(key)
 	} else if o.NX || o.XX || o.KeepTTL {
 		old, found = eval.Peek(v, key)
 	}
-	if (o.Get || o.IfEq) && found && old.Kind != record.String {
+	if (o.Get || o.If.Given()) && found && old.Kind != record.String {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	refused := o.NX && found || o.XX && !found || o.IfEq && !(found && stringEquals(v, key, &old, o.Equals))
+	refused := o.NX && found || o.XX && !found
+	if o.If.Given() {
+		holds := o.If.Negated()
+		if found {
+			holds, problem = compare(v, key, &old, o.If)
+		}
+		if problem != "" {
+			return resp.AppendError(out, problem)
+		}
+		refused = !holds
+	}
 	switch {
 	case o.Get && found:
 		out = appendString(v, key, &old, out)
@@ -77,7 +87,7 @@ func evalMSetEX(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	pairs := args[2 : 2+2*n]
 	o, ok := eval.ParseSet(args[2+2*n:], false)
-	if !ok || o.Get || o.IfEq {
+	if !ok || o.Get || o.If.Given() {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	if _, problem := o.Expiry(v.Now(), "msetex"); problem != "" {

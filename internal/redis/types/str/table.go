@@ -8,9 +8,13 @@ import (
 var (
 	pairsArg = eval.Argument{Name: "key_value", Type: "block", Multiple: true, Arguments: []eval.Argument{eval.KeyArg, eval.ValueArg}}
 
-	// conditionArg includes IFEQ, an option of Valkey.
-	conditionArg = eval.Choice("condition", eval.Word("NX"), eval.Word("XX"),
-		eval.After("IFEQ", eval.Argument{Name: "comparison-value", Type: "string"}))
+	comparisonArgs = []eval.Argument{
+		{Name: "comparison-value", Type: "string", Token: "IFEQ"},
+		{Name: "ifne-value", Type: "string", Token: "IFNE"},
+		{Name: "ifdeq-digest", Type: "string", Token: "IFDEQ"},
+		{Name: "ifdne-digest", Type: "string", Token: "IFDNE"},
+	}
+	conditionArg = eval.Choice("condition", append([]eval.Argument{eval.Word("NX"), eval.Word("XX")}, comparisonArgs...)...)
 )
 
 const perByte = "O(N) where N is the length of the string that results."
@@ -32,7 +36,7 @@ var stringCommands = []eval.Spec{
 		Since: "1.0.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.DenyOOM | eval.PlainStore, Hint: eval.SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update variable_flags",
 		Arguments: []eval.Argument{eval.KeyArg, eval.ValueArg, conditionArg, eval.Optional(eval.Word("GET")), eval.Lifetime("KEEPTTL")},
-		Scope:     eval.OneRecord, Eval: evalSet,
+		Scope:     eval.OneRecord, Eval: evalSet, OptionFormat: eval.OptionOf(format.Strings3, setsWithLaterCondition),
 	},
 	{
 		Name: "setnx", Summary: "Stores a string at a key that does not exist yet.", Since: "1.0.0", Complexity: eval.Constant,
@@ -68,6 +72,17 @@ var stringCommands = []eval.Spec{
 		Complexity: eval.Constant,
 		Arity:      3, Flags: eval.Write | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RM delete",
 		Arguments: []eval.Argument{eval.KeyArg, eval.ValueArg}, Scope: eval.OneRecord, Eval: evalDelIfEq,
+	},
+	{
+		Name: "delex", Summary: "Removes a key, if wanted only if its string has or lacks a value or a digest.", Since: "8.4.0",
+		Complexity: "O(N) where N is the length of the string that is compared.", Format: format.Strings3.Since,
+		Arity: -2, Flags: eval.Write | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete variable_flags",
+		Arguments: []eval.Argument{eval.KeyArg, eval.Choice("condition", comparisonArgs...)}, Scope: eval.OneRecord, Eval: evalDelEx,
+	},
+	{
+		Name: "digest", Summary: "Returns the XXH3 hash of the string at a key.", Since: "8.4.0", Complexity: perLength, Format: format.Strings3.Since,
+		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, WholeStrings: true, Eval: evalDigest,
 	},
 	{
 		Name: "getex", Summary: "Returns the string at a key and changes its expiry.", Since: "6.2.0", Complexity: eval.Constant,
@@ -150,6 +165,20 @@ var stringCommands = []eval.Spec{
 		Name: "incrbyfloat", Summary: "Adds to the number at a key.", Since: "2.6.0", Complexity: eval.Constant,
 		Arity: 3, Flags: eval.Write | eval.DenyOOM | eval.Fast | eval.PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
 		Arguments: []eval.Argument{eval.KeyArg, {Name: "increment", Type: "double"}}, Scope: eval.OneRecord, Eval: evalIncrByFloat,
+	},
+	{
+		Name: "increx", Summary: "Adds to the number at a key within bounds, and changes its expiry.", Since: "8.8.0",
+		Complexity: eval.Constant, Format: format.Strings3.Since,
+		Arity: -2, Flags: eval.Write | eval.DenyOOM | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update",
+		Arguments: []eval.Argument{
+			eval.KeyArg,
+			eval.Choice("increment", eval.Argument{Name: "float", Type: "double", Token: "BYFLOAT"}, eval.Argument{Name: "integer", Type: "integer", Token: "BYINT"}),
+			eval.Optional(eval.Word("SATURATE")),
+			{Name: "lowerbound", Type: "string", Token: "LBOUND", Optional: true},
+			{Name: "upperbound", Type: "string", Token: "UBOUND", Optional: true},
+			eval.Lifetime("PERSIST"), eval.Optional(eval.Word("ENX")),
+		},
+		Scope: eval.OneRecord, Eval: evalIncrex,
 	},
 	{
 		Name: "lcs", Summary: "Returns the longest common subsequence of two strings.", Since: "7.0.0",

@@ -1,6 +1,9 @@
 package str
 
-import "github.com/quorddb/quord/internal/redis/eval"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 const perLength = "O(N) where N is the length of the string."
 
@@ -55,11 +58,13 @@ var bitmapCommands = []eval.Spec{
 		Since: "2.6.0", Complexity: "O(N) where N is the total length of the strings.",
 		Arity: -4, Flags: eval.Write | eval.DenyOOM, First: 2, Last: -1, Step: 1, KeyFlags: "OW update", OtherKeyFlags: "RO access",
 		Arguments: []eval.Argument{
-			{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("AND"), eval.Word("OR"), eval.Word("XOR"), eval.Word("NOT")}},
+			{Name: "operation", Type: "oneof", Arguments: []eval.Argument{
+				eval.Word("AND"), eval.Word("OR"), eval.Word("XOR"), eval.Word("NOT"), eval.Word("DIFF"), eval.Word("DIFF1"), eval.Word("ANDOR"), eval.Word("ONE"),
+			}},
 			{Name: "destkey", Type: "key"},
 			{Name: "key", Type: "key", KeySpec: 1, Multiple: true},
 		},
-		Scope: eval.SeveralRecords, WholeStrings: true, Eval: evalBitOp,
+		Scope: eval.SeveralRecords, WholeStrings: true, Eval: evalBitOp, OptionFormat: eval.OptionOf(format.Strings3, usesLaterBitOp),
 	},
 	{
 		Name: "bitfield", Summary: "Reads, sets and increments integers of any width within the string at a key.",

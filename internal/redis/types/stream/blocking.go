@@ -16,14 +16,14 @@ const errTimeoutInteger = "ERR timeout is not an integer or out of range"
 // WantsLastIDs reports whether XREAD asks for entries relative to the end of a stream. A command that waits must know their IDs in
 // advance: see LastIDs.
 func WantsLastIDs(args [][]byte) bool {
-	o, problem := parseStreamRead(args)
+	o, problem := parseStreamRead(eval.NewestSyntax, args)
 	return problem == "" && o.group == nil && slices.ContainsFunc(o.ids, func(id []byte) bool { return string(id) == "$" || string(id) == "+" })
 }
 
 // LastIDs returns the internal command that completes an XREAD: it replies with the IDs of all its streams, with the last ID
 // instead of $, and the ID before the last entry instead of +.
 func LastIDs(args [][]byte) [][]byte {
-	o, _ := parseStreamRead(args)
+	o, _ := parseStreamRead(eval.NewestSyntax, args)
 	return slices.Concat([][]byte{[]byte("_lastids"), strconv.AppendInt(nil, int64(len(o.keys)), 10)}, o.keys, o.ids)
 }
 
@@ -64,7 +64,7 @@ func evalLastIDs(v eval.View, args [][]byte, out []byte) []byte {
 
 // streamTimeout returns the Timeout of XREAD and XREADGROUP.
 func streamTimeout(args [][]byte) (time.Duration, bool) {
-	o, problem := parseStreamRead(args)
+	o, problem := parseStreamRead(eval.NewestSyntax, args)
 	if problem != "" || o.block < 0 {
 		return 0, false
 	}
@@ -73,8 +73,11 @@ func streamTimeout(args [][]byte) (time.Duration, bool) {
 
 // entriesOf is the condition of XREAD and XREADGROUP.
 func entriesOf(args [][]byte) (name string, rest [][]byte) {
-	o, _ := parseStreamRead(args)
+	o, _ := parseStreamRead(eval.NewestSyntax, args)
 	rest = slices.Concat([][]byte{strconv.AppendInt(nil, int64(len(o.keys)), 10)}, o.keys, o.ids)
+	if o.claims {
+		return "_claimable", append(rest, strconv.AppendInt(nil, o.minIdle, 10), o.group)
+	}
 	if o.group != nil {
 		rest = append(rest, o.group)
 	}
@@ -87,27 +90,30 @@ func evalEntries(v eval.View, args [][]byte, out []byte) []byte {
 	if n < 1 || int(n) > (len(args)-4)/2 {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
-	keys, ids, group := args[4:4+n], args[4+n:4+2*n], args[4+2*n:]
-	ready := 0
+	return resp.AppendInt(out, int64(readyEntries(v, args[4:4+n], args[4+n:4+2*n], args[4+2*n:])))
+}
+
+// readyEntries returns the number of clients that would find an entry, or eval.ForAll. group has the name of their group, or is empty.
+func readyEntries(v eval.View, keys, ids, group [][]byte) (ready int) {
 	for i, key := range keys {
 		x, _, ok := collection.OpenStream(v, key)
 		switch {
 		case !ok:
-			return resp.AppendInt(out, eval.ForAll)
+			return eval.ForAll
 		case len(group) == 0:
 			after, _, ok := collection.ParseStreamID(ids[i], 0)
 			if !ok || hasEntryAfter(&x, after) {
-				return resp.AppendInt(out, eval.ForAll)
+				return eval.ForAll
 			}
 			continue
 		}
 		g, found := x.Group(group[0])
 		if !found || string(ids[i]) != ">" {
-			return resp.AppendInt(out, eval.ForAll)
+			return eval.ForAll
 		}
 		ready += unread(&x, &g)
 	}
-	return resp.AppendInt(out, int64(ready))
+	return ready
 }
 
 // hasEntryAfter reports whether a stream has an entry with a greater ID. Its last ID does not tell: that entry may have been deleted.

@@ -1,6 +1,9 @@
 package stream
 
 import (
+	"bytes"
+
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
@@ -10,7 +13,7 @@ import (
 // appendStreamPayload appends the payload of a stream with its consumer groups.
 func appendStreamPayload(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	x, _, _ := collection.OpenStream(v, key)
-	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added}
+	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added, Producers: dumpedProducers(&x)}
 	x.Groups(func(g collection.Group) { info.Groups = append(info.Groups, dumpedGroup(&g)) })
 	var fields [][]byte
 	return rdb.AppendStream(out, &info, func(yield func(rdb.StreamEntry) bool) {
@@ -38,10 +41,24 @@ func dumpedGroup(g *collection.Group) rdb.Group {
 		d.Consumers = append(d.Consumers, rdb.Consumer{Name: c.Name, Seen: c.SeenAt, Active: max(c.ActiveAt, 0)})
 	})
 	g.Entries(collection.StreamID{}, collection.LastStreamID, func(p collection.PendingEntry) bool {
-		d.Pending = append(d.Pending, rdb.Pending{
-			ID: dumpedID(p.ID), Consumer: index[string(p.Consumer)], Delivered: p.DeliveredAt, Deliveries: p.Deliveries,
-		})
+		dumped := rdb.Pending{ID: dumpedID(p.ID), Consumer: index[string(p.Consumer)], Delivered: p.DeliveredAt, Deliveries: p.Deliveries}
+		if p.Released {
+			dumped.Consumer, dumped.Turn = -1, p.Turn
+		}
+		d.Pending = append(d.Pending, dumped)
 		return true
+	})
+	return d
+}
+
+func dumpedProducers(x *collection.Stream) *rdb.Producers {
+	if !x.Producers.Used() {
+		return nil
+	}
+	d := &rdb.Producers{Added: x.Producers.Added, Duplicates: x.Producers.Duplicates}
+	d.Seconds, d.Each = x.Producers.Settings()
+	x.MessagesByProducer(func(m collection.Message) {
+		d.Messages = append(d.Messages, rdb.Message{Producer: bytes.Clone(m.Producer), Name: bytes.Clone(m.Name), ID: dumpedID(m.ID)})
 	})
 	return d
 }
@@ -57,14 +74,21 @@ func storeStream(v eval.View, key []byte, value *rdb.Value) {
 	added, deleted := info.Added, restoredID(info.Deleted)
 	x.SetLast(restoredID(info.Last), &added, &deleted)
 	for i := range info.Groups {
-		restoreGroup(&x, &info.Groups[i])
+		restoreGroup(v.Format(), &x, &info.Groups[i])
+	}
+	if p := info.Producers; p != nil && v.Format().Has(format.Streams3) {
+		x.Configure(p.Seconds, p.Each)
+		x.CountMessages(p.Added, p.Duplicates)
+		for _, m := range p.Messages {
+			x.Remember(collection.Message{Producer: m.Producer, Name: m.Name, ID: restoredID(m.ID)})
+		}
 	}
 	x.Save()
 }
 
-// restoreGroup stores a consumer group. Pending entries without a consumer, which Redis 8 has, get one with an empty name, so
+// restoreGroup stores a consumer group. In a format without released entries, these get a consumer with an empty name, so
 // that XCLAIM finds them.
-func restoreGroup(x *collection.Stream, d *rdb.Group) {
+func restoreGroup(f format.Number, x *collection.Stream, d *rdb.Group) {
 	x.CreateGroup(d.Name, restoredID(d.Last), d.Read)
 	g, _ := x.Group(d.Name)
 	for _, c := range d.Consumers {
@@ -75,6 +99,10 @@ func restoreGroup(x *collection.Stream, d *rdb.Group) {
 		g.SaveConsumer(&collection.Consumer{Name: c.Name, SeenAt: c.Seen, ActiveAt: active})
 	}
 	for _, p := range d.Pending {
+		if p.Consumer < 0 && f.Has(format.Streams3) {
+			g.AddReleased(restoredID(p.ID), p.Deliveries, p.Turn)
+			continue
+		}
 		var name []byte
 		if p.Consumer >= 0 {
 			name = d.Consumers[p.Consumer].Name

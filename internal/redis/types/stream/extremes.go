@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eval"
 )
 
 // Some commands on streams take - and + in place of an ID.
@@ -24,7 +25,7 @@ func setsExtremeID(args [][]byte) bool {
 
 // readsLastEntry reports whether XREAD has + among its IDs, which asks for the last entry of a stream.
 func readsLastEntry(args [][]byte) bool {
-	o, _ := parseStreamRead(args)
+	o, _ := parseStreamRead(eval.NewestSyntax, args)
 	return slices.ContainsFunc(o.ids, func(id []byte) bool { return string(id) == "+" })
 }
 

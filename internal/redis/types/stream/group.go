@@ -253,12 +253,16 @@ func evalXPending(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	c := eval.Collect(v, out)
 	visit := func(p collection.PendingEntry) bool {
-		if v.Now()-p.DeliveredAt < idle {
+		if !p.IdleFor(idle, v.Now()) {
 			return true
+		}
+		since := max(v.Now()-p.DeliveredAt, 0)
+		if p.Released {
+			since = -1
 		}
 		c.Out = appendID(resp.AppendArray(c.Out, 4), p.ID)
 		c.Out = resp.AppendBulk(c.Out, p.Consumer)
-		c.Out = resp.AppendInt(c.Out, max(v.Now()-p.DeliveredAt, 0))
+		c.Out = resp.AppendInt(c.Out, since)
 		c.Out = resp.AppendInt(c.Out, int64(p.Deliveries))
 		c.N++
 		c.Full = len(c.Out)-c.Start > c.Reply
@@ -425,7 +429,7 @@ func (r *claiming) claim(id collection.StreamID) {
 			r.drop(&before)
 		}
 		return
-	case !pending && !o.force || pending && o.minIdle > 0 && r.view.Now()-before.DeliveredAt < o.minIdle:
+	case !pending && !o.force || pending && o.minIdle > 0 && !before.IdleFor(o.minIdle, r.view.Now()):
 		return
 	}
 	p := collection.PendingEntry{ID: id, Consumer: r.consumer.Name, DeliveredAt: o.deliveredAt, Deliveries: before.Deliveries}
@@ -459,11 +463,11 @@ func (r *claiming) claim(id collection.StreamID) {
 
 // drop deletes a pending entry that no longer exists in the stream.
 func (r *claiming) drop(p *collection.PendingEntry) {
-	if string(p.Consumer) == string(r.consumer.Name) {
+	if p.OwnedBy(r.consumer.Name) {
 		r.group.SaveConsumer(&r.consumer) // Acknowledge changes it
 	}
 	r.group.Acknowledge(p.ID)
-	if string(p.Consumer) == string(r.consumer.Name) {
+	if p.OwnedBy(r.consumer.Name) {
 		r.consumer, _ = r.group.Consumer(r.consumer.Name)
 	}
 	r.deleted = append(r.deleted, p.ID)
@@ -523,7 +527,7 @@ func evalXAutoClaim(v eval.View, args [][]byte, out []byte) []byte {
 		}
 		left--
 		_, exists := x.Get(p.ID)
-		if idle := minIdle <= 0 || v.Now()-p.DeliveredAt >= minIdle; !exists || idle {
+		if idle := minIdle <= 0 || p.IdleFor(minIdle, v.Now()); !exists || idle {
 			due = append(due, p.ID)
 			claimed--
 		}

@@ -43,6 +43,7 @@ func evalXInfoStream(v eval.View, args [][]byte, out []byte) []byte {
 	r.number("entries-added", int64(x.Added))
 	first, _ := x.First()
 	r.id("recorded-first-entry-id", first)
+	r.producers(&x.Producers)
 	if full {
 		r.entries(&x, count)
 		r.groups(&x, count)
@@ -82,6 +83,21 @@ func (r *infoReply) count(name string, n int64, known bool) {
 func (r *infoReply) id(name string, id collection.StreamID) {
 	r.name(name)
 	r.Out = appendID(r.Out, id)
+}
+
+// producers adds the state of the idempotent producers, but only if the stream has used them: older clients refuse a reply with a
+// field that they do not know.
+func (r *infoReply) producers(p *collection.Producers) {
+	if !p.Used() {
+		return
+	}
+	seconds, each := p.Settings()
+	r.number("idmp-duration", int64(seconds))
+	r.number("idmp-maxsize", int64(each))
+	r.number("pids-tracked", int64(p.Count))
+	r.number("iids-tracked", int64(p.Messages))
+	r.number("iids-added", int64(p.Added))
+	r.number("iids-duplicates", int64(p.Duplicates))
 }
 
 // edge adds the first entry of a range.
@@ -124,6 +140,9 @@ func (r *infoReply) groups(x *collection.Stream, count int64) {
 			m.Out = resp.AppendBulk(m.Out, g.Name)
 			m.position(x, &g)
 			m.number("pel-count", int64(g.Pending))
+			if g.Released > 0 { // see infoReply.producers
+				m.number("nacked-count", int64(g.Released))
+			}
 			m.pending("pending", count, true, func(fn func(collection.PendingEntry) bool) {
 				g.Entries(collection.StreamID{}, collection.LastStreamID, fn)
 			})

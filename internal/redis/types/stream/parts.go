@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"math"
+
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -8,7 +10,7 @@ import (
 )
 
 // buildStreamPart is the NextPart of streams. within holds the number of the group from 1 on, or 0 for the entries; the number of its
-// consumers in earlier parts; and the ID of the next entry or pending entry.
+// consumers in earlier parts; and the ID of the next entry or pending entry. After the groups it holds inProducers; see addProducers.
 func buildStreamPart(v eval.View, key []byte, _ *record.Record, b *parts.Builder, within *[4]uint64) (last bool) {
 	x, _, _ := collection.OpenStream(v, key)
 	last = true
@@ -32,10 +34,42 @@ func buildStreamPart(v eval.View, key []byte, _ *record.Record, b *parts.Builder
 		}
 		last = b.Fits(len(g.Name)) && addGroup(b, &g, within)
 	})
+	if last && x.Producers.Used() {
+		last = addProducers(b, &x, within)
+	}
 	if last {
 		b.Counters(parts.Counters{Last: x.Last, MaxDeleted: x.MaxDeleted, Added: x.Added})
 	}
 	return last
+}
+
+const inProducers = math.MaxUint64
+
+// addProducers adds the idempotent producers from the cursor on, and reports whether all have fitted. The cursor has the ID of the next
+// message, and the number of messages with this ID in earlier parts.
+func addProducers(b *parts.Builder, x *collection.Stream, within *[4]uint64) (whole bool) {
+	if within[0] != inProducers {
+		*within = [4]uint64{inProducers}
+		b.Producers(&x.Producers)
+	}
+	from, skip := collection.StreamID{Time: within[2], Seq: within[3]}, within[1]
+	whole = true
+	x.MessagesByAge(from, func(m collection.Message) bool {
+		switch {
+		case m.ID != from:
+			from, *within = m.ID, [4]uint64{inProducers, 0, m.ID.Time, m.ID.Seq}
+			skip = 0
+		case skip > 0:
+			skip--
+			return true
+		}
+		if whole = b.Fits(len(m.Producer) + len(m.Name)); whole {
+			b.Message(m)
+			within[1]++
+		}
+		return whole
+	})
+	return whole
 }
 
 // addGroup adds a group from the cursor on, and reports whether all of it has fitted. Its first consumer or pending entry always does.
@@ -87,6 +121,13 @@ func addToStream(v eval.View, key []byte, p *parts.Part) (problem string) {
 			return errStreamOrder
 		}
 	}
+	if d := p.Producers; d != nil {
+		x.Configure(d.Settings())
+		x.CountMessages(d.Added, d.Duplicates)
+	}
+	for _, m := range p.Messages {
+		x.Remember(m)
+	}
 	if c := p.Counters; c != nil {
 		if c.Last.Compare(x.Last) < 0 {
 			return errStreamOrder
@@ -114,6 +155,10 @@ func addToGroup(x *collection.Stream, d *parts.Group) bool {
 		e := &d.Pending[i]
 		if _, pending := g.Entry(e.ID); pending {
 			return false
+		}
+		if e.Released {
+			g.AddReleased(e.ID, e.Deliveries, e.Turn)
+			continue
 		}
 		c, _ := g.Consumer(e.Consumer)
 		c.Pending++

@@ -14,13 +14,16 @@ type streamRead struct {
 	count           int64 // 0: no limit
 	group, consumer []byte
 	noAck           bool
+	// claims is set if the consumer also takes the pending entries that are idle for minIdle milliseconds.
+	claims  bool
+	minIdle int64
 	// Block is the time to wait for entries in milliseconds; -1 means not to wait, 0 to wait without a limit.
 	block     int64
 	keys, ids [][]byte
 }
 
 // parseStreamRead parses the arguments, including the name. problem is the error text, or empty.
-func parseStreamRead(args [][]byte) (o streamRead, problem string) {
+func parseStreamRead(f format.Number, args [][]byte) (o streamRead, problem string) {
 	o.block = -1
 	grouped := eval.EqualFold(args[0], "xreadgroup")
 	for i := 1; i < len(args); i++ {
@@ -60,6 +63,19 @@ func parseStreamRead(args [][]byte) (o streamRead, problem string) {
 				return o, "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
 			}
 			o.noAck = true
+		case eval.EqualFold(args[i], "claim") && more > 0 && f.Has(format.Streams3):
+			if !grouped {
+				return o, "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."
+			}
+			i++
+			n, ok := resp.ParseInt(args[i])
+			if !ok {
+				return o, "ERR min-idle-time is not an integer or out of range"
+			}
+			if n < 0 {
+				return o, "ERR min-idle-time must be a positive integer"
+			}
+			o.claims, o.minIdle = true, n
 		default:
 			return o, eval.ErrSyntax
 		}
@@ -75,7 +91,7 @@ func parseStreamRead(args [][]byte) (o streamRead, problem string) {
 
 // evalXRead returns entries of streams. It does not wait for any.
 func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
-	o, problem := parseStreamRead(args)
+	o, problem := parseStreamRead(v.Format(), args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -165,7 +181,7 @@ func (r *streamReply) end() []byte {
 }
 
 func evalXReadGroup(v eval.View, args [][]byte, out []byte) []byte {
-	o, problem := parseStreamRead(args)
+	o, problem := parseStreamRead(v.Format(), args)
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -209,7 +225,9 @@ func evalXReadGroup(v eval.View, args [][]byte, out []byte) []byte {
 		c.SeenAt = v.Now()
 		r.begin(key)
 		if after[i] == collection.LastStreamID {
-			r.deliver(&x, &g, &c, &o)
+			if !o.claims || r.claimIdle(&x, &g, &c, &o) {
+				r.deliver(&x, &g, &c, &o)
+			}
 			r.endStream(false)
 		} else {
 			r.history(&x, &g, &c, after[i], o.count)
@@ -236,7 +254,7 @@ func (r *streamReply) deliver(x *collection.Stream, g *collection.Group, c *coll
 	}
 	var ids []collection.StreamID
 	x.Range(from, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
-		if !addEntry(&r.Collector, id, f) {
+		if o.claims && !addClaimed(&r.Collector, id, f, 0, 0) || !o.claims && !addEntry(&r.Collector, id, f) {
 			return false
 		}
 		ids = append(ids, id)
@@ -272,14 +290,17 @@ func (r *streamReply) deliver(x *collection.Stream, g *collection.Group, c *coll
 
 // takeOver updates the numbers of pending entries when c gets an entry of another consumer. The caller saves c.
 func takeOver(g *collection.Group, c *collection.Consumer, p *collection.PendingEntry) {
-	if string(p.Consumer) == string(c.Name) {
+	if p.OwnedBy(c.Name) {
+		return
+	}
+	c.Pending++
+	if p.Released {
 		return
 	}
 	if owner, ok := g.Consumer(p.Consumer); ok {
 		owner.Pending--
 		g.SaveConsumer(&owner)
 	}
-	c.Pending++
 }
 
 // history adds the pending entries of a consumer after an ID. A deleted entry has no fields.
@@ -308,7 +329,7 @@ func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *coll
 	}
 }
 
-func keysOfStreamRead(args [][]byte) ([][]byte, bool) {
-	read, problem := parseStreamRead(args)
+func keysOfStreamRead(f format.Number, args [][]byte) ([][]byte, bool) {
+	read, problem := parseStreamRead(f, args)
 	return read.keys, problem == ""
 }

@@ -3,6 +3,7 @@ package stream
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
@@ -29,6 +30,7 @@ type trimming struct {
 	below          collection.StreamID
 	limit          uint64
 	limited        bool
+	policy         policy
 }
 
 // With the option ~, a stream may have entries too many as long as they fill no node of Redis, so that not every XADD has to delete
@@ -39,9 +41,12 @@ const nodeEntries, nodeBytes = 100, 4096
 const approximateLimit = 10_000
 
 // parse parses an option at the beginning of words, and returns how many words it has: 0 if it is another option.
-func (t *trimming) parse(words [][]byte) (used int, problem string) {
+func (t *trimming) parse(f format.Number, words [][]byte) (used int, problem string) {
 	maxLen, minID := eval.EqualFold(words[0], "maxlen"), eval.EqualFold(words[0], "minid")
-	switch {
+	switch p := policyOf(words[0]); {
+	case p != noPolicy && t.policy == noPolicy && f.Has(format.Streams3):
+		t.policy = p
+		return 1, ""
 	case eval.EqualFold(words[0], "limit") && len(words) > 1:
 		n, ok := resp.ParseInt(words[1])
 		if !ok {
@@ -101,11 +106,28 @@ func (t *trimming) trim(f format.Number, x *collection.Stream) uint64 {
 	switch {
 	case t.byLength && t.approximate && t.tolerates(f, x):
 	case t.byLength:
-		return x.Trim(t.length, collection.LastStreamID, limit)
+		deleted := t.cut(x, t.length, collection.LastStreamID, limit)
+		if x.Last == collection.LastStreamID && x.Length > t.length && deleted < limit && f.Has(format.TrimsBySize) {
+			deleted += referencesOf(x, t.policy).cutHighest(x)
+		}
+		return deleted
 	case t.byID:
-		return x.Trim(0, t.below, limit)
+		return t.cut(x, 0, t.below, limit)
 	}
 	return 0
+}
+
+// cut is like collection.Stream.Trim with the policy.
+func (t *trimming) cut(x *collection.Stream, length uint64, below collection.StreamID, limit uint64) uint64 {
+	if t.policy == noPolicy {
+		return x.Trim(length, below, limit)
+	}
+	return referencesOf(x, t.policy).trim(x, length, below, limit)
+}
+
+// trimsWithPolicy reports whether XTRIM needs format.Streams3. The values of its other options are numbers.
+func trimsWithPolicy(args [][]byte) bool {
+	return slices.ContainsFunc(args[2:], func(word []byte) bool { return policyOf(word) != noPolicy })
 }
 
 // tolerates reports whether MAXLEN ~ leaves the stream as it is. The entries too many count with the average size.
@@ -120,34 +142,56 @@ func (t *trimming) tolerates(f format.Number, x *collection.Stream) bool {
 	return t.length > 0 && (excess+1)*(uint64(x.Bytes())/x.Length) < nodeBytes
 }
 
-func evalXAdd(v eval.View, args [][]byte, out []byte) []byte {
-	var t trimming
-	i, create := 2, true
-	for ; i < len(args); i++ {
-		if eval.EqualFold(args[i], "nomkstream") {
-			create = false
+// addition holds the options of XADD.
+type addition struct {
+	trimming
+	idempotence idempotence
+	noCreate    bool
+}
+
+// parseAddition parses the options at the beginning of words, and returns the words from the ID on.
+func parseAddition(f format.Number, words [][]byte) (o addition, rest [][]byte, problem string) {
+	for used := 0; len(words) > 0; words = words[used:] {
+		if eval.EqualFold(words[0], "nomkstream") {
+			o.noCreate, used = true, 1
 			continue
 		}
-		used, problem := t.parse(args[i:])
-		if problem != "" {
-			return resp.AppendError(out, problem)
+		used, problem = o.parse(f, words)
+		if used == 0 && problem == "" && f.Has(format.Streams3) {
+			used, problem = o.idempotence.parse(words)
 		}
 		if used == 0 {
 			break
 		}
-		i += used - 1
 	}
-	if i == len(args) {
+	return o, words, problem
+}
+
+// addsWithLaterOption reports whether XADD needs format.Streams3.
+func addsWithLaterOption(args [][]byte) bool {
+	o, _, _ := parseAddition(eval.NewestSyntax, args[2:])
+	return o.policy != noPolicy || o.idempotence.given
+}
+
+func evalXAdd(v eval.View, args [][]byte, out []byte) []byte {
+	o, rest, problem := parseAddition(v.Format(), args[2:])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	if len(rest) == 0 {
 		return resp.AppendError(out, eval.WrongArity("xadd"))
 	}
-	id, automatic, ok := parseNewID(args[i])
+	id, automatic, ok := parseNewID(rest[0])
 	if !ok {
 		return resp.AppendError(out, errStreamID)
 	}
-	if problem := t.check(); problem != "" {
+	if o.idempotence.given && automatic != bothParts {
+		return resp.AppendError(out, "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
+	}
+	if problem := o.check(); problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	fields := args[i+1:]
+	fields := rest[1:]
 	if len(fields) == 0 || len(fields)%2 != 0 {
 		return resp.AppendError(out, eval.WrongArity("xadd"))
 	}
@@ -158,21 +202,38 @@ func evalXAdd(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	if !found && !create {
+	if !found && o.noCreate {
 		return resp.AppendNull(out)
 	}
-	id, problem := newID(&x, id, automatic, v.Now())
+	var m collection.Message
+	if o.idempotence.given {
+		for _, field := range fields {
+			v.Spend(len(field)) // a duplicate is hashed, and not stored
+		}
+		m = o.idempotence.message(fields)
+		if earlier, known := x.Recall(m.Producer, m.Name); known {
+			x.CountMessages(0, 1)
+			saveUnwatched(v, &x)
+			return appendID(out, earlier)
+		}
+	}
+	m.ID, problem = newID(&x, id, automatic, v.Now())
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	x.Add(id, fields)
-	trimmed := t.trim(v.Format(), &x)
+	x.Add(m.ID, fields)
+	x.ForgetExpired()
+	if o.idempotence.given {
+		x.Remember(m)
+		x.CountMessages(1, 0)
+	}
+	trimmed := o.trim(v.Format(), &x)
 	x.Save()
 	v.Notify(eval.StreamEvent, "xadd", args[1])
 	if trimmed > 0 {
 		v.Notify(eval.StreamEvent, "xtrim", args[1])
 	}
-	return appendID(out, id)
+	return appendID(out, m.ID)
 }
 
 func appendID(out []byte, id collection.StreamID) []byte {
@@ -382,7 +443,7 @@ func evalXDel(v eval.View, args [][]byte, out []byte) []byte {
 func evalXTrim(v eval.View, args [][]byte, out []byte) []byte {
 	var t trimming
 	for i := 2; i < len(args); {
-		used, problem := t.parse(args[i:])
+		used, problem := t.parse(v.Format(), args[i:])
 		if problem != "" {
 			return resp.AppendError(out, problem)
 		}

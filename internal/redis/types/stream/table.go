@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	perEntry   = "O(N) where N is the number of entries."
-	perPending = "O(log(N)) where N is the number of pending entries, for each entry."
+	perEntry     = "O(N) where N is the number of entries."
+	perPending   = "O(log(N)) where N is the number of pending entries, for each entry."
+	perReference = "O(N) where N is the number of entries; with DELREF or ACKED, times the number of groups."
 )
 
 var (
@@ -34,6 +35,13 @@ var (
 	}}
 	groupStartArg = eval.Argument{Name: "id-selector", Type: "oneof", Arguments: []eval.Argument{idArg, {Name: "new-id", Type: "pure-token", Token: "$"}}}
 	keepStreamArg = eval.Optional(eval.Word("NOMKSTREAM"))
+
+	policyArg      = eval.Choice("condition", eval.Word("KEEPREF"), eval.Word("DELREF"), eval.Word("ACKED"))
+	countedIDsArg  = eval.Argument{Name: "ids", Type: "block", Token: "IDS", Arguments: []eval.Argument{{Name: "numids", Type: "integer"}, idsArg}}
+	producerArg    = eval.Argument{Name: "pid", Type: "string"}
+	messageArg     = eval.Argument{Name: "iid", Type: "string"}
+	idempotenceArg = eval.Choice("idmp", eval.After("IDMPAUTO", producerArg),
+		eval.Argument{Name: "idmp", Type: "block", Token: "IDMP", Arguments: []eval.Argument{producerArg, messageArg}})
 )
 
 // timedStreamCommands have replies that depend on the time at which they run.
@@ -59,13 +67,38 @@ func streamSubcommand(name, summary, since, complexity string, arity int, flags 
 	return &s
 }
 
+// later returns the entry of a command that format.Streams3 has brought.
+func later(s eval.Spec) eval.Spec {
+	s.Format = format.Streams3.Since
+	return s
+}
+
+// gained returns the entry of a command that has gained options with format.Streams3. uses reports whether args have one.
+func gained(uses func(args [][]byte) bool, s eval.Spec) eval.Spec {
+	return *s.Gained(eval.OptionOf(format.Streams3, uses))
+}
+
 var streamCommands = []eval.Spec{
-	streamCommand("xadd", "Adds an entry to a stream.", "5.0.0", "O(1), and O(N) to delete N entries.", -5, eval.Write|eval.DenyOOM|eval.Fast, "RW update",
-		evalXAdd, keepStreamArg, eval.Optional(trimArg), eval.Argument{Name: "id-selector", Type: "oneof", Arguments: []eval.Argument{
+	gained(addsWithLaterOption, streamCommand("xadd", "Adds an entry to a stream.", "5.0.0", "O(1), and O(N) to delete N entries.", -5, eval.Write|eval.DenyOOM|eval.Fast, "RW update",
+		evalXAdd, keepStreamArg, policyArg, idempotenceArg, eval.Optional(trimArg), eval.Argument{Name: "id-selector", Type: "oneof", Arguments: []eval.Argument{
 			{Name: "auto-id", Type: "pure-token", Token: "*"}, idArg,
-		}}, eval.Argument{Name: "data", Type: "block", Multiple: true, Arguments: []eval.Argument{eval.FieldArg, eval.ValueArg}}),
-	streamCommand("xtrim", "Deletes the oldest entries of a stream.", "5.0.0", "O(N) where N is the number of deleted entries.", -4, eval.Write, "RW delete",
-		evalXTrim, trimArg),
+		}}, eval.Argument{Name: "data", Type: "block", Multiple: true, Arguments: []eval.Argument{eval.FieldArg, eval.ValueArg}})),
+	gained(trimsWithPolicy, streamCommand("xtrim", "Deletes the oldest entries of a stream.", "5.0.0", "O(N) where N is the number of deleted entries.", -4, eval.Write, "RW delete",
+		evalXTrim, trimArg, policyArg)),
+	later(streamCommand("xdelex", "Deletes entries of a stream, with regard to the consumer groups.", "8.2.0", perReference, -5, eval.Write|eval.Fast, "RW delete",
+		evalXDelEx, policyArg, countedIDsArg)),
+	later(streamCommand("xackdel", "Acknowledges pending entries of a consumer group, and deletes them.", "8.2.0", perReference, -6, eval.Write|eval.Fast, "RW update delete",
+		evalXAckDel, groupArg, policyArg, countedIDsArg)),
+	later(streamCommand("xnack", "Releases pending entries, so that any consumer can claim them at once.", "8.8.0", perPending, -7, eval.Write|eval.Fast, "RW update",
+		eval.Unwatched(evalXNack), groupArg,
+		eval.Argument{Name: "mode", Type: "oneof", Arguments: []eval.Argument{eval.Word("SILENT"), eval.Word("FAIL"), eval.Word("FATAL")}},
+		countedIDsArg, eval.Optional(eval.After("RETRYCOUNT", eval.CountArg)), eval.Optional(eval.Word("FORCE")))),
+	later(streamCommand("xcfgset", "Sets how long and how many messages of idempotent producers a stream remembers.", "8.6.0", eval.Constant, -2, eval.Write|eval.Fast, "RW update",
+		eval.Unwatched(evalXCfgSet),
+		eval.Optional(eval.After("IDMP-DURATION", eval.Argument{Name: "idmp-duration", Type: "integer"})),
+		eval.Optional(eval.After("IDMP-MAXSIZE", eval.Argument{Name: "idmp-maxsize", Type: "integer"})))),
+	later(streamCommand("xidmprecord", "Remembers an entry as the message of an idempotent producer.", "8.6.2", eval.Constant, 5, eval.Write|eval.DenyOOM|eval.Fast, "RW update",
+		eval.Unwatched(evalXIdmpRecord), producerArg, messageArg, eval.Argument{Name: "stream-id", Type: "string"})),
 	streamCommand("xdel", "Deletes entries of a stream.", "5.0.0", perEntry, -3, eval.Write|eval.Fast, "RW delete", evalXDel, idsArg),
 	streamCommand("xlen", "Returns the number of entries of a stream.", "5.0.0", eval.Constant, 2, eval.ReadOnly|eval.Fast, "RO", evalXLen),
 	streamCommand("xrange", "Returns the entries in a range of IDs.", "5.0.0", perEntry, -4, eval.ReadOnly, "RO access",
@@ -88,9 +121,9 @@ var streamCommands = []eval.Spec{
 		Arity: -7, Flags: eval.Write | eval.WaitsForData | eval.MovableKeys, First: 4, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
 		Arguments: []eval.Argument{
 			{Name: "group-block", Type: "block", Token: "GROUP", Arguments: []eval.Argument{groupArg, consumerArg}},
-			readCountArg, blockArg, eval.Optional(eval.Word("NOACK")), streamsArg,
+			readCountArg, blockArg, eval.Optional(eval.After("CLAIM", eval.Argument{Name: "min-idle-time", Type: "integer"})), eval.Optional(eval.Word("NOACK")), streamsArg,
 		},
-		Scope: eval.SeveralRecords, Eval: eval.Unwatched(evalXReadGroup),
+		Scope: eval.SeveralRecords, Eval: eval.Unwatched(evalXReadGroup), OptionFormat: eval.OptionOf(format.Streams3, claimsIdleEntries),
 		Blocking: &eval.Blocking{Timeout: streamTimeout, Question: entriesOf},
 	},
 	streamCommand("xack", "Acknowledges pending entries of a consumer group.", "5.0.0", perPending, -4, eval.Write|eval.Fast, "RW update",
@@ -139,6 +172,11 @@ var waitCommands = []eval.Spec{
 	{
 		Name: "_entries", Summary: "Tells whether streams have new entries.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -6,
 		Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.Condition, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalEntries,
+	},
+	{
+		Name: "_claimable", Summary: "Tells whether streams have new entries, or pending ones that are idle.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -8,
+		Format: format.Streams3.Since, Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.Condition | eval.UsesTime,
+		First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalClaimable,
 	},
 	{
 		Name: "_lastids", Summary: "Returns the last IDs of streams.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -4,

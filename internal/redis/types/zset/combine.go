@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -16,7 +17,7 @@ import (
 // scoredSet is an operand of ZUNION, ZINTER and ZDIFF: a sorted set, or a set whose members have the score 1.
 type scoredSet struct {
 	members collection.Map
-	plain   bool
+	plain   bool // every member has the score 1
 	weight  float64
 }
 
@@ -45,6 +46,7 @@ func (s *scoredSet) weighted(value []byte) float64 { return number(float64(s.sco
 type scoredOperation struct {
 	sets       []scoredSet
 	aggregate  func(a, b float64) float64
+	counts     bool // AGGREGATE COUNT: the scores do not matter
 	withScores bool
 	limit      int // 0: none
 }
@@ -79,17 +81,33 @@ func parseScored(v eval.View, name string, form scoredForm, weighted bool, words
 	}
 	for words = words[n+1:]; len(words) > 0; {
 		used := 0
-		used, problem = o.parseOption(form, weighted, words)
+		used, problem = o.parseOption(v.Format(), form, weighted, words)
 		if problem != "" {
 			return o, problem
 		}
 		words = words[used:]
 	}
+	for i := range o.sets {
+		o.sets[i].plain = o.sets[i].plain || o.counts
+	}
 	return o, ""
 }
 
+// aggregatesCount returns the OptionFormat of a command that has the number of its keys at a position.
+func aggregatesCount(at int) func(args [][]byte) format.Number {
+	return eval.OptionOf(format.SortedSets3, func(args [][]byte) bool {
+		keys, _ := resp.ParseInt(args[at])
+		for i := at + 1 + int(min(max(keys, 0), int64(len(args)))); i+1 < len(args); i++ {
+			if eval.EqualFold(args[i], "aggregate") && eval.EqualFold(args[i+1], "count") {
+				return true
+			}
+		}
+		return false
+	})
+}
+
 // parseOption parses the option at the beginning of words, and returns how many words it has.
-func (o *scoredOperation) parseOption(form scoredForm, weighted bool, words [][]byte) (used int, problem string) {
+func (o *scoredOperation) parseOption(f format.Number, form scoredForm, weighted bool, words [][]byte) (used int, problem string) {
 	weighted = weighted && form != counted
 	switch {
 	case weighted && eval.EqualFold(words[0], "weights") && len(words) > len(o.sets):
@@ -102,8 +120,9 @@ func (o *scoredOperation) parseOption(form scoredForm, weighted bool, words [][]
 		}
 		return 1 + len(o.sets), ""
 	case weighted && eval.EqualFold(words[0], "aggregate") && len(words) > 1:
+		o.counts = eval.EqualFold(words[1], "count") && f.Has(format.SortedSets3)
 		switch {
-		case eval.EqualFold(words[1], "sum"):
+		case eval.EqualFold(words[1], "sum"), o.counts:
 			o.aggregate = add
 		case eval.EqualFold(words[1], "min"):
 			o.aggregate = math.Min

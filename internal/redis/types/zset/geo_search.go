@@ -15,6 +15,8 @@ import (
 // geoSearch holds the arguments of GEOSEARCH and of its predecessor GEORADIUS.
 type geoSearch struct {
 	area geo.Area
+	// polygon takes the place of area, unless it is nil.
+	polygon *polygonSearch
 	// unit is the unit of lengths in metres.
 	unit float64
 	// order is 1 for the nearest places first, and -1 for the farthest.
@@ -42,7 +44,7 @@ const (
 )
 
 // parse parses the options in words. name is the command as the client wrote it.
-func (s *geoSearch) parse(z *collection.SortedSet, form geoForm, name []byte, words [][]byte) (problem string) {
+func (s *geoSearch) parse(v eval.View, z *collection.SortedSet, form geoForm, name []byte, words [][]byte) (problem string) {
 	searches := form == geoSearchForm || form == geoStoreForm
 	for len(words) > 0 {
 		used := 1
@@ -73,7 +75,7 @@ func (s *geoSearch) parse(z *collection.SortedSet, form geoForm, name []byte, wo
 		case form == geoStoreForm && eval.EqualFold(words[0], "storedist"):
 			s.storeDistance = true
 		case searches:
-			used, problem = s.parseArea(z, words)
+			used, problem = s.parseArea(v, z, words)
 			if problem != "" {
 				return problem
 			}
@@ -86,8 +88,16 @@ func (s *geoSearch) parse(z *collection.SortedSet, form geoForm, name []byte, wo
 }
 
 // parseArea parses a word that describes the area, with its arguments.
-func (s *geoSearch) parseArea(z *collection.SortedSet, words [][]byte) (used int, problem string) {
+func (s *geoSearch) parseArea(v eval.View, z *collection.SortedSet, words [][]byte) (used int, problem string) {
 	switch more := len(words) - 1; {
+	case eval.EqualFold(words[0], "bypolygon") && more > 1 && v.Format().Has(format.SortedSets3):
+		if s.fromMember || s.fromPoint || s.byRadius || s.byBox {
+			break
+		}
+		s.unit = 1
+		s.polygon, used, problem = parsePolygon(v, words[1:])
+		return 1 + used, problem
+	case s.polygon != nil: // it has neither a centre nor a size
 	case eval.EqualFold(words[0], "frommember") && more > 0 && !s.fromPoint:
 		s.fromMember = true
 		return 2, s.around(z, words[1])
@@ -156,9 +166,9 @@ func (s *geoSearch) check(form geoForm, name []byte) (problem string) {
 			option = "GEOSEARCHSTORE"
 		}
 		return "ERR " + option + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-	case searches && !s.fromMember && !s.fromPoint:
+	case searches && s.polygon == nil && !s.fromMember && !s.fromPoint:
 		return fmt.Sprintf("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for %s", name)
-	case searches && !s.byRadius && !s.byBox:
+	case searches && s.polygon == nil && !s.byRadius && !s.byBox:
 		return fmt.Sprintf("ERR exactly one of BYRADIUS and BYBOX can be specified for %s", name)
 	case s.any && s.count == 0:
 		return "ERR the ANY argument requires COUNT argument"
@@ -176,29 +186,38 @@ type foundPlace struct {
 	distance float64 // in metres
 }
 
-// search returns the places in the area. ok is false if the result would be too long.
-func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []foundPlace, ok bool) {
+// search returns the places in the area.
+func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []foundPlace, problem string) {
 	var c eval.Copies
 	size, most, enough := 0, v.Memory().Reply, false
-	cover := s.area.Cover
-	if !v.Format().Has(format.PortablePlaces) {
+	cover, contains := s.area.Cover, s.area.Contains
+	switch {
+	case s.polygon != nil:
+		cover, contains = s.polygon.Cover, s.polygon.contains
+	case !v.Format().Has(format.PortablePlaces):
 		cover = s.area.CoverFormat1
 	}
 	for _, r := range cover() {
-		if enough || z.Len() == 0 {
+		if enough || s.polygon.exhausted() || z.Len() == 0 {
 			break
 		}
 		from, to := collection.BeforeScore(float64(r.Start)), collection.BeforeScore(float64(r.End))
 		z.Ascend(from, to, func(member []byte, score float64) bool {
-			distance, inside := s.area.Contains(geo.Decode(cellOf(score)))
+			distance, inside := contains(geo.Decode(cellOf(score)))
 			if !inside {
-				return true
+				return !s.polygon.exhausted()
 			}
 			places = eval.AppendDoubling(places, foundPlace{c.Add(member), score, distance})
 			size += len(member) + eval.ElementCost
 			enough = size > most || s.any && len(places) == s.count
-			return !enough
+			return !enough && !s.polygon.exhausted()
 		})
+	}
+	switch {
+	case s.polygon.exhausted():
+		return nil, s.polygon.problem()
+	case size > most:
+		return nil, eval.ResultTooLarge(v)
 	}
 	if s.order != 0 {
 		slices.SortStableFunc(places, func(a, b foundPlace) int { return s.order * cmp.Compare(a.distance, b.distance) })
@@ -206,14 +225,14 @@ func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []found
 	if s.count > 0 {
 		places = places[:min(s.count, len(places))]
 	}
-	return places, size <= most
+	return places, ""
 }
 
 // run searches, and replies with the places or stores them.
 func (s *geoSearch) run(v eval.View, z *collection.SortedSet, out []byte) []byte {
-	places, ok := s.search(v, z)
-	if !ok {
-		return resp.AppendError(out, eval.ResultTooLarge(v))
+	places, problem := s.search(v, z)
+	if problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	if s.stores {
 		return s.store(v, places, out)
@@ -273,7 +292,7 @@ func searchPlaces(v eval.View, form geoForm, target []byte, args, words [][]byte
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	s := geoSearch{stores: form == geoStoreForm, target: target, event: "geosearchstore"}
-	if problem := s.parse(&z, form, args[0], words[1:]); problem != "" {
+	if problem := s.parse(v, &z, form, args[0], words[1:]); problem != "" {
 		return resp.AppendError(out, problem)
 	}
 	return s.run(v, &z, out)
@@ -314,7 +333,7 @@ func searchRadius(v eval.View, form geoForm, byMember bool, args [][]byte, out [
 		problem = s.parseRadius(words[0], words[1])
 	}
 	if problem == "" {
-		problem = s.parse(&z, form, args[0], words[2:])
+		problem = s.parse(v, &z, form, args[0], words[2:])
 	}
 	if problem != "" {
 		return resp.AppendError(out, problem)

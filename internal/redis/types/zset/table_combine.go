@@ -1,6 +1,9 @@
 package zset
 
-import "github.com/quorddb/quord/internal/redis/eval"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 const perOperand = "O(N*M+N*log(N)) where N is the number of members of all sets, and M the number of sets."
 
@@ -8,7 +11,7 @@ var (
 	weightsArg   = eval.Argument{Name: "weight", Type: "integer", Token: "WEIGHTS", Optional: true, Multiple: true}
 	aggregateArg = eval.Argument{
 		Name: "aggregate", Type: "oneof", Token: "AGGREGATE", Optional: true,
-		Arguments: []eval.Argument{eval.Word("SUM"), eval.Word("MIN"), eval.Word("MAX")},
+		Arguments: []eval.Argument{eval.Word("SUM"), eval.Word("MIN"), eval.Word("MAX"), eval.Word("COUNT")},
 	}
 )
 
@@ -18,7 +21,7 @@ func scoredCombination(name, summary string, operation operationOf, arguments ..
 		Name: name, Summary: summary, Since: "6.2.0", Complexity: perOperand,
 		Arity: -3, Flags: eval.ReadOnly | eval.MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO access",
 		Arguments: append(append([]eval.Argument{eval.KeyCountArg, eval.KeysArg}, arguments...), withScore),
-		Scope:     eval.SeveralRecords, Eval: combineScored(name, operation, len(arguments) > 0),
+		Scope:     eval.SeveralRecords, Eval: combineScored(name, operation, len(arguments) > 0), OptionFormat: laterOptions(1, arguments),
 	}
 }
 
@@ -29,8 +32,16 @@ func scoredStore(name, summary, since string, operation operationOf, arguments .
 		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.MovableKeys, First: 3, Step: 1, Count: 2, KeyFlags: "RO access",
 		Target: &eval.Target{Position: 1}, OtherKeyFlags: "OW update",
 		Arguments: append([]eval.Argument{{Name: "destination", Type: "key"}, eval.KeyCountArg, eval.OtherKeys}, arguments...),
-		Scope:     eval.SeveralRecords, Eval: combineScoredInto(name, operation, len(arguments) > 0),
+		Scope:     eval.SeveralRecords, Eval: combineScoredInto(name, operation, len(arguments) > 0), OptionFormat: laterOptions(2, arguments),
 	}
+}
+
+// laterOptions returns the OptionFormat of a combination that has the number of its keys at a position, and some options.
+func laterOptions(at int, options []eval.Argument) func(args [][]byte) format.Number {
+	if len(options) == 0 {
+		return nil
+	}
+	return aggregatesCount(at)
 }
 
 // sortedCombinations holds the commands on several sorted sets.

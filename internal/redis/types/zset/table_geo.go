@@ -1,6 +1,9 @@
 package zset
 
-import "github.com/quorddb/quord/internal/redis/eval"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 const perPlace = "O(N+log(M)) where N is the number of places in and near the area, and M that of all places."
 
@@ -18,7 +21,7 @@ var (
 	geoOrderArg = eval.Choice("order", eval.Word("ASC"), eval.Word("DESC"))
 	geoWithArgs = []eval.Argument{eval.Optional(eval.Word("WITHCOORD")), eval.Optional(eval.Word("WITHDIST")), eval.Optional(eval.Word("WITHHASH"))}
 	geoFromArg  = eval.Argument{
-		Name: "from", Type: "oneof", Arguments: []eval.Argument{
+		Name: "from", Type: "oneof", Optional: true, Arguments: []eval.Argument{
 			eval.After("FROMMEMBER", eval.MemberArg),
 			{Name: "fromlonlat", Type: "block", Token: "FROMLONLAT", Arguments: []eval.Argument{longitudeArg, latitudeArg}},
 		},
@@ -28,6 +31,10 @@ var (
 			{Name: "circle", Type: "block", Arguments: []eval.Argument{eval.After("BYRADIUS", radiusArg), lengthUnitArg}},
 			{Name: "box", Type: "block", Arguments: []eval.Argument{
 				eval.After("BYBOX", eval.Argument{Name: "width", Type: "double"}), {Name: "height", Type: "double"}, lengthUnitArg,
+			}},
+			{Name: "polygon", Type: "block", Arguments: []eval.Argument{
+				eval.After("BYPOLYGON", eval.Argument{Name: "num-vertices", Type: "integer"}),
+				{Name: "vertices", Type: "block", Multiple: true, Arguments: []eval.Argument{longitudeArg, latitudeArg}},
 			}},
 		},
 	}
@@ -80,19 +87,20 @@ var geoCommands = []eval.Spec{
 		Arguments: []eval.Argument{eval.KeyArg, {Name: "member", Type: "string", Optional: true, Multiple: true}}, Scope: eval.OneRecord, Eval: evalGeoHash,
 	},
 	{
-		Name: "geosearch", Summary: "Returns the places in a circle or a box.", Since: "6.2.0", Complexity: perPlace,
+		Name: "geosearch", Summary: "Returns the places in a circle, a box or a polygon.", Since: "6.2.0", Complexity: perPlace,
 		Arity: -7, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: append([]eval.Argument{eval.KeyArg, geoFromArg, geoByArg, geoOrderArg, geoCountArg}, geoWithArgs...), Scope: eval.OneRecord, Eval: evalGeoSearch,
+		OptionFormat: eval.OptionOf(format.SortedSets3, searchesPolygon(2)),
 	},
 	{
-		Name: "geosearchstore", Summary: "Stores the places in a circle or a box.", Since: "6.2.0", Complexity: perPlace,
+		Name: "geosearchstore", Summary: "Stores the places in a circle, a box or a polygon.", Since: "6.2.0", Complexity: perPlace,
 		Arity: -8, Flags: eval.Write | eval.DenyOOM, First: 1, Last: 2, Step: 1, KeyFlags: "OW update", OtherKeyFlags: "RO access",
 		Arguments: []eval.Argument{
 			{Name: "destination", Type: "key"},
 			{Name: "source", Type: "key", KeySpec: 1},
 			geoFromArg, geoByArg, geoOrderArg, geoCountArg, eval.Optional(eval.Word("STOREDIST")),
 		},
-		Scope: eval.SeveralRecords, Eval: evalGeoSearchStore,
+		Scope: eval.SeveralRecords, Eval: evalGeoSearchStore, OptionFormat: eval.OptionOf(format.SortedSets3, searchesPolygon(3)),
 	},
 	radiusSearch("georadius", "Returns or stores the places in a circle.", "3.2.0", true, -6, evalGeoRadius, longitudeArg, latitudeArg),
 	radiusSearch("georadius_ro", "Returns the places in a circle.", "3.2.10", false, -6, evalGeoRadiusRO, longitudeArg, latitudeArg),

@@ -1,35 +1,12 @@
 package manual
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
-
-// missingOptions lists options of Valkey 9.1 that Quord lacks.
-var missingOptions = []struct{ commands, options, reason string }{
-	{"geosearch geosearchstore", "BYPOLYGON", "Not built yet. Search BYBOX around the polygon, and filter WITHCOORD in the program."},
-}
-
-// MissingOption reports whether doc/commands.md gives a reason why a command lacks an option of Valkey.
-func MissingOption(name, option string) bool {
-	for _, m := range missingOptions {
-		if slices.Contains(strings.Fields(m.commands), name) && slices.Contains(strings.Fields(m.options), option) {
-			return true
-		}
-	}
-	return false
-}
-
-func writeMissingOptions(b *strings.Builder) {
-	b.WriteString("\n| commands | missing options | reason |\n|---|---|---|\n")
-	for _, m := range missingOptions {
-		fmt.Fprintf(b, "| %s | %s | %s |\n", shown(strings.Fields(m.commands)), shown(strings.Fields(m.options)), m.reason)
-	}
-}
 
 // writeMissingInScripts lists the commands that Valkey allows in scripts, and that a tablet cannot evaluate.
 func writeMissingInScripts(b *strings.Builder) {
