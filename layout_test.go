@@ -77,7 +77,9 @@ var layout = map[string]struct {
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/parts":           {pure, "codec collection record slot"},
 	"internal/redis/geo":             {pure, "lua/elementary"},
-	"internal/redis/hyperloglog":     {pure, ""},
+	"internal/redis/murmur":          {pure, ""},
+	"internal/redis/hyperloglog":     {pure, "murmur"},
+	"internal/redis/bloom":           {pure, "lua/elementary murmur rdb"},
 	"internal/redis/jsontext":        {pure, ""},
 	"internal/redis/jsondoc":         {pure, "codec jsontext"},
 	"internal/redis/jsonpath":        {pure, "jsondoc jsontext"},
@@ -90,7 +92,8 @@ var layout = map[string]struct {
 	"internal/redis/types/zset":      {pure, "collection eval format geo parts rdb record resp"},
 	"internal/redis/types/stream":    {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/json":      {pure, "eval format jsondoc jsondump jsonpath jsontext lua/elementary parts rdb record resp"},
-	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/hash types/json types/list types/set types/str types/stream types/zset"},
+	"internal/redis/types/bf":        {pure, "bloom codec collection eval format parts rdb record resp"},
+	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset"},
 	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":  {pure, "command eval format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -176,7 +179,7 @@ var layout = map[string]struct {
 		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
-	"internal/cli/keycopy":    {pure, "jsondump jsontext rdb"},
+	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
 	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts record slot"},
@@ -184,7 +187,7 @@ var layout = map[string]struct {
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy slot"},
 	"internal/cli/scratch":    {shell, "format kv record request resp slot statemachine store"},
-	"internal/cli/redisfile":  {shell, "command keycopy rdb resp scratch types/stream"},
+	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy rdb redisfile"},
 }
 

@@ -8,7 +8,7 @@ var (
 	BatchFormats       = define(three, "A command on keys of several tablets follows the oldest format among them.")
 	LongReplies        = define(three, "A reply of more than 60 MiB reaches its client through any node.")
 	NeededValues       = define(three, "A command on keys of several tablets fetches only the long values that it reads.")
-	TrimsBySize        = define(three, "`MAXLEN ~` also trims a few large entries of a stream, and `MAXLEN ~ 0` all of them.")
+	TrimsBySize        = define(three, "`MAXLEN ~` also trims a few large entries of a stream, and `MAXLEN ~ 0` all of them. MAXLEN trims the entry with the highest possible ID too.")
 	SortedIntegers     = define(three, "A small set of integers is returned in ascending order, also within transactions and scripts that write.")
 	CommandMemory      = define(three, "`command-memory-limit` bounds a script or a command and its reply, also across tablets. By default the smallest member survives it: below 1 GiB, a value of 32 MiB is refused.")
 	WholeResults       = define(three, "KEYS in a script returns all keys or an error, and RANDOMKEY finds a key behind many expired ones.")
@@ -28,6 +28,7 @@ var (
 	Strings3           = define(three, "DELEX, DIGEST, INCREX, `SET ... IFNE`, IFDEQ and IFDNE, and `BITOP DIFF`, DIFF1, ANDOR and ONE work.")
 	SortedSets3        = define(three, "`AGGREGATE COUNT` and `GEOSEARCH ... BYPOLYGON` work.")
 	Streams3           = define(three, "XACKDEL, XDELEX, XNACK, XCFGSET, XIDMPRECORD, `XREADGROUP ... CLAIM`, `XADD ... IDMP`, and trimming with KEEPREF, DELREF or ACKED work. RESTORE keeps their state.")
+	BloomFilters       = define(three, "The commands BF.* keep Bloom filters.")
 	DatabaseRules      = define(three, "The ACL rules `db=` and `resetdbs` restrict a user to some databases.")
 )
 

@@ -221,6 +221,9 @@ func (d *Differ) same(a, b *Key) bool {
 	if a.Type == Stream {
 		return samePayload(a.Elements[0], b.Elements[0])
 	}
+	if a.Type == Filter {
+		return sameFilters(a.Elements[0], b.Elements[0])
+	}
 	if a.Type == rdb.JSONType {
 		return sameDocument(a.Elements[0], b.Elements[0])
 	}

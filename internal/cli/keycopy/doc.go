@@ -25,7 +25,7 @@
 // in the expiries. A stream is a payload of DUMP, which includes its consumer groups. A large one has a value: the commands that build it,
 // without the key, such as ["XADD","1-1","name","Ada"].
 //
-// A value of any other type is a payload of DUMP, too.
+// A value of any other type is a payload of DUMP, too. A large Bloom filter has the commands BF.LOADCHUNK as its value.
 //
 // A large collection takes several lines. All except the first one have "more":true, and add to the elements before them. So
 // neither side holds more than a part of a collection in memory. A collection that changes while it is read may miss changes, or

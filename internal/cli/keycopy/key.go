@@ -15,7 +15,7 @@ type Key struct {
 	// Elements holds the value: that of a string, the elements of a list, the members of a set, fields and values of a hash in
 	// turn, members and scores of a sorted set in turn, or the payload of any other type.
 	Elements []string
-	// Build holds a part of a large stream instead: the words of the commands that build it, without the key.
+	// Build holds a part of a large stream or Bloom filter instead: the words of the commands that build it, without the key.
 	Build [][]string
 	// ExpiresAt is the Unix time in milliseconds at which the key expires; 0 means never. FieldExpiresAt has the times
 	// of the fields that expire by themselves.
@@ -40,18 +40,22 @@ const (
 	Hash      Type = "hash"
 	SortedSet Type = "zset"
 	Stream    Type = "stream"
+	Filter    Type = rdb.BloomType
 )
 
 // isOther reports whether t is none of these types. Such a value is copied by DUMP and RESTORE.
 func (t Type) isOther() bool {
-	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream}, t)
+	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream, Filter}, t)
 }
+
+// hasBuild reports whether a small value of the type is copied as a payload of DUMP, and a large one as Key.Build.
+func (t Type) hasBuild() bool { return builds[t] != nil }
 
 // isOfModule reports whether t is the type of a module of Redis that Quord lacks. Their names have nine characters.
 func (t Type) isOfModule() bool { return len(t) == 9 && rdb.ModuleKind(string(t)) == 0 }
 
 // IsPayload reports whether the only element of the key is a payload of DUMP.
-func (k *Key) IsPayload() bool { return k.Type == Stream && k.Build == nil || k.Type.isOther() }
+func (k *Key) IsPayload() bool { return k.Type.hasBuild() && k.Build == nil || k.Type.isOther() }
 
 // Ask sends commands in one pipeline, on one connection, and returns their replies as in RESP2: string, int64, nil, []any, or an
 // error for an error reply.

@@ -34,6 +34,10 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 			if l.there, err = d.mergeStream(ctx, k); l.there && err == nil {
 				return ErrSkip
 			}
+		case Filter:
+			if l.there, err = d.hasSameFilter(ctx, k); l.there && err == nil {
+				return ErrSkip
+			}
 		case List:
 			if k.More {
 				k, err = d.differentRange(ctx, k)
@@ -88,7 +92,7 @@ func (d *Differ) finish(ctx context.Context) error {
 		return nil
 	}
 	defer d.Writer.end()
-	if l.there && l.key.Type != Stream {
+	if l.there && !l.key.Type.hasBuild() {
 		if err := d.Writer.Flush(ctx); err != nil {
 			return err
 		}

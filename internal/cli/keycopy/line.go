@@ -100,7 +100,7 @@ func shape(k *Key, text func(string) string) any {
 			members[text(k.Elements[i])] = score
 		}
 		return members
-	case Stream:
+	case Stream, Filter:
 		build := make([][]string, len(k.Build))
 		for i, words := range k.Build {
 			for _, word := range words {
@@ -155,6 +155,9 @@ func ParseLine(b []byte, now int64) (*Key, error) {
 	if l.Type == "" {
 		k.Type = String
 	}
+	if strings.EqualFold(string(k.Type), string(Filter)) {
+		k.Type = Filter
+	}
 	if l.Database < 0 {
 		return nil, fmt.Errorf("db %d: want 0 or more", l.Database)
 	}
@@ -193,9 +196,9 @@ func (l *line) parseValue(k *Key, now int64) error {
 		}
 	}
 	var err error
-	if k.Type == Stream {
-		if k.Build, err = parseBuild(value, text); err != nil {
-			return fmt.Errorf("%s of a stream: %w", name, err)
+	if k.Type.hasBuild() {
+		if k.Build, err = parseBuild(builds[k.Type], value, text); err != nil {
+			return fmt.Errorf("%s of a %s: %w", name, k.Type, err)
 		}
 	} else if k.Elements, err = elements(k.Type, value, text); err != nil {
 		return fmt.Errorf("%s of a %s: %w", name, k.Type, err)
@@ -220,8 +223,8 @@ func (l *line) parseValue(k *Key, now int64) error {
 	return nil
 }
 
-// parseBuild returns the Build of a Key.
-func parseBuild(value []byte, text func(string) (string, error)) (out [][]string, err error) {
+// parseBuild returns the Build of a Key. allowed lists its commands.
+func parseBuild(allowed []string, value []byte, text func(string) (string, error)) (out [][]string, err error) {
 	if json.Unmarshal(value, &out) != nil || len(out) == 0 {
 		return nil, errors.New("want dump, or an array of commands")
 	}
@@ -231,8 +234,8 @@ func parseBuild(value []byte, text func(string) (string, error)) (out [][]string
 				return nil, err
 			}
 		}
-		if len(words) < 2 || !slices.Contains(builds, words[0]) {
-			return nil, fmt.Errorf("want commands with arguments, of %s", strings.Join(builds, ", "))
+		if len(words) < 2 || !slices.Contains(allowed, words[0]) {
+			return nil, fmt.Errorf("want commands with arguments, of %s", strings.Join(allowed, ", "))
 		}
 	}
 	return out, nil

@@ -101,8 +101,8 @@ func (r *Reader) readAll(ctx context.Context, names []string, yield func(*Key) e
 			return err
 		}
 		for len(all) > 0 {
-			if f := &all[0]; f.key.Type == Stream && f.bytes > batchBytes {
-				changed, err := r.readStream(ctx, f, yield)
+			if f := &all[0]; f.key.Type.hasBuild() && f.bytes > batchBytes {
+				changed, err := r.readBuild(ctx, f, yield)
 				if err != nil {
 					return err
 				}
@@ -233,8 +233,8 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 
 // finish calls yield for a key, and reads and yields its other parts. changed is true if the key gets another type meanwhile.
 func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
-	if f.key.Type == Stream && f.bytes > batchBytes {
-		return r.readStream(ctx, f, yield)
+	if f.key.Type.hasBuild() && f.bytes > batchBytes {
+		return r.readBuild(ctx, f, yield)
 	}
 	for {
 		f.key.partial = f.cursor != "0"
@@ -274,6 +274,14 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 	}
 }
 
+// readBuild calls yield for the parts of a large value whose type hasBuild. changed is true if the key has another type by now.
+func (r *Reader) readBuild(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
+	if f.key.Type == Filter {
+		return r.readFilter(ctx, f, yield)
+	}
+	return r.readStream(ctx, f, yield)
+}
+
 // nextCount returns the number of elements that are read next, from the size of the last ones.
 func (f *found) nextCount() int {
 	size := 0
@@ -307,11 +315,11 @@ func (f *found) read() []any {
 // take sets the elements from the reply to read.
 func (f *found) take(reply any) error {
 	f.key.Elements, f.key.FieldExpiresAt, f.cursor = nil, nil, "0"
-	if f.key.Type == Stream && f.tooLong(reply) {
+	if f.key.Type.hasBuild() && f.tooLong(reply) {
 		return nil
 	}
 	switch kind := f.key.Type; {
-	case kind == String, kind == Stream, kind.isOther():
+	case kind == String, kind.hasBuild(), kind.isOther():
 		switch reply := reply.(type) {
 		case string:
 			f.key.Elements = []string{reply}

@@ -35,7 +35,7 @@ func (f *found) fewer() bool {
 
 func tenth(n int) int { return max(n/10, 1) }
 
-// tooLong reports whether a stream is larger than MEMORY USAGE has estimated, so that it has to be read in parts. It corrects f.bytes
+// tooLong reports whether a stream or a filter is larger than MEMORY USAGE has estimated, so that it has to be read in parts. It corrects f.bytes
 // then. payload is the reply to DUMP.
 func (f *found) tooLong(payload any) bool {
 	switch payload := payload.(type) {

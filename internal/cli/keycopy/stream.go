@@ -14,8 +14,8 @@ import (
 // counters, its settings, its consumer groups and their pending entries. No command reads the
 // messages of idempotent producers, so only those of a file are copied.
 
-// builds are the commands that build a stream.
-var builds = []string{"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", "XIDMPRECORD"}
+// builds are the commands that build a large value of each type.
+var builds = map[Type][]string{Filter: {loadChunk}, Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", "XIDMPRECORD"}}
 
 // build returns a command of k.Build with the key.
 func (k *Key) build(words []string) []any {
@@ -29,7 +29,7 @@ func (k *Key) build(words []string) []any {
 	return slices.Insert(command, 1, any(k.Name))
 }
 
-// streamReader reads one large stream.
+// streamReader reads one large stream, or one large Bloom filter.
 type streamReader struct {
 	ask   Ask
 	key   Key
@@ -72,7 +72,7 @@ func (s *streamReader) do(ctx context.Context, command ...any) (any, error) {
 	if err == nil {
 		return replies[0], nil
 	}
-	for _, gone := range []string{"no such key", "NOGROUP", "WRONGTYPE"} {
+	for _, gone := range []string{"no such key", "ERR not found", "NOGROUP", "WRONGTYPE"} {
 		if strings.Contains(err.Error(), gone) {
 			return nil, errGone
 		}

@@ -110,19 +110,22 @@ func (c *cursor) id() rdb.StreamID {
 	return rdb.StreamID{Time: math.MaxUint64, Number: math.MaxUint64}
 }
 
+// cursors returns a cursor before the first command for a key of each server. The caller calls stop after their use.
+func (d *Differ) cursors(ctx context.Context, k *Key) (from, to *cursor, stop func()) {
+	nextOfFrom, stopFrom := iter.Pull2(d.From.build(ctx, k))
+	nextOfTo, stopTo := iter.Pull2(d.To.build(ctx, k))
+	return &cursor{next: nextOfFrom}, &cursor{next: nextOfTo}, func() { stopFrom(); stopTo() }
+}
+
 // mergeStream reads a stream from both servers at the same time, and writes only the differences. It returns false if no command can
 // do so; then the stream has to be written as a whole.
 func (d *Differ) mergeStream(ctx context.Context, k *Key) (bool, error) {
-	var from, to cursor
-	var stop func()
-	from.next, stop = iter.Pull2(d.From.build(ctx, k.Name))
-	defer stop()
-	to.next, stop = iter.Pull2(d.To.build(ctx, k.Name))
+	from, to, stop := d.cursors(ctx, k)
 	defer stop()
 	if err := errors.Join(from.advance(), to.advance()); err != nil {
 		return false, err
 	}
-	if ok, err := d.mergeEntries(ctx, k, &from, &to); !ok || err != nil {
+	if ok, err := d.mergeEntries(ctx, k, from, to); !ok || err != nil {
 		return false, err
 	}
 	for !d.large.changed && (from.words != nil || to.words != nil) {
@@ -203,12 +206,12 @@ func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
 	return nil
 }
 
-// build yields the commands that build a stream, or an error.
-func (r *Reader) build(ctx context.Context, name string) iter.Seq2[[]string, error] {
+// build yields the commands that build the stream or the filter with the name and the type of a key, or an error.
+func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
-		all, err := r.describe(ctx, []string{name})
-		if err == nil && len(all) == 1 && all[0].key.Type == Stream {
-			_, err = r.readStream(ctx, &all[0], func(k *Key) error {
+		all, err := r.describe(ctx, []string{of.Name})
+		if err == nil && len(all) == 1 && all[0].key.Type == of.Type {
+			_, err = r.readBuild(ctx, &all[0], func(k *Key) error {
 				for _, words := range k.Build {
 					if !yield(words, nil) {
 						return ErrSkip

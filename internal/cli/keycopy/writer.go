@@ -61,7 +61,10 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 			return err
 		}
 	}
-	if k.Type == String || k.Type == Stream || k.IsPayload() {
+	if written, err := w.writeInChunks(ctx, k); written {
+		return err
+	}
+	if k.Type == String || k.Type.hasBuild() || k.IsPayload() {
 		w.add(k)
 		return w.flushFull(ctx)
 	}
@@ -229,7 +232,7 @@ func (w *Writer) add(k *Key) {
 			w.send(k, append(set, "PXAT", k.ExpiresAt)...)
 		}
 		return
-	case Stream:
+	case Stream, Filter:
 		if !k.More {
 			w.send(k, "DEL", k.Name)
 		}

@@ -183,3 +183,50 @@ func TestLongStrings(t *testing.T) {
 		t.Errorf("%q, %v", keys, err)
 	}
 }
+
+// A filter that is too large for one command goes into an RDB file, and from there to a server, with all its items.
+func TestLargeFilters(t *testing.T) {
+	ctx := t.Context()
+	var servers [2]*replay
+	for i := range servers {
+		r, err := newReplay()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.server.Close()
+		servers[i] = r
+	}
+	from, to := servers[0], servers[1]
+	w, err := NewWriter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	_, refusal, err := from.do(ctx, 0, "BF.INSERT", "f", "CAPACITY", 100, "ERROR", "1e-9", "EXPANSION", 6000, "ITEMS", "first")
+	for i := 0; i < 150 && err == nil; i++ {
+		_, refusal, err = from.do(ctx, 0, "BF.ADD", "f", i)
+	}
+	var file bytes.Buffer
+	if err := errors.Join(refusal, err, from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, &file, func(k *keycopy.Key) error { return k.Refused })); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := readRDB(&file, to.visitor(ctx), nil); errors.Join(err, to.writer.Flush(ctx)) != nil {
+		t.Fatal(err)
+	}
+	want, _, _ := from.do(ctx, 0, "DUMP", "f")
+	if got, _, err := to.do(ctx, 0, "DUMP", "f"); err != nil || got != want || len(fmt.Sprint(got)) < 3<<20 {
+		t.Fatalf("the filter has another payload, of %d bytes: %v; refused: %v", len(fmt.Sprint(got)), err, to.refused)
+	}
+	for _, c := range []struct {
+		item  string
+		equal int
+	}{{"first", 1}, {"new", 0}, {"new", 1}} {
+		equal := 0
+		_, _, err := from.do(ctx, 0, "BF.ADD", "f", c.item)
+		d := keycopy.Differ{From: &keycopy.Reader{Ask: from.in(0)}, To: &keycopy.Reader{Ask: to.in(0)}, Writer: &to.writer, Same: func() { equal++ }}
+		err = errors.Join(err, d.From.Each(ctx, func(k *keycopy.Key) error { return d.Add(ctx, k) }), d.Flush(ctx))
+		if err != nil || equal != c.equal {
+			t.Errorf("after the item %s, a copy finds %d equal keys, want %d: %v", c.item, equal, c.equal, err)
+		}
+	}
+}

@@ -69,9 +69,6 @@ func (s *stream) add(words []string, now int64) (err error) {
 	return err
 }
 
-// writeTo writes the stream, unless s is nil.
 func (s *stream) writeTo(f *rdb.FileWriter) {
-	if s != nil {
-		f.Payload(s.key, rdb.AppendStream(nil, s.info.Plain(), slices.Values(s.entries)))
-	}
+	f.Payload(s.key, rdb.AppendStream(nil, s.info.Plain(), slices.Values(s.entries)))
 }

@@ -22,8 +22,8 @@ type Writer struct {
 
 	keys      *replay
 	libraries []keycopy.Library
-	stream    *stream // the large stream whose parts are arriving
-	expiring  bool    // the fields of the present hash are written with expiries
+	built     built // the large value whose parts are coming, or nil
+	expiring  bool  // the fields of the present hash are written with expiries
 }
 
 // NewWriter returns a writer without keys. The caller must close it.
@@ -67,8 +67,23 @@ func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycop
 	if err != nil {
 		return err
 	}
-	w.stream.writeTo(f)
+	w.endBuilt(f)
 	return f.Close()
+}
+
+// built is a large value that is put together from the commands of keycopy.Key.Build.
+type built interface {
+	// add applies a command. now is the Unix time in milliseconds.
+	add(words []string, now int64) error
+	writeTo(f *rdb.FileWriter)
+}
+
+// endBuilt writes the large value whose last part has come, if there is one.
+func (w *Writer) endBuilt(f *rdb.FileWriter) {
+	if w.built != nil {
+		w.built.writeTo(f)
+	}
+	w.built = nil
 }
 
 // collections has the kind of each type of collection, and the command that returns its length.
@@ -83,8 +98,7 @@ var collections = map[keycopy.Type]struct {
 // write writes a key of the scratch server, or a part of one.
 func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) error {
 	if !k.More {
-		w.stream.writeTo(f)
-		w.stream = nil
+		w.endBuilt(f)
 	}
 	key := rdb.Record{Kind: collections[k.Type].kind, Database: k.Database, Key: []byte(k.Name), ExpireAt: k.ExpiresAt}
 	switch {
@@ -98,12 +112,14 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 		}
 		f.Payload(key, payload)
 		return nil
-	case k.Type == keycopy.Stream:
-		if !k.More {
-			w.stream = &stream{key: key}
+	case k.Build != nil:
+		if !k.More && k.Type == keycopy.Filter {
+			w.built = &filter{key: key}
+		} else if !k.More {
+			w.built = &stream{key: key}
 		}
 		for _, words := range k.Build {
-			if err := w.stream.add(words, time.Now().UnixMilli()); err != nil {
+			if err := w.built.add(words, time.Now().UnixMilli()); err != nil {
 				return err
 			}
 		}

@@ -26,9 +26,12 @@ func evalDump(v eval.View, args [][]byte, out []byte) []byte {
 	if !found {
 		return resp.AppendNull(out)
 	}
-	start := len(out)
-	out = typeOf[r.Kind].Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
-	if m := v.Memory(); len(out)-start > m.Reply {
+	start, t, m := len(out), typeOf[r.Kind], v.Memory()
+	tooLarge := t.LeastDump != nil && t.LeastDump(&r) > int64(m.Reply)
+	if !tooLarge {
+		out = t.Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
+	}
+	if tooLarge || len(out)-start > m.Reply {
 		return resp.AppendError(out[:start], m.Named(fmt.Sprintf("ERR the value takes more than %d bytes", m.Reply)))
 	}
 	out = slices.Insert(out, start, resp.AppendBulkHeader(nil, len(out)-start)...)

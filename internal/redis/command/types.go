@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/types/bf"
 	"github.com/quorddb/quord/internal/redis/types/hash"
 	"github.com/quorddb/quord/internal/redis/types/json"
 	"github.com/quorddb/quord/internal/redis/types/list"
@@ -16,7 +17,7 @@ import (
 )
 
 // types lists the types of values.
-var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type, &json.Type}
+var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type, &json.Type, &bf.Type}
 
 // typeOf finds a type by its kind.
 var typeOf = indexTypes(types)

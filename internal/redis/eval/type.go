@@ -25,6 +25,8 @@ type Type struct {
 	Encoding func(v View, key []byte, r *record.Record) string
 	// Dump appends the payload of DUMP.
 	Dump func(v View, key []byte, r *record.Record, out []byte) []byte
+	// LeastDump is set if a payload may be far larger than the stored value. It returns a lower bound for its size.
+	LeastDump func(r *record.Record) int64
 	// Restore stores a value, which is not empty, under a key that does not exist. A Module has Load instead.
 	Restore func(v View, key []byte, value *rdb.Value)
 	// NextPart adds the elements from the position at on to a part of a backup, as long as they fit. It moves the position to

@@ -16,10 +16,11 @@
 package hyperloglog
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"math/bits"
+
+	"github.com/quorddb/quord/internal/redis/murmur"
 )
 
 const (
@@ -202,18 +203,4 @@ func sigma(x float64) float64 {
 }
 
 // hash is MurmurHash64A with the seed of Redis.
-func hash(b []byte) uint64 {
-	const seed, m, r = 0xadc83b19, 0xc6a4a7935bd1e995, 47
-	h := seed ^ uint64(len(b))*m
-	for ; len(b) >= 8; b = b[8:] {
-		k := binary.LittleEndian.Uint64(b) * m
-		h = (h ^ (k^k>>r)*m) * m
-	}
-	if len(b) > 0 {
-		var last [8]byte
-		copy(last[:], b)
-		h = (h ^ binary.LittleEndian.Uint64(last[:])) * m
-	}
-	h = (h ^ h>>r) * m
-	return h ^ h>>r
-}
+func hash(b []byte) uint64 { return murmur.Hash(b, 0xadc83b19) }

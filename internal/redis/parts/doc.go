@@ -40,7 +40,7 @@
 //	              'm' producer (text), name (text), ID                         a message of a producer
 //	              's' last ID, highest deleted ID, entries ever added          the end of the last part
 //	7 JSON        the whole document as JSON (text), in a single part
-//	8 Bloom       texts, which the package of the type defines
+//	8 Bloom       the header, and then pieces of the filter (text each); see package types/bf
 //
 // An ID consists of two numbers. A part of a stream repeats the group that it continues.
 //

@@ -35,6 +35,7 @@ var samples = map[string]sample{
 	"stream": {"XADD $key * f $element", "XRANGE $key - +"},
 
 	"ReJSON-RL": {`JSON.MERGE $key $ {"$element":[1.5]}`, "JSON.GET $key"},
+	"MBbloom--": {"BF.INSERT $key CAPACITY 1000000 ERROR 1e-9 ITEMS $element", "BF.SCANDUMP $key 1"},
 }
 
 // A value of any type stays the same wherever it is copied or moved to.

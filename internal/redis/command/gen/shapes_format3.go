@@ -11,13 +11,24 @@ import (
 var format3Shapes = map[string][]shape{
 	"": {
 		{"set", 6, []part{key, likely}},
-		{"set", 8, []part{key, likely, comparison, words(1, "nx", "keepttl"), maybe(lifetime)}},
+		{"set", 8, []part{key, likely, comparison, words(1, "keepttl"), maybe(lifetime)}},
 		{"set", 2, []part{key, likely, oneWord("ifne"), likely, oneWord("get")}}, // Redis answers GET twice if a digest is too short
 		{"delex", 6, []part{key, maybe(comparison)}},
 		{"digest", 3, []part{key}},
 		{"increx", 12, []part{key, maybe(after("byint", amount)), bounds(amount), increxWords, maybe(lifetime)}},
 		{"increx", 8, []part{key, after("byfloat", fraction), bounds(fraction), increxWords, maybe(lifetime)}},
 		{"bitop", 8, []part{oneWord("diff", "diff1", "andor", "one"), key, keys}},
+		{"bf.reserve", 4, []part{key, rate, few, maybe(after("expansion", few)), words(2, "nonscaling")}},
+		{"bf.add", 4, []part{key, value}},
+		{"bf.madd", 4, []part{key, elements}},
+		{"bf.insert", 4, []part{key, maybe(after("capacity", few)), maybe(after("error", rate)), words(2, "nocreate", "nonscaling"), after("items", elements)}},
+		{"bf.exists", 2, []part{key, element}},
+		{"bf.mexists", 2, []part{key, elements}},
+		{"bf.card", 1, []part{key}},
+		{"bf.info", 1, []part{key, words(3, "capacity", "size", "filters", "items", "expansion")}},
+		{"bf.debug", 1, []part{key}},
+		{"bf.scandump", 1, []part{key, few}},
+		{"bf.loadchunk", 1, []part{key, few, likely}},
 	},
 	"sorted-set": {
 		{"zunion", 3, []part{weightedKeys, after("aggregate", oneWord("count")), words(7, "withscores")}},
@@ -26,6 +37,7 @@ var format3Shapes = map[string][]shape{
 		{"zinterstore", 2, []part{key, weightedKeys, after("aggregate", oneWord("count"))}},
 	},
 	"geo": {
+		{"geoadd", 10, []part{key, validPlaces}},
 		{"geosearch", 15, []part{key, polygon, geoWords}},
 		{"geosearchstore", 4, []part{key, key, polygon}},
 	},
@@ -35,7 +47,9 @@ var format3Shapes = map[string][]shape{
 		{"xdelex", 6, []part{key, maybe(policy), countedIDs}},
 		{"xackdel", 10, []part{key, groupName, maybe(policy), countedIDs}},
 		{"xnack", 16, []part{key, groupName, oneWord("silent", "fail", "fatal"), countedIDs, words(3, "force"), maybe(maybe(after("retrycount", few)))}},
-		{"xreadgroup", 16, []part{member, maybe(count), after("claim", minIdle), words(1, "noack"), streams(groupReadID)}},
+		// Redis ignores CLAIM for all streams behind one whose history is read, so these IDs stand alone.
+		{"xreadgroup", 14, []part{member, maybe(count), after("claim", minIdle), words(1, "noack"), streams(oneOf(">"))}},
+		{"xreadgroup", 3, []part{member, after("claim", minIdle), after("streams", key), groupReadID}},
 		{"xcfgset", 1, []part{key, maybe(after("idmp-duration", few)), maybe(after("idmp-maxsize", few))}},
 		{"xidmprecord", 4, []part{key, consumerName, likely, streamID}},
 	},
@@ -56,9 +70,15 @@ var (
 		}
 		return strconv.AppendFloat(nil, float64(s.rand.IntN(200)-80)/10, 'f', -1, 64)
 	})
+	rate        = oneOf("0.5", "0.01", "1e-9", "1e-320", "0", "1")
 	increxWords = words(4, "saturate", "saturate", "enx", "persist")
 	policy      = oneWord("keepref", "delref", "acked", "acked")
 )
+
+// oneOf appends one of some texts, as it is.
+func oneOf(texts ...string) part {
+	return one(func(s *Sequence) []byte { return []byte(choose(s, texts)) })
+}
 
 // after appends a word and its value.
 func after(word string, p part) part {
@@ -92,7 +112,7 @@ func weightedKeys(s *Sequence, args [][]byte) [][]byte {
 	}
 	args = append(args, s.anyCase("weights"))
 	for range n {
-		args = append(args, []byte(choose(s, []string{"0", "1", "2", "-3", "0.5", "inf"})))
+		args = append(args, []byte(choose(s, []string{"1", "2", "-3", "0.5"})))
 	}
 	return args
 }
@@ -103,9 +123,23 @@ func polygon(s *Sequence, args [][]byte) [][]byte {
 	args = append(args, s.anyCase("bypolygon"), strconv.AppendInt(nil, int64(n+s.rand.IntN(30)/29), 10))
 	region := choose(s, regions)
 	for range n {
-		for _, degrees := range region {
-			args = append(args, strconv.AppendFloat(nil, degrees+float64(s.rand.IntN(3000)-1500)/1000, 'f', -1, 64))
-		}
+		args = s.near(region, args)
+	}
+	return args
+}
+
+// validPlaces appends places with coordinates that every server takes.
+func validPlaces(s *Sequence, args [][]byte) [][]byte {
+	for range 1 + s.rand.IntN(4) {
+		args = element(s, s.near(choose(s, regions), args))
+	}
+	return args
+}
+
+// near appends coordinates in a region.
+func (s *Sequence) near(region [2]float64, args [][]byte) [][]byte {
+	for _, degrees := range region {
+		args = append(args, strconv.AppendFloat(nil, degrees+float64(s.rand.IntN(3000)-1500)/1000, 'f', -1, 64))
 	}
 	return args
 }

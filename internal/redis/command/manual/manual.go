@@ -40,6 +40,7 @@ var titles = []struct{ group, title string }{
 	{"geo", "Places"},
 	{"hyperloglog", "HyperLogLogs"},
 	{"bitmap", "Bitmaps"},
+	{"bf", "Bloom filters"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions"},
 	{"scripting", "Scripts"},

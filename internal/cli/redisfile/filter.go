@@ -1,0 +1,39 @@
+package redisfile
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/bloom"
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// filter puts a large Bloom filter together from the commands that a keycopy.Reader returns for it.
+type filter struct {
+	key   rdb.Record
+	shape bloom.Filter
+	bytes []byte // nil before the header
+}
+
+// add applies a BF.LOADCHUNK.
+func (b *filter) add(words []string, _ int64) (err error) {
+	data := words[2]
+	if b.bytes == nil {
+		if b.shape, err = bloom.ParseHeader([]byte(data)); err != nil {
+			return fmt.Errorf("key %q: %w", b.key.Key, err)
+		}
+		b.bytes = make([]byte, b.shape.Bytes())
+		return nil
+	}
+	cursor, err := strconv.Atoi(words[1])
+	end := cursor - bloom.HeaderCursor
+	if err != nil || end < len(data) || end > len(b.bytes) {
+		return fmt.Errorf("key %q: the chunk at %q is outside of the filter", b.key.Key, words[1])
+	}
+	copy(b.bytes[end-len(data):], data)
+	return nil
+}
+
+func (b *filter) writeTo(f *rdb.FileWriter) {
+	f.Payload(b.key, b.shape.AppendPayload(nil, func(offset, size uint64) []byte { return b.bytes[offset:][:size] }))
+}
