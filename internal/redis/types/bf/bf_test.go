@@ -233,3 +233,22 @@ func TestItemsHaveTheBitsOfRedis(t *testing.T) {
 		t.Errorf("the bits are %s, want %s", got, want)
 	}
 }
+
+// Each item probes every layer. A command with too many for its filter fails, and changes nothing.
+func TestProbesAreBounded(t *testing.T) {
+	v := &memview.View{}
+	do(t, v, "bf.reserve f 0.01 1 expansion 1")
+	do(t, v, "bf.madd f", items("old", 1000)...)
+	before, many := do(t, v, "dump f").String(), items("new", 50_000)
+	for _, line := range []string{"bf.madd f", "bf.insert f items", "bf.mexists f"} {
+		if err := do(t, v, line, many...).Err(); err == nil || !strings.Contains(err.Error(), "more than 16777216 probes") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+	if do(t, v, "dump f").String() != before {
+		t.Error("a command that failed has changed the filter")
+	}
+	if n := present(t, v, "f", items("old", 100)); n != 100 {
+		t.Errorf("%d of 100 items are found", n)
+	}
+}

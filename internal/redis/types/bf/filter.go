@@ -2,6 +2,7 @@ package bf
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/bloom"
@@ -17,6 +18,10 @@ const (
 // probeWork is the work (see eval.View.Spend) of finding a bit in a piece that is in memory.
 const probeWork = 32
 
+// maxProbes bounds the bits that a command tests and sets, because eval.View.Spend does not bound a write. It grows with the memory of a
+// command (eval.Growing). Fetching a piece counts as fetchProbes.
+const maxProbes, fetchProbes = 1 << 24, 16
+
 // filter is the Bloom filter of a key while a command uses it.
 type filter struct {
 	bloom.Filter
@@ -26,6 +31,8 @@ type filter struct {
 	pieces pieces
 	// changed is set if the filter is new, or has a new item.
 	changed bool
+	// probes counts the bits that were tested or set.
+	probes int
 }
 
 // open returns the filter at key. problem is errNotFound or eval.ErrWrongType if there is none.
@@ -83,8 +90,26 @@ func (f *filter) contains(h bloom.Hash) (found bool) {
 			probes++
 		}
 	}
-	f.view.Spend(probes * probeWork)
+	f.count(probes)
 	return found
+}
+
+func (f *filter) count(probes int) {
+	f.probes += probes
+	f.view.Spend(probes * probeWork)
+}
+
+// exhausted returns the error text if the command may not begin another item. It must not save the filter then.
+func (f *filter) exhausted() (problem string) {
+	probes := f.probes + fetchProbes*f.pieces.fetched
+	if probes <= maxProbes {
+		return ""
+	}
+	most, named := eval.Growing(f.view, maxProbes)
+	if probes <= most {
+		return ""
+	}
+	return named(fmt.Sprintf("ERR the items need more than %d probes of the filter", most)) + "; send fewer items at once"
 }
 
 // add adds an item, unless the filter seems to have it. problem is the error text if the filter has no room for it.
@@ -106,7 +131,7 @@ func (f *filter) add(item []byte) (added bool, problem string) {
 	for n := range l.Hashes {
 		f.pieces.set(start + l.Bit(h, n))
 	}
-	f.view.Spend(int(l.Hashes) * probeWork)
+	f.count(int(l.Hashes))
 	l.Items++
 	f.changed = true
 	return true, ""

@@ -149,6 +149,9 @@ func (in *insertion) run(v eval.View, key []byte, header func([]byte, int) []byt
 	}
 	c := eval.Collect(v, out)
 	for ; c.N < len(in.items) && problem != errFull; c.N++ {
+		if problem := f.exhausted(); problem != "" {
+			return resp.AppendError(out, problem)
+		}
 		var added bool
 		if added, problem = f.add(in.items[c.N]); problem == "" {
 			c.Out = appendAnswer(v, c.Out, added)
@@ -190,15 +193,25 @@ func evalInsert(v eval.View, args [][]byte, out []byte) []byte {
 	return in.run(v, args[1], resp.AppendArray, out)
 }
 
-// evalExists appends an answer for each item. As in Redis, a key of another type has no items, and is no error.
-func evalExists(v eval.View, args [][]byte, out []byte) []byte {
-	f, problem := open(v, args[1])
+// appendExists appends an answer for each item. Its error replaces what out has from start on. As in Redis, a key of another type has no
+// items, and is no error.
+func appendExists(v eval.View, args [][]byte, out []byte, start int) []byte {
+	f, _ := open(v, args[1])
 	for _, item := range args[2:] {
-		out = appendAnswer(v, out, problem == "" && f.contains(f.hash(item)))
+		if f != nil {
+			if problem := f.exhausted(); problem != "" {
+				return resp.AppendError(out[:start], problem)
+			}
+		}
+		out = appendAnswer(v, out, f != nil && f.contains(f.hash(item)))
 	}
 	return out
 }
 
+func evalExists(v eval.View, args [][]byte, out []byte) []byte {
+	return appendExists(v, args, out, len(out))
+}
+
 func evalMExists(v eval.View, args [][]byte, out []byte) []byte {
-	return evalExists(v, args, resp.AppendArray(out, len(args)-2))
+	return appendExists(v, args, resp.AppendArray(out, len(args)-2), len(out))
 }

@@ -20,6 +20,7 @@ type pieces struct {
 	view     eval.View
 	elements collection.Elements
 	stored   uint64 // number of elements
+	fetched  int    // number of reads of an element
 	// loaded holds pieces by number, and changed lists those that save has to store.
 	loaded  map[uint64]*piece
 	changed []uint64
@@ -37,6 +38,7 @@ func (s *pieces) get(n uint64) *piece {
 	if p := s.loaded[n]; p != nil {
 		return p
 	}
+	s.fetched++
 	p := new(piece)
 	p.bytes, _ = s.elements.Get(pieceKey(n))
 	if len(s.loaded)-len(s.changed) < maxUnchanged {
