@@ -97,12 +97,17 @@ func (r *references) save() {
 // trimBatch is how many entries trim finds before it deletes them, because a stream must not change while it is read.
 const trimBatch = 128
 
-// trim is like collection.Stream.Trim with the policy. It steps over the entries that the policy keeps.
+// leastKept is how many kept entries trim may step over even with a low limit, so that a few pending entries do not stop it.
+const leastKept = 1000
+
+// trim is like collection.Stream.Trim with the policy. It steps over the entries that the policy keeps, but limit bounds these too: each
+// call meets them again.
 func (r *references) trim(x *collection.Stream, length uint64, below collection.StreamID, limit uint64) (deleted uint64) {
 	if len(r.groups) == 0 {
 		return x.Trim(length, below, limit)
 	}
 	most := min(limit, x.Length-min(length, x.Length))
+	steps := max(limit, leastKept)
 	var batch []collection.StreamID
 	for from, more := (collection.StreamID{}), most > 0; more; batch = batch[:0] {
 		more = false
@@ -110,9 +115,11 @@ func (r *references) trim(x *collection.Stream, length uint64, below collection.
 			if id.Compare(below) >= 0 || r.undelivered(id) {
 				return false
 			}
-			if !r.keeps(id) {
-				batch, deleted = append(batch, id), deleted+1
+			if r.keeps(id) {
+				steps--
+				return steps > 0
 			}
+			batch, deleted = append(batch, id), deleted+1
 			from, more = id, deleted < most && len(batch) == trimBatch
 			return deleted < most && !more
 		})
