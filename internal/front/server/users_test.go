@@ -293,3 +293,17 @@ func TestRulesAboutDatabasesNeedFormat3(t *testing.T) {
 	c.wantPrefix("(error) ERR user u: a rule about databases needs format 3", "QUORD.USERS", "LOAD", "user u (resetdbs)")
 	c.want(`"OK"`, "ACL", "SETUSER", "u", "alldbs")
 }
+
+// The console asks for the rights in the database that it shows.
+func TestAVisitorHasTheRightsOfADatabase(t *testing.T) {
+	s, _, _ := withUser(t, 1, "~* +@all db=1")
+	v := &Visitor{account: s.users.Find("u")}
+	for database, allowed := range []bool{false, true, false} {
+		if err := v.Check(uint8(database), "TYPE", "k"); (err == nil) != allowed {
+			t.Errorf("database %d: %v", database, err)
+		}
+		if err := v.Check(uint8(database), "INFO"); err != nil {
+			t.Errorf("INFO in database %d: %v", database, err)
+		}
+	}
+}

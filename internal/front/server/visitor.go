@@ -66,9 +66,9 @@ func (v *Visitor) Name() string { return v.account.Name }
 // Outdated reports whether the user was changed or deleted after the login.
 func (v *Visitor) Outdated() bool { return v.version.Deleted || v.account.Now() != v.version }
 
-// Check returns the error NOPERM if the user may not execute a command of the table. It records no refusal.
-func (v *Visitor) Check(words ...string) error {
-	if refusal := v.refusal(words...); refusal.Reason != acl.Allowed {
+// Check returns the error NOPERM if the user may not execute a command of the table in a database. It records no refusal.
+func (v *Visitor) Check(database uint8, words ...string) error {
+	if refusal := v.refusal(database, words...); refusal.Reason != acl.Allowed {
 		return errors.New(refusal.Reply("NOPERM ", v.Name()))
 	}
 	return nil
@@ -87,12 +87,12 @@ func mayRead(r *acl.Rights, database uint8, key []byte) bool {
 	return allows("GET") || allows("TYPE")
 }
 
-func (v *Visitor) refusal(words ...string) eval.Refusal {
+func (v *Visitor) refusal(database uint8, words ...string) eval.Refusal {
 	args := make([][]byte, len(words))
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
-	return command.Resolve(args).CheckRights(&v.account.Now().Rights, 0, args)
+	return command.Resolve(args).CheckRights(&v.account.Now().Rights, database, args)
 }
 
 // Connect returns a connection within the process on which the user is logged in. The caller must close it.

@@ -86,7 +86,7 @@ func (c *Console) describeKeys(q *query, names []string) ([]key, error) {
 		var commands [][]string
 		var asked []*key
 		for i, name := range names {
-			if args := append(slices.Clip(figure), name); q.visitor.Check(args...) == nil {
+			if args := append(slices.Clip(figure), name); q.visitor.Check(q.database, args...) == nil {
 				commands, asked = append(commands, args), append(asked, &keys[i])
 			}
 		}

@@ -80,7 +80,7 @@ func inRingOrder(list []admin.Tablet) []tablet {
 
 // routes answers with the fingers and successors of a node's tokens. Only that node knows them.
 func (c *Console) routes(q *query) (any, error) {
-	if err := q.visitor.Check("QUORD.RING"); err != nil {
+	if err := q.visitor.Check(q.database, "QUORD.RING"); err != nil {
 		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
 	}
 	node := cmp.Or(q.Get("node"), c.cfg.NodeID)
@@ -111,7 +111,7 @@ func (c *Console) lookup(q *query) (any, error) {
 	if mode != "iterative" && mode != "recursive" {
 		return nil, &failure{http.StatusBadRequest, fmt.Sprintf("mode is %q, and must be iterative or recursive", mode)}
 	}
-	if err := q.visitor.Check("QUORD.LOOKUP", key); err != nil {
+	if err := q.visitor.Check(q.database, "QUORD.LOOKUP", key); err != nil {
 		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
 	}
 	found, err := c.cfg.Node.Lookup(q.ctx, q.database, []byte(key), mode)

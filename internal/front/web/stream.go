@@ -54,7 +54,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request) error {
 func (c *Console) sendBeat(ctx context.Context, s *sender, v *server.Visitor) error {
 	refused := map[string]string{}
 	may := func(name, command string) bool {
-		err := v.Check(command)
+		err := v.Check(0, command) // these commands concern no database
 		if err != nil {
 			refused[name] = display(err.Error(), maxText)
 		}
