@@ -47,7 +47,7 @@ func BuildState(s *rdb.StreamInfo) (build [][]string) {
 	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
 	if p := s.Producers; p != nil {
 		build = append(build, buildSettings(strconv.FormatUint(p.Seconds, 10), strconv.FormatUint(p.Each, 10))...)
-		for _, m := range p.Messages {
+		for m := range p.Messages {
 			build = append(build, []string{"XIDMPRECORD", string(m.Producer), string(m.Name), formatID(m.ID)})
 		}
 	}
@@ -186,7 +186,7 @@ func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bo
 	return !deleted || !slices.Contains(from.words, "0-0"), nil // XSETID cannot reset the largest deleted ID to 0-0
 }
 
-// renewGroups writes the counters, the consumer groups and the pending entries of a stream again.
+// renewGroups writes the counters, the settings, the consumer groups and the pending entries of a stream again.
 func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
 	to := streamReader{ask: d.To.Ask, key: *k}
 	groups, err := to.describe(ctx, "XINFO", "GROUPS", k.Name)
@@ -200,10 +200,35 @@ func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
 	}
 	from := streamReader{ask: d.From.Ask, key: *k, count: firstElements, yield: func(k *Key) error { return d.Writer.Write(ctx, k) }}
 	from.key.More, from.key.Elements = true, nil
-	if err := from.state(ctx); !errors.Is(err, errGone) {
+	if err = d.resetSettings(ctx, &from, &to); err == nil {
+		err = from.state(ctx)
+	}
+	if errors.Is(err, errGone) {
+		return nil
+	}
+	return err
+}
+
+// resetSettings gives a stream the default settings for its producers if only From has them, because no command of Key.Build does that.
+func (d *Differ) resetSettings(ctx context.Context, from, to *streamReader) error {
+	if has, err := to.hasSettings(ctx); !has || err != nil {
 		return err
 	}
-	return nil
+	if has, err := from.hasSettings(ctx); has || err != nil {
+		return err
+	}
+	defaults := rdb.NewProducers()
+	return d.Writer.do(ctx, &to.key, "XCFGSET", to.key.Name,
+		"IDMP-DURATION", strconv.FormatUint(defaults.Seconds, 10), "IDMP-MAXSIZE", strconv.FormatUint(defaults.Each, 10))
+}
+
+// hasSettings reports whether the stream has other settings for its producers than the defaults. One that is gone has none.
+func (s *streamReader) hasSettings(ctx context.Context) (bool, error) {
+	all, err := s.describe(ctx, "XINFO", "STREAM", s.key.Name)
+	if errors.Is(err, errGone) {
+		return false, nil
+	}
+	return err == nil && buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"]) != nil, err
 }
 
 // build yields the commands that build the stream or the filter with the name and the type of a key, or an error.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
@@ -13,6 +14,18 @@ type filter struct {
 	key   rdb.Record
 	shape bloom.Filter
 	bytes []byte // nil before the header
+}
+
+// checkFilter returns an error if k begins a filter that is too large for readRDB.
+func checkFilter(k *keycopy.Key) error {
+	if k.Type != keycopy.Filter || k.More || len(k.Build) == 0 {
+		return nil
+	}
+	// filter.add reports a damaged header.
+	if shape, err := bloom.ParseHeader([]byte(k.Build[0][2])); err == nil && shape.Bytes() > rdb.MaxModuleText {
+		return fmt.Errorf("a Bloom filter in an RDB file has at most %d MiB, and this one has %d bytes: export it as JSON", rdb.MaxModuleText>>20, shape.Bytes())
+	}
+	return nil
 }
 
 // add applies a BF.LOADCHUNK.

@@ -230,3 +230,64 @@ func TestLargeFilters(t *testing.T) {
 		}
 	}
 }
+
+// An RDB file lacks a filter that an import could not read, and has the other keys.
+func TestAHugeFilterIsRefused(t *testing.T) {
+	ctx := t.Context()
+	w, err := NewWriter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	for _, words := range [][]any{{"BF.RESERVE", "f", "0.01", 1 << 30}, {"SET", "s", "v"}} {
+		if _, refusal, err := w.keys.do(ctx, 0, words...); errors.Join(refusal, err) != nil {
+			t.Fatal(refusal, err)
+		}
+	}
+	var file bytes.Buffer
+	var refused []string
+	err = w.Finish(ctx, &file, func(k *keycopy.Key) error {
+		refused = append(refused, fmt.Sprintf("%s: %v", k.Name, k.Refused))
+		return nil
+	})
+	if err != nil || len(refused) != 1 || !strings.HasPrefix(refused[0], "f: a Bloom filter in an RDB file has at most 1023 MiB") {
+		t.Fatalf("refused %q: %v", refused, err)
+	}
+	if lines, err := content(t, file.String()); err != nil || !slices.Equal(lines, []string{"0 s 0 [v] <nil>"}) {
+		t.Errorf("the file has %q: %v", lines, err)
+	}
+}
+
+// The copy of a large stream follows the settings of its producers, also back to the defaults.
+func TestACopyFollowsTheSettingsOfAStream(t *testing.T) {
+	ctx := t.Context()
+	var servers [2]*replay
+	for i := range servers {
+		r, err := newReplay()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.server.Close()
+		servers[i] = r
+	}
+	from, to := servers[0], servers[1]
+	do := func(words ...any) {
+		if _, refusal, err := from.do(ctx, 0, words...); errors.Join(refusal, err) != nil {
+			t.Fatal(refusal, err)
+		}
+	}
+	for range 40 {
+		do("XADD", "s", "*", "f", strings.Repeat("x", 50_000))
+	}
+	for _, each := range []int{7, 8, 100} {
+		do("XCFGSET", "s", "IDMP-MAXSIZE", each)
+		for want := range 2 {
+			equal := 0
+			d := keycopy.Differ{From: &keycopy.Reader{Ask: from.in(0)}, To: &keycopy.Reader{Ask: to.in(0)}, Writer: &to.writer, Same: func() { equal++ }}
+			err := errors.Join(d.From.Each(ctx, func(k *keycopy.Key) error { return d.Add(ctx, k) }), d.Flush(ctx))
+			if err != nil || equal != want {
+				t.Errorf("with IDMP-MAXSIZE %d, a copy finds %d equal keys, want %d: %v", each, equal, want, err)
+			}
+		}
+	}
+}

@@ -59,6 +59,12 @@ func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycop
 		if k.Refused != nil {
 			return refused(k)
 		}
+		if reason := checkFilter(k); reason != nil {
+			if err := refused(&keycopy.Key{Database: k.Database, Name: k.Name, Type: k.Type, Refused: reason}); err != nil {
+				return err
+			}
+			return keycopy.ErrSkip
+		}
 		if err := w.write(ctx, f, k); err != nil {
 			return err
 		}

@@ -171,6 +171,10 @@ func (r *reader) skipModuleData() {
 	}
 }
 
+// MaxModuleText is how many bytes of texts the value of a module may surely have in a file that this package reads. The rest of
+// maxStreamed is for its other items.
+const MaxModuleText = maxStreamed - 1<<20
+
 // modulePayload turns the items of a file into a payload of about maxStreamed bytes at most.
 func (r *reader) modulePayload(id uint64) []byte {
 	w := ModuleWriter{b: appendLength([]byte{typeModule}, id)}

@@ -59,8 +59,8 @@ type Producers struct {
 	Seconds, Each uint64
 	// Added counts the messages that were ever remembered, and Duplicates those that came again.
 	Added, Duplicates uint64
-	// Messages holds the messages of one producer after the other, each from the oldest on.
-	Messages []Message
+	// Messages yields the messages of one producer after the other, each from the oldest on. It is not nil.
+	Messages iter.Seq[Message]
 }
 
 // Message is a message of a producer, and the entry that it became.
@@ -73,7 +73,9 @@ type Message struct {
 const defaultSetting = 100
 
 // NewProducers returns the state of a new stream.
-func NewProducers() *Producers { return &Producers{Seconds: defaultSetting, Each: defaultSetting} }
+func NewProducers() *Producers {
+	return &Producers{Seconds: defaultSetting, Each: defaultSetting, Messages: func(func(Message) bool) {}}
+}
 
 // Plain returns the stream without what only Redis 8.6 and later know: it has no Producers, and its groups are Owned.
 func (s StreamInfo) Plain() *StreamInfo {
@@ -367,21 +369,37 @@ func (r *reader) name() []byte {
 // producers decodes the state of the idempotent producers. It returns nil if that is the state of a new stream.
 func (r *reader) producers() *Producers {
 	p := &Producers{Seconds: r.number(), Each: r.number()}
-	for range r.count(2) {
-		producer := r.name()
-		for range r.count(3) {
-			p.Messages = append(p.Messages, Message{producer, r.name(), r.streamID()})
-			if r.err != nil { // the counts of a file are not bounded by its length
-				return nil
-			}
+	none := true
+	if r.source == nil { // a Message is twenty times as large as its shortest encoding, so those of a payload stay there
+		start := *r
+		r.messages(func(Message) bool { none = false; return true })
+		p.Messages = func(yield func(Message) bool) {
+			again := start
+			again.messages(yield)
 		}
-		if r.err != nil {
-			return nil
-		}
+	} else {
+		all := slices.Collect(r.messages)
+		p.Messages, none = slices.Values(all), len(all) == 0
 	}
 	p.Added, p.Duplicates = r.number(), r.number()
-	if p.Seconds == defaultSetting && p.Each == defaultSetting && p.Added == 0 && p.Duplicates == 0 && len(p.Messages) == 0 {
+	if r.err != nil || p.Seconds == defaultSetting && p.Each == defaultSetting && p.Added == 0 && p.Duplicates == 0 && none {
 		return nil
 	}
 	return p
+}
+
+// messages decodes the messages of all producers until yield returns false.
+func (r *reader) messages(yield func(Message) bool) {
+	for range r.count(2) {
+		producer := r.name()
+		for range r.count(3) {
+			m := Message{producer, r.name(), r.streamID()}
+			if r.err != nil || !yield(m) { // the counts of a file are not bounded by its length
+				return
+			}
+		}
+		if r.err != nil {
+			return
+		}
+	}
 }

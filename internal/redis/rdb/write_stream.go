@@ -71,17 +71,22 @@ func PlainPayload(payload []byte, limit int) ([]byte, error) {
 
 func (p *Producers) appendTo(dst []byte) []byte {
 	dst, producers := beginCount(appendLength(appendLength(dst, p.Seconds), p.Each))
-	for rest := p.Messages; len(rest) > 0; producers.n++ {
-		n := 1
-		for n < len(rest) && bytes.Equal(rest[n].Producer, rest[0].Producer) {
-			n++
+	var producer, messages []byte // the present producer, and its n messages
+	var n uint64
+	flush := func() {
+		if n > 0 {
+			dst = append(appendLength(appendText(dst, producer), n), messages...)
+			producers.n++
 		}
-		dst = appendLength(appendText(dst, rest[0].Producer), uint64(n))
-		for _, m := range rest[:n] {
-			dst = appendStreamID(appendText(dst, m.Name), m.ID)
-		}
-		rest = rest[n:]
+		messages, n = messages[:0], 0
 	}
+	for m := range p.Messages {
+		if !bytes.Equal(m.Producer, producer) {
+			flush()
+		}
+		producer, messages, n = m.Producer, appendStreamID(appendText(messages, m.Name), m.ID), n+1
+	}
+	flush()
 	producers.end(dst)
 	return appendLength(appendLength(dst, p.Added), p.Duplicates)
 }

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
@@ -57,9 +58,11 @@ func dumpedProducers(x *collection.Stream) *rdb.Producers {
 	}
 	d := &rdb.Producers{Added: x.Producers.Added, Duplicates: x.Producers.Duplicates}
 	d.Seconds, d.Each = x.Producers.Settings()
+	var messages []rdb.Message
 	x.MessagesByProducer(func(m collection.Message) {
-		d.Messages = append(d.Messages, rdb.Message{Producer: bytes.Clone(m.Producer), Name: bytes.Clone(m.Name), ID: dumpedID(m.ID)})
+		messages = append(messages, rdb.Message{Producer: bytes.Clone(m.Producer), Name: bytes.Clone(m.Name), ID: dumpedID(m.ID)})
 	})
+	d.Messages = slices.Values(messages)
 	return d
 }
 
@@ -79,7 +82,7 @@ func storeStream(v eval.View, key []byte, value *rdb.Value) {
 	if p := info.Producers; p != nil && v.Format().Has(format.Streams3) {
 		x.Configure(p.Seconds, p.Each)
 		x.CountMessages(p.Added, p.Duplicates)
-		for _, m := range p.Messages {
+		for m := range p.Messages {
 			x.Remember(collection.Message{Producer: m.Producer, Name: m.Name, ID: restoredID(m.ID)})
 		}
 	}
