@@ -1,6 +1,9 @@
 package keycopy
 
 import (
+	"context"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/jsondump"
@@ -18,5 +21,22 @@ func TestADocumentEqualsItsCopyInAnotherEncoding(t *testing.T) {
 		if got := d.same(original, key(jsondump.Append(nil, []byte(text)))); got != want {
 			t.Errorf("%s is the same: %v", text, got)
 		}
+	}
+}
+
+func TestPayloadsFillAPipeline(t *testing.T) {
+	var pipelines []int
+	w := Writer{Ask: func(_ context.Context, _ int, commands [][]any) ([]any, error) {
+		pipelines = append(pipelines, len(commands))
+		return make([]any, len(commands)), nil
+	}}
+	payload := string(jsondump.Append(nil, []byte(`"`+strings.Repeat("x", maxBytes/2)+`"`)))
+	for i := range 4 {
+		if err := w.Write(t.Context(), &Key{Name: fmt.Sprint(i), Type: rdb.JSONType, Elements: []string{payload}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if fmt.Sprint(pipelines) != "[2 2]" {
+		t.Errorf("the pipelines have %v commands", pipelines)
 	}
 }

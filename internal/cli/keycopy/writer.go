@@ -204,10 +204,6 @@ func (w *Writer) send(k *Key, command ...any) {
 
 // add adds the commands that store a key. Clients see either the earlier value or the new one, if it has a single part.
 func (w *Writer) add(k *Key) {
-	if k.IsPayload() {
-		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
-		return
-	}
 	w.bytes += len(k.Name)
 	for _, e := range k.Elements {
 		w.bytes += len(e) + wordBytes
@@ -216,6 +212,10 @@ func (w *Writer) add(k *Key) {
 		for _, word := range words {
 			w.bytes += len(word) + wordBytes
 		}
+	}
+	if k.IsPayload() {
+		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
+		return
 	}
 	switch k.Type {
 	case String:
