@@ -26,8 +26,8 @@ const ofRedis8 = `gcra sflush trimslots cluster|migration lmovem blmovem sunionc
 	hotkeys hotkeys|* himport himport|* backup backup|*
 	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset
 	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
-	json.* ft.* _ft.* search.* ts.* timeseries.* cf.* cms.* topk.* tdigest.*
-	@json @search @timeseries @cuckoo @cms @topk @tdigest @array @vectorset`
+	ft.* _ft.* search.* ts.* timeseries.* cf.* cms.* topk.* tdigest.*
+	@search @timeseries @cuckoo @cms @topk @tdigest @array @vectorset`
 
 func init() {
 	var all []acl.Command

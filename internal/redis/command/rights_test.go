@@ -170,9 +170,23 @@ func TestRulesMayNameCommandsOfRedis8(t *testing.T) {
 			t.Errorf("%s: %v, want %v", s.Name, got.Reason, want.Reason)
 		}
 	}
-	for _, rule := range []string{"-flushal", "-jsonget", "-@jsons", "-cluster|migrations"} {
+	for _, rule := range []string{"-flushal", "-jsonget", "-@jsons", "-json.delete", "-bf.ad", "-cluster|migrations"} {
 		if _, err := command.RuleTable().ParseFile("user a "+rule, nil); err == nil {
 			t.Errorf("%s is accepted", rule)
+		}
+	}
+}
+
+// The rights in a log entry may name commands that this release lacks.
+func TestStoredRulesMayNameUnknownCommandsOfAType(t *testing.T) {
+	del, get := words("json.del k"), words("json.get k")
+	for rules, want := range map[string]bool{"-json.delete": true, "-json.delete -json.del": false, "-@json +json.get": false} {
+		r := rightsOf(t, "~* +@all "+rules)
+		if got := command.Resolve(del).CheckRights(r, 0, del).Reason == acl.Allowed; got != want {
+			t.Errorf("%s allows JSON.DEL: %t", rules, got)
+		}
+		if command.Resolve(get).CheckRights(r, 0, get).Reason != acl.Allowed {
+			t.Errorf("%s forbids JSON.GET", rules)
 		}
 	}
 }
