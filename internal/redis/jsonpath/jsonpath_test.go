@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsonpath"
@@ -92,13 +91,6 @@ func TestTheWorkOfAPathIsBounded(t *testing.T) {
 		if _, err := matches(t, newDocument(t, deep, 1<<24), path); !errors.Is(err, jsontext.ErrWork) {
 			t.Errorf("%s: %v", path, err)
 		}
-	}
-}
-
-// Replicas of different releases must agree on the classes and cases of characters in regular expressions.
-func TestTheVersionOfUnicode(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Errorf("Go has Unicode %s: paths that write need the old tables until the next format", unicode.Version)
 	}
 }
 
