@@ -82,6 +82,29 @@ func TestEachNumberHasOneText(t *testing.T) {
 	}
 }
 
+// The parser also leaves short numbers with an exponent as they are, and converts subnormal ones by itself.
+func TestNumbersWithExponents(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	numbers := strings.Fields(`2e-324 -2e-324 3e-324 2.4703282292062327e-324 2.4703282292062328e-324 2.2250738585072011e-308
+		2.2250738585072014e-308 4.4501477170144023e-308 4.4501477170144028e-308 1.7976931348623157e308 0e100 1e016 1e-99999`)
+	for exponent := -330; exponent <= 305; exponent++ {
+		for digits := range 19 {
+			mantissa := strconv.FormatFloat(random.NormFloat64()*5, 'f', digits, 64)
+			numbers = append(numbers, fmt.Sprintf("%se%d", mantissa, exponent), fmt.Sprintf("%sE%+d", mantissa, exponent))
+		}
+	}
+	for _, src := range numbers {
+		f, _ := strconv.ParseFloat(src, 64)
+		want := jsontext.AppendFloat(nil, f)
+		if got := parse(src); got != string(want) || jsontext.ReadNumber(want).Float != f {
+			t.Fatalf("%s: %s, want %s", src, got, want)
+		}
+		if work := jsontext.NumberWork(want); work > 100*len(want) {
+			t.Fatalf("the canonical number %s takes the work %d", want, work)
+		}
+	}
+}
+
 func TestBounds(t *testing.T) {
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 	for _, c := range []struct {
@@ -92,7 +115,7 @@ func TestBounds(t *testing.T) {
 		{nested(jsontext.MaxDepth), jsontext.MaxWork, nil},
 		{nested(jsontext.MaxDepth + 1), jsontext.MaxWork, jsontext.ErrTooDeep},
 		{`"` + strings.Repeat("x", jsontext.MaxSize-1) + `"`, jsontext.MaxWork, jsontext.ErrTooLarge},
-		{"[" + strings.Repeat("5e-324,", 100) + "0]", 1 << 20, jsontext.ErrWork},
+		{"[" + strings.Repeat("2.2250738585072011360574e-308,", 100) + "0]", 1 << 20, jsontext.ErrWork},
 	} {
 		if _, err := jsontext.Parse([]byte(c.src), &jsontext.Meter{Left: c.work}); !errors.Is(err, c.want) {
 			t.Errorf("%.20s: %v, want %v", c.src, err, c.want)

@@ -45,12 +45,14 @@ func (p *parser) number() error {
 		return p.fail("invalid number")
 	case exponent == nil && fraction == nil && isInteger(text), exponent == nil && fraction != nil && isShortest(whole, fraction):
 		return nil
+	case exponent != nil && isShortestScientific(text, whole, fraction, exponent):
+		return nil
 	case !p.meter.Spend(2 * NumberWork(text)):
 		return ErrWork
 	case p.position() > MaxSize: // only numbers grow
 		return ErrTooLarge
 	}
-	f, err := strconv.ParseFloat(string(text), 64)
+	f, err := parseFloat(text)
 	if err != nil {
 		return p.fail("number out of range")
 	}
@@ -77,10 +79,31 @@ func isShortest(whole, fraction []byte) bool {
 		(whole[0] != '0' || !bytes.HasPrefix(fraction, []byte("00000")))
 }
 
-// NumberWork returns the work of converting a number. Many digits or an extreme exponent may need long arithmetic.
+// isShortestScientific is like isShortest for a number with an exponent. exponent lacks its sign.
+func isShortestScientific(text, whole, fraction, exponent []byte) bool {
+	if len(whole) > 1 || whole[0] == '0' || len(fraction) >= 15 || bytes.HasSuffix(fraction, []byte("0")) ||
+		len(exponent) > 3 || exponent[0] == '0' {
+		return false
+	}
+	n, _ := strconv.Atoi(string(exponent))
+	before := text[:len(text)-len(exponent)]
+	return n <= -leastNormal && (n >= 16 && bytes.HasSuffix(before, []byte("e")) || n > 5 && bytes.HasSuffix(before, []byte("e-")))
+}
+
+// NumberWork returns the work of converting a number. Many digits or an extreme exponent may need long arithmetic, but no canonical
+// number has the highest price. So each stored document can be restored.
 func NumberWork(text []byte) int {
-	if e := bytes.IndexAny(text, "eE"); len(text) > 25 || e >= 0 && len(bytes.TrimLeft(text[e+1:], "+-")) > 2 {
-		return 20_000
+	const tinyWork, slowWork = 512, 20_000
+	switch d, short := decimalOf(text); {
+	case short && d.isTiny():
+		return tinyWork
+	case short && d.magnitude >= leastNormal && d.magnitude <= greatest:
+	case len(text) > maxShort:
+		return slowWork
+	default:
+		if e := bytes.IndexAny(text, "eE"); e >= 0 && len(bytes.TrimLeft(text[e+1:], "+-")) > 2 {
+			return slowWork
+		}
 	}
 	return 32 + 4*len(text)
 }
@@ -113,7 +136,7 @@ func ReadNumber(text []byte) Number {
 			return Number{Float: float64(n), Int: n, IsInt: true}
 		}
 	}
-	f, _ := strconv.ParseFloat(string(text), 64)
+	f, _ := parseFloat(text)
 	return Number{Float: f}
 }
 
