@@ -19,7 +19,7 @@
 //   - A text has at most maxText bytes, and no reference within it. A reference stands for more than half as many.
 //   - Each piece belongs to one reference. A change consumes its Value: the caller must not use the old one again.
 //   - The stored bytes and the counted work follow from the operations alone.
-//   - An operation that misses a piece goes on as if it were empty, and Err reports the damage.
+//   - An operation that misses a piece goes on as if it were empty, and Err reports the damage. A Replica learns of it at once.
 //
 // # Format
 //

@@ -19,6 +19,13 @@ type Store interface {
 	Delete(key []byte)
 }
 
+// Replica is a Store whose content must equal that of others. For it, a missing piece is damage like a wrong checksum, and no error of
+// a command.
+type Replica interface {
+	// Missing reports a piece that must exist. It makes the result of the command invalid, and may panic to end the evaluation.
+	Missing(key []byte)
+}
+
 // ErrDamaged is returned if the store lacks a piece.
 var ErrDamaged = errors.New("a piece of the JSON document is missing")
 
@@ -119,7 +126,12 @@ func (d *Document) newNumber() uint64 {
 func (d *Document) read(id pieceID) []byte {
 	p, known := d.pieces[id]
 	if !known {
-		p.stored, _ = d.store.Get(id.key())
+		key := id.key()
+		if p.stored, _ = d.store.Get(key); p.stored == nil {
+			if r, ok := d.store.(Replica); ok {
+				r.Missing(key)
+			}
+		}
 		p.current = p.stored
 		d.remember(id, p)
 	}

@@ -120,6 +120,11 @@ func (l *elements) Get(key []byte) (value []byte, ok bool) {
 	return value, value != nil
 }
 
+// Missing implements jsondoc.Replica.
+func (l *elements) Missing(key []byte) {
+	l.state.fail(fmt.Errorf("%w: the piece with the stored key %q is missing", kv.ErrCorrupt, l.stored(key)))
+}
+
 // Scan implements collection.Elements.
 func (l *elements) Scan(lower, upper []byte, fn func(key, value []byte) bool) {
 	l.read(l.state.Scan, lower, upper, fn)

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/pages"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -175,6 +177,44 @@ func TestADamagedOrMissingPageIsNoticed(t *testing.T) {
 		p.do(commandOf("lpop l"))
 		if _, err := p.applier.Flush(nil); !errors.Is(err, kv.ErrCorrupt) || !errors.Is(r.Corruption, kv.ErrCorrupt) {
 			t.Errorf("the write has the error %v, the read %v", err, r.Corruption)
+		}
+	}
+}
+
+var _, _ jsondoc.Replica = (*elements)(nil), (*movingElements)(nil)
+
+func TestAMissingPieceOfADocumentIsDamage(t *testing.T) {
+	damaged := func() *part {
+		p := newPart(t)
+		if reply := p.do(commandOf("json.set d $ [" + strings.Repeat("0,", 5000) + "0]"))[0]; string(reply) != "+OK\r\n" {
+			t.Fatalf("%q", reply)
+		}
+		p.flush()
+		var first []byte
+		lower, upper := record.Range(record.Element, 0, 0, SlotsOf(p.machine).Last())
+		if err := p.store.Scan(lower, upper, func(key, _ []byte) bool { first = append(first, key...); return false }); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := p.store.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Delete, Key: first}}}, false); err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	p := damaged()
+	for _, line := range []string{"dump d", "json.get d", "json.type d $[0]"} {
+		r := ReadContext{State: p.store, Time: someTime}
+		if replies, _ := p.machine.Read(&r, []request.Command{commandOf(line)}, nil); !errors.Is(r.Corruption, kv.ErrCorrupt) {
+			t.Errorf("%s: %.100q, %v", line, replies, r.Corruption)
+		}
+	}
+	if _, _, err := p.applier.Freeze().Page(p.store, parts.Cursor{}, nil); !errors.Is(err, kv.ErrCorrupt) {
+		t.Errorf("a backup has the error %v", err)
+	}
+	for _, line := range []string{"dump d", "json.del d $[0]", "json.mset d $[0] 1", "json.set d $ [" + strings.Repeat("1,", 5000) + "1]"} {
+		p := damaged()
+		p.do(commandOf(line))
+		if _, err := p.applier.Flush(nil); !errors.Is(err, kv.ErrCorrupt) {
+			t.Errorf("%.20s in an entry has the error %v", line, err)
 		}
 	}
 }

@@ -159,6 +159,9 @@ func (m *movingElements) of(key []byte) *elements {
 // Get implements collection.Elements.
 func (m *movingElements) Get(key []byte) (value []byte, ok bool) { return m.of(key).Get(key) }
 
+// Missing implements jsondoc.Replica.
+func (m *movingElements) Missing(key []byte) { m.of(key).Missing(key) }
+
 // Put implements collection.Elements.
 func (m *movingElements) Put(key, value []byte) { m.of(key).Put(key, value) }
 

@@ -54,6 +54,7 @@ type call struct {
 	record   record.Record
 	doc      jsondoc.Document
 	size     int  // of the document when it was opened
+	held     int  // bytes of the matches in it
 	replaced bool // nothing of the old document remains
 }
 
@@ -109,7 +110,7 @@ func (c *call) use(key []byte, r *record.Record) {
 		pieces = c.view.Elements(r.Elements)
 	}
 	c.key, c.record, c.doc = key, *r, jsondoc.Open(r.Value, pieces, &c.meter)
-	c.size, c.replaced = c.doc.Root.Size(), false
+	c.size, c.held, c.replaced = c.doc.Root.Size(), 0, false
 }
 
 func (c *call) exists() bool { return c.doc.Root != nil }

@@ -9,9 +9,11 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondump"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -106,6 +108,64 @@ func TestAnOlderFormatRefusesDocuments(t *testing.T) {
 	}
 	if older := command.AppendModules(nil, format.JSON.Since-1); string(older) != "*0\r\n" {
 		t.Errorf("MODULE LIST in an older format: %q", older)
+	}
+}
+
+// A node of format 2 checks the checksum of a module's payload, and nothing else.
+func TestAnOlderFormatDoesNotMeasureThePayloadOfAModule(t *testing.T) {
+	for _, name := range []string{rdb.JSONType, rdb.BloomType, "other-one"} {
+		for _, size := range []int{1, 5000} {
+			w := rdb.BeginModule(nil, name, 3)
+			w.Text(bytes.Repeat([]byte("1"), size))
+			payload, v := string(w.End()), &memview.View{Rules: 2, Max: 4096}
+			for _, args := range [][]string{{"0", payload}, {"1", payload, "REPLACE"}} {
+				if got := do(v, append([]string{"RESTORE", "d"}, args...)...); got != "-ERR Bad data format" || v.Changes > 0 {
+					t.Errorf("%s with %d bytes: %s, and %d changes", name, size, got, v.Changes)
+				}
+			}
+			want(t, v, "-ERR DUMP payload version or checksum", "RESTORE", "d", "0", payload+"x")
+		}
+	}
+}
+
+func zeros(n int) string { return "[" + strings.Repeat("0,", n-1) + "0]" }
+
+// The first change of JSON.NUMPOWBY would fail with an overflow, so only the names can exceed its work.
+func TestTheNamesOfMatchesCountBeforeTheyAreSorted(t *testing.T) {
+	v, name := &memview.View{}, strings.Repeat("x", 1<<19)
+	want(t, v, "+OK", "JSON.SET", "d", "$", fmt.Sprintf(`{"%[1]sa":%[2]s,"%[1]sb":%[2]s}`, name, zeros(1000)))
+	want(t, v, "-ERR "+jsontext.ErrWork.Error(), "JSON.NUMPOWBY", "d", "$[*,*][*]", "-1")
+	want(t, v, "-ERR "+jsontext.ErrWork.Error(), "JSON.DEL", "d", "$[*,*][*]")
+	want(t, v, ":2", "JSON.DEL", "d", "$[*,*][0]")
+}
+
+func TestMatchesStayWithinTheMemoryOfACommand(t *testing.T) {
+	const refused = "-ERR the matches would take more than 8388608 bytes (CONFIG SET command-memory-limit)"
+	v := &memview.View{Limit: eval.MinMemory}
+	want(t, v, "+OK", "JSON.SET", "d", "$", zeros(100_000))
+	changes := v.Changes
+	want(t, v, refused, "JSON.NUMINCRBY", "d", "$[*]", "1")
+	want(t, v, refused, "JSON.TOGGLE", "d", "$[*,*]")
+	want(t, v, refused, "JSON.GET", "d", "$[*,*]")
+	want(t, v, refused, "JSON.GET", "d", "$[*]", "$.*")
+	want(t, v, "*2 $200001 [0,", "JSON.MGET", "d", "d", "$[*]")
+	if v.Changes != changes {
+		t.Error("a refused command has written")
+	}
+	v.Limit *= 2
+	want(t, v, "$400001 [0,", "JSON.GET", "d", "$[*,*]")
+}
+
+// Commands can build a document of any of these values up to the largest size. RESTORE has 8 times the work of a command for it.
+func TestTheLargestDocumentCanBeRestored(t *testing.T) {
+	const perByte = 8 * jsontext.MaxWork / jsontext.MaxSize
+	for _, value := range []string{"0", "1e16", "1e-100", "1e308", "5e-324", "1.2345678901234568e-300", `{"":5e-324}`} {
+		v, text := &memview.View{}, "["+strings.Repeat(value+",", 5000)+"0]"
+		want(t, v, "+OK", "RESTORE", "d", "0", string(jsondump.Append(nil, []byte(text))))
+		if work := v.Spend(0); work > perByte*len(text) {
+			t.Errorf("%s takes the work %d for each byte, of %d", value, work/len(text), perByte)
+		}
+		want(t, v, fmt.Sprintf("$%d %s", len(text), text), "JSON.GET", "d")
 	}
 }
 

@@ -3,9 +3,11 @@ package json
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsonpath"
 	"github.com/quorddb/quord/internal/redis/jsontext"
@@ -16,20 +18,41 @@ const (
 	maxMatches = 1 << 20
 	// keptWork is the work of keeping a match, or a step of its path.
 	keptWork = 256
+	// nameWork is the work for a byte of a name in the path of a place. A sort compares it about 20 times. The work is counted in
+	// advance, because the comparisons depend on the release of Go.
+	nameWork = 2
+	// The bytes of memory for each match, for a place with its result besides, and for each of its steps.
+	matchBytes, placeBytes, stepBytes = 48, 96, 32
 )
 
 var errMatches = fmt.Errorf("a path may have at most %d matches", maxMatches)
+
+// hold counts the memory of a match, and reports whether the command may have it.
+func (c *call) hold(size int) bool {
+	c.held += size
+	return c.held <= c.mostHeld()
+}
+
+func (c *call) mostHeld() int { return cmp.Or(c.view.Memory().Limit, eval.DefaultMemory) }
+
+// checkMatches returns an error if the search for matches has ended early, after n of them.
+func (c *call) checkMatches(n int) error {
+	switch {
+	case n > maxMatches:
+		return errMatches
+	case c.held > c.mostHeld():
+		return errors.New(c.view.Memory().Named(fmt.Sprintf("the matches would take more than %d bytes", c.mostHeld())))
+	}
+	return c.doc.Err()
+}
 
 // values returns the matches of a path for a read: only the first one if single is set.
 func (c *call) values(p jsonpath.Path, single bool) (values []jsondoc.Value, err error) {
 	p.Each(&c.doc, func(_ []jsondoc.Step, v jsondoc.Value) bool {
 		values = append(values, v)
-		return c.meter.Spend(keptWork) && !single && len(values) <= maxMatches
+		return c.meter.Spend(keptWork) && c.hold(matchBytes) && !single && len(values) <= maxMatches
 	})
-	if len(values) > maxMatches {
-		return nil, errMatches
-	}
-	return values, c.doc.Err()
+	return values, c.checkMatches(len(values))
 }
 
 // place is a match for a write.
@@ -42,16 +65,17 @@ type place struct {
 // places returns the matches of a path that pass a test, and the number of all matches.
 func (c *call) places(p jsonpath.Path, passes func(v jsondoc.Value) bool) (places []place, all int, err error) {
 	p.Each(&c.doc, func(steps []jsondoc.Step, v jsondoc.Value) bool {
+		work, size := keptWork*(1+len(steps)), matchBytes
 		if passes(v) {
-			places = append(places, place{slices.Clone(steps), all})
+			places, size = append(places, place{slices.Clone(steps), all}), size+placeBytes+stepBytes*len(steps)
+			for _, s := range steps {
+				work += nameWork * len(s.Name)
+			}
 		}
 		all++
-		return c.meter.Spend(keptWork*(1+len(steps))) && all <= maxMatches
+		return c.meter.Spend(work) && c.hold(size) && all <= maxMatches
 	})
-	if all > maxMatches {
-		return nil, 0, errMatches
-	}
-	return places, all, c.doc.Err()
+	return places, all, c.checkMatches(all)
 }
 
 func anyValue(jsondoc.Value) bool { return true }

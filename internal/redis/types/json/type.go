@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsondump"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -31,20 +32,23 @@ var Type = eval.Type{
 	Dump:     dump, NextPart: nextPart, AddPart: addPart,
 }
 
-// newCopy returns a call that copies a whole document. Its work has no bound: whatever commands have built must be copied.
-func newCopy(v eval.View) *call {
+// newCopy returns a call that copies a whole document with some work. That must suffice for whatever commands have built.
+func newCopy(v eval.View, work int64) *call {
 	c := newCall(v, nil)
-	c.meter.Left = math.MaxInt64
+	c.meter.Left = work
 	return c
 }
 
-// textOf returns the text of a document. It panics if a piece is missing, so that no copy lacks a part.
+// textOf returns the text of a document. No copy may lack a part: if a piece is missing, a jsondoc.Replica discards the result, and with
+// another store textOf panics.
 func textOf(v eval.View, key []byte, r *record.Record) []byte {
-	c := newCopy(v)
+	c := newCopy(v, math.MaxInt64)
 	c.use(key, r)
 	text := c.doc.Text(c.doc.Root)
 	if err := c.doc.Err(); err != nil {
-		panic(err)
+		if _, reported := v.Elements(r.Elements).(jsondoc.Replica); !reported {
+			panic(err)
+		}
 	}
 	return text
 }
@@ -59,12 +63,15 @@ func nextPart(v eval.View, key []byte, r *record.Record, b *parts.Builder, _ *[4
 	return true
 }
 
-// loadWork bounds the work of RESTORE. It suffices for the largest document, unless that is full of numbers with extreme exponents.
-const loadWork = 8 * jsontext.MaxWork
+const (
+	// loadWork bounds the work of RESTORE. It suffices for the largest document, whatever its numbers are.
+	loadWork = 8 * jsontext.MaxWork
+	// partWork bounds that of restoring a backup. It also suffices if names with equal hashes make the parser read each level again.
+	partWork = 3 * loadWork
+)
 
 func load(v eval.View, key []byte, items *rdb.ModuleReader) (problem string) {
-	c := newCopy(v)
-	c.meter.Left = loadWork
+	c := newCopy(v, loadWork)
 	text, err := jsondump.Read(items, &c.meter)
 	if err != nil {
 		return eval.ErrPayload + ": " + err.Error()
@@ -76,7 +83,7 @@ func addPart(v eval.View, key []byte, p *parts.Part) (problem string) {
 	if p.Number > 0 || !p.Last || len(p.Texts) != 1 {
 		return "ERR a JSON document has one part with one text"
 	}
-	c := newCopy(v)
+	c := newCopy(v, partWork)
 	text, err := jsontext.Parse(p.Texts[0], &c.meter)
 	if err != nil {
 		return "ERR the JSON document is damaged: " + err.Error()
