@@ -76,7 +76,7 @@ test: packages stages ## the checks that every change must pass, with fixed seed
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; 55 minutes and the stages portable, overload and repeat (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; over two hours (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
 	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }

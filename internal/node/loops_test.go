@@ -88,6 +88,9 @@ func TestASlowClientIsServedBesideItsLoop(t *testing.T) {
 // A client that is slow to finish its handshake delays no other.
 func TestAHandshakeRunsBesideItsLoop(t *testing.T) {
 	onUnwatchedLoops(t, func(t *testing.T, n unwatchedNode) {
+		eventually(t, "the node has a certificate", func() error {
+			return tls.Client(n.client().conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(t.Context()) //nolint:gosec // as below
+		})
 		c := n.client()
 		conn := tls.Client(c.conn, &tls.Config{
 			InsecureSkipVerify: true, //nolint:gosec // the test has started this node
