@@ -129,8 +129,9 @@ func TestDroppedChangesMakeClientsForgetAllKeys(t *testing.T) {
 	m.start("--init")
 	c := m.client()
 	c.must("%7", "HELLO", "3")
-	for range 14 {
-		if _, err := c.reply(); err != nil {
+	c.send("PING\r\n")
+	for line, err := c.reply(); line != "+PONG"; line, err = c.reply() {
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

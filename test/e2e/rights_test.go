@@ -25,7 +25,7 @@ type example struct {
 // add appends the required arguments, and the optional ones that are keys. A list of names gets two.
 func (e *example) add(arguments []eval.Argument) {
 	for _, a := range arguments {
-		if a.Optional && !hasKey(a) {
+		if a.Optional && !hasKey(a) && a.Name != "from" { // only a polygon needs no centre
 			continue
 		}
 		if a.Token != "" {
