@@ -19,10 +19,11 @@ func measureSpanning(c *Core, p *tabletState) {
 	if p.group != nil {
 		p.use.Follow(c.now.Mono, p.group.Layout(), p.group.CrossSlot() > 0)
 	}
-	if p.led && (p.use.Recent().Spanning > 0 || p.use.Forgotten(c.now.Mono) != 0) && p.group.RecordCrossSlot(c.now.Mono) {
+	from := p.use.Forgotten(c.now.Mono)
+	if p.led && (p.use.Recent().Spanning > 0 || from != 0) && p.group.RecordCrossSlot(c.now.Mono) {
 		c.touch(p)
 	}
-	if from := p.use.Forgotten(c.now.Mono); from != 0 && !p.led && p.group != nil {
+	if from != 0 && !p.led && p.group != nil {
 		c.submit(&request.Request{
 			Tablet: p.id, TabletEnd: p.group.Slots().End, Layout: request.AnyLayout, Owner: reminder{},
 			Commands: []request.Command{request.NewCommand([]byte(splitCommand), fmt.Append([]byte(splitSpanned), uint64(from)))},

@@ -220,7 +220,7 @@ func (s *streamReader) group(ctx context.Context, g map[string]string) error {
 		return err
 	}
 	for _, c := range consumers {
-		if c["name"] != "" || c["pending"] == "0" { // see Writer.forOlderStreams, whose XCLAIM creates this one
+		if c["name"] != "" || c["pending"] == "0" { // Writer.forOlderStreams creates the consumer without a name, by XCLAIM
 			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, c["name"]})
 		}
 	}
@@ -256,7 +256,7 @@ func (s *streamReader) pending(ctx context.Context, group string, page [][]any) 
 		}
 		id, consumer, idle, deliveries := entry[0], entry[1], entry[len(entry)-2], entry[len(entry)-1]
 		option := "IDLE"
-		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // anybody may claim the entry at once
+		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // every consumer may claim the entry at once
 			if consumer == "" {
 				build = append(build, buildReleased(group, fmt.Sprint(id), fmt.Sprint(deliveries)))
 				continue

@@ -15,7 +15,7 @@ func (g *Group) Index() {
 	}
 	from := g.indexed
 	if !from.IsZero() {
-		from, _ = from.Next()
+		from, _ = from.Next() // there is a next ID, because the group is not wholly indexed
 	}
 	var keys [][]byte
 	g.indexed = LastStreamID

@@ -48,7 +48,7 @@ func TestNamesAreNoLaterOptions(t *testing.T) {
 	}
 }
 
-// Whatever needs format 3 is an error without effect in format 2, and whatever does not need it is no error only there.
+// A command that needs format 3 is an error without effect in format 2. No other command fails in format 2 alone.
 func TestTheTableKnowsWhatNeedsFormat3(t *testing.T) {
 	later := 0
 	for _, group := range allGroups {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// AppendModules appends the reply to MODULE LIST: the modules of Redis whose types a format has.
+// AppendModules appends the reply to MODULE LIST. It names a module of Redis if the format has its type.
 func AppendModules(out []byte, f format.Number) []byte {
 	var modules []*eval.Module
 	for _, t := range types {

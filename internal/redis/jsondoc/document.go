@@ -39,7 +39,7 @@ type Document struct {
 	store        Store // nil if no stored piece is in use
 	bytes, count int   // of all pieces
 	last         uint64
-	pieces       map[pieceID]piece // those that were read or changed
+	pieces       map[pieceID]piece // the pieces that the command has read or changed
 	damaged      bool
 }
 

@@ -77,7 +77,7 @@ func (d *Document) writeBucket(t *table, i int, members ...[]byte) {
 	d.write(idOf(t.number, i), slices.Concat(append([][]byte{[]byte(emptyBucket)}, members...)...))
 }
 
-// newTable stores members, whose serial numbers count from 1.
+// newTable stores members, and numbers them from 1.
 func (d *Document) newTable(members []byte) table {
 	t := table{number: d.newNumber()}
 	for at := 0; at < len(members); t.serial++ {

@@ -62,7 +62,7 @@ func (w *walker) compile(source string) (p pattern) {
 		return p
 	}
 	if p.states = states(tree); w.afford(int64(p.states) * stateWork) {
-		p.regexp, _ = regexp.Compile(source)
+		p.regexp, _ = regexp.Compile(source) // only Parse can fail, and it has succeeded
 	}
 	return p
 }

@@ -263,7 +263,7 @@ func TestManyFamilies(t *testing.T) {
 	}
 }
 
-// What one node sees says little: the same keys may be a cache for the clients of another one, or tied to tags there.
+// One node cannot judge a prefix alone. The clients of another node may use its keys as a cache, or together with tags.
 func TestAllNodesHaveASay(t *testing.T) {
 	for _, c := range []struct {
 		name, there string

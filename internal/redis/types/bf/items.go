@@ -193,7 +193,7 @@ func evalInsert(v eval.View, args [][]byte, out []byte) []byte {
 	return in.run(v, args[1], resp.AppendArray, out)
 }
 
-// appendExists appends an answer for each item. Its error replaces what out has from start on. As in Redis, a key of another type has no
+// appendExists appends an answer for each item. An error replaces out[start:]. As in Redis, a key of another type has no
 // items, and is no error.
 func appendExists(v eval.View, args [][]byte, out []byte, start int) []byte {
 	f, _ := open(v, args[1])

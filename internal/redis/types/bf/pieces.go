@@ -40,7 +40,7 @@ func (s *pieces) get(n uint64) *piece {
 	}
 	s.fetched++
 	p := new(piece)
-	p.bytes, _ = s.elements.Get(pieceKey(n))
+	p.bytes, _ = s.elements.Get(pieceKey(n)) // a piece of zeros is not stored
 	if len(s.loaded)-len(s.changed) < maxUnchanged {
 		s.loaded[n] = p
 	}

@@ -32,7 +32,7 @@ var Type = eval.Type{
 	Dump:     dump, NextPart: nextPart, AddPart: addPart,
 }
 
-// newCopy returns a call that copies a whole document with some work. That must suffice for whatever commands have built.
+// newCopy returns a call that copies a whole document within a bound on work. The bound must suffice for every document that commands can build.
 func newCopy(v eval.View, work int64) *call {
 	c := newCall(v, nil)
 	c.meter.Left = work
