@@ -25,13 +25,13 @@ func TestReuseKeepsEachMutation(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	write("go.mod", "module example\n")
-	write("main.go", "package main\nimport \"example/low\"\nfunc main() { println(low.Called(), low.Inlined()) }\n")
+	unique := "// " + dir + "\n" // keeps the go command from finding the packages of an earlier run in its own cache
+	write("main.go", "package main\nimport \"example/low\"\nfunc main() { println(low.Called(), low.Inlined()) }\n"+unique)
 	for _, c := range []struct {
 		called, inlined string
 		results         int
 	}{{"1", "1", 2}, {"2", "1", 3}, {"2", "3", 5}} {
-		// The name of the directory keeps the go command from finding the package in its own cache.
-		write("low/low.go", "package low\n//go:noinline\nfunc Called() int { return "+c.called+" }\nfunc Inlined() int { return "+c.inlined+" }\n// "+dir+"\n")
+		write("low/low.go", "package low\n//go:noinline\nfunc Called() int { return "+c.called+" }\nfunc Inlined() int { return "+c.inlined+" }\n"+unique)
 		cmd := exec.Command("go", "run", "-toolexec="+tool+" "+asTool+" "+kept, ".")
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
