@@ -72,6 +72,7 @@ var layout = map[string]struct {
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
+	"internal/redis/history":         {pure, "codec record resp slot"},
 	"internal/redis/eviction":        {pure, "format kv record slot"},
 	"internal/redis/ledger":          {pure, "codec collection ident slot"},
 	"internal/redis/rdb":             {pure, ""},

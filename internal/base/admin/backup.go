@@ -7,6 +7,8 @@ type Cut struct {
 	Tablets []CutTablet `json:"tablets"`
 	// Attempts is 1, unless the cut had to be repeated.
 	Attempts int `json:"attempts"`
+	// Cursor is the place of the cut in the feed of changes (package history). It is empty unless all tablets keep history.
+	Cursor string `json:"cursor,omitempty"`
 }
 
 // CutTablet describes a tablet at a cut.
