@@ -202,6 +202,8 @@ func (n *fakeNode) answer(args []string, authenticated *bool) []byte {
 		return reply(n.ring())
 	case "QUORD.STATUS":
 		return reply(n.status())
+	case "QUORD.SLOWLOG", "QUORD.CLIENTS", "QUORD.USAGE":
+		return fakeReport(args)
 	case "QUORD.LOOKUP":
 		self := admin.NodeAddr{ID: fakeID, Addr: n.cfg.Addr}
 		return reply(admin.Lookup{

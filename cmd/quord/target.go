@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// nodeVariable stands for --addr. QUORD_ADDR cannot: it is the address at which `quord serve` listens, and set for that in many environments.
+const nodeVariable = "QUORD_NODE"
+
 // target is the node that a subcommand talks to, and the output format.
 type target struct {
 	addr     string // host:port, once the flags are checked
@@ -25,13 +28,20 @@ type target struct {
 // targetFlags adds the flags for talking to a node to cmd.
 func (a *app) targetFlags(cmd *cobra.Command) *target {
 	t := &target{}
-	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, or a redis:// URL")
+	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, or a redis:// URL; without it, "+nodeVariable+" counts")
 	cmd.Flags().StringVar(&t.user, "user", "", "log in as this user (default QUORD_USER, or else the default user)")
 	cmd.Flags().StringVar(&t.password, "password", "", "the user's password (default QUORD_PASSWORD)")
 	jsonFlag(cmd, &t.asJSON)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		source := "--addr"
+		if addr := a.variable(nodeVariable); addr != "" && !cmd.Flags().Changed("addr") {
+			source, t.addr = nodeVariable, addr
+		}
 		if t.url, t.named, err = client.ParseAddress(t.addr); err != nil {
-			return usagef("--addr: %w", err) // without the value, which may contain a password
+			return usagef("%s: %w", source, err) // without the value, which may contain a password
+		}
+		if source == nodeVariable {
+			t.yieldToFlags(cmd)
 		}
 		t.addr = t.url.Addr
 		if t.user != "" && t.url.User != "" && t.user != t.url.User {
@@ -50,6 +60,20 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 	}
 	a.tlsFlags(cmd, t)
 	return t
+}
+
+// yieldToFlags drops the parts of the URL for which the command line has flags, because a flag overrides a variable. The URL's password
+// is not sent for another user.
+func (t *target) yieldToFlags(cmd *cobra.Command) {
+	if t.user != "" && t.user != cmp.Or(t.url.User, "default") {
+		t.url.User, t.url.Password = "", ""
+	}
+	if cmd.Flags().Changed("password") {
+		t.url.Password = ""
+	}
+	if cmd.Flags().Changed("db") {
+		t.url.Database, t.named = 0, false
+	}
 }
 
 // databaseFlag adds --db to a subcommand that has the target's flags. Without it, t.database is the database that --addr

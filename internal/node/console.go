@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"encoding/binary"
+	"math"
 	"os"
+	"runtime"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -80,9 +83,9 @@ func (n consoleNode) Routes(ctx context.Context) ([]web.Route, error) {
 }
 
 // Ask implements web.Node.
-func (n consoleNode) Ask(ctx context.Context, node string, question []byte) ([][]byte, error) {
+func (n consoleNode) Ask(ctx context.Context, node string, question []byte, within time.Duration) (map[string][]byte, error) {
 	answered := make(signal)
-	q := &pubsub.Question{Text: server.ConsoleQuestion(question), Owner: answered}
+	q := &pubsub.Question{Text: server.ConsoleQuestion(question), Within: within, Owner: answered}
 	if node != "" {
 		members, err := n.registered(ctx)
 		i := slices.IndexFunc(members, func(m registry.Member) bool { return m.ID.Short() == node })
@@ -98,9 +101,23 @@ func (n consoleNode) Ask(ctx context.Context, node string, question []byte) ([][
 	}
 	select {
 	case <-answered:
-		return q.Answers, nil
+		answers := make(map[string][]byte, len(q.From))
+		for i, from := range q.From {
+			answers[from.Short()] = q.Answers[i]
+		}
+		return answers, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+// Machine implements web.Node.
+func (n consoleNode) Machine() web.Machine {
+	stored, _ := n.node.store.Metrics()        // zero after an error, which INFO logs
+	free, total, _ := n.node.store.DiskSpace() // the same, and watchDiskSpace logs it
+	return web.Machine{
+		StoreBytes: stored.DiskBytes, DiskFree: free, DiskBytes: total, MemoryBudget: uint64(n.node.cfg.Memory),
+		Busy: math.Float64frombits(n.node.busy.Load()), Processors: runtime.GOMAXPROCS(0), UptimeMillis: time.Since(n.node.started).Milliseconds(),
 	}
 }
 

@@ -106,7 +106,7 @@ func valuePath(key string) string {
 	return "/console/value?id=" + base64.RawURLEncoding.EncodeToString([]byte(key))
 }
 
-var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes"}
+var dataRoutes = []string{"/console/stream", "/console/keys", valuePath("k"), "/console/lookup?key=k", "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes", "/console/clients", "/console/usage", "/console/figures"}
 
 func TestConsoleShowsData(t *testing.T) {
 	t.Parallel()
@@ -170,6 +170,29 @@ func TestConsoleShowsData(t *testing.T) {
 	}
 	m.stop()
 	_, _ = io.Copy(io.Discard, rest) // an open page must not keep the node from stopping
+}
+
+// A page must open a document of any width, and find a member that it does not list.
+func TestConsoleShowsDocumentsAndFilters(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t)
+	c := m.client()
+	var members []string
+	for i := range 6000 {
+		members = append(members, fmt.Sprintf(`"m%d":%d`, i, i))
+	}
+	c.must("+OK", "JSON.SET", "doc", "$", fmt.Sprintf(`{"wide":{%s},"some":{%s},"list":[7,8]}`, strings.Join(members, ","), strings.Join(members[:150], ",")))
+	at := func(name string) string { return valuePath("doc") + "&path=" + url.QueryEscape(`$["`+name+`"]`) }
+	v.get(at("wide"), 200, `"length":6000`, `"nodes":[]`)
+	v.get(at("wide")+"&child=m5999", 200, `"text":"5999"`)
+	v.get(at("wide")+"&child="+url.QueryEscape(`m1","m2`), 200, `"nodes":[]`)
+	v.get(at("list")+"&child=1", 200, `"text":"8"`)
+	if page := v.get(at("some"), 200, `"length":150`); strings.Count(page, `"name"`) != 100 {
+		t.Errorf("the page lists %d of 150 members, want 100", strings.Count(page, `"name"`))
+	}
+	c.must("+OK", "BF.RESERVE", "seen", "0.01", "1000")
+	c.must(":1", "BF.ADD", "seen", "x")
+	v.get(valuePath("seen"), 200, `["Capacity","1000"]`, `["Number of items inserted","1"]`)
 }
 
 // The second node has no --http-addr, and only that node has a client.
@@ -254,11 +277,11 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 		t.Errorf("the list has a key of others: %s", page)
 	}
 	v.get(valuePath("app:1"), 200, "mine")
-	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes"} {
+	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes", "/console/clients", "/console/figures"} {
 		v.get(path, 403, "NOPERM")
 	}
 	events, rest := v.firstBeat()
-	if events["health"]+events["members"]+events["tablets"] != "" || !strings.Contains(events["refused"], "quord.status") {
+	if events["health"]+events["members"]+events["tablets"]+events["changes"] != "" || !strings.Contains(events["refused"], "quord.status") {
 		t.Errorf("a user who only reads keys gets %v", events)
 	}
 	c.must("+OK", "ACL", "SETUSER", "app", "resetpass", ">new")

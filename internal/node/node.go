@@ -57,7 +57,8 @@ type Node struct {
 	saver     *operator.Saver
 	audit     *audit.Log // nil without --audit
 
-	outOfMemory atomic.Bool // the data of the cluster exceeds maxmemory
+	outOfMemory atomic.Bool   // the data of the cluster exceeds maxmemory
+	busy        atomic.Uint64 // the bits of web.Machine.Busy
 	self        ident.NodeID
 	addrs       registry.Addresses
 
@@ -374,7 +375,7 @@ func (n *Node) serve(l listeners) error {
 		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
 	}
 	s, err := server.New(server.Config{
-		Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,

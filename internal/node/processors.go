@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"math"
 	"os"
 	"runtime"
 	"strconv"
@@ -39,6 +40,9 @@ func (n *Node) watchProcessors() {
 				c.SetProcessors(adjustProcessors(now.since(&last)))
 			}
 		})
+		if last.at > 0 && now.at > last.at {
+			n.busy.Store(math.Float64bits(float64(now.used-last.used) / float64(now.at-last.at)))
+		}
 		last = now
 		select {
 		case <-ticker.C:

@@ -332,9 +332,9 @@ func (b *backend) Unsubscribe(topics []pubsub.Topic) {
 func (b *backend) Publish(pub *pubsub.Publication) (waits bool) { return b.node.publisher.publish(pub) }
 
 // AskAll implements server.Backend.
-func (b *backend) AskAll(question []byte) map[string][]byte {
+func (b *backend) AskAll(question []byte, within time.Duration) map[string][]byte {
 	answered := make(signal)
-	q := &pubsub.Question{Text: question, Owner: answered}
+	q := &pubsub.Question{Text: question, Within: within, Owner: answered}
 	var sent bool
 	b.node.publisher.do(func(h *pubsub.Hub) { sent = h.Ask(q) })
 	if sent {

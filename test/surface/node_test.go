@@ -21,6 +21,7 @@ var calls = []call{
 	{"put", "key value"},
 	{"get", "key"},
 	{"scan", ""},
+	{"usage", ""},
 	{"export", "FILE"},
 	{"del", "key"},
 	{"import", "FILE"},
@@ -34,7 +35,7 @@ var calls = []call{
 }
 
 // reports are the command lines whose JSON depends on the moment, and on the node that answers.
-var reports = []call{{"lookup", "key"}, {"status", ""}, {"ring", ""}, {"bench", "--clients 1 --requests 20 --keys 2"}}
+var reports = []call{{"lookup", "key"}, {"status", ""}, {"ring", ""}, {"clients", ""}, {"bench", "--clients 1 --requests 20 --keys 2"}}
 
 var (
 	exposed  = regexp.MustCompile(`(?m)^# TYPE (\w+)`)

@@ -89,9 +89,12 @@ func TestConsole(t *testing.T) {
 	browseData(b)
 	browseRing(b)
 	watchChanges(ctx, b, c, client)
+	browseMachines(b, c.Nodes[4])
+	browseActivity(b, c.Nodes[4])
 
 	b.open("overview")
 	b.sees("#events", `(?s)A split.*has joined.*is down`)
+	b.sees("#events", `CONFIG SET slowlog-log-slower-than 0 by default from 127\.0\.0\.1:\d+ at node [0-9a-f]{8}`)
 	b.sees("#health", "^Healthy")
 	b.sees("#figures", `6 of 7(?s).*2,002`)
 	b.sees("#chart-latency", `p99\.9\s*[\d.]+ m?s`)
@@ -111,7 +114,6 @@ func TestConsole(t *testing.T) {
 func browseData(b *browser) {
 	b.open("data")
 	b.sees("#keyspaces", "session:")
-	b.sees("#slowlog", `(?i)hincrby user:|get session:`)
 	b.sees("#hot tbody", regexp.QuoteMeta(markup)+`\s+[1-9]`)
 	b.press(`#hot button[data-id="0:`+base64.RawURLEncoding.EncodeToString([]byte("scores"))+`"]`, "\r")
 	b.sees("#value", `^scores\s+zset`)
@@ -131,7 +133,30 @@ func browseData(b *browser) {
 	b.sees("#value", "zset, 1,000 elements, of which 100 are shown")
 	b.press("#next", "\r")
 	b.sees("#page", "^Page 2")
+	b.press("#measure-usage", "\r")
+	b.sees("#usage", `(?s)session:\*\s+[\d.]+ KiB\s+1,000 keys.*scores`)
 	b.inEveryLook("data")
+}
+
+func browseMachines(b *browser, dead *cluster.Node) {
+	b.open("machines")
+	b.sees("#usage-of-nodes", `up\s+[\d.]+ [KM]iB [\d.]+ \w+ free of [\d.]+ \w+\s+[\d.]+ MiB .*\s+\d+ % of \d+ %\s+\d+ of [\d,]+\s+[\d.]+ (s|min)`)
+	b.sees("#usage-of-nodes", regexp.QuoteMeta(dead.Addr)+`\s+north\s+down\s+No figures: it is down`)
+	b.press(`#tablet-order [data-id=slots]`, "\r")
+	b.sees("#tablets tbody", `^\s*0–\d+\s+[\d.]+ (Ki)?B`)
+	b.inEveryLook("nodes")
+}
+
+func browseActivity(b *browser, dead *cluster.Node) {
+	b.open("activity")
+	b.sees("#commands", `hincrby\s+[\d,]+\s+[1-9][\d.]*\s+[\d.]+ ms`)
+	b.sees("#slowlog", `(?i)hincrby user:|get session:`)
+	b.sees("#clients", `default\s+127\.0\.0\.1\s+go-redis`)
+	for _, part := range []string{"#commands", "#slowlog", "#clients"} {
+		b.sees(part, regexp.QuoteMeta(dead.Addr)+", which is down")
+	}
+	b.await(`document.querySelectorAll("main img, main script").length`, "^0$")
+	b.inEveryLook("activity")
 }
 
 func browseRing(b *browser) {

@@ -29,6 +29,7 @@ var (
 	SortedSets3        = define(three, "`AGGREGATE COUNT` and `GEOSEARCH ... BYPOLYGON` work.")
 	Streams3           = define(three, "XACKDEL, XDELEX, XNACK, XCFGSET, XIDMPRECORD, `XREADGROUP ... CLAIM`, `XADD ... IDMP`, and trimming with KEEPREF, DELREF or ACKED work. RESTORE keeps their state.")
 	BloomFilters       = define(three, "The commands BF.* keep Bloom filters.")
+	Reports            = define(three, "Scripts know QUORD.SLOWLOG, QUORD.CLIENTS and QUORD.USAGE, and refuse them. Clients may use them in every format.")
 	DatabaseRules      = define(three, "The ACL rules `db=` and `resetdbs` restrict a user to some databases.")
 )
 

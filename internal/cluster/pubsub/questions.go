@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,6 +17,8 @@ type Question struct {
 	Text []byte
 	// To is the only node to ask, unless it is zero.
 	To ident.NodeID
+	// Within is how long the question waits for its answers; 0 means questionTimeout.
+	Within time.Duration
 	// Owner is notified when all nodes have answered, except for those that are late or do not answer in time.
 	Owner Waiter
 	// Answers are the answers, in any order, and From their nodes.
@@ -84,7 +87,7 @@ func (h *Hub) giveUpQuestions(id ident.NodeID) {
 // tickQuestions ends questions that have not been answered in time. It returns true if others remain.
 func (h *Hub) tickQuestions() bool {
 	for _, ticket := range slices.Sorted(maps.Keys(h.questions)) {
-		if q := h.questions[ticket]; h.now-q.at >= questionTimeout {
+		if q := h.questions[ticket]; h.now-q.at >= cmp.Or(q.Within, questionTimeout) {
 			delete(h.questions, ticket)
 			h.notify(q.Owner)
 		}

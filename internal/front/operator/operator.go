@@ -85,8 +85,13 @@ func withAdminTimeout[T any](c call, out []byte, fn func(ctx context.Context) (T
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.Timeout)
 	defer cancel()
 	v, err := fn(ctx)
+	return c.AppendResult(out, v, err)
+}
+
+// AppendResult appends a value of package admin, or else the error.
+func (o *Operator) AppendResult(out []byte, v any, err error) []byte {
 	if err != nil {
-		return c.AppendFailure(out, err)
+		return o.AppendFailure(out, err)
 	}
 	return appendTree(out, v)
 }

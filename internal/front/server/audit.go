@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/audit"
+	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -82,16 +83,16 @@ func (t *trail) refusal(r users.Refusal, name string) {
 }
 
 // flushedByScript records a command on all keys that a script has executed. words are its name, its database and its arguments.
-func (t *trail) flushedByScript(words [][]byte) {
-	if t == nil {
-		return
-	}
-	o := *t.origin()
-	o.database, _ = command.ParseDatabase(words[1]) // the node has written this number itself
+func flushedByScript(c *session, words [][]byte) {
+	database, _ := command.ParseDatabase(words[1]) // the node has written this number itself
 	args := slices.Concat(words[:1], words[2:])
-	e := t.administration(&o, command.Resolve(args), args)
-	e.Outcome = "OK"
-	t.log.Note(e)
+	spec := command.Resolve(args)
+	noteChange(c, database, spec, args, "OK")
+	if t := c.trail; t != nil {
+		e := t.administration(&origin{user: c.rights.name(), database: database}, spec, args)
+		e.Outcome = "OK"
+		t.log.Note(e)
+	}
 }
 
 // administration returns the event of an administrative command, without an outcome.
@@ -127,13 +128,59 @@ func audited(spec *eval.Spec, handle handler) handler {
 		}
 		before := len(out)
 		out = handle(c, args, out)
-		e.Outcome = outcomeOf(out[before:])
-		if reply := out[before:]; e.Outcome == request.Busy.Word() && (bytes.Contains(reply, []byte("no answer within")) || bytes.Contains(reply, []byte("is stopping"))) {
-			e.Outcome = request.Unknown.Word() // the node has stopped waiting for the change
-		}
+		e.Outcome = outcomeOfHandler(out[before:])
 		c.trail.log.Note(e)
 		return out
 	}
+}
+
+// outcomeOfHandler is like outcomeOf for the reply of a handler, which may have stopped waiting for its change.
+func outcomeOfHandler(reply []byte) string {
+	outcome := outcomeOf(reply)
+	if outcome == request.Busy.Word() && (bytes.Contains(reply, []byte("no answer within")) || bytes.Contains(reply, []byte("is stopping"))) {
+		return request.Unknown.Word()
+	}
+	return outcome
+}
+
+// noteChange logs a command that is a report.Change, with or without an audit log. It leaves out one that had no effect.
+func noteChange(c *session, database uint8, spec *eval.Spec, args [][]byte, outcome string) {
+	if !report.IsChange(spec.FullName(), args) || outcome != "OK" && outcome != request.Unknown.Word() && outcome != request.NoQuorum.Word() {
+		return
+	}
+	shown := shownInAudit(spec, args)
+	c.srv.reports.Changes.Note(report.Change{
+		Command: spec.FullName(), Args: strings.Join(shown.List, " "), Database: database, User: c.rights.name(), Addr: c.addr, Outcome: outcome,
+	})
+}
+
+// noted returns a handler that calls noteChange after handle.
+func noted(spec *eval.Spec, handle handler) handler {
+	return func(c *session, args [][]byte, out []byte) []byte {
+		before := len(out)
+		out = handle(c, args, out)
+		noteChange(c, uint8(c.database.Load()), spec, args, outcomeOfHandler(out[before:]))
+		return out
+	}
+}
+
+// noteQueuedChanges calls noteChange for the commands of a transaction that tablets have executed. reply has only their replies.
+func noteQueuedChanges(c *session, queue []queuedCommand, reply []byte) {
+	if resp.IsNullArray(reply) { // a watched key has changed
+		return
+	}
+	_, replies, _ := resp.Elements(reply) // none after an error, which is the outcome of all
+	outcome := outcomeOf(reply)
+	eachQueued(&origin{database: uint8(c.database.Load())}, queue, func(i int, o *origin) {
+		q := &queue[i]
+		if q.own {
+			return
+		}
+		if size, err := resp.Len(replies); err == nil {
+			outcome, replies = outcomeOf(replies[:size]), replies[size:]
+		}
+		noteChange(c, o.database, q.entry.spec, q.args, outcome)
+	})
 }
 
 // announceCall announces a command for a tablet if it is administrative. It returns the text of an error, or "".

@@ -29,7 +29,7 @@ var (
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
 		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
-		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt`)
+		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt quord.slowlog quord.clients`)
 	// withoutSecrets have only arguments that the log may show.
 	withoutSecrets = nameSet(`acl|deluser swapdb function|delete client|kill client|pause client|unblock quord.remove quord.replace
 		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer`)
@@ -70,6 +70,8 @@ func shownInAudit(spec *eval.Spec, args [][]byte) (shown audit.Names) {
 				shown.Add([]byte(word))
 			}
 			return shown
+		case name == "acl|setuser" && i == 0 && len(arg) > 0 && bytes.ContainsAny(arg[:1], "><#!"): // a rule in the place of the name
+			arg = redacted
 		case withoutSecrets[name], name == "quord.leaf", name == "acl|setuser" && i == 0, isToken(spec.Arguments, arg) && name != "acl|setuser":
 		case name == "acl|setuser":
 			arg = []byte(acl.WithoutSecret(audit.Text(arg)))

@@ -71,9 +71,9 @@ type Backend interface {
 	// Publish sends a message to the other nodes with subscribers, and sets its Patterns. It returns true if the owner
 	// will be notified when these nodes have answered, after pubsub.Patience at the latest.
 	Publish(p *pubsub.Publication) (waits bool)
-	// AskAll asks all other nodes a question, which their Server.Answer answers. It returns the answers that come in time, by
-	// the IDs that their nodes have in the Topology.
-	AskAll(question []byte) (answers map[string][]byte)
+	// AskAll asks all other nodes a question, which their Server.Answer answers. It returns the answers that come within a time,
+	// by the IDs that their nodes have in the Topology. 0 means ten seconds.
+	AskAll(question []byte, within time.Duration) (answers map[string][]byte)
 
 	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node,
 	// and on the connected nodes that answer in time.

@@ -437,7 +437,7 @@ func (n *fakeNode) Publish(p *pubsub.Publication) bool {
 }
 
 // AskAll answers as another node with one subscriber of each channel.
-func (n *fakeNode) AskAll(question []byte) map[string][]byte {
+func (n *fakeNode) AskAll(question []byte, _ time.Duration) map[string][]byte {
 	if !n.async {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -131,6 +132,26 @@ func (c *session) describe(now time.Time) string {
 		c.id, c.addr, c.laddr, name, int64(max(0, now.Sub(c.since)).Seconds()), int64(max(0, idle).Seconds()), cmp.Or(flags, "N"), c.database.Load(),
 		counts[pubsub.Channel].Load(), counts[pubsub.Pattern].Load(), counts[pubsub.Shard].Load(), queued, waiting, bytes, last,
 		c.rights.name(), redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load(), capabilities)
+}
+
+// connections describes all sessions for a report.
+func (s *Server) connections() []admin.Connection {
+	sessions, now := s.all(), s.cfg.Now()
+	list := make([]admin.Connection, len(sessions))
+	for i, c := range sessions {
+		c.mu.Lock()
+		name, library := c.name, strings.TrimSpace(c.libName+" "+c.libVer)
+		c.mu.Unlock()
+		list[i] = admin.Connection{
+			ID: c.id, Addr: c.addr, User: c.rights.name(), Name: name, Library: library, Database: int(c.database.Load()),
+			AgeSec: int64(max(0, now.Sub(c.since)).Seconds()), IdleSec: int64(max(0, now.Sub(time.Unix(0, c.active.Load()))).Seconds()),
+			Blocked: c.blocked.Load() != nil, Commands: c.commands.Load(), BytesIn: c.in.Load(), BytesOut: c.out.Load(),
+		}
+		if e := c.last.Load(); e != nil {
+			list[i].LastCommand = e.name
+		}
+	}
+	return list
 }
 
 // clientList implements CLIENT LIST, with filters that must all match.

@@ -18,6 +18,8 @@ import (
 type Config struct {
 	// Password is that of the default user, unless the cluster has one. If both are empty, this user needs none.
 	Password string
+	// NodeID is the id of this node.
+	NodeID string
 	// Rescue gives all rights to clients on loopback, whatever password they send.
 	Rescue bool
 	// Audit is the audit log, or nil. It also gets the writes of the users in AuditWrites.

@@ -98,6 +98,9 @@ func (c *session) planExec(b *batch, k *call) {
 	if len(cmd.Args) > emptyTransaction {
 		reply = b.answer(b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o), nil)
 	}
+	if p.flushes {
+		noteQueuedChanges(c, t.queue, reply)
+	}
 	b.inline = c.execMixed(b, t.queue, reply, b.inline)
 }
 
@@ -107,7 +110,8 @@ type execPlan struct {
 	content  eval.Transaction
 	database uint8 // of the next command
 	write    bool  // a command writes
-	own      bool  // the session executes a command itself
+	own      bool  // the session executes a command itself, or waits for the reply because of flushes
+	flushes  bool  // a command changes a whole database
 
 	tablet    uint32 // of all keys
 	known     bool   // there was a key
@@ -117,12 +121,16 @@ type execPlan struct {
 // add adds a queued command. A command on the whole keyspace concerns all tablets.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
-	if spec.Where != eval.Tablet && (spec.Where != eval.Cluster || spec.Inside == nil) {
+	switch {
+	case spec.Where == eval.Tablet:
+	case spec.Where != eval.Cluster || spec.Inside == nil:
 		q.own, p.own = true, true
 		if n, selects := q.selects(); selects {
 			p.database = n
 		}
 		return
+	case spec.IsWrite():
+		p.flushes, p.own = true, true
 	}
 	p.content.Commands = append(p.content.Commands, eval.Command{Args: q.args, Database: p.database})
 	p.write = p.write || spec.IsWrite()

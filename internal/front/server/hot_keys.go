@@ -64,7 +64,7 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	hides := func(database int, key string) bool {
 		return !mayRead(&c.rights.now().Rights, uint8(database), []byte(key))
 	}
-	hidesPrefix := func(p admin.Prefix) bool { return c.rights.now().RestrictsDatabases() || hides(0, p.Prefix) } // it may be of any database
+	hidesPrefix := func(p admin.Prefix) bool { return !mayReadPrefix(&c.rights.now().Rights, p.Prefix) }
 	return s.operator.Status(s.ctx, out, func(status *admin.Status) {
 		keys := hot.Sum(append(s.hot.Metrics().Hottest, s.othersHotKeys.ask(s.backend)...))
 		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
@@ -103,7 +103,7 @@ func (o *othersHotKeys) ask(backend Backend) []admin.HotKey {
 		q = &hotKeysAnswers{until: time.Now().Add(hotKeysWait), done: make(chan struct{})}
 		o.question = q
 		go func() {
-			for _, report := range backend.AskAll(resp.AppendCommand(nil, "quord.status", hotKeysQuestion)) {
+			for _, report := range backend.AskAll(resp.AppendCommand(nil, "quord.status", hotKeysQuestion), 0) {
 				q.keys = append(q.keys, hot.DecodeReport(report)...)
 			}
 			o.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/serving/hot"
@@ -100,7 +101,7 @@ type others struct {
 	reports map[string][]byte
 }
 
-func (o others) AskAll([]byte) map[string][]byte {
+func (o others) AskAll([]byte, time.Duration) map[string][]byte {
 	<-o.signal
 	return o.reports
 }

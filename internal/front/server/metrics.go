@@ -173,6 +173,12 @@ func (m *Metrics) add(e *entry) {
 	}
 }
 
+// Resident returns the process's resident set size in bytes.
+func (s *Server) Resident() uint64 {
+	now, _ := resident()
+	return now
+}
+
 // nodeTotals returns the metrics of the node, with the keys that were read in copies.
 func (s *Server) nodeTotals() NodeMetrics {
 	f, copies := s.backend.Metrics(), s.hot.Metrics()

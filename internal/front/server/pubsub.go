@@ -32,7 +32,7 @@ func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
 	if t == nil || t.Counts(t.Nodes[0].ID) {
 		texts = append(texts, c.srv.Answer(question))
 	}
-	for node, text := range c.srv.backend.AskAll(question) {
+	for node, text := range c.srv.backend.AskAll(question, 0) {
 		if t == nil || t.Counts(node) {
 			texts = append(texts, text)
 		}
@@ -62,7 +62,7 @@ func ofOtherMaster(c *session, subcommand string) func(channel []byte) bool {
 }
 
 // Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone,
-// its hot keys, or the answer of its console. It may take as long as AdminTimeout.
+// its hot keys, its part of a report, or the answer of its console. It may take as long as AdminTimeout.
 func (s *Server) Answer(question []byte) []byte {
 	v, _, err := resp.Parse(question)
 	if err != nil || len(v.Elems) < 2 {
@@ -82,6 +82,10 @@ func (s *Server) Answer(question []byte) []byte {
 		return s.ownClients(pubsub.Shard, args)
 	case hotKeysQuestion:
 		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
+	case reportQuestion:
+		if len(args) == 1 {
+			return s.reports.Answer(args[0].Text)
+		}
 	case consoleQuestion:
 		if s.cfg.AnswerConsole != nil && len(args) == 1 {
 			return s.cfg.AnswerConsole(args[0].Text)

@@ -52,7 +52,7 @@ func (b *batch) Effect(words [][]byte) {
 	case is(words[0], command.RefusedEffect):
 		b.session.rights.note(users.NewRefusal(string(words[1]), "lua", words[2], words[3]), "script")
 	case is(words[0], command.FlushedEffect):
-		b.session.trail.flushedByScript(words[1:])
+		flushedByScript(b.session, words[1:])
 	case is(words[0], "spublish"):
 		b.send(b.srv, pubsub.Shard, words[1], words[2])
 	default:

@@ -17,6 +17,8 @@ import (
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/front/usage"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -30,6 +32,8 @@ type Server struct {
 	backend  Backend
 	fanout   fanout.Fanout
 	operator *operator.Operator
+	reports  *report.Reports
+	usage    *usage.Meter
 	table    map[*eval.Spec]*entry
 	unknown  *entry // counts commands that are not in the table
 	batches  sync.Pool
@@ -111,6 +115,9 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		return nil, err
 	}
 	for spec, e := range s.table {
+		if report.MayChange(e.name) {
+			e.handle = noted(spec, e.handle)
+		}
 		if cfg.Audit != nil && e.handle != nil && mayAdminister(spec) {
 			e.handle, e.barrier = audited(spec, e.handle), true // the lines keep the order of the commands
 		}
@@ -122,6 +129,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		Node: backend, Fanout: s.fanout, NodeID: func() string { return backend.Identity().NodeID },
 		Timeout: cfg.AdminTimeout, Stopping: s.stopping,
 	})
+	s.reports, s.usage = newReports(s), usage.New(backend)
 	return s, nil
 }
 

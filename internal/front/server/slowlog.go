@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -14,7 +15,7 @@ const (
 	// maxSlowlog bounds slowlog-max-len. An entry takes at most about 5 KB.
 	maxSlowlog = 10_000
 	// An entry shows at most slowArgs arguments, and slowArgBytes of each, as in Redis.
-	slowArgs, slowArgBytes = 32, 128
+	slowArgs, slowArgBytes = 32, report.ShownBytes
 )
 
 // slowlog holds the latest slow commands of this node's clients, for SLOWLOG. The time of a command begins when it was
@@ -31,6 +32,10 @@ type slowEntry struct {
 	took         time.Duration
 	args         [][]byte
 	client, name string
+	// SLOWLOG lacks the rest. database may be report.AnyDatabase.
+	user                string
+	database, pipelined int
+	omits               bool // some arguments are left out
 }
 
 // add records a command, and removes the oldest ones beyond limit.
@@ -80,7 +85,33 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 	c.mu.Unlock()
 	c.srv.slowlog.add(slowEntry{
 		at: c.srv.cfg.Now(), took: took, args: shownArgs(b.calls[i].args, len(b.calls)-1), client: c.addr, name: name,
+		user: c.rights.name(), database: databaseOf(c, b.calls[i:]), pipelined: len(b.calls) - 1, omits: len(b.calls[i].args) > slowArgs,
 	}, p.slowlogLen)
+}
+
+// databaseOf returns the database of the first of the session's latest calls, or report.AnyDatabase if they may have changed it.
+func databaseOf(c *session, calls []call) int {
+	selects := func(q queuedCommand) bool { return q.entry.name == "select" }
+	for _, k := range calls {
+		if k.entry.name == "select" || k.entry.name == "reset" || slices.ContainsFunc(k.queue, selects) {
+			return report.AnyDatabase
+		}
+	}
+	return int(c.database.Load())
+}
+
+// list returns the entries for a report, the oldest first.
+func (l *slowlog) list() []report.Slow {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := make([]report.Slow, len(l.entries))
+	for i, e := range l.entries {
+		list[i] = report.Slow{
+			TimeMicros: e.at.UnixMicro(), Micros: e.took.Microseconds(), Args: e.args[:len(e.args)-min(e.pipelined, 1)], Omits: e.omits,
+			Database: e.database, Pipelined: e.pipelined, User: e.user, Addr: e.client, Name: e.name,
+		}
+	}
+	return list
 }
 
 // secret reports whether the arguments of a command may hold a password.

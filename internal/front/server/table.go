@@ -73,6 +73,7 @@ var handlers = map[string]handler{
 	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
 	"quord.session": (*session).quordSession, "quord.attempt": (*session).quordAttempt, "quord.status": quordStatus,
+	"quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
 	"asking": clusterOnly(acceptMode),
 
 	"role": role, "lastsave": (*session).lastSave, "save": save,

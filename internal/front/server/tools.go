@@ -1,16 +1,23 @@
 package server
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/front/usage"
+	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// Commands that tools send to find out what kind of server this is.
+// Commands that tools send to find out what kind of server this is, and what its clients do.
 
 // reply returns a handler that always gives the same reply.
 func reply(text []byte) handler {
@@ -76,4 +83,58 @@ func (c *session) aclGenPass(args [][]byte, out []byte) []byte {
 	var random [maxBits / 8]byte
 	_, _ = rand.Read(random[:]) // never fails
 	return resp.AppendBulk(out, hex.EncodeToString(random[:])[:(bits+bitsPerDigit-1)/bitsPerDigit])
+}
+
+// reportQuestion marks a question of another node's Reports; see Server.Answer.
+const reportQuestion = "report"
+
+func newReports(s *Server) *report.Reports {
+	return report.New(report.Config{
+		Self: s.cfg.NodeID, Ring: s.backend.Ring, Slow: s.slowlog.list, Connections: s.connections,
+		Stopping: s.stopping, Now: s.cfg.Now, Log: s.cfg.Log,
+		Ask: func(question []byte, within time.Duration) map[string][]byte {
+			return s.backend.AskAll(resp.AppendCommand(nil, "quord.status", reportQuestion, string(question)), within)
+		},
+	})
+}
+
+// Reports returns the reports about the clients of all nodes.
+func (s *Server) Reports() *report.Reports { return s.reports }
+
+func viewerOf(a *users.Account) report.Viewer {
+	return report.Viewer{Name: a.Name, Rights: &a.Now().Rights}
+}
+
+// quordReport implements QUORD.SLOWLOG and QUORD.CLIENTS.
+func quordReport(c *session, args [][]byte, out []byte) []byte {
+	ctx, cancel := context.WithTimeout(c.srv.stopping, c.srv.cfg.AdminTimeout)
+	defer cancel()
+	result, err := c.srv.reports.Execute(ctx, viewerOf(c.rights.account.Load()), args)
+	return appendReport(c, out, result, err)
+}
+
+// quordUsage implements QUORD.USAGE.
+func quordUsage(c *session, args [][]byte, out []byte) []byte {
+	o, err := usage.Parse(args)
+	if err != nil {
+		return appendReport(c, out, nil, err)
+	}
+	ctx, cancel := context.WithTimeout(c.srv.stopping, usage.Timeout)
+	defer cancel()
+	result, err := measureUsage(ctx, c.srv, viewerOf(c.rights.account.Load()), o)
+	return appendReport(c, out, result, err)
+}
+
+// measureUsage measures the keys that a user may list and read.
+func measureUsage(ctx context.Context, s *Server, v report.Viewer, o usage.Options) (admin.Usage, error) {
+	o.Lists = func(database uint8) error { return v.Require(database, "SCAN", "0") }
+	o.Reads = func(database uint8, key []byte) bool { return v.Rights.All() || mayRead(v.Rights, database, key) }
+	return s.usage.Measure(ctx, o)
+}
+
+func appendReport(c *session, out []byte, result any, err error) []byte {
+	if errors.As(err, new(report.Denied)) {
+		return resp.AppendError(out, err.Error())
+	}
+	return c.srv.operator.AppendResult(out, result, err)
 }

@@ -2,14 +2,15 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/audit"
+	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/front/usage"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -60,6 +61,14 @@ func (s *Server) VisitAs(ctx context.Context, user, password string, client net.
 	return &Visitor{HasPassword: !anyPassword, srv: s, account: account, version: version, client: client}
 }
 
+// Viewer returns the user for Server.Reports.
+func (v *Visitor) Viewer() report.Viewer { return viewerOf(v.account) }
+
+// Usage measures the keys that the user may read.
+func (v *Visitor) Usage(ctx context.Context, o usage.Options) (admin.Usage, error) {
+	return measureUsage(ctx, v.srv, v.Viewer(), o)
+}
+
 // Name returns the name of the user.
 func (v *Visitor) Name() string { return v.account.Name }
 
@@ -68,15 +77,21 @@ func (v *Visitor) Outdated() bool { return v.version.Deleted || v.account.Now() 
 
 // Check returns the error NOPERM if the user may not execute a command of the table in a database. It records no refusal.
 func (v *Visitor) Check(database uint8, words ...string) error {
-	if refusal := v.refusal(database, words...); refusal.Reason != acl.Allowed {
-		return errors.New(refusal.Reply("NOPERM ", v.Name()))
-	}
-	return nil
+	return v.Viewer().Require(database, words...)
 }
 
 // MayRead reports whether the user may read a key or ask for its type.
 func (v *Visitor) MayRead(database uint8, key []byte) bool {
 	return mayRead(&v.account.Now().Rights, database, key)
+}
+
+// MayReadPrefix reports whether the user may know a prefix, which may be of any database.
+func (v *Visitor) MayReadPrefix(prefix string) bool {
+	return mayReadPrefix(&v.account.Now().Rights, prefix)
+}
+
+func mayReadPrefix(r *acl.Rights, prefix string) bool {
+	return !r.RestrictsDatabases() && mayRead(r, 0, []byte(prefix))
 }
 
 func mayRead(r *acl.Rights, database uint8, key []byte) bool {
@@ -85,14 +100,6 @@ func mayRead(r *acl.Rights, database uint8, key []byte) bool {
 		return command.Resolve(args).CheckRights(r, database, args).Reason == acl.Allowed
 	}
 	return allows("GET") || allows("TYPE")
-}
-
-func (v *Visitor) refusal(database uint8, words ...string) eval.Refusal {
-	args := make([][]byte, len(words))
-	for i, word := range words {
-		args[i] = []byte(word)
-	}
-	return command.Resolve(args).CheckRights(&v.account.Now().Rights, database, args)
 }
 
 // Connect returns a connection within the process on which the user is logged in. The caller must close it.

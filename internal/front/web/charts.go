@@ -20,15 +20,24 @@ const (
 	stepsInAnswers = 100 * maxSteps
 )
 
-// Watch notes the events of the cluster, and extends the charts while a page is open. It returns when ctx ends.
+// fetchEvery is the interval at which a node with an open page asks the others for the changes that it has missed.
+const fetchEvery = time.Minute
+
+// Watch notes the events of the cluster. While a page is open, it extends the charts and fetches changes. It returns when ctx ends.
 func (c *Console) Watch(ctx context.Context) {
 	ticker := time.NewTicker(step)
 	defer ticker.Stop()
+	var fetched time.Time
 	for {
 		select {
 		case <-ticker.C:
-			if c.cfg.Server() != nil {
+			s := c.cfg.Server()
+			if s != nil {
 				c.feeds[0].current(ctx)
+			}
+			if s != nil && len(c.streams) > 0 && time.Since(fetched) >= fetchEvery {
+				s.Reports().Changes.Fetch()
+				fetched = time.Now()
 			}
 		case <-c.charts.wanted:
 			if members := int(c.members.Load()); members > 0 {
@@ -48,7 +57,7 @@ func (c *Console) extendCharts(ctx context.Context, now time.Time, members int) 
 	}
 	total := make(sums, missing.Steps)
 	total.add(c.history.during(now, missing))
-	answers, _ := c.cfg.Node.Ask(ctx, "", question{Counts: &missing}.encode()) // fails only while the node stops
+	answers, _ := c.cfg.Node.Ask(ctx, "", question{Counts: &missing}.encode(), 0) // fails only while the node stops
 	for _, text := range answers {
 		if a, err := decodeAnswer(text); err == nil && len(a.Counts) == missing.Steps {
 			total.add(a.Counts)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -20,12 +21,16 @@ type answering struct {
 }
 
 // Ask implements Node.
-func (a answering) Ask(_ context.Context, _ string, text []byte) ([][]byte, error) {
+func (a answering) Ask(_ context.Context, _ string, text []byte, _ time.Duration) (map[string][]byte, error) {
 	var q question
 	if err := json.Unmarshal(text, &q); err != nil {
 		return nil, err
 	}
-	return a.answers(*q.Counts), nil
+	answers := map[string][]byte{}
+	for i, text := range a.answers(*q.Counts) {
+		answers[strconv.Itoa(i)] = text
+	}
+	return answers, nil
 }
 
 func TestChartsAddUpAllNodes(t *testing.T) {

@@ -4,19 +4,22 @@
 // two modules of d3. The routes under /console/ serve only these pages, so their JSON may change with any release:
 //
 //	session    the visitor's user; login and logout change it
-//	stream     server-sent events: the status, the nodes, the tablets and the last hour (see feeds)
+//	stream     server-sent events: the status, the nodes, the tablets, the events and the last hour (see feeds)
 //	lookup     the way of a key through the ring
 //	routes     the fingers and successors of a node
 //	keys       a page of the keys with a prefix
 //	value      the beginning of a value, or one level of a JSON document
 //	notable    the hot keys, and the largest collection
-//	keyspaces  the keyspaces and their promises
-//	slowlog    the slow log of this node
+//	keyspaces  the keyspaces with their promises and limits, and the families
+//	figures    each node's disk, memory, processor and connections, and the calls of each command
+//	slowlog    the slow logs of all nodes
+//	clients    the connections of all nodes
+//	usage      the keys and bytes by prefix
 //
 // A visitor has the rights of a user. Data is read by commands on a connection within the process, so the checks of all
-// clients apply. The stream asks for the commands that report the same: QUORD.STATUS, QUORD.RING and INFO. A visitor without
-// a password is served only under the node's own host names, because a foreign page can make its name point to this node
-// (DNS rebinding).
+// clients apply. The stream and the reports ask for the right to a command that tells the same, such as INFO or CLIENT LIST.
+// A visitor without a password is served only under the node's own host names, because a foreign page can make its name point
+// to this node (DNS rebinding).
 //
 // The charts show the whole cluster. Each node records the counters of its own clients (history). While a page is open, its node
 // asks all others for theirs, and adds them up (charts).

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -25,14 +26,22 @@ type jsonNode struct {
 
 var errChanged = &failure{http.StatusConflict, "the document has changed: open it again"}
 
-// readDocument returns the first children of the node at a path, or the root for the empty path.
+// maxListed is the number of members up to which an object's names are read. No command returns only the first ones.
+const maxListed = 5000
+
+// readDocument returns the first children of the node at a path, or the root for the empty path. With the parameter child, it returns
+// only the member with that name, or the element with that index.
 func readDocument(q *query, key, path string) (any, error) {
 	v := value{Type: rdb.JSONType, Length: 1, Columns: []string{}, Rows: [][]string{}, Nodes: []jsonNode{{Name: "$"}}}
 	var err error
-	if path != "" {
-		if v.Nodes, v.Length, err = childrenAt(q, key, path); err != nil {
-			return nil, err
-		}
+	switch {
+	case path != "" && q.Has("child"):
+		v.Nodes, err = childAt(q, key, path, q.Get("child"))
+	case path != "":
+		v.Nodes, v.Length, err = childrenAt(q, key, path)
+	}
+	if err != nil {
+		return nil, err
 	}
 	var all, short []*jsonNode
 	for i := range v.Nodes {
@@ -64,9 +73,16 @@ func readDocument(q *query, key, path string) (any, error) {
 }
 
 // childrenAt returns the names of the first children of a node, and the number of all. It leaves out members with very long names,
-// which would not fit into a path.
+// which would not fit into a path, and all those of an object with more than maxListed.
 func childrenAt(q *query, key, path string) (children []jsonNode, all int64, err error) {
 	children = []jsonNode{}
+	members, err := q.forEach(1, "JSON.OBJLEN", key, path)
+	if err != nil {
+		return nil, 0, err
+	}
+	if all, _ = members[0].Int(); all > maxListed {
+		return children, all, nil
+	}
 	names, err := q.forEach(1, "JSON.OBJKEYS", key, path)
 	if err != nil {
 		return nil, 0, err
@@ -88,6 +104,23 @@ func childrenAt(q *query, key, path string) (children []jsonNode, all int64, err
 		children = append(children, jsonNode{Name: strconv.Itoa(i), selector: strconv.Itoa(i)})
 	}
 	return children, all, nil
+}
+
+// childAt returns the child of a node that has a name or an index, as a list of one or none.
+func childAt(q *query, key, path, name string) ([]jsonNode, error) {
+	kind, err := q.forEach(1, "JSON.TYPE", key, path)
+	if err != nil {
+		return nil, err
+	}
+	child := jsonNode{Name: display(name, maxText), selector: string(jsontext.AppendQuoted(nil, []byte(name)))}
+	if index, err := strconv.ParseUint(name, 10, 31); err == nil && string(kind[0].Text) == "array" {
+		child.selector = strconv.FormatUint(index, 10)
+	}
+	_, err = q.forEach(1, "JSON.TYPE", key, pathTo(path, &child))
+	if errors.Is(err, errChanged) {
+		return []jsonNode{}, nil
+	}
+	return []jsonNode{child}, err
 }
 
 // pathTo returns the path to some children of a node, or to the root if parent is empty.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"sync"
@@ -72,6 +73,7 @@ func (c *Console) newFeeds() []*feed {
 				return nil, 0, err
 			}
 			c.members.Store(int64(len(members.Nodes)))
+			c.proposed.Store(&cmp.Or(status.Families, &admin.FamilyStatus{}).Proposed)
 			return c.journal.observe(time.Now(), withoutKeys(status), members), keepFor(len(members.Nodes), 100), nil
 		}},
 		{name: "members", right: "QUORD.RING", read: func(ctx context.Context) (any, time.Duration, error) {

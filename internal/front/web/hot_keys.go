@@ -2,6 +2,7 @@ package web
 
 import (
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -49,8 +50,24 @@ func number(object resp.Value, name string) int64 {
 	return n
 }
 
-// withoutKeys returns a status that names no key, for all visitors.
+// withoutKeys returns a status that names no key and no prefix, for all visitors.
 func withoutKeys(s admin.Status) admin.Status {
 	s.LargestCollection, s.HotKeys, s.Transactions.BusiestPrefixes = nil, nil, nil
+	s.LargestSlot = nil
+	if f := s.Families; f != nil {
+		s.Families = &admin.FamilyStatus{Learned: f.Learned, Advice: f.Advice}
+	}
 	return s
+}
+
+// proposedPrefixes returns the first prefixes that the cluster could keep together, of those that the visitor may read.
+func (c *Console) proposedPrefixes(v *server.Visitor) []string {
+	const shown = 5
+	names := []string{}
+	for _, p := range *c.proposed.Load() {
+		if len(names) < shown && v.MayReadPrefix(p.Prefix) {
+			names = append(names, display(p.Prefix, maxText))
+		}
+	}
+	return names
 }

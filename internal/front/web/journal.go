@@ -10,11 +10,12 @@ import (
 
 const maxEvents = 50
 
-// event is a change of the cluster. Its Tone is "good", "bad" or "".
+// event is a change of the cluster. Its Tone is "good", "warn", "bad" or "". Text follows Command, if there is one.
 type event struct {
 	TimeMillis int64  `json:"time_ms"`
 	Tone       string `json:"tone"`
 	Text       string `json:"text"`
+	Command    string `json:"command,omitempty"`
 }
 
 // repair is the progress of the tablets that lack replicas or are being moved.
@@ -39,7 +40,7 @@ type journal struct {
 // observe notes the changes since the previous call.
 func (j *journal) observe(now time.Time, status admin.Status, members Members) health {
 	note := func(tone, format string, args ...any) {
-		j.events = keepLast(append(j.events, event{now.UnixMilli(), tone, fmt.Sprintf(format, args...)}), maxEvents)
+		j.events = keepLast(append(j.events, event{TimeMillis: now.UnixMilli(), Tone: tone, Text: fmt.Sprintf(format, args...)}), maxEvents)
 	}
 	if j.seen {
 		compareMembers(j.members, members.Nodes, note)
@@ -89,6 +90,15 @@ func compareStatus(before, now *admin.Status, note noteFunc) {
 	}
 	if was := before.Upgrade.Format; was > 0 && now.Upgrade.Format > was {
 		note("", "The format is now %d", now.Upgrade.Format)
+	}
+	switch {
+	case before.Move == nil && now.Move != nil:
+		note("", "Keys have begun to move to other slots")
+	case before.Move != nil && now.Move == nil:
+		note("", "The move of keys has ended")
+	}
+	if f := now.Families; f != nil && f.Learned > 0 && (before.Families == nil || f.Learned > before.Families.Learned) {
+		note("", "The cluster has learned to keep a prefix together, %d in all", f.Learned)
 	}
 	isNew := func(b, old *admin.Backup) bool { return b != nil && (old == nil || *b != *old) }
 	if b := now.Backups.Latest; isNew(b, before.Backups.Latest) {

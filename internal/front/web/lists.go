@@ -1,32 +1,67 @@
 package web
 
-import (
-	"strings"
-
-	"github.com/quorddb/quord/internal/redis/resp"
-)
+import "github.com/quorddb/quord/internal/redis/resp"
 
 // keyspace is a part of admin.Keyspace or admin.Family.
 type keyspace struct {
 	Prefix  string `json:"prefix"`
 	DB      int64  `json:"db"`
 	Promise string `json:"promise"`
+	// Learned is set for a family. Slot and Tablet are -1 unless the keys are kept together.
+	Learned bool   `json:"learned"`
+	Slot    int64  `json:"slot"`
+	Tablet  int64  `json:"tablet"`
+	State   string `json:"state"`
+	// Limit is nil if the keyspace is not counted.
+	Limit *limit `json:"limit"`
 }
 
+// limit is a part of admin.Limit.
+type limit struct {
+	MaxMemory int64 `json:"maxmemory"`
+	Keys      int64 `json:"keys"`
+	Bytes     int64 `json:"bytes"`
+	Counted   int64 `json:"counted_percent"`
+	Full      bool  `json:"full"`
+	Hits      int64 `json:"hits"`
+	Misses    int64 `json:"misses"`
+	Evictions int64 `json:"evictions"`
+}
+
+// readKeyspaces answers with the keyspaces and the families whose keys the visitor may read.
 func readKeyspaces(q *query) (any, error) {
 	reply, err := q.do("QUORD.KEYSPACE", "LIST")
 	if err != nil {
 		return nil, err
 	}
 	list := []keyspace{}
-	for _, k := range field(reply, "keyspaces").Elems {
-		database, _ := field(k, "db").Int()
-		list = append(list, keyspace{display(string(field(k, "prefix").Text), maxText), database, string(field(k, "promise").Text)})
-	}
-	for _, f := range field(reply, "families").Elems {
-		list = append(list, keyspace{display(string(field(f, "prefix").Text), maxText), -1, string(field(f, "promise").Text)})
+	for _, kind := range []string{"keyspaces", "families"} {
+		for _, v := range field(reply, kind).Elems {
+			k := keyspace{
+				Prefix: text(v, "prefix"), DB: number(v, "db"), Promise: text(v, "promise"), Learned: kind == "families",
+				Slot: number(v, "slot"), Tablet: number(v, "tablet"), State: text(v, "state"), Limit: limitOf(field(v, "limit")),
+			}
+			if k.Prefix != "" {
+				k.DB = -1
+			}
+			if k.DB < 0 && q.visitor.MayReadPrefix(k.Prefix) || k.DB >= 0 && q.visitor.MayRead(uint8(k.DB), nil) {
+				displayAll(&k.Prefix)
+				list = append(list, k)
+			}
+		}
 	}
 	return list, nil
+}
+
+func limitOf(v resp.Value) *limit {
+	if len(v.Elems) == 0 {
+		return nil
+	}
+	return &limit{
+		MaxMemory: number(v, "maxmemory"), Keys: number(v, "keys"), Bytes: number(v, "bytes"),
+		Counted: number(v, "counted_percent"), Full: number(v, "full") == 1,
+		Hits: number(v, "hits"), Misses: number(v, "misses"), Evictions: number(v, "evictions"),
+	}
 }
 
 func field(object resp.Value, name string) resp.Value {
@@ -34,24 +69,4 @@ func field(object resp.Value, name string) resp.Value {
 	return v
 }
 
-// slowCommand is an entry of SLOWLOG.
-type slowCommand struct {
-	Time    int64  `json:"time_s"`
-	Micros  int64  `json:"took_us"`
-	Command string `json:"command"`
-	Client  string `json:"client"`
-}
-
-func readSlowlog(q *query) (any, error) {
-	reply, err := q.do("SLOWLOG", "GET", "20")
-	if err != nil {
-		return nil, err
-	}
-	list := []slowCommand{}
-	for _, entry := range reply.Elems {
-		at, _ := entry.Elems[1].Int()
-		took, _ := entry.Elems[2].Int()
-		list = append(list, slowCommand{at, took, strings.Join(textsOf(entry.Elems[3]), " "), string(entry.Elems[4].Text)})
-	}
-	return list, nil
-}
+func text(object resp.Value, name string) string { return string(field(object, name).Text) }

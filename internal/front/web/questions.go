@@ -13,15 +13,17 @@ const answerTimeout = 2 * time.Second
 // question is a question to the console of another node. Nodes of different versions exchange it as JSON, so the fields of
 // question and answer keep their meaning.
 type question struct {
-	Counts *span `json:"counts,omitempty"`
-	Routes bool  `json:"routes,omitempty"`
+	Counts  *span `json:"counts,omitempty"`
+	Routes  bool  `json:"routes,omitempty"`
+	Figures bool  `json:"figures,omitempty"`
 }
 
 // answer has the field of its question, or an error.
 type answer struct {
-	Counts []*counts `json:"counts,omitempty"`
-	Routes []Route   `json:"routes,omitempty"`
-	Error  string    `json:"error,omitempty"`
+	Counts  []*counts `json:"counts,omitempty"`
+	Routes  []Route   `json:"routes,omitempty"`
+	Figures *figures  `json:"figures,omitempty"`
+	Error   string    `json:"error,omitempty"`
 }
 
 func (q question) encode() []byte {
@@ -45,6 +47,8 @@ func (c *Console) answer(text []byte) (answer, error) {
 	switch {
 	case err == nil && q.Counts != nil && q.Counts.Steps >= 0 && q.Counts.Steps <= maxSteps && q.Counts.Age >= 0 && q.Counts.Age <= time.Hour:
 		return answer{Counts: c.history.during(time.Now(), *q.Counts)}, nil
+	case err == nil && q.Figures:
+		return answer{Figures: c.ownFigures()}, nil
 	case err == nil && q.Routes:
 		ctx, cancel := context.WithTimeout(c.closed, answerTimeout)
 		defer cancel()

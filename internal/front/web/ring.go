@@ -52,6 +52,7 @@ type tablet struct {
 	Bytes  int64  `json:"bytes"`
 	Reads  int64  `json:"reads"`
 	Writes int64  `json:"writes"`
+	CPU    int64  `json:"cpu_percent"`
 	// Leader is empty if there is none. Replicas begins with it.
 	Leader   string               `json:"leader"`
 	Replicas []string             `json:"replicas"`
@@ -65,7 +66,7 @@ func shortID(id string) string { return id[:min(len(id), 8)] }
 func inRingOrder(list []admin.Tablet) []tablet {
 	out := make([]tablet, len(list))
 	for i, t := range list {
-		out[i] = tablet{t.Slots, t.Keys, t.Bytes, t.ReadsPerSec, t.WritesPerSec, shortID(t.Leader), []string{}, t.Split}
+		out[i] = tablet{t.Slots, t.Keys, t.Bytes, t.ReadsPerSec, t.WritesPerSec, t.CPUPercent, shortID(t.Leader), []string{}, t.Split}
 		for _, id := range t.Replicas {
 			at := len(out[i].Replicas)
 			if id == t.Leader {
@@ -81,7 +82,7 @@ func inRingOrder(list []admin.Tablet) []tablet {
 // routes answers with the fingers and successors of a node's tokens. Only that node knows them.
 func (c *Console) routes(q *query) (any, error) {
 	if err := q.visitor.Check(q.database, "QUORD.RING"); err != nil {
-		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
+		return nil, err
 	}
 	node := cmp.Or(q.Get("node"), c.cfg.NodeID)
 	if node == c.cfg.NodeID {
@@ -94,11 +95,11 @@ func (c *Console) routes(q *query) (any, error) {
 	if !slices.ContainsFunc(members.Nodes, func(m Member) bool { return m.ID == node }) {
 		return nil, &failure{http.StatusNotFound, fmt.Sprintf("no member has the short id %.32q", node)}
 	}
-	answers, err := c.cfg.Node.Ask(q.ctx, node, question{Routes: true}.encode())
+	answers, err := c.cfg.Node.Ask(q.ctx, node, question{Routes: true}.encode(), 0)
 	if err != nil || len(answers) == 0 {
 		return nil, fmt.Errorf("node %s does not answer", node)
 	}
-	a, err := decodeAnswer(answers[0])
+	a, err := decodeAnswer(answers[node])
 	if err != nil {
 		return nil, fmt.Errorf("node %s cannot tell its fingers: %w", node, err)
 	}
@@ -112,7 +113,7 @@ func (c *Console) lookup(q *query) (any, error) {
 		return nil, &failure{http.StatusBadRequest, fmt.Sprintf("mode is %q, and must be iterative or recursive", mode)}
 	}
 	if err := q.visitor.Check(q.database, "QUORD.LOOKUP", key); err != nil {
-		return nil, &failure{http.StatusForbidden, display(err.Error(), maxText)}
+		return nil, err
 	}
 	found, err := c.cfg.Node.Lookup(q.ctx, q.database, []byte(key), mode)
 	found.Key = display(key, maxText)

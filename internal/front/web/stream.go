@@ -72,6 +72,10 @@ func (c *Console) sendBeat(ctx context.Context, s *sender, v *server.Visitor) er
 			s.send(f.name, f.current(ctx))
 		}
 	}
+	if refused["health"] == "" {
+		s.sendValue("changes", c.changeEvents(v))
+		s.sendValue("proposed", c.proposedPrefixes(v))
+	}
 	s.sendValue("refused", refused)
 	return s.err
 }

@@ -30,3 +30,10 @@ func display(s string, limit int) string {
 	}
 	return out.String()
 }
+
+// displayAll replaces texts with their display.
+func displayAll(texts ...*string) {
+	for _, text := range texts {
+		*text = display(*text, maxText)
+	}
+}

@@ -62,8 +62,11 @@ func readValue(q *query) (any, error) {
 	if string(kind.Text) == "none" {
 		return nil, &failure{http.StatusNotFound, "the key does not exist any more"}
 	}
-	if string(kind.Text) == rdb.JSONType {
+	switch string(kind.Text) {
+	case rdb.JSONType:
 		return readDocument(q, name, q.Get("path"))
+	case rdb.BloomType:
+		return readFilter(q, name)
 	}
 	r, known := readers[string(kind.Text)]
 	if !known {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/front/server"
 )
 
@@ -41,8 +42,10 @@ type Node interface {
 	// Routes returns what each token of this node knows of the ring.
 	Routes(ctx context.Context) ([]Route, error)
 	// Ask passes a question to Console.Answer at the node with a short id, or at all other nodes if that is empty. It returns the
-	// answers that come in time.
-	Ask(ctx context.Context, node string, question []byte) ([][]byte, error)
+	// answers that come within a time, by the short ids of their nodes. 0 means ten seconds.
+	Ask(ctx context.Context, node string, question []byte, within time.Duration) (map[string][]byte, error)
+	// Machine does not wait for the node's worker.
+	Machine() Machine
 }
 
 // Config configures a Console.
@@ -68,6 +71,9 @@ type Console struct {
 	journal journal
 	feeds   []*feed
 	members atomic.Int64 // their number; 0 until the feed "health" has read it
+	// proposed holds the prefixes of admin.FamilyStatus, which the feed "health" leaves out.
+	proposed    atomic.Pointer[[]admin.Prefix]
+	figuresFeed feed // no stream sends it
 
 	streams, queries places
 	closed           context.Context
@@ -79,6 +85,8 @@ func New(cfg Config) *Console {
 	c := &Console{cfg: cfg, streams: make(places, maxStreams), queries: make(places, maxQueries)}
 	c.closed, c.close = context.WithCancel(context.Background())
 	c.feeds, c.charts.wanted = c.newFeeds(), make(chan struct{}, 1)
+	c.proposed.Store(new([]admin.Prefix))
+	c.figuresFeed.read = c.gatherFigures
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, pages, "pages/index.html") })
 	mux.Handle("GET /pages/", http.FileServerFS(pages))
@@ -92,7 +100,10 @@ func New(cfg Config) *Console {
 	mux.Handle("GET /console/value", c.query(readValue))
 	mux.Handle("GET /console/notable", c.query(readNotableKeys))
 	mux.Handle("GET /console/keyspaces", c.query(readKeyspaces))
-	mux.Handle("GET /console/slowlog", c.query(readSlowlog))
+	mux.Handle("GET /console/slowlog", c.query(c.slowlog))
+	mux.Handle("GET /console/clients", c.query(c.clients))
+	mux.Handle("GET /console/usage", c.query(readUsage))
+	mux.Handle("GET /console/figures", c.query(c.figures))
 	c.handler = mux
 	return c
 }
@@ -128,6 +139,9 @@ func (c *Console) route(serve func(http.ResponseWriter, *http.Request) error) ht
 			return
 		}
 		f := &failure{code: http.StatusServiceUnavailable}
+		if errors.As(err, new(report.Denied)) {
+			err = &failure{http.StatusForbidden, display(err.Error(), maxText)}
+		}
 		errors.As(err, &f)
 		reply(w, f.code, map[string]string{"error": err.Error()})
 	})

@@ -66,7 +66,7 @@ join: [10.0.0.1:1, "10.0.0.2:2"]
 password: "007"
 max-value: 1048576
 `}
-	got, err := newTestLoad(t, m, []string{"QUORD_ADDR=127.0.0.1:2000", "QUORD_ZONE=env", "QUORD_CONFIG=q.yaml", "QUORD_HTTP_ADDR="},
+	got, err := newTestLoad(t, m, []string{"QUORD_ADDR=127.0.0.1:2000", "QUORD_ZONE=env", "QUORD_CONFIG=q.yaml", "QUORD_HTTP_ADDR=", "QUORD_NODE=other:1"},
 		"--addr=[::1]:3000", "--init=false", "--advertise=[::1]", "--tablets", "16")
 	if err != nil {
 		t.Fatal(err)

@@ -61,6 +61,27 @@ var ownCommands = []eval.Spec{
 		Arity: 1, Flags: eval.Loading | eval.Stale | eval.SkipSlowlog, Where: eval.Cluster, // it waits for other nodes, and programs repeat it
 	},
 	{
+		Name: "quord.slowlog", Summary: "Returns the latest or the slowest entries of the slow logs of all nodes.",
+		Since: "0.1.0", Complexity: "O(N) where N is the number of entries on all nodes.", Format: format.Reports.Since,
+		Arity: -1, Flags: operator | eval.NoMulti, Where: eval.Cluster,
+		Arguments: []eval.Argument{optionalNumber("COUNT", "count"), eval.Optional(eval.Word("SLOWEST"))},
+	},
+	{
+		Name: "quord.clients", Summary: "Returns the largest groups of connections and the busiest connections of all nodes.",
+		Since: "0.1.0", Complexity: "O(N) where N is the number of connections on all nodes.", Format: format.Reports.Since,
+		Arity: -1, Flags: operator | eval.NoMulti, Where: eval.Cluster, Arguments: []eval.Argument{optionalNumber("COUNT", "count")},
+	},
+	{
+		Name: "quord.usage", Summary: "Returns the keys and bytes by prefix, as a tree; from a sample if there are many keys.",
+		Since: "0.1.0", Complexity: "O(N) where N is the size of the sample, and the number of slots.", Format: format.Reports.Since,
+		Arity: -1, Flags: eval.NoScript | eval.NoMulti | eval.SkipSlowlog, Where: eval.Cluster,
+		Categories: eval.KeyspaceCategory | eval.ReadCategory | eval.DangerousCategory,
+		Arguments: []eval.Argument{
+			eval.Optional(eval.After("PREFIX", eval.Argument{Name: "prefix", Type: "string"})),
+			optionalNumber("DB", "database"), optionalNumber("DEPTH", "levels"), optionalNumber("SAMPLE", "keys"),
+		},
+	},
+	{
 		Name: "quord.leave", Summary: "Makes this node hand everything over and stop.",
 		Since: "0.1.0", Complexity: "O(N) where N is the amount of data that the node holds.",
 		Arity: -1, Flags: operator | eval.NoMulti, Where: eval.Cluster, Arguments: []eval.Argument{dryRunArg},
@@ -115,6 +136,11 @@ var ownCommands = []eval.Spec{
 		Since: "0.1.0", Complexity: "O(N) where N is the length of the log that is not applied yet.",
 		Arity: -2, Flags: operator | eval.NoMulti, Where: eval.Cluster, Arguments: []eval.Argument{{Name: "tablet", Type: "integer"}, dryRunArg},
 	},
+}
+
+// optionalNumber returns an option with an integer after its word.
+func optionalNumber(word, name string) eval.Argument {
+	return eval.Optional(eval.After(word, eval.Argument{Name: name, Type: "integer"}))
 }
 
 // internalCommands are requests from the front end and the node to a tablet.

@@ -2,7 +2,7 @@
 
 import { svg } from "./dom.js";
 import { band, discs, point, radius, slots, turnOf } from "./geometry.js";
-import { colour, isGone, members } from "./nodes.js";
+import { colour, isGone, markOf, members } from "./nodes.js";
 import { state } from "./stream.js";
 
 /** More tablets than this are narrower than a pixel, so one of them stands for its neighbours. */
@@ -50,8 +50,9 @@ export function drawCircle(chosen) {
         svg("path", { d: ticks.join(""), stroke: colour(member.id), "stroke-width": chosen === member.id ? 1.5 : Math.min(1.5, 16 / parts.size), class: gone && "faded" }),
         svg("path", { d: leads, class: gone }),
         svg("path", { d: follows, class: `follower ${gone}` })),
-      svg("circle", { cx: x, cy: y, r: size, class: `disc ${gone} ${faded}`, "data-id": member.id }, svg("title", {}, `${member.id} at ${member.addr}: ${member.state}`)),
-      (parts.size <= 16 || chosen === member.id) && svg("text", { x, y: y + (y < -1 ? -size - 8 : size + 18) }, member.id));
+      svg("path", { d: markOf(member.id).shape, transform: `translate(${x} ${y}) scale(${size})`, class: `disc ${gone} ${faded}`, "data-id": member.id },
+        svg("title", {}, `${member.id} at ${member.addr}${member.zone && ` in ${member.zone}`}: ${member.state}`)),
+      (parts.size <= 16 || chosen === member.id) && svg("text", { x, y: y + (y < -1 ? -size - 10 : size + 20) }, member.id));
   });
   return [svg("circle", { r: radius.tokens, class: "track" }), ...nodes,
     svg("path", { d: leaderless, class: "leaderless" }), svg("path", { d: splitting, class: "splitting" })];

@@ -36,17 +36,28 @@ export function fill(parent, ...children) {
 }
 
 /**
- * Returns a table. A heading that begins with # makes a column of numbers.
+ * Returns a table. A heading that begins with # makes a column of numbers. Each cell has its heading as a label for narrow pages.
  * @param {string[]} headings
  * @param {Child[][]} rows
  */
 export function table(headings, rows) {
   /** @type {(tag: string, column: number, content: Child) => HTMLElement} */
-  const cell = (tag, column, content) => html(tag, headings[column].startsWith("#") ? { class: "number" } : {}, content);
+  const cell = (tag, column, content) =>
+    html(tag, { "data-label": headings[column].replace("#", ""), ...(headings[column].startsWith("#") && { class: "number" }) }, content);
   return html("table", {},
     html("thead", {}, html("tr", {}, ...headings.map((heading, i) => cell("th", i, heading.replace("#", ""))))),
     html("tbody", {}, ...rows.map((row) => html("tr", {}, ...row.map((content, i) => cell("td", i, content))))));
 }
+
+/**
+ * Returns a figure with a remark, and a bar unless the limit is 0. The bar warns from 90 % on.
+ * @param {number} value
+ * @param {number} limit
+ * @param {string} text
+ * @param {Child} remark
+ */
+export const meter = (value, limit, text, remark) => html("div", { class: "meter" }, text, " ", html("small", { class: "quiet" }, remark),
+  limit > 0 && html("progress", { value, max: limit, class: value >= 0.9 * limit ? "warn" : "" }));
 
 /** @param {string} text */
 export const code = (text) => html("code", {}, text);

@@ -36,5 +36,8 @@ export function clock(ms) {
   return day + time.toLocaleTimeString("en-GB");
 }
 
+/** @param {string} type in the reply of TYPE */
+export const typeName = (type) => ({ "ReJSON-RL": "JSON", "MBbloom--": "Bloom" })[type] ?? type;
+
 /** @param {number} position on the ring, in 32 bits */
 export const hex = (position) => position.toString(16).padStart(8, "0");

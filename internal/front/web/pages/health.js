@@ -1,6 +1,6 @@
 // Says whether the cluster is healthy, what it is working on, and what to do.
 
-import { html, note, sentence } from "./dom.js";
+import { code, html, note, sentence } from "./dom.js";
 import { bytes, count, duration, plural } from "./format.js";
 import { isGone, members } from "./nodes.js";
 import { state } from "./stream.js";
@@ -51,6 +51,27 @@ function work({ status, repair }) {
       `Copying replicas: ${count(repair.done)} of ${plural(repair.total, "tablet")} done` +
       (repair.left_s ? `, about ${duration(repair.left_s * 1000)} left` : "") + (sending ? ` (${bytes(sending.bytes_per_s)}/s at this node)` : "")),
     ...splitting(),
+    ...(status.move ? moving(status.move) : []),
+  ];
+}
+
+/** @param {Move} move */
+const moving = ({ keys, moved, cancelled, problem }) => [
+  progress(moved, keys, `Moving keys ${cancelled ? "back" : "to other slots"}: ${count(moved)} of about ${count(Math.max(keys, moved))}`),
+  cancelled && note(...sentence(cancelled)),
+  problem && html("p", { class: "warn" }, ...sentence(`${problem}: see \`quord keyspace list\``)),
+];
+
+/**
+ * Returns the remarks on the prefixes that the cluster has learned or could learn. A prefix is not part of a sentence, whose backticks are marks.
+ * @param {Status} status
+ * @returns {Child[][]}
+ */
+function families({ families: f }) {
+  const names = state.proposed.flatMap((prefix, i) => [i > 0 && ", ", code(prefix)]);
+  return [
+    ...(f?.learned ? [[`The cluster has learned to keep the keys of ${f.learned === 1 ? "one prefix" : `${count(f.learned)} prefixes`} together: see `, html("a", { href: "#data" }, "Data"), "."]] : []),
+    ...(f && names.length > 0 ? [["Commands use several keys of ", ...names, " together. ", ...sentence(f.advice)]] : []),
   ];
 }
 
@@ -61,13 +82,12 @@ export function describeHealth() {
   const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
   const reasons = status.why.filter((text) => !text.includes("If it is gone for good")); // advice says the same, with the time left
-  const proposed = (status.families?.proposed ?? []).slice(0, 5).map((p) => JSON.stringify(p.prefix));
-  const related = proposed.length > 0 ? `commands use several keys of ${proposed.join(", ")} together: ${status.families?.advice}` : "";
-  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, related, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
+  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
+  const items = [...remarks.map(sentence), ...families(status)];
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),
-    remarks.length > 0 && html("ul", {}, ...remarks.map((text) => html("li", {}, ...sentence(text)))),
+    items.length > 0 && html("ul", {}, ...items.map((item) => html("li", {}, ...item))),
     ...advice(),
     ...work(state.health),
   ];

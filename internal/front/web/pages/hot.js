@@ -2,7 +2,7 @@
 
 import { get } from "./api.js";
 import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
-import { bytes, rounded } from "./format.js";
+import { bytes, rounded, typeName } from "./format.js";
 import { state } from "./stream.js";
 import { keyButton, showValue } from "./value.js";
 
@@ -25,7 +25,7 @@ function show({ hot, largest: c }) {
     table(["Key", "#Reads", "#Writes", "#Copies"], hot.map((key) => [
       html("span", {}, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
       rounded(key.reads), rounded(key.writes), key.copies > 0 ? String(key.copies) : "–"])));
-  fill(byId("largest"), ...(c ? [`The largest collection is the ${c.type} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
+  fill(byId("largest"), ...(c ? [`The largest collection is the ${typeName(c.type)} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
     ["A measurement reads the size of every key with the prefix."]));
 }
 

@@ -2,7 +2,7 @@
 
 import { get, latestOnly } from "./api.js";
 import { byId, fieldsOf, fill, html, note, onChoice, onSubmit, problem, table } from "./dom.js";
-import { bytes, duration, plural } from "./format.js";
+import { bytes, duration, plural, typeName } from "./format.js";
 import { badge, tabletOf } from "./nodes.js";
 import { keyButton, showValue } from "./value.js";
 
@@ -20,7 +20,7 @@ export function drawKeys() {
   if (!page) return;
   fill(byId("keys"), page.keys.length === 0 ? note(cursors.length > 1 ? "There are no further keys." : "There is no such key that you may read.") :
     table(["Key", "Type", "#Size", "#Expires", "Replicas, leader first"], page.keys.map((key) => [
-      keyButton(key), key.type || "–", key.bytes === null ? "–" : bytes(key.bytes), expiry(key.ttl_ms),
+      keyButton(key), typeName(key.type) || "–", key.bytes === null ? "–" : bytes(key.bytes), expiry(key.ttl_ms),
       html("span", { class: "badges" }, ...(tabletOf(key.slot)?.replicas ?? []).map(badge))])));
 }
 

@@ -2,7 +2,7 @@
 
 import { get, latestOnly } from "./api.js";
 import { byId, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
-import { bytes, plural } from "./format.js";
+import { bytes, plural, typeName } from "./format.js";
 import { keyButton, showValue } from "./value.js";
 
 const shown = 10;
@@ -35,7 +35,7 @@ async function measure() {
       cursor = page.cursor;
       measured += sized.length;
       largest = [...largest, ...sized].sort((a, b) => Number(b.bytes) - Number(a.bytes)).slice(0, shown);
-      fill(byId("large"), table(["Key", "Type", "#Size"], largest.map((key) => [keyButton(key), key.type, bytes(Number(key.bytes))])));
+      fill(byId("large"), table(["Key", "Type", "#Size"], largest.map((key) => [keyButton(key), typeName(key.type), bytes(Number(key.bytes))])));
       fill(byId("measured"), `${plural(measured, "key")} ${cursor === "0" ? "in all" : "so far"}`);
     } while (cursor !== "0");
   } catch (error) {

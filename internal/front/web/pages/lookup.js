@@ -61,6 +61,6 @@ export function drawLookup(lookup) {
     ...arrows,
     inTurn(all.length, svg("g", {}, svg("path", { d: band(lookup.slots, radius.leaders + 2, radius.inside), class: "found" }),
       svg("path", { d: `M${from}L${to}`, class: "hop", "marker-end": "url(#tip)" }),
-      leader && svg("circle", { cx: leader[0], cy: leader[1], r: size + 1, class: "found" }))),
+      leader && svg("circle", { cx: leader[0], cy: leader[1], r: size * 1.35, class: "found" }))),
   ];
 }

@@ -1,8 +1,10 @@
 // Starts the page: the login, the choice of the view, and the connection to the node.
 
+import { activity } from "./activity.js";
 import { get, post } from "./api.js";
 import { data } from "./data.js";
 import { byId, fill, html, messageOf, onSubmit, sentence } from "./dom.js";
+import { machines } from "./machines.js";
 import { consoleLink, members } from "./nodes.js";
 import { overview } from "./overview.js";
 import { ring } from "./ring.js";
@@ -11,7 +13,7 @@ import { listen, state } from "./stream.js";
 const retryAfter = 2000;
 
 /** @type {Map<string, View>} */
-const views = new Map([["overview", overview], ["ring", ring], ["data", data]]);
+const views = new Map([["overview", overview], ["ring", ring], ["machines", machines], ["activity", activity], ["data", data]]);
 /** @type {Identity | undefined} */
 let identity;
 let disconnect = () => {};

@@ -1,10 +1,13 @@
-// Names and colours of the nodes.
+// Names and marks of the nodes.
 
-import { html } from "./dom.js";
+import { html, svg } from "./dom.js";
 import { state } from "./stream.js";
 
-/** The hues leave out red, which means a failure. */
-const hues = [255, 168, 68, 310, 215, 125, 345, 95, 285, 190];
+/** The hues leave out red, which means a failure. Neighbours in this list differ much, because they go to the nodes of one zone. */
+const hues = [255, 68, 168, 310, 125, 215, 345, 95, 285, 190];
+/** The outlines of the zones' marks, with a radius of about 1: a circle, a square, a triangle, a diamond, a triangle on its tip, a cross. */
+const shapes = ["M-1 0a1 1 0 1 0 2 0a1 1 0 1 0-2 0z", "M-.88-.88h1.76v1.76h-1.76z", "M0-1.15l1.15 2h-2.3z", "M0-1.2l1.2 1.2l-1.2 1.2l-1.2-1.2z",
+  "M0 1.15l1.15-2h-2.3z", "M-.4-1.1h.8v.7h.7v.8h-.7v.7h-.8v-.7h-.7v-.8h.7z"];
 
 /** Returns the members by zone and address. */
 export const members = () => (state.members?.nodes ?? []).toSorted((a, b) =>
@@ -13,53 +16,63 @@ export const members = () => (state.members?.nodes ?? []).toSorted((a, b) =>
 /** @param {Member} member */
 export const isGone = (member) => member.state === "suspect" || member.state === "down";
 
-/** @type {Map<string, string>} */
-let colours = new Map();
+/** @type {Map<string, {colour: string, shape: string}>} */
+let marks = new Map();
 /** @type {Members | undefined} */
-let coloured;
+let marked;
 
 /**
- * Returns a node's colour. Each zone has a hue, and its nodes differ in lightness. Without zones, each node has a hue.
+ * Returns a node's mark. Each node has a colour, and each zone a shape.
  * @param {string} id
  */
-export function colour(id) {
-  if (coloured !== state.members) {
-    coloured = state.members;
+export function markOf(id) {
+  if (marked !== state.members) {
+    marked = state.members;
     const all = members();
     const zones = [...new Set(all.map((m) => m.zone))];
-    colours = new Map(all.map((m, i) => {
-      const hue = hues[(zones.length > 1 ? zones.indexOf(m.zone) : i) % hues.length];
-      const shade = zones.length > 1 ? i - all.findIndex((other) => other.zone === m.zone) : Math.floor(i / hues.length);
-      return [m.id, `oklch(${[0.66, 0.8, 0.52][shade % 3]} 0.135 ${hue})`];
-    }));
+    marks = new Map(all.map((m, i) => [m.id, {
+      colour: `oklch(${[0.68, 0.82, 0.52][Math.floor(i / hues.length) % 3]} 0.14 ${hues[i % hues.length]})`,
+      shape: shapes[zones.indexOf(m.zone) % shapes.length],
+    }]));
   }
-  return colours.get(id) ?? "gray";
+  return marks.get(id) ?? { colour: "gray", shape: shapes[0] };
 }
+
+/** @param {string} id of a node */
+export const colour = (id) => markOf(id).colour;
 
 /** @param {string} id of a node, long or short */
 export const short = (id) => id.slice(0, 8);
 
-/** @param {string} id of a node */
-function dot(id) {
-  const element = html("span", { class: "dot" });
-  element.style.color = colour(short(id));
-  return element;
-}
+/** @param {{colour: string, shape: string}} mark */
+const icon = (mark) => svg("svg", { class: "mark", viewBox: "-1.2 -1.2 2.4 2.4", "aria-hidden": "true" }, svg("path", { d: mark.shape, fill: mark.colour }));
 
 /**
- * Returns a node's short id with its colour.
+ * Returns a node's short id with its mark.
  * @param {string} id
  */
-export const badge = (id) => html("span", { class: "node" }, dot(id), short(id));
+export const badge = (id) => html("span", { class: "node" }, icon(markOf(short(id))), short(id));
 
-/** Returns the meaning of the colours on the ring: the zones, and red if it is there. */
+/** Returns the meaning of the marks on the ring: the shapes of the zones, and red if it is there. */
 export function colourKey() {
   const all = members();
   const zones = all.filter((m, i) => m.zone !== all[i - 1]?.zone);
   const hasRed = all.some(isGone) || state.tablets.some((t) => !t.leader);
   return [
-    ...(zones.length > 1 ? zones.map((m) => html("span", {}, dot(m.id), m.zone || "no zone")) : []),
+    ...(zones.length > 1 ? zones.map((m) => html("span", {}, icon({ ...markOf(m.id), colour: "var(--quiet)" }), m.zone || "no zone")) : []),
     hasRed && html("span", {}, html("span", { class: "dot bad" }), "no leader, or a node that does not answer"),
+  ];
+}
+
+/**
+ * Returns a line for each of the first nodes whose part a report lacks.
+ * @param {MissingNode[]} missing
+ */
+export function missingNodes(missing) {
+  const shown = 5;
+  return [
+    ...missing.slice(0, shown).map((n) => html("p", { class: "warn" }, "Without ", badge(n.id), ` at ${n.addr}, which ${n.why}.`)),
+    missing.length > shown && html("p", { class: "warn" }, `Without ${missing.length - shown} more.`),
   ];
 }
 

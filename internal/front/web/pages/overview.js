@@ -1,7 +1,7 @@
 // The view Overview.
 
 import { drawCharts } from "./charts.js";
-import { byId, fill, html, note, table } from "./dom.js";
+import { byId, code, fill, html, note, table } from "./dom.js";
 import { bytes, clock, count, duration, plural, rounded } from "./format.js";
 import { describeHealth } from "./health.js";
 import { badge, consoleLink, isGone, members, short, stateOf } from "./nodes.js";
@@ -39,8 +39,9 @@ export const overview = {
     fill(byId("health"), ...describeHealth());
     fill(byId("figures"), ...(state.health ? figures(state.health.status) : []));
     fill(byId("versions"), state.refused.members ? note(state.refused.members) : nodeTable());
-    fill(byId("events"), ...(state.health?.events ?? []).toReversed().map((e) =>
-      html("li", {}, html("time", {}, clock(e.time_ms)), html("span", { class: `dot ${e.tone || "quiet"}` }), html("span", {}, e.text))));
+    fill(byId("events"), ...[...(state.health?.events ?? []), ...state.changes].sort((a, b) => a.time_ms - b.time_ms).reverse().map((e) =>
+      html("li", {}, html("time", {}, clock(e.time_ms)), html("span", { class: `dot ${e.tone || "quiet"}` }),
+        html("span", { class: "wraps" }, e.command && code(e.command), e.command && " ", e.text))));
     drawCharts();
   },
 };

@@ -1,24 +1,40 @@
 // Shows a JSON document as a tree. It fetches the children of a node when the visitor opens it.
 
 import { get } from "./api.js";
-import { code, html, problem } from "./dom.js";
-import { bytes } from "./format.js";
+import { code, fill, html, note, problem } from "./dom.js";
+import { bytes, plural } from "./format.js";
 
 /** A container with a longer text shows its size instead. */
 const shortText = 80;
 
 /**
  * Returns a list of nodes.
- * @param {JSONNode[]} nodes the first ones of a level
- * @param {number} all the number of nodes of that level
+ * @param {JSONNode[]} nodes
  * @param {{id: string, db: string}} where the key
  * @param {boolean} open whether the nodes show their children at once
  * @returns {HTMLElement}
  */
-export function tree(nodes, all, where, open) {
-  return html("ul", { class: "tree" },
-    ...nodes.map((node) => html("li", {}, ...(node.path ? [branch(node, where, open)] : label(node)))),
-    nodes.length < all && html("li", { class: "quiet" }, `and ${all - nodes.length} more`));
+export const tree = (nodes, where, open) =>
+  html("ul", { class: "tree" }, ...nodes.map((node) => html("li", {}, ...(node.path ? [branch(node, where, open)] : label(node)))));
+
+/**
+ * Returns a form that finds any child of a node whose children are not all listed.
+ * @param {JSONNode} node
+ * @param {string} remark
+ * @param {{id: string, db: string}} where
+ */
+function finder(node, remark, where) {
+  const what = node.type === "array" ? "Index" : "Name of a member";
+  const input = /** @type {HTMLInputElement} */ (html("input", { "aria-label": what, placeholder: what, maxlength: 128 }));
+  const form = html("form", { class: "row" }, input, html("button", {}, "Find"));
+  const found = html("div", { "aria-live": "polite" });
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    get("value", { ...where, path: node.path, child: input.value }).then(
+      (/** @type {Value} */ { nodes = [] }) => found.replaceChildren(nodes.length > 0 ? tree(nodes, where, false) : note("There is none.")),
+      (error) => fill(found, problem(error)));
+  });
+  return html("div", { class: "finder" }, note(remark), form, found);
 }
 
 /** @param {JSONNode} node */
@@ -40,7 +56,9 @@ function branch(node, where, open) {
     try {
       /** @type {Value} */
       const { nodes = [], length } = await get("value", { ...where, path: node.path });
-      details.replaceChildren(summary, tree(nodes, length, where, false));
+      const all = plural(length, node.type === "array" ? "element" : "member");
+      const remark = nodes.length > 0 ? `${all}, of which ${nodes.length} are listed` : `${all}, too many to list`;
+      details.replaceChildren(summary, ...(nodes.length < length ? [finder(node, remark, where)] : []), tree(nodes, where, false));
     } catch (error) {
       details.replaceChildren(summary, problem(error));
     }

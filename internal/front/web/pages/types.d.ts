@@ -7,22 +7,24 @@ interface Members { cluster: string; replicas: number; replace_after_ms: number;
 interface Token { at: number; node: string }
 interface Route { at: number; successors: Token[]; fingers: Token[] }
 interface Tablet {
-  slots: [number, number]; keys: number; bytes: number; reads: number; writes: number; leader: string; replicas: string[];
+  slots: [number, number]; keys: number; bytes: number; reads: number; writes: number; cpu_percent: number; leader: string; replicas: string[];
   split?: { step: string; done: number; total: number };
 }
 interface Backup { name: string; time_ms: number; keys: number; bytes: number }
+interface Move { keys: number; moved: number; cancelled: string; problem: string }
 interface Status {
   healthy: boolean; why: string[]; warnings?: string[]; empty_nodes?: { nodes: string[]; why: string };
-  families?: { learned: number; proposed: { prefix: string }[] | null; advice: string };
+  families?: { learned: number; advice: string }; move?: Move;
   nodes: { up: number; suspect: number; down: number };
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
   upgrade: { format: number; next_step: string; nodes: { id: string; version: string }[] | null };
   backups: { latest: Backup | null; failed: Backup | null };
 }
+interface ClusterEvent { time_ms: number; tone: string; text: string; command?: string }
 interface Health {
   status: Status;
-  events: { time_ms: number; tone: string; text: string }[];
+  events: ClusterEvent[];
   repair: { done: number; total: number; left_s: number } | null;
 }
 interface Lookup {
@@ -36,13 +38,34 @@ interface Key extends Named { type: string; bytes: number | null; ttl_ms: number
 interface KeyPage { keys: Key[]; cursor: string }
 interface Value { type: string; length: number; columns: string[]; rows: string[][]; nodes?: JSONNode[] }
 interface JSONNode { name: string; type: string; bytes: number; text: string; path: string }
-interface Keyspace { prefix: string; db: number; promise: string }
-interface SlowCommand { time_s: number; took_us: number; command: string; client: string }
+interface Limit {
+  maxmemory: number; keys: number; bytes: number; counted_percent: number; full: boolean; hits: number; misses: number; evictions: number;
+}
+interface Keyspace { prefix: string; db: number; promise: string; learned: boolean; slot: number; tablet: number; state: string; limit: Limit | null }
+interface MissingNode { id: string; addr: string; why: string }
+interface NodeFigures {
+  node: string; store_bytes: number; disk_free: number; disk_bytes: number; resident: number; memory_budget: number; busy: number;
+  processors: number; connections: number; max_connections: number; uptime_ms: number;
+}
+interface Calls { name: string; calls: number; rejected: number; failed: number; us: number }
+interface Figures { time_ms: number; nodes: NodeFigures[]; commands: Calls[]; missing_nodes: MissingNode[] }
+interface SlowCommand {
+  node: string; time_ms: number; took_us: number; args: string[]; hidden: boolean; pipelined: number; user: string; addr: string; name: string;
+}
+interface Slowlog { commands: SlowCommand[]; total: number; missing_nodes: MissingNode[] }
+interface ClientGroup { host: string; user: string; name: string; library: string; connections: number; blocked: number; commands: number }
+interface Connection {
+  node: string; addr: string; user: string; name: string; database: number; age_s: number; idle_s: number; blocked: boolean;
+  last_command: string; commands: number; bytes_in: number; bytes_out: number;
+}
+interface Clients { total: number; groups: ClientGroup[]; connections: Connection[]; missing_nodes: MissingNode[] }
+interface PrefixUsage { database: number; prefix: string; is_key: boolean; keys: number; bytes: number; measured: number; children: PrefixUsage[] }
+interface Usage { databases: PrefixUsage[]; share: number; missing_tablets: { tablet: number; why: string }[]; missing_nodes: MissingNode[] }
 
 /** The latest event of each kind, and the id of the node that sends them. */
 interface State {
   self: string; beat: number; samples: Sample[]; health?: Health; members?: Members; positions: Record<string, number[]>;
-  tablets: Tablet[]; refused: Record<string, string>;
+  tablets: Tablet[]; changes: ClusterEvent[]; proposed: string[]; refused: Record<string, string>;
 }
 /** A view draws the state after each change. It calls open when the visitor enters it. */
 interface View { draw(): void; open?(): void }

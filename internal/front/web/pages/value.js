@@ -2,7 +2,7 @@
 
 import { get, latestOnly } from "./api.js";
 import { byId, code, fill, html, note, problem, table } from "./dom.js";
-import { plural } from "./format.js";
+import { count, plural, typeName } from "./format.js";
 import { tree } from "./tree.js";
 
 const begin = latestOnly();
@@ -26,15 +26,16 @@ export async function showValue(key, db) {
     const where = { id: key.id, db };
     /** @type {Value} */
     const { type, length, columns, rows, nodes } = await get("value", where);
-    const inBytes = type === "string" || columns.length === 0;
-    content = nodes ? [note("JSON"), html("div", { class: "scroll", tabindex: 0 }, tree(nodes, length, where, true))] : [
-      note(`${type}, ${plural(length, inBytes ? "byte" : "element")}`, !inBytes && rows.length < length && `, of which ${rows.length} are shown`),
-      html("div", { class: "scroll", tabindex: 0 }, table(columns, rows.map((row) => row.map(code)))),
+    const isFilter = typeName(type) === "Bloom";
+    const inBytes = type === "string" || isFilter || columns.length === 0;
+    content = nodes ? [note("JSON"), html("div", { class: "scroll", tabindex: 0 }, tree(nodes, where, true))] : [
+      note(`${isFilter ? "Bloom filter" : type}, ${plural(length, inBytes ? "byte" : "element")}`, !inBytes && rows.length < length && `, of which ${rows.length} are shown`),
+      html("div", { class: "scroll", tabindex: 0 }, table(columns, rows.map((row) => (isFilter ? [row[0], row[1] === "none" ? row[1] : count(Number(row[1]))] : row.map(code))))),
     ];
   } catch (error) {
     content = [problem(error)];
   }
   if (!isLatest()) return;
-  fill(byId("value"), code(key.name), ...content);
+  fill(byId("value"), html("div", { class: "clipped" }, code(key.name)), ...content);
   byId("value").scrollIntoView({ block: "nearest" });
 }

@@ -35,7 +35,7 @@ var differences = map[string]string{
 	"role":              "Every node is a master, except at [`--failover-addr`](connecting.md#sentinel).",
 	"save":              "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
 	"set":               "IFNE, IFDEQ and IFDNE need format 3. A comparison is refused beside NX, XX or a second one.",
-	"slowlog|get":       "Shows the commands of one node.",
+	"slowlog|get":       "Shows the commands of one node. QUORD.SLOWLOG shows those of all.",
 	"sort":              "An error for more than about a million elements. ALPHA compares bytes, in every locale.",
 	"xtrim":             "With MAXLEN ~, up to 99 entries or about 4 KB too many may remain, not always as many as in Redis. The same holds for XADD. KEEPREF, DELREF and ACKED need format 3.",
 	"xadd":              "IDMP and IDMPAUTO need format 3. A message is remembered for exactly IDMP-DURATION from the time in its ID.",

@@ -1,0 +1,86 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/admin"
+)
+
+// SlowlogOptions selects the latest Count entries, or the slowest ones.
+type SlowlogOptions struct {
+	Count   int  `json:"count"`
+	Slowest bool `json:"slowest,omitempty"`
+}
+
+// Slow is an entry of a node's slow log.
+type Slow struct {
+	TimeMicros int64 `json:"time_us"`
+	Micros     int64 `json:"took_us"`
+	// Args are shortened as in SLOWLOG. Omits is set if some are left out.
+	Args  [][]byte `json:"args"`
+	Omits bool     `json:"omits,omitempty"`
+	// Database is that of the command, or AnyDatabase.
+	Database  int    `json:"database"`
+	Pipelined int    `json:"pipelined,omitempty"`
+	User      string `json:"user"`
+	Addr      string `json:"addr"`
+	Name      string `json:"name"`
+
+	node string
+}
+
+// AnyDatabase stands for an unknown database, and for all.
+const AnyDatabase = -1
+
+// choose returns the entries that the options select, in their order. It reorders the list.
+func (o SlowlogOptions) choose(list []Slow) []Slow {
+	slices.SortStableFunc(list, func(a, b Slow) int {
+		if o.Slowest && a.Micros != b.Micros {
+			return cmp.Compare(b.Micros, a.Micros)
+		}
+		return cmp.Compare(b.TimeMicros, a.TimeMicros)
+	})
+	return first(list, min(o.Count, MaxCount))
+}
+
+func ownSlowlog(all []Slow, o SlowlogOptions) answer {
+	slices.Reverse(all)
+	a := answer{Total: len(all), Slow: o.choose(all)}
+	for i := range a.Slow {
+		a.Slow[i].Name = shortened(a.Slow[i].Name, maxName)
+	}
+	return a
+}
+
+// Slowlog returns entries of the slow logs of all nodes. The viewer needs the right to SLOWLOG GET.
+func (r *Reports) Slowlog(ctx context.Context, v Viewer, o SlowlogOptions) (admin.Slowlog, error) {
+	if err := v.Require(0, "SLOWLOG", "GET"); err != nil {
+		return admin.Slowlog{}, err
+	}
+	answers, missing, err := r.gather(ctx, o.Count, func(rows int) question { return question{Slowlog: &SlowlogOptions{rows, o.Slowest}} })
+	if err != nil {
+		return admin.Slowlog{}, err
+	}
+	out := admin.Slowlog{Commands: []admin.SlowCommand{}, Missing: missing}
+	var all []Slow
+	for _, a := range answers {
+		out.Total += a.Total
+		for _, s := range a.Slow {
+			if s.node = a.node; len(s.Args) > 0 {
+				all = append(all, s)
+			}
+		}
+	}
+	for _, s := range o.choose(all) {
+		c := admin.SlowCommand{Node: s.node, TimeMillis: s.TimeMicros / 1000, Micros: s.Micros, Pipelined: s.Pipelined, User: s.User, Addr: s.Addr, Name: s.Name}
+		args := v.visibleArgs(&s)
+		for _, arg := range args {
+			c.Args = append(c.Args, string(arg))
+		}
+		c.Hidden = len(args) < len(s.Args)
+		out.Commands = append(out.Commands, c)
+	}
+	return out, nil
+}

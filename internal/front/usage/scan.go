@@ -1,0 +1,298 @@
+package usage
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+const (
+	// laneSlots is the number of slots in a lane, unless its tablet has fewer.
+	laneSlots = 128
+	// A round has at most roundLanes calls of SCAN, and each looks at up to maxCount keys. A request has at most perRequest commands.
+	// So the clients of a tablet wait for little work.
+	roundLanes, maxCount, perRequest = 64, 64, 256
+	// patience is how long a request waits for its tablet.
+	patience = 3 * time.Second
+	// maxRetries bounds the repetitions after splits and moves.
+	maxRetries = 16
+)
+
+// lane is a range of slots in one database that is scanned from its cursor on. The lanes of a tablet share requests.
+type lane struct {
+	database uint8
+	cursor   uint64
+	end      uint16
+	count    int64 // for the next call
+	retries  int
+}
+
+// wanted is a key of the sample whose size is still unknown.
+type wanted struct {
+	database uint8
+	name     []byte
+	weight   float64
+	retries  int
+}
+
+// scan is one measurement.
+type scan struct {
+	Options
+	node   fanout.Node
+	fanout fanout.Fanout
+
+	share float64
+	count int64 // of a lane's first call in a slot
+	lanes []*lane
+	// seen holds the hashes of the sample. A call may return keys of the next lane, and a move may show a key twice.
+	seen     [record.Databases]map[uint64]bool
+	sampled  int
+	wanted   []*wanted
+	measured [record.Databases][]key
+	failed   map[uint32]string // the reason for each tablet
+}
+
+func newScan(node fanout.Node, o Options) *scan {
+	s := &scan{Options: o, node: node, fanout: fanout.New(node), failed: map[uint32]string{}}
+	for database := range s.seen {
+		s.seen[database] = map[uint64]bool{}
+	}
+	return s
+}
+
+// plan counts the keys, chooses the share, and makes lanes for the databases that have keys in a tablet.
+func (s *scan) plan(databases []uint8) {
+	var total int64
+	s.fanout.EachTablet(s.fanout.Tablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
+		for _, r := range ended {
+			reply, problem := fanout.Answer(r)
+			counts, _, _ := resp.Parse(reply) // has no elements after an error
+			if problem == "" && len(counts.Elems) != 2*record.Databases {
+				problem = malformed(reply)
+			}
+			if problem != "" {
+				s.failed[r.Tablet] = problem
+				continue
+			}
+			for _, database := range databases {
+				n, _ := counts.Elems[2*database].Int()
+				total += n
+				s.addLanes(database, slot.Range{First: uint16(r.Tablet), End: r.TabletEnd}, n)
+			}
+		}
+		return true
+	})
+	s.share, s.count = min(float64(s.Sample)/float64(max(total, 1)), 1), maxCount
+	if s.share < 1 {
+		s.count = min(2+int64(s.Sample)/int64(slot.All.End), maxCount)
+	}
+	for _, l := range s.lanes {
+		l.count = s.count
+	}
+}
+
+// addLanes divides the slots of a tablet that has some keys. One call covers a tablet with few.
+func (s *scan) addLanes(database uint8, tablet slot.Range, keys int64) {
+	width := uint16(laneSlots)
+	if keys <= maxCount {
+		width = tablet.End - tablet.First
+	}
+	for first := tablet.First; keys > 0 && first < tablet.End; first += width {
+		s.lanes = append(s.lanes, &lane{database: database, cursor: command.Cursor(first, 0), end: min(first+width, tablet.End)})
+	}
+}
+
+func malformed(reply []byte) string {
+	return fmt.Sprintf("ERR internal error: a tablet answered %.64q", reply)
+}
+
+// run reads the sample and its sizes in rounds.
+func (s *scan) run(ctx context.Context) {
+	for len(s.lanes)+len(s.wanted) > 0 {
+		switch {
+		case ctx.Err() != nil:
+			s.giveUp("the time for the measurement is over: ask for a smaller sample")
+		case s.sampled > 2*s.Sample+roundLanes*maxCount:
+			s.giveUp("the cluster has far more keys than at the beginning of the measurement")
+		case len(s.wanted) > 0:
+			s.measure()
+		default:
+			s.advance()
+		}
+	}
+}
+
+// giveUp names the tablets with unfinished work, and ends the scan.
+func (s *scan) giveUp(why string) {
+	slots := s.node.Slots()
+	for _, l := range s.lanes {
+		s.failed[l.tablet(slots)] = why
+	}
+	for _, w := range s.wanted {
+		s.failed[w.tablet(slots)] = why
+	}
+	s.lanes, s.wanted = nil, nil
+}
+
+// advance makes one call for each of the last lanes.
+func (s *scan) advance() {
+	n := max(len(s.lanes)-roundLanes, 0)
+	s.lanes = append(s.lanes[:n], ask(s, s.lanes[n:], s.scanned)...)
+}
+
+// scanned takes the reply to a lane's call, and reports whether the lane goes on.
+func (s *scan) scanned(l *lane, tablet slot.Range, reply []byte) (more bool, err error) {
+	next, names, err := command.ParseScanReply(reply)
+	for _, name := range names {
+		if record.HashOf(name) <= threshold(s.share) {
+			s.found(l.database, name, 1/s.share)
+		}
+	}
+	at, hash := command.ParseCursor(next)
+	switch {
+	case next == 0: // the tablet may have been split within the lane
+		at, l.cursor = tablet.End, command.Cursor(tablet.End, 0)
+	case hash > threshold(s.share):
+		at++
+		l.cursor, l.count = command.Cursor(at, 0), s.count
+	default:
+		l.cursor, l.count = next, min(2*l.count, maxCount)
+	}
+	return at < l.end, err
+}
+
+// found adds a key to the sample, in which it stands for weight keys.
+func (s *scan) found(database uint8, name []byte, weight float64) {
+	hash := record.HashOf(name)
+	if s.seen[database][hash] {
+		return
+	}
+	s.seen[database][hash] = true
+	s.sampled++
+	if s.selects(database, name) {
+		s.wanted = append(s.wanted, &wanted{database: database, name: slices.Clone(name), weight: weight})
+	}
+}
+
+// measure asks for the sizes of the wanted keys.
+func (s *scan) measure() {
+	s.wanted = ask(s, s.wanted, func(w *wanted, _ slot.Range, reply []byte) (bool, error) {
+		v, _, err := resp.Parse(reply)
+		if size, exists := v.Int(); exists {
+			name := string(w.name[:min(len(w.name), MaxPrefix)])
+			s.measured[w.database] = append(s.measured[w.database], key{name: name, bytes: size, weight: w.weight})
+		}
+		return false, err
+	})
+}
+
+// task is a lane or a wanted key.
+type task interface {
+	tablet(*slot.Map) uint32
+	command() request.Command
+	// isMoving reports whether only the coordinator can execute the command.
+	isMoving(*slot.Map) bool
+	// retry counts a repetition, and reports whether it is allowed.
+	retry() bool
+}
+
+func (l *lane) tablet(slots *slot.Map) uint32 {
+	at, _ := command.ParseCursor(l.cursor)
+	return slots.Tablet(at)
+}
+
+func (l *lane) command() request.Command {
+	return inDatabase(l.database, (&eval.ScanOptions{Cursor: l.cursor, Count: l.count}).Command()...)
+}
+
+func (l *lane) isMoving(*slot.Map) bool { return false }
+
+func (l *lane) retry() bool { l.retries++; return l.retries <= maxRetries }
+
+func (w *wanted) tablet(slots *slot.Map) uint32 { return slots.TabletOf(w.database, w.name) }
+
+func (w *wanted) command() request.Command {
+	return inDatabase(w.database, []byte("memory"), []byte("usage"), w.name)
+}
+
+func (w *wanted) isMoving(slots *slot.Map) bool {
+	return slots.Layout().HasTwoPlaces(w.database, w.name)
+}
+
+func (w *wanted) retry() bool { w.retries++; return w.retries <= maxRetries }
+
+func inDatabase(database uint8, args ...[]byte) request.Command {
+	cmd := request.NewCommand(args...)
+	cmd.Database = database
+	return cmd
+}
+
+// destination is a tablet, or the coordinator in tablet 0.
+type destination struct {
+	tablet      uint32
+	coordinated bool
+}
+
+// ask sends one request to each destination of the tasks, and passes the replies to take. It returns the tasks that need another round.
+// It drops those of tablets that have failed, so that each costs one wait.
+func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []byte) (more bool, err error)) (left []T) {
+	slots := s.node.Slots()
+	var reqs []*request.Request
+	var asked [][]T // for each request
+	positions := map[destination]int{}
+	for _, t := range tasks {
+		to := destination{tablet: t.tablet(slots)}
+		if t.isMoving(slots) {
+			to = destination{coordinated: true}
+		}
+		switch at, exists := positions[to]; {
+		case s.failed[to.tablet] != "":
+		case exists && len(asked[at]) < perRequest:
+			reqs[at].Commands, asked[at] = append(reqs[at].Commands, t.command()), append(asked[at], t)
+		case exists, len(reqs) == fanout.InFlight:
+			left = append(left, t)
+		default:
+			r := fanout.AboutKeys(slots, to.tablet, false, t.command())
+			if to.coordinated {
+				r = fanout.Coordinated(slots, t.command())
+			}
+			r.Deadline = s.node.Now() + patience
+			positions[to], reqs, asked = len(reqs), append(reqs, r), append(asked, []T{t})
+		}
+	}
+	s.fanout.Ask(reqs)
+	for at, r := range reqs {
+		for i, t := range asked[at] {
+			more, problem := true, ""
+			switch {
+			case r.Failure != nil && (s.fanout.Divided(r) == nil || !t.retry()):
+				problem = r.Failure.Error()
+			case r.Failure != nil, i >= len(r.Replies):
+			case bytes.HasPrefix(r.Replies[i], []byte("-")):
+				problem = strings.TrimSpace(string(r.Replies[i][1:]))
+			default:
+				var err error
+				if more, err = take(t, slots.Range(r.Tablet), r.Replies[i]); err != nil {
+					problem = malformed(r.Replies[i])
+				}
+			}
+			if problem != "" {
+				s.failed[r.Tablet] = problem
+			} else if more {
+				left = append(left, t)
+			}
+		}
+	}
+	return left
+}

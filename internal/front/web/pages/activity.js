@@ -1,0 +1,91 @@
+// The view Activity: the commands, the slow log and the clients of all nodes.
+
+import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
+import { bytes, clock, count, duration, plural, rounded } from "./format.js";
+import { badge, missingNodes } from "./nodes.js";
+import { poll } from "./poll.js";
+
+/** The slow log and the clients are read on request: each request asks all nodes, and rows must not move under the reader. */
+const onRequest = Infinity;
+let order = "latest";
+/** @type {Figures | undefined} */
+let before;
+/** @type {Map<string, number>} */
+let rates = new Map();
+
+/**
+ * Returns the calls a second since an earlier answer. There are none if other nodes have answered, or one has restarted.
+ * @param {Figures} now
+ * @param {Figures | undefined} then
+ */
+function ratesSince(now, then) {
+  const comparable = then?.nodes.length === now.nodes.length && now.nodes.every((n, i) => n.node === then.nodes[i].node && n.uptime_ms >= then.nodes[i].uptime_ms);
+  if (!comparable) return new Map();
+  const earlier = new Map(then.commands.map((c) => [c.name, c.calls]));
+  return new Map(now.commands.map((c) => [c.name, Math.max(0, 1000 * (c.calls - (earlier.get(c.name) ?? 0)) / (now.time_ms - then.time_ms))]));
+}
+
+/** @param {Figures} figures */
+function showCommands(figures) {
+  if (figures.time_ms !== before?.time_ms) [rates, before] = [ratesSince(figures, before), figures];
+  const rows = figures.commands.map(({ name, calls, rejected, failed, us }) => [
+    code(name.replace("|", " ")), count(calls), rates.has(name) ? rounded(Number(rates.get(name))) : "–",
+    calls > rejected ? duration(us / 1000 / (calls - rejected)) : "–", duration(us / 1000),
+    html("span", { class: rejected + failed > 0 ? "bad" : "quiet" }, count(rejected + failed))]);
+  fill(byId("commands"), ...missingNodes(figures.missing_nodes),
+    rows.length === 0 ? note("No client has sent a command.") : table(["Command", "#Calls", "#A second", "#Mean time", "#Total time", "#Errors"], rows));
+}
+
+/** @type {(user: string, name: string, addr: string) => HTMLElement} */
+const client = (user, name, addr) => html("div", { class: "wraps" }, user, name && ` · ${name}`, html("div", { class: "quiet" }, addr));
+
+/** @param {SlowCommand} c */
+const command = (c) => html("div", { class: "wraps clipped" }, code(c.args.map((arg) => (arg === "" || arg.includes(" ") ? `"${arg}"` : arg)).join(" ")),
+  html("span", { class: "quiet" }, c.hidden && " with arguments that you may not read", c.pipelined > 0 && ` and ${c.pipelined} more in its pipeline`));
+
+/** @param {Slowlog} log */
+function showSlowlog({ commands, total, missing_nodes: missing }) {
+  fill(byId("slow-count"), total > 0 && `${commands.length} of ${count(total)}`);
+  fill(byId("slowlog"), ...missingNodes(missing), commands.length === 0 ? note("No command has been slow.") :
+    table(["Time", "#Took", "Node", "Client", "Command"],
+      commands.map((c) => [clock(c.time_ms), duration(c.took_us / 1000), badge(c.node), client(c.user, c.name, c.addr), command(c)])));
+}
+
+/** @param {Clients} clients */
+function showClients({ total, groups, connections, missing_nodes: missing }) {
+  fill(byId("client-count"), plural(total, "connection"));
+  fill(byId("clients"), ...missingNodes(missing), groups.length === 0 ? note("No client is connected.") :
+    table(["Client", "Library", "#Connections", "#Blocked", "#Commands"], groups.map((g) =>
+      [client(g.user, g.name, g.host), html("div", { class: "wraps" }, g.library || "–"), count(g.connections), count(g.blocked), count(g.commands)])));
+  fill(byId("connections"), connections.length === 0 ? note("No client is connected.") :
+    table(["Node", "Client", "Last command", "#Database", "#Age", "#Idle", "#Commands", "#Received", "#Sent"], connections.map((c) => [
+      badge(c.node), client(c.user, c.name, c.addr), (c.last_command.replace("|", " ") || "–") + (c.blocked ? ", blocked" : ""), String(c.database),
+      seconds(c.age_s), seconds(c.idle_s), count(c.commands), bytes(c.bytes_in), bytes(c.bytes_out)])));
+}
+
+/** @param {number} s */
+const seconds = (s) => (s === 0 ? "0 s" : duration(s * 1000));
+
+/** @type {(...ids: string[]) => (error: unknown) => void} */
+const failIn = (...ids) => (error) => ids.forEach((id) => fill(byId(id), problem(error)));
+
+const commands = poll("figures", 4000, showCommands, failIn("commands"));
+const slowlog = poll("slowlog", onRequest, showSlowlog, failIn("slowlog"), () => ({ order }));
+const clients = poll("clients", onRequest, showClients, failIn("clients", "connections"));
+
+onChoice(byId("slow-order"), (id) => {
+  order = id;
+  for (const button of byId("slow-order").querySelectorAll("button")) button.ariaPressed = String(button.dataset.id === order);
+  slowlog.ask();
+});
+byId("refresh-slowlog").addEventListener("click", slowlog.ask);
+byId("refresh-clients").addEventListener("click", clients.ask);
+
+/** @type {View} */
+export const activity = {
+  open() {
+    slowlog.ask();
+    clients.ask();
+  },
+  draw: commands.draw,
+};

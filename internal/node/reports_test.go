@@ -1,0 +1,135 @@
+package node
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/usage"
+)
+
+// The view from one node has the clients of another, and says so when that one is gone.
+func TestReportsCoverOtherNodes(t *testing.T) {
+	t.Parallel()
+	first, v := startConsole(t, "--tablets", "1")
+	second := newMachine(t)
+	second.start("--join", first.peer)
+	first.healthy(2)
+	c := second.client()
+	c.must("+OK", "CLIENT", "SETNAME", "<worker>")
+	c.must("+OK", "CONFIG", "SET", "slowlog-log-slower-than", "0")
+	c.must("+OK", "SET", "slow\x1b", "v")
+	c.must("+OK", "FLUSHDB")
+	id, none := second.node.self.String(), `"missing_nodes":[]`
+	v.get("/console/slowlog", 200, `"args":["SET","slow\\x1b","v"]`, `"node":"`+id, none)
+	v.get("/console/clients", 200, `"name":"\u003cworker\u003e"`, `"last_command":"flushdb"`, none)
+	v.get("/console/figures", 200, `"node":"`+id[:8], `{"name":"flushdb","calls":1,"rejected":0,"failed":0,`, `"connections":1,`, none)
+	want := fmt.Sprintf("in database 0 by default from %s at node %s", c.conn.LocalAddr(), id[:8])
+	for stream := bufio.NewScanner(v.send("GET", "/console/stream", "").Body); !strings.Contains(stream.Text(), want); {
+		if !stream.Scan() {
+			t.Fatalf("the events lack %q: %v", want, stream.Err())
+		}
+	}
+
+	second.stop()
+	for _, route := range []string{"slowlog", "clients"} {
+		v.get("/console/"+route, 200, `"missing_nodes":[{"id":"`+id+`","addr":"`+second.addr+`","why":"does not answer"}]`)
+	}
+}
+
+// Without an audit log, an operator still learns who has deleted the data or changed a right, by whatever way.
+func TestChangesAreLoggedWithoutSecrets(t *testing.T) {
+	t.Parallel()
+	m, _ := startConsole(t)
+	c := m.client()
+	c.must("+OK", "ACL", "SETUSER", "ops", "on", ">secret-1", "~*", "+@all")
+	c.must("+OK", "AUTH", "ops", "secret-1")
+	c.must("+OK", "CONFIG", "SET", "requirepass", "secret-2", "maxmemory", "1gb")
+	c.must("+OK", "FLUSHALL")
+	c.must("+OK", "SWAPDB", "1", "2")
+	c.must("+OK", "EVAL", "redis.call('SELECT', 3) return redis.call('FLUSHDB')", "0")
+	c.must(":0", "ACL", "DELUSER", "gone")
+	for _, withoutEffect := range []string{"FLUSHALL NONSENSE", "CONFIG SET maxmemory secret-3", "QUORD.SETTING replicas 2 DRYRUN", "QUORD.USERS DUMP"} {
+		_, _ = c.do(strings.Fields(withoutEffect)...) // the next command notices a broken connection
+	}
+	_, _ = c.do("QUORD.SETTING", "replace-after", "1h")
+	c.must("+OK", "MULTI")
+	for _, queued := range []string{"SET k v", "SELECT 4", "FLUSHDB ASYNC"} {
+		c.must("+QUEUED", strings.Fields(queued)...)
+	}
+	c.must("*3", "EXEC")
+
+	var got []string
+	for line := range strings.Lines(m.log.String()) {
+		if _, rest, is := strings.Cut(line, `"an administrative command was executed" `); is {
+			_, rest, _ = strings.Cut(rest, "command=")
+			got = append(got, strings.TrimSuffix(rest, fmt.Sprintf(" client=%s outcome=OK\n", c.conn.LocalAddr())))
+		}
+	}
+	want := []string{
+		`acl|setuser args="ops on >(redacted) ~* +@all" db=0 user=default`,
+		`config|set args="requirepass (redacted) maxmemory 1gb" db=0 user=ops`,
+		`flushall args="" db=0 user=ops`, `swapdb args="1 2" db=0 user=ops`, `flushdb args="" db=3 user=ops`,
+		`acl|deluser args=gone db=0 user=ops`, `quord.setting args="replace-after 1h" db=0 user=ops`, `flushdb args=ASYNC db=4 user=ops`,
+	}
+	if !slices.Equal(got, want) || strings.Contains(m.log.String(), "secret-") {
+		t.Errorf("the log has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// A sample must be right also for keys that share one slot, and must not miss the largest collection.
+func TestUsageByPrefix(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t, "--password", "secret")
+	c := m.client()
+	c.must("+OK", "AUTH", "secret")
+	c.must("+OK", "ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read")
+	want := map[string]int64{"app:": 2000, "{queue}:": 3000}
+	for prefix, keys := range want {
+		args := []string{"MSET"}
+		for i := range keys {
+			args = append(args, fmt.Sprint(prefix, i), "value")
+		}
+		c.must("+OK", args...)
+	}
+	c.must(":3000", append([]string{"RPUSH", "backlog"}, slices.Repeat([]string{strings.Repeat("e", 100)}, 3000)...)...)
+	size, err := c.do("MEMORY", "USAGE", "backlog")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.must("+OK", "SELECT", "5")
+	c.must("+OK", "SET", "app:other", "v")
+
+	all := m.node.server.Load().VisitAs(t.Context(), "default", "secret", nil)
+	for sample, tolerance := range map[int]float64{usage.DefaultSample: 0, 1000: 0.15} {
+		eventually(t, "the usage with the largest collection", func() error {
+			u, err := all.Usage(t.Context(), usage.Options{Database: 0, Depth: 1, Sample: sample})
+			if err != nil || len(u.MissingTablets) > 0 || len(u.Databases) != 1 || len(u.Databases[0].Children) != 3 || (u.Share < 1) != (tolerance > 0) {
+				return fmt.Errorf("%+v, %v", u, err)
+			}
+			for _, p := range u.Databases[0].Children {
+				if p.IsKey && fmt.Sprint(p.Prefix, ":", p.Bytes) != "backlog"+size || !p.IsKey && math.Abs(float64(p.Keys)/float64(want[p.Prefix])-1) > tolerance {
+					t.Errorf("a sample of %d gives %+v", sample, p)
+				}
+			}
+			return nil
+		})
+	}
+
+	v.login("app", "pw", 200)
+	var u admin.Usage
+	page := v.get("/console/usage", 200)
+	if err := json.Unmarshal([]byte(page), &u); err != nil || len(u.Databases) != 2 || u.Databases[0].Keys != 2000 || u.Databases[1].Database != 5 ||
+		strings.Contains(page, "queue") || strings.Contains(page, "backlog") {
+		t.Errorf("a user with the right to app:* sees %s: %v", page, err)
+	}
+	c.must("+OK", "ACL", "SETUSER", "app", "-scan")
+	c.must("+OK", "AUTH", "app", "pw")
+	c.must("-NOPERM User app has no permissions to run the 'scan' command", "QUORD.USAGE")
+	c.must(`-ERR DEPTH "0": want 1 to 6`, "QUORD.USAGE", "DEPTH", "0")
+}
