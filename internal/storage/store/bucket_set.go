@@ -6,7 +6,8 @@ import (
 )
 
 // bucketSet holds the numbers of the buckets of a memtable, in order. So a scan takes no time for the buckets outside its range, of which
-// a busy memtable has tens of thousands. One goroutine changes it, and any number read it. The zero value is empty.
+// a busy memtable has tens of thousands. One goroutine adds buckets. A bucket is added or removed under the lock of its shard, and read
+// without it. The zero value is empty.
 type bucketSet [256]atomic.Pointer[bucketBits] // by the first byte of the keys
 
 type bucketBits [1 << 16 / 64]atomic.Uint64
@@ -25,7 +26,7 @@ func (s *bucketSet) add(id uint32) {
 	}
 }
 
-// remove removes a bucket that the set has.
+// remove removes a bucket that the set has, or has had.
 func (s *bucketSet) remove(id uint32) { s[id>>16].Load()[uint16(id)/64].And(^(1 << (id % 64))) }
 
 // each calls fn for the buckets from first to last, in ascending order. fn may remove its bucket.

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -23,4 +25,38 @@ func TestAForgottenKeyLeavesItsNeighbour(t *testing.T) {
 	if _, err := s.Get([]byte("aaa2")); err != nil {
 		t.Errorf("a checkpoint misses the neighbour: %v", err)
 	}
+}
+
+// Short-lived keys come and go among many that wait for their buckets. No key is lost, and no empty bucket is left for scans to visit.
+func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
+	s, write := openForDeletions(t)
+	key := func(bucket, i int) []byte {
+		return fmt.Appendf([]byte{'a', 0, byte(bucket * memtableShards)}, "%03d", i)
+	} // all in one shard
+	var want []string
+	for i := range 4 * fewUnsorted {
+		for bucket := range 3 {
+			write(kv.Op{Kind: kv.Set, Key: key(bucket, i), Value: []byte("v"), New: true})
+		}
+		want = append(want, string(key(1, i)))
+	}
+	write(kv.Op{Kind: kv.Set, Key: key(1, 999), Value: []byte("v"), New: true})
+	write(kv.Op{Kind: kv.Delete, Key: key(1, 999)})
+	for i := range 4 * fewUnsorted {
+		write(kv.Op{Kind: kv.Delete, Key: key(0, i)}, kv.Op{Kind: kv.Delete, Key: key(2, 4*fewUnsorted-1-i)})
+	}
+	write(kv.Op{Kind: kv.DeleteRange, Key: key(0, 0), Value: key(0, 999)})
+	var got []string
+	c := s.memtables.Load().between(ascending, []byte("a"), []byte("b"), now)
+	for k, _, ok := c.next(); ok; k, _, ok = c.next() {
+		got = append(got, k)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("a scan misses a waiting key, or finds a deleted one: %q", got)
+	}
+	(*s.memtables.Load())[0].used.each(bucketOf("a"), bucketOf("b"), func(id uint32) {
+		if id != bucketOf(key(1, 0)) {
+			t.Errorf("the empty bucket %x is left", id)
+		}
+	})
 }

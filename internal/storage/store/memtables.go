@@ -284,9 +284,9 @@ func (c *cursor) fill() {
 	c.read, c.inside, c.looked = c.buffer[:0], false, 0
 	s := c.table.shard(c.bucket)
 	s.mu.RLock()
-	if len(s.unsorted) > 0 { // keys that arrive from now on are newer than the cursor
+	if s.waiting() > 0 { // keys that arrive from now on are newer than the cursor
 		s.mu.RUnlock()
-		s.sort()
+		c.table.sort(s)
 		s.mu.RLock()
 	}
 	defer s.mu.RUnlock()

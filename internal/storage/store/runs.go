@@ -209,7 +209,7 @@ func (l *memtable) touches(first, last []byte) (found bool) {
 	}
 	id := bucketOf(first)
 	s := l.shard(id)
-	s.sort() // afterwards, no other goroutine changes the buckets
+	l.sort(s) // afterwards, no other goroutine changes the buckets
 	if b := s.buckets[id]; b != nil {
 		b.Ascend(string(first), func(key string, _ *item) bool {
 			found = key <= string(last)
