@@ -32,8 +32,8 @@ type paged struct {
 	// buffer is the first memory for the keys of elements.
 	buffer [64]byte
 	trail  pages.Trail
-	// value is the memory for the value of the record, with a PageKeeper.
-	value [maxRoots + 2*binary.MaxVarintLen64]byte
+	// value is the memory for the value of the record, with a PageKeeper. It is enough for most streams.
+	value [96]byte
 }
 
 // The shapes of the trees. Where changes go to random leaves, each one writes a leaf, so these are short.

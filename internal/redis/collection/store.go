@@ -119,19 +119,29 @@ func (h *head) save(length int, value []byte) {
 	case !h.changed:
 	case length == 0:
 		h.store.Delete(h.key)
+	case h.large != nil:
+		h.saveLarge(value)
 	default:
-		if h.large != nil {
-			var start [maxRoots + binary.MaxVarintLen64]byte
-			b := start[:0]
-			if h.paged != nil {
-				b = h.paged.save(b)
-			}
-			value = slices.Concat(binary.AppendUvarint(b, uint64(max(h.bytes, 0))), value)
-		}
 		h.record.Value = value
 		h.store.Put(h.key, h.record)
 	}
 	h.changed = false
+}
+
+// saveLarge stores the record of a large collection. It does not keep value.
+func (h *head) saveLarge(value []byte) {
+	var start [maxRoots + binary.MaxVarintLen64]byte
+	b, p := start[:0], h.paged
+	if p != nil {
+		b = p.save(b)
+	}
+	b = binary.AppendUvarint(b, uint64(max(h.bytes, 0)))
+	if p != nil && p.space.File != &p.own {
+		h.record.Value = append(append(p.value[:0], b...), value...)
+	} else {
+		h.record.Value = slices.Concat(b, value)
+	}
+	h.store.Put(h.key, h.record)
 }
 
 // ElementBytes returns the size of the elements of a record. After the deletion of many elements of a list, it is an

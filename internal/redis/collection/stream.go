@@ -2,6 +2,7 @@ package collection
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -74,7 +75,9 @@ func (x *Stream) Save() {
 	for _, n := range [...]uint64{x.Length, x.Added, x.groups} {
 		b = binary.AppendUvarint(b, n)
 	}
-	x.save(1, x.Producers.append(x.first.append(x.MaxDeleted.append(x.Last.append(b)))))
+	x.store.Stamp(record.KeyEdited, x.key, nil)
+	x.saveLarge(x.Producers.append(x.first.append(x.MaxDeleted.append(x.Last.append(b)))))
+	x.changed = false
 }
 
 // SetLast changes Last and, if they are given, Added and MaxDeleted.
@@ -95,12 +98,17 @@ func (x *Stream) Add(id StreamID, fields [][]byte) {
 	for _, f := range fields {
 		size += blobSize(f)
 	}
-	b := make([]byte, 0, size)
+	var room [256]byte // for most entries
+	b := slices.Grow(room[:0], size)
 	for _, f := range fields {
 		b = codec.AppendBlob(b, f)
 	}
 	k := entryKey(id)
-	x.large.Put(k, b)
+	if x.paged != nil {
+		x.paged.main.Put(k, b)
+	} else {
+		x.large.Put(slices.Clone(k), slices.Clone(b)) // so that both stay on the stack
+	}
 	x.bytes += elementSize(k, b)
 	if id.Compare(x.first) < 0 { // after XSETID with a lower ID
 		x.first = id
@@ -111,7 +119,8 @@ func (x *Stream) Add(id StreamID, fields [][]byte) {
 	x.Last = id
 }
 
-func entryKey(id StreamID) []byte { return id.append([]byte{entryElement}) }
+// entryKey returns the key of an entry, with room for one more byte.
+func entryKey(id StreamID) []byte { return id.append(append(make([]byte, 0, 1+16+1), entryElement)) }
 
 // Fields holds the fields and values of an entry. It is valid until the next entry is read.
 type Fields []byte

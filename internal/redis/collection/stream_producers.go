@@ -141,6 +141,9 @@ const forgetStep = 8
 
 // ForgetExpired removes some of the expired messages.
 func (x *Stream) ForgetExpired() {
+	if x.Producers.Messages == 0 {
+		return
+	}
 	var expired []Message
 	x.MessagesByAge(StreamID{}, func(m Message) bool {
 		if !x.expired(m.ID) {

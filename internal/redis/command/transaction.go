@@ -60,6 +60,7 @@ func evaluateInner(v eval.View, c *eval.Command, out []byte) []byte {
 	case !s.CheckArity(len(c.Args)):
 		return AppendWrongArity(out, s)
 	}
+	v.NextCommand()
 	return s.Evaluation()(v, c.Args, out)
 }
 

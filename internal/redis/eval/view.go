@@ -27,6 +27,8 @@ type View interface {
 	// replies are encoded in RESP3.
 	RESP3() bool
 	SetRESP3(on bool)
+	// NextCommand begins a further command of a script or a transaction. The collections that earlier ones have opened are no longer valid.
+	NextCommand()
 	// Get returns the live record of key; an expired record is absent. The record's Value must not be modified and is
 	// valid until the evaluation of the log entry ends.
 	Get(key []byte) (record.Record, bool)

@@ -70,7 +70,7 @@ const slowCommand = 256 << 10
 
 // noteWork records the work of a command that is not a script.
 func (l *LongValues) noteWork(cmd *request.Command, work int) {
-	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&eval.Fast != 0 || work < slowCommand && l.slots.Load() == nil {
+	if l == nil || cmd.Spec == nil || cmd.Spec.Flags&eval.Fast != 0 || cmd.Spec.IsScript() || work < slowCommand && l.slots.Load() == nil {
 		return
 	}
 	cmd.EachKey(func(_ uint8, key []byte) bool {

@@ -29,7 +29,8 @@ func (d *Data) scriptKey(digest script.Digest) []byte {
 	if s < d.first || s > d.last {
 		s = d.first + s%(d.last-d.first+1)
 	}
-	return append(binary.BigEndian.AppendUint16([]byte{prefixScript}, s), digest[:]...)
+	key := append(make([]byte, 0, 3+len(digest)), prefixScript)
+	return append(binary.BigEndian.AppendUint16(key, s), digest[:]...)
 }
 
 // scriptRange returns the key range of the scripts in some slots.

@@ -66,6 +66,7 @@ func (v *view) prefetch(store kv.Reader, databases DatabaseOrder, commands []req
 	}
 	keys, stored := v.ahead.keys[:0], v.ahead.bytes[:0]
 	var last []byte
+	var before [][]byte // the scripts of a job queue name the same keys again and again
 	for ; n < len(commands) && n < kv.MaxPrefetch; n++ {
 		c := &commands[n]
 		if c.Spec == nil || c.Spec.Flags&eval.Nested != 0 || !c.Spec.CheckArity(len(c.Args)) {
@@ -76,11 +77,14 @@ func (v *view) prefetch(store kv.Reader, databases DatabaseOrder, commands []req
 			break
 		}
 		for ; i <= end && len(keys) < kv.MaxPrefetch; i += step {
-			if key := c.Args[i]; len(key) <= maxPrefetchedKey && !bytes.Equal(key, last) {
+			if key := c.Args[i]; len(key) <= maxPrefetchedKey && !bytes.Equal(key, last) && (i >= len(before) || !bytes.Equal(key, before[i])) {
 				start := len(stored)
 				stored = record.AppendKey(stored, databases.Stored(c.Database), v.data.layout.Slot(c.Database, key), key)
 				keys, last = append(keys, stored[start:]), key
 			}
+		}
+		if c.Spec.Count > 0 {
+			before = c.Args
 		}
 	}
 	if v.ahead.bytes = stored; len(keys) > 1 {
@@ -176,6 +180,9 @@ func (v *view) RESP3() bool { return v.resp3 }
 // SetRESP3 implements eval.View.
 func (v *view) SetRESP3(on bool) { v.resp3 = on }
 
+// NextCommand implements eval.View.
+func (v *view) NextCommand() { v.spare.used = false }
+
 // Selected implements eval.View.
 func (v *view) Selected() uint8 { return v.selected }
 
@@ -239,7 +246,7 @@ func (v *view) Refuse(m eval.Missing) { v.missing = &m }
 // Holds implements eval.View.
 func (v *view) Holds(database uint8, key []byte) bool {
 	l := v.data.layout
-	return v.data.Slots().Contains(l.Slot(database, key)) && !l.Moves(database, key)
+	return (v.HoldsAll() || v.data.Slots().Contains(l.Slot(database, key))) && !l.Moves(database, key)
 }
 
 // KeepsTogether implements eval.View.

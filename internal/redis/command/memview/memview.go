@@ -106,6 +106,9 @@ func (v *View) Random() uint64 {
 // RESP3 implements eval.View.
 func (v *View) RESP3() bool { return v.resp3 }
 
+// NextCommand implements eval.View.
+func (v *View) NextCommand() {}
+
 // SetRESP3 implements eval.View.
 func (v *View) SetRESP3(on bool) { v.resp3 = on }
 

@@ -258,5 +258,7 @@ func acknowledge(g *collection.Group, ids []collection.StreamID) (pending []bool
 
 // saveUnwatched saves a stream whose entries have not changed, so that WATCH does not notice it.
 func saveUnwatched(v eval.View, x *collection.Stream) {
-	eval.Unwatched(func(eval.View, [][]byte, []byte) []byte { x.Save(); return nil })(v, nil, nil)
+	saved := *x // only the copy moves to the heap
+	eval.Unwatched(func(eval.View, [][]byte, []byte) []byte { saved.Save(); return nil })(v, nil, nil)
+	*x = saved
 }
