@@ -11,7 +11,7 @@
 //	t := core.Turn()                                                 collect the effects
 //	core.BeforeSync(send); apply t.Write                             send the frames that need no fsync
 //	if syncs.Needed(): syncs.Begin(); start the fsync                unless one is under way
-//	apply what core.Apply() returns, until it is nil                 committed entries, during the fsync
+//	apply what core.Apply() returns, until it is nil                 committed entries, during the fsync; see Syncs.Anticipate
 //	core.Applied(); core.BeforeSync(send)                            answer the requests that were applied
 //	publish core.Published()                                         keyspace notifications, for example
 //	wait for the fsync                                               further turns may run meanwhile (syncs.go)

@@ -41,6 +41,11 @@ func (s *Syncs) Begin() {
 	s.core.out.BeginSync()
 }
 
+// Anticipate lets the next call of Core.Apply evaluate entries that only the fsync since Begin has to commit, and reports whether there are
+// any. That fsync must cover the current turn. After that call of Apply, the caller waits for the fsync as it would for the store: before
+// it writes the changes, and without input. So nobody sees the entries earlier than otherwise.
+func (s *Syncs) Anticipate() bool { return s.running && !s.needed && s.core.groups.Anticipate() }
+
 // Persisted reports that the fsync since Begin has ended, or that none is under way. It calls send for each frame that has waited for the
 // turns that are now on disk. These are all turns, unless another fsync is Needed.
 func (s *Syncs) Persisted(send func(to ident.NodeID, frame []byte)) {

@@ -90,6 +90,53 @@ func TestTheOnlyReplicaShowsNothingBeforeItsSync(t *testing.T) {
 	w.eachWaitsForItsSync(n, n, "k", func() { w.script(n, "GET k -> $1 1") })
 }
 
+// The only replica evaluates a write during its sync. It is answered with the sync's end, and a power cut before that takes back nothing
+// that the store or a subscriber has seen.
+func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, Anticipate: true})
+	n := w.nodes[0]
+	w.run(15 * time.Second) // until the fast path is on
+	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
+	published := 0
+	w.OnPublish = func(pubsub.Message) { published++ }
+	var acknowledged, ahead, lost int
+	for round := range 24 {
+		w.run(aWhile)
+		before, told := n.Core().Replica(0).Applied(), published
+		release := n.HoldSyncs()
+		write := n.Ask("INCR", "n")
+		if w.run(aWhile); write.Over() || published > told {
+			t.Fatal("the write is answered or published before its own sync")
+		}
+		if n.Core().Replica(0).Applied() > before {
+			ahead++
+		}
+		if round%2 == 0 {
+			release()
+			w.run(aWhile)
+			if acknowledged++; !strings.Contains(write.Reply(), fmt.Sprint(acknowledged)) {
+				t.Fatalf("INCR answers %q, want %d", write.Reply(), acknowledged)
+			}
+			continue
+		}
+		n.Cut()
+		release()
+		n.Start()
+		w.run(15 * time.Second)
+		switch got := w.must(n, "INCRBY", "n", "0"); got {
+		case fmt.Sprintf(":%d\r\n", acknowledged):
+			lost++
+		case fmt.Sprintf(":%d\r\n", acknowledged+1):
+			acknowledged++
+		default:
+			t.Fatalf("the counter is %q after %d acknowledged writes", got, acknowledged)
+		}
+	}
+	if ahead < 12 || lost == 0 {
+		t.Errorf("%d writes were evaluated during their sync, and power cuts have lost %d: the test checks too little", ahead, lost)
+	}
+}
+
 // cutDuringSync sets the key k at the only node, and cuts the power during the sync. Before that it looks for the write in every way.
 func (w *world) cutDuringSync(n *sim.Machine, backup uint64) {
 	w.t.Helper()

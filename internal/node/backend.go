@@ -272,7 +272,7 @@ func (b *backend) Metrics() server.NodeMetrics {
 	f := server.NodeMetrics{
 		StoreBytes: m.DiskBytes, DiskFree: m.DiskFreeBytes, MaxMemory: uint64(n.cfg.Memory),
 	}
-	n.worker.do(n.ctx, func(c *core.Core) {
+	_ = n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { // otherwise these figures are 0
 		figures := c.Metrics()
 		f.Members, f.Voters, f.Leads, f.Holds = figures.Members, figures.Voters, figures.Leads, figures.Holds
 		f.DataBytes, f.EvictedKeys = figures.DataBytes, figures.Evicted

@@ -91,11 +91,62 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	w.core.Syncs().Begin()
 	w.sync.pending = pending
 	if w.loop == nil || w.commits.syncsBeside() { // the worker applies committed entries meanwhile
-		w.sync.task.Slow()
-		w.sync.begin()
-		w.task.Flush()
+		w.syncBeside()
 	}
 	return nil
+}
+
+// syncBeside begins the sync on another thread, unless it has begun.
+func (w *worker) syncBeside() {
+	w.sync.task.Slow()
+	w.sync.begin()
+	w.task.Flush()
+}
+
+// longEvaluation is the average time of evaluations from which it pays to wake another thread for their sync.
+const longEvaluation = 150 * time.Microsecond
+
+// anticipates reports whether a node without others evaluates writes during their own sync. The worker takes no input until its end, so the
+// sync has to be quick, or not much longer than the evaluation.
+func (g *groupCommit) anticipates() bool {
+	return g.syncTime < quickSync || g.syncTime < 2*g.evaluation
+}
+
+// anticipate reports whether the entries of this turn are evaluated before their sync has ended.
+func (w *worker) anticipate() bool {
+	if w.sync.pending == nil || len(w.members) > 0 || !w.commits.anticipates() || !w.core.Syncs().Anticipate() {
+		return false
+	}
+	if w.commits.evaluation >= longEvaluation {
+		w.syncBeside()
+	}
+	return true
+}
+
+// awaitOwnSync returns at the end of the sync of entries that are already evaluated. The core gets no input, because it is ahead of the disk.
+func (w *worker) awaitOwnSync() error {
+	w.commits.late = false
+	w.disk.lendAhead(true)
+	w.inbox.setQuiet(true)
+	begun := elapsed()
+	for w.sync.begin(); !w.sync.ended(); {
+		w.task.Park()
+	}
+	w.inbox.setQuiet(false)
+	w.disk.lendAhead(false)
+	now := elapsed()
+	w.asleep += now - begun
+	return w.syncEnded(now, now-begun)
+}
+
+// syncEnded notes the end of a sync, during which the worker was idle for so long, and returns its error.
+func (w *worker) syncEnded(now, idle time.Duration) error {
+	if w.holdsWrites() {
+		w.inbox.holdWrites(&w.commits)
+	}
+	w.commits.ended(now, w.sync.took, idle, w.core.Syncs().Needed())
+	w.sync.pending = nil
+	return w.sync.err
 }
 
 // awaitSync returns at the end of the current sync. Meanwhile it passes new input to the core and sends messages that do not depend on the
@@ -116,12 +167,7 @@ func (w *worker) awaitSync() error {
 		now := elapsed()
 		idle, w.asleep = idle+now-begun, w.asleep+now-begun
 		if w.sync.ended() {
-			if w.holdsWrites() {
-				w.inbox.holdWrites(&w.commits)
-			}
-			w.commits.ended(now, w.sync.took, idle, w.core.Syncs().Needed())
-			w.sync.pending = nil
-			return w.sync.err
+			return w.syncEnded(now, idle)
 		}
 		if err := w.goOn(w.overlaps()); err != nil {
 			return err

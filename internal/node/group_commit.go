@@ -27,6 +27,7 @@ type groupCommit struct {
 	// end of one to the end of the next.
 	syncTime, idle, cycle time.Duration
 	endedAt               time.Duration
+	evaluation            time.Duration // the average time in which a turn evaluates its entries
 	forClients            pauses
 	// dueAt is since when the next or the current sync could have run, or 0.
 	dueAt time.Duration
@@ -64,8 +65,10 @@ func (g *groupCommit) pause() time.Duration {
 }
 
 // alternates reports whether a node without others begins the next sync before it executes the writes of the last one. That needs a sync
-// beside the loop, and a worker that is too busy to pause.
-func (g *groupCommit) alternates() bool { return g.syncTime >= minSyncTime && g.pause() == 0 }
+// beside the loop, and a worker that is too busy to pause. It is better to execute writes during their own sync.
+func (g *groupCommit) alternates() bool {
+	return g.syncTime >= minSyncTime && g.pause() == 0 && !g.anticipates()
+}
 
 const (
 	// minSyncTime is how long syncs have to take so that a pause, or a turn during a sync, is worth it.

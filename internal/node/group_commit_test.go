@@ -131,6 +131,7 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 		{groupCommit{syncTime: slow, idle: slow, cycle: 3 * slow}, true},
 		{groupCommit{syncTime: slow, idle: slow, cycle: slow + slow/2}, false},
 		{groupCommit{syncTime: quickSync / 2, cycle: slow}, false},
+		{groupCommit{syncTime: slow, evaluation: slow, cycle: 2 * slow}, false},
 	} {
 		if got := c.commits.alternates(); got != c.want {
 			t.Errorf("the worker alternates: %t, with %+v", got, c.commits)
@@ -139,6 +140,23 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 	for syncTime, want := range map[time.Duration]bool{299 * time.Microsecond: false, 300 * time.Microsecond: true, minSyncTime: true} {
 		if got := (&groupCommit{syncTime: syncTime}).syncsBeside(); got != want {
 			t.Errorf("syncs of %v run beside the loop: %t", syncTime, got)
+		}
+	}
+}
+
+// The worker takes no input between an evaluation and the end of its sync. On a slow disk, that wait must not be much longer than the work.
+func TestWritesAreEvaluatedDuringAShortSync(t *testing.T) {
+	for _, c := range []struct {
+		syncTime, evaluation time.Duration
+		want                 bool
+	}{
+		{quickSync - 1, 0, true},
+		{quickSync, 0, false},
+		{2 * time.Millisecond, 100 * time.Microsecond, false},
+		{2 * time.Millisecond, 1500 * time.Microsecond, true},
+	} {
+		if got := (&groupCommit{syncTime: c.syncTime, evaluation: c.evaluation}).anticipates(); got != c.want {
+			t.Errorf("the worker anticipates a sync of %v for an evaluation of %v: %t", c.syncTime, c.evaluation, got)
 		}
 	}
 }

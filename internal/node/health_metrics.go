@@ -13,7 +13,7 @@ import (
 // healthMetrics emits the state of the whole cluster, as `quord status` reports it at this node.
 func (n *Node) healthMetrics(e console.Emitter) {
 	var s admin.Status
-	if !n.worker.do(n.ctx, func(c *core.Core) { s = c.StatusInfo() }) {
+	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { s = c.StatusInfo() }) != nil {
 		return
 	}
 	e.Gauge("quord_cluster_healthy", "1 while this node finds the cluster healthy.", gauge(s.Healthy))

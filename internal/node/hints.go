@@ -11,7 +11,7 @@ func (b *backend) HintWaits(position uint64) bool { return b.node.worker.core.Hi
 
 func (n *Node) hintMetrics(e console.Emitter) {
 	var s hints.Stats
-	if !n.worker.do(n.ctx, func(c *core.Core) { s = c.Hints().Stats() }) {
+	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { s = c.Hints().Stats() }) != nil {
 		return
 	}
 	e.Gauge("quord_hints_waiting", "Writes that this node has taken without a leader, and that are not merged yet.", float64(s.Own))

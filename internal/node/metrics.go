@@ -17,7 +17,7 @@ func (n *Node) consoleConfig() console.Config {
 
 func (n *Node) coreMetrics(e console.Emitter) {
 	var f core.Metrics
-	if !n.worker.do(n.ctx, func(c *core.Core) { f = c.Metrics() }) {
+	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { f = c.Metrics() }) != nil {
 		return
 	}
 	e.Gauge("quord_tablets_led", "Tablets that this node leads.", float64(f.Leads))

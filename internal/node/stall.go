@@ -36,6 +36,8 @@ type diskWait struct {
 
 	mu   sync.Mutex
 	lent bool // guarded by mu: the worker is inside the store, so the holder of mu may use the core
+	// ahead is guarded by mu, too. It is set if the worker waits for the sync of entries that it has evaluated.
+	ahead bool
 }
 
 // waitNumber increases at the beginning and at the end of each wait, so it is odd during one.
@@ -74,6 +76,23 @@ func (d *diskWait) lend(lent bool) {
 	d.lent = lent
 	d.mu.Unlock()
 	d.number.Add(1)
+}
+
+// lendAhead is like lend, for the wait of awaitOwnSync.
+func (d *diskWait) lendAhead(ahead bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lent, d.ahead = ahead, ahead
+}
+
+// lookAhead runs fn, which only looks at the core, if the worker is in awaitOwnSync. It reports whether it did.
+func (w *worker) lookAhead(fn func(*core.Core)) bool {
+	w.disk.mu.Lock()
+	defer w.disk.mu.Unlock()
+	if w.disk.ahead {
+		fn(w.core)
+	}
+	return w.disk.ahead
 }
 
 // visit runs fn while the worker waits for the disk: at once if the worker is inside the store, and otherwise as its next input.
@@ -172,7 +191,8 @@ func (in *inbox) takeRequests() []*request.Request {
 	return reqs
 }
 
-// doUnlessStuck is like do, but gives up if the node is stalled and the worker takes no input. It returns nil if fn ran.
+// doUnlessStuck is like do for a function that only looks at the core. It gives up if the node is stalled and the worker is inside the store.
+// It returns nil if fn ran.
 func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 2*watchEvery)
@@ -186,6 +206,8 @@ func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
 			return ctx.Err()
 		case !late:
 			return errStopping
+		case w.lookAhead(fn):
+			return nil
 		case w.disk.stalled.Load():
 			return errStalled
 		}

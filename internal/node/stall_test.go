@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -154,5 +156,57 @@ func TestALeaderGoesOnDuringItsSync(t *testing.T) {
 			return fmt.Errorf("the write got %q, %v", got, err)
 		}
 		return errors.New("no node leads")
+	})
+}
+
+// The only node has evaluated a write whose sync hangs. Readers see the old value, nobody is told of the new one, and the node's figures
+// can be read all the same.
+func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init")
+	writer, reader, w := m.client(), m.client(), m.node.worker
+	var resume func()
+	var written chan string
+	eventually(t, "a write is evaluated during its sync", func() error { // not before the tablet has left the library
+		if resume != nil {
+			resume()
+			<-written
+		}
+		writer.must("+OK", "SET", "k", "before")
+		reader.must("before", "GET", "k")
+		w.do(t.Context(), func(*core.Core) { w.commits.evaluation = time.Hour })
+		resume, written = m.hang(false), make(chan string, 1)
+		go func() {
+			got, err := writer.do("SET", "k", "unsynced")
+			written <- fmt.Sprint(got, err)
+		}()
+		for w.sync.number.Load()%2 == 0 {
+			runtime.Gosched()
+		}
+		if (&backend{node: m.node}).Metrics().Holds == 0 {
+			t.Fatal("the figures of the node cannot be read")
+		}
+		if !w.lookAhead(func(*core.Core) {}) {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	if got, _ := reader.do("GET", "k"); got == "unsynced" {
+		t.Error("a read shows the write before its sync")
+	}
+	select {
+	case got := <-written:
+		if !strings.HasPrefix(got, "-UNCERTAIN ") {
+			t.Errorf("the write is answered before its sync: %s", got)
+		}
+	default:
+	}
+	resume()
+	eventually(t, "the write is visible", func() error {
+		if got, err := reader.do("GET", "k"); got != "unsynced" {
+			return fmt.Errorf("%q, %v", got, err)
+		}
+		return nil
 	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // Process is a node that runs on a machine. It takes turns like the worker of package node, and chooses at random
-// where that one follows the speed of its disk: whether it takes further turns before a sync, and during it.
+// where that one follows the speed of its disk: whether it takes further turns before a sync, and during it. See also Config.Anticipate.
 type Process struct {
 	m    *Machine
 	w    *World
@@ -34,7 +34,9 @@ type Process struct {
 	gathering bool // takes turns for a moment before it begins the sync
 	paused    bool // stopped by a signal, without noticing
 	woke      time.Duration
-	inbox     []func() // events that arrived during a pause
+	endTurn   func()   // not nil while the core is ahead of the disk: the rest of the turn, which follows the sync
+	syncEnded func()   // not nil if that sync has ended during a pause
+	inbox     []func() // events that arrived during a pause, or meanwhile
 	calls     []*Call  // accepted requests that have not ended
 }
 
@@ -93,7 +95,7 @@ func (p *Process) post(fn func()) {
 	if p.m.proc != p {
 		return
 	}
-	if p.paused {
+	if p.paused || p.endTurn != nil {
 		p.inbox = append(p.inbox, fn)
 		return
 	}
@@ -121,12 +123,27 @@ func (p *Process) wake() {
 		return
 	}
 	p.paused, p.woke = false, p.w.now
+	if end := p.syncEnded; end != nil {
+		p.syncEnded = nil
+		end()
+	}
+	p.catchUp()
+}
+
+// catchUp handles the events that have waited.
+func (p *Process) catchUp() {
+	if p.m.proc != p || p.endTurn != nil {
+		return
+	}
 	inbox := p.inbox
 	p.inbox = nil
 	p.core.At(p.m.now())
-	for _, fn := range inbox {
-		fn()
-		if p.m.proc != p {
+	for i, fn := range inbox {
+		if p.endTurn != nil { // an event has caused a turn
+			p.inbox = append(inbox[i:], p.inbox...)
+			return
+		}
+		if fn(); p.m.proc != p {
 			return
 		}
 	}
@@ -137,6 +154,9 @@ func (p *Process) wake() {
 func (p *Process) turns() {
 	c := p.core
 	for i := 0; p.m.proc == p; i++ {
+		if p.endTurn != nil {
+			return
+		}
 		if i == maxTurns {
 			p.w.violate("%s takes turns without end", p.m.Name())
 			return
@@ -235,10 +255,23 @@ func (p *Process) turn() {
 		return
 	}
 	c.BeforeSync(p.send)
+	waited := p.waiting
 	if !p.write(&t.Write) {
 		return
 	}
-	for changes := c.Apply(); changes != nil; changes = c.Apply() {
+	ahead := p.w.cfg.Anticipate && !waited && p.waiting && p.m.chance.pace.IntN(4) > 0 && c.Syncs().Anticipate()
+	changes := c.Apply()
+	if ahead {
+		p.endTurn = func() { p.finishTurn(changes) }
+	} else {
+		p.finishTurn(changes)
+	}
+}
+
+// finishTurn takes the rest of a turn, from the first result of Apply on.
+func (p *Process) finishTurn(changes *kv.Write) {
+	c := p.core
+	for ; changes != nil; changes = c.Apply() {
 		if _, err := p.m.dir.disk.Apply(changes, false); err != nil {
 			p.diskRefuses(err)
 			return
@@ -268,6 +301,10 @@ func (p *Process) synced(pending kv.Pending) {
 	if p.m.proc != p {
 		return
 	}
+	if p.paused && p.endTurn != nil {
+		p.syncEnded = func() { p.synced(pending) }
+		return
+	}
 	if p.paused { // the process learns of the sync when it resumes
 		p.inbox = append(p.inbox, func() { p.synced(pending) })
 		return
@@ -275,6 +312,12 @@ func (p *Process) synced(pending kv.Pending) {
 	p.waiting = false
 	if err := pending.Wait(); err != nil {
 		p.diskRefuses(err)
+		return
+	}
+	if end := p.endTurn; end != nil {
+		p.endTurn = nil
+		end()
+		p.catchUp()
 		return
 	}
 	p.persisted()

@@ -145,6 +145,7 @@ func prepare(opts Options) *run {
 	if opts.BulkBytes == 0 {
 		opts.BulkBytes = int64(opts.Seed % 2)
 	}
+	opts.Anticipate = opts.Anticipate || opts.Nodes == 1
 	r := &run{w: New(opts.Config), opts: opts, faults: map[string]int{}}
 	if opts.Log != nil {
 		r.w.log.sink = func(at time.Duration, text string) { opts.Log(clock(at) + "  " + text) }

@@ -41,6 +41,8 @@ type Config struct {
 	Adjust func(*Machine, *core.Config)
 	// NewDisk creates the disk of a new machine. Default: a store in memory.
 	NewDisk func() Disk
+	// Anticipate lets the only replica of a tablet evaluate most writes during their own sync. A Run with one node sets it.
+	Anticipate bool
 	// Quiet disables the event log, for long runs that are repeated on failure.
 	Quiet bool
 	// Unchecked disables the checkers, whose work grows with the world, for measurements.

@@ -118,6 +118,12 @@ func (s *fastPath) ready() raft.Ready {
 	return rd
 }
 
+// anticipate moves the entries that are being written to those on disk, and returns them. There must be none on disk.
+func (s *fastPath) anticipate() []*pb.Entry {
+	s.durable, s.writing = s.writing, s.durable
+	return s.durable
+}
+
 // advance records that the output of ready is written and applied.
 func (s *fastPath) advance() {
 	for _, e := range s.durable {

@@ -14,6 +14,8 @@ import (
 //   - A new term or vote. Otherwise a candidate could lead with the votes of the others, forget the term in a crash, and lead it again with
 //     other entries.
 //   - Entries on the fast path, which are committed by the fsync.
+//
+// Nothing but the fsync can keep such entries from being committed, so they may be evaluated during it (Turn.Anticipate).
 
 // promise is something that a replica learns when a Write is on disk.
 type promise struct {
@@ -54,6 +56,25 @@ func (g *Group) Held() bool { return g.work.held }
 func (t *Turn) BeginSync() {
 	p := &t.promises
 	p.syncing, p.next = p.next, p.syncing
+}
+
+// Anticipate lets the next Apply evaluate the entries on the fast path that this turn has written, and reports whether there are any. If so,
+// the caller must wait for their fsync after that Apply. Until then it must neither write State nor use the groups, which are ahead of the
+// disk. Anticipate does nothing if the turn has other entries to apply or reads to answer, because these would wait too.
+func (t *Turn) Anticipate() (some bool) {
+	for _, g := range t.Groups {
+		if len(g.work.applying) > 0 || len(g.fastPath.durable) > 0 || g.reads.due(g.head.applied.Index) {
+			return false
+		}
+	}
+	for _, g := range t.Groups {
+		if w := &g.work; g.fastPath.on && len(g.fastPath.writing) > 0 {
+			w.applying = g.fastPath.anticipate()
+			w.committed, some = len(w.applying), true
+			g.log.hard.Commit = w.applying[w.committed-1].GetIndex()
+		}
+	}
+	return some
 }
 
 // Persisted records that the turns before BeginSync are on disk. It returns the groups that have waited for that, perhaps more than once.
