@@ -109,17 +109,17 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 		return request.Busy
 	case l != nil && l.Changing && p.group.Moves(commands):
 		return request.Busy
-	case l.Number() < newest.Number() && differ(l, newest, commands): // the tablet was created without data after a loss
+	case l.Number() < newest.Number() && differ(l, newest, commands): // a recovery has set the tablet back, or created it without data
 		return request.Busy
 	}
 	return request.Accepted
 }
 
-// differ reports whether a key of the commands has different slots in two layouts.
+// differ reports whether a key of the commands has different slots in two layouts, or may have had another one in between.
 func differ(a, b *slot.Layout, commands []request.Command) bool {
 	for _, cmd := range commands {
 		if cmd.Spec != nil && !cmd.EachKey(func(db uint8, key []byte) bool {
-			return a.Slot(db, key) == b.Slot(db, key) && !b.HasTwoPlaces(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
+			return b.MovesBegun() <= a.MovesBegun()+1 && a.Slot(db, key) == b.Slot(db, key) && !b.HasTwoPlaces(db, key) && (a.LedgerOf(key) == nil) == (b.LedgerOf(key) == nil)
 		}) {
 			return true
 		}

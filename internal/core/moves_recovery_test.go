@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -119,4 +120,133 @@ func TestARecoveredTabletStrandsNoKey(t *testing.T) {
 	}
 	s.holdMovers(false)
 	s.mustGetKeysBack()
+}
+
+// twoDisks is a cluster with one replica of each tablet. The node apart has the usual slots of the keys, and together that of their prefix.
+type twoDisks struct {
+	*world
+	apart, together *sim.Machine
+	keys            []string
+}
+
+func newTwoDisks(t *testing.T) *twoDisks {
+	d := &twoDisks{world: newCluster(t, sim.Config{Seed: 1, Replicas: 1, Quiet: true}, 2)}
+	d.settled(time.Minute)
+	if d.apart, d.together = d.nodes[0], d.nodes[1]; d.apart.Core().HasReplica(jobsTablet) {
+		d.apart, d.together = d.together, d.apart
+	}
+	d.keys = slices.DeleteFunc(jobKeys(40), func(key string) bool { return !d.apart.Core().HasReplica(oldTablet(key)) })[:4]
+	for _, key := range d.keys {
+		d.client(d.apart, "SET", key, "older")
+	}
+	return d
+}
+
+// copyDisk returns the function that sets a stopped node back to the present.
+func (d *twoDisks) copyDisk(n *sim.Machine) func() {
+	d.run(time.Second)
+	return n.Backup()
+}
+
+func (d *twoDisks) move(begin registry.BeginMove) {
+	d.beginMove(d.apart, begin)
+	d.endOfMove()
+}
+
+// recoverFrom recovers the cluster after disks were set back. No key moves afterwards until endOfSearch.
+func (d *twoDisks) recoverFrom(copies ...func()) {
+	d.run(time.Second)
+	for _, n := range d.nodes {
+		n.Kill()
+	}
+	for _, setBack := range copies {
+		setBack()
+	}
+	d.recover(9, d.nodes...)
+	for _, n := range d.nodes {
+		n.Start()
+		n.Do(func(c *core.Core) { core.HoldMover(c, true) })
+	}
+}
+
+func (d *twoDisks) endOfSearch() {
+	d.t.Helper()
+	d.holdMovers(false)
+	d.until(time.Minute, "the end of the search", func() bool { return !d.apart.Core().Membership().Registry().Rescue().Due() })
+	d.endOfMove()
+}
+
+// A prefix moves back to tablets that are from before it left. Its keys have been written meanwhile.
+func TestTheNewerCopyWinsDuringAMoveBack(t *testing.T) {
+	d := newTwoDisks(t)
+	before := d.copyDisk(d.apart)
+	d.move(jobsTogether)
+	d.storeOwnNames(d.apart, d.keys)
+	d.holdMovers(true)
+	d.beginMove(d.apart, jobsApart)
+	d.recoverFrom(before)
+	d.run(3 * time.Second)
+	n, k := d.apart, d.keys
+	d.want("a key with an older copy", d.client(n, "GET", k[0]), bulk(k[0]))
+	d.want("APPEND", d.client(n, "APPEND", k[1], ""), fmt.Sprintf(":%d\r\n", len(k[1])))
+	d.want("DEL", d.client(n, "DEL", k[3]), ":1\r\n")
+	d.want("the deleted key", d.client(n, "GET", k[3]), "_\r\n")
+	d.endOfSearch()
+	d.mustHaveOnce(n, k[:3])
+}
+
+// The prefix has moved there, back and there again. The stranded copies are newer than those in the slot of the prefix, but not than a
+// write after the recovery.
+func TestANewerStrandedCopyWins(t *testing.T) {
+	d := newTwoDisks(t)
+	d.move(jobsTogether)
+	first := d.copyDisk(d.together)
+	d.move(jobsApart)
+	d.storeOwnNames(d.apart, d.keys[1:])
+	d.client(d.apart, "SET", d.keys[0], "between")
+	second := d.copyDisk(d.apart)
+	d.move(jobsTogether)
+	newest := d.apart.Core().Slots().Layout()
+	d.recoverFrom(first, second)
+	d.settled(time.Minute)
+	d.change(d.apart, registry.Command{AdoptLayout: newest}) // as if a third node had it
+	d.until(10*time.Second, "the layout", func() bool { return d.together.Core().Slots().Layout().Number() == newest.Version })
+	d.storeOwnNames(d.together, d.keys[:1])
+	d.endOfSearch()
+	d.mustHaveOnce(d.apart, d.keys)
+}
+
+// Only one tablet knows of a move. If the others began without its layout, they would take writes in places that the keys have left.
+func TestARecoveredRegistryHasTheNewestLayout(t *testing.T) {
+	w := newRing(t, 15, 1)
+	n := w.nodes[0]
+	l, _ := n.Core().Membership().Registry().Plan(&jobsTogether)
+	w.holdMovers(true)
+	n.Do(func(c *core.Core) { c.Replica(jobsTablet).SetLayout(n.Now().Mono, l) })
+	w.client(n, "SET", key(jobsTablet), "1")
+	n.Kill()
+	if got := w.recover(9, n).Registry.Layout(); got.Number() != l.Version {
+		t.Errorf("the recovered registry has the layout %+v", got)
+	}
+}
+
+// A restore has begun to replace a stranded key. It goes on after the search.
+func TestTheSearchLeavesARestoreAlone(t *testing.T) {
+	d := newTwoDisks(t)
+	before := d.copyDisk(d.apart)
+	d.move(jobsTogether)
+	d.client(d.apart, append([]string{"DEL"}, d.keys...)...)
+	d.recoverFrom(before)
+	d.settled(time.Minute)
+	store := func(number uint64, value string) string {
+		var b parts.Builder
+		b.Begin(parts.String, number, 0)
+		b.Value([]byte(value))
+		return d.client(d.apart, "QUORD.STORE", d.keys[0], "0", string(b.End(number == 1)))
+	}
+	d.want("the first part", store(0, "re"), ":1\r\n")
+	d.endOfSearch()
+	d.want("the last part", store(1, "stored"), ":1\r\n")
+	d.want("the restored key", d.client(d.apart, "GET", d.keys[0]), bulk("restored"))
+	d.want("another key", d.client(d.apart, "GET", d.keys[1]), bulk("older"))
 }

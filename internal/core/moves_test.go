@@ -525,7 +525,7 @@ func TestAWriteIsRetriedIntoAMove(t *testing.T) {
 	w.want("the counter", w.client(others[0], "GET", key), bulk("40"))
 }
 
-// A recovery sets one tablet back, so that a key is in both places. The new one wins, and the old one never comes to light.
+// A recovery sets one tablet back, so that a key is in both places. The newer one wins, and the other never comes to light.
 func TestAKeyInBothPlaces(t *testing.T) {
 	w := newRing(t, 14, 1)
 	n, k := w.nodes[0], jobKeys(3)

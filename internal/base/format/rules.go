@@ -21,6 +21,7 @@ var (
 	FatalDeliveries    = define(three, "The count of deliveries of a pending entry stays at its maximum, which XNACK FATAL of Redis has set. It became negative.")
 	GrowingBounds      = define(three, "RESTORE takes a collection above `--max-value`. Its bound, and those of BITOP and ZREMRANGE, follow `command-memory-limit`.")
 	MovedKeys          = define(three, "Keys move to another slot while they are used, so `--together` begins and ends also for a keyspace with keys. Tablets then forget that commands have used several slots.")
+	MomentsOfWrites    = define(three, "After the first move of keys, a record tells when it was written. Of two copies that a recovery has left, the newer one wins.")
 	OneLook            = define(three, "MGET, EXISTS and TOUCH on several tablets mostly ask each of them once, and a MULTI that only reads needs no coordinator.")
 	IndependentCalls   = define(three, "`quord set pipelines independent` lets calls of one script run side by side.")
 	JSON               = define(three, "Keys can hold JSON documents, with the commands `JSON.*`.")

@@ -20,7 +20,7 @@ import (
 type Mover interface {
 	// Move empties the old place of a key, and reports whether it had a live record. The key stays as it is for clients.
 	Move(key []byte) bool
-	// Rescue empties a slot that strands a key, and reports whether it had a live record. That becomes the key, unless this exists.
+	// Rescue empties a slot that strands a key, and reports whether it had a live record. That becomes the key, unless this is as new.
 	Rescue(key []byte, at uint16) bool
 }
 

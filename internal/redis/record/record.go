@@ -1,8 +1,10 @@
 package record
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/bits"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -54,6 +56,9 @@ func (k Kind) String() string {
 // Record is the record of a key.
 type Record struct {
 	Kind Kind
+	// Moves and Written are the record's Moment. Written is 0 if that is at Version.
+	Moves   uint32
+	Written uint64
 	// ExpireAt is the expiry in tablet time, in milliseconds since 1970; 0 means never.
 	ExpireAt int64
 	// PartsExpireAt is a lower bound for the earliest expiry of a field of a hash, or 0 if no field expires.
@@ -87,6 +92,25 @@ type Elements struct {
 // InSlot reports whether all elements are in a slot.
 func (e *Elements) InSlot(s uint16) bool { return e.Number == 0 || e.Slot == s && e.Next == "" }
 
+// A Moment tells when a client has last written a key. It stays with the record on its way to other slots, so it orders the copies that a
+// recovery has left in different ones. Between two moves a key is written in one log only.
+type Moment struct {
+	// Moves is the number of moves of keys that had led to the place of the write (slot.Layout.Begun).
+	Moves uint32
+	// Position is that of the write in the log of this place. It is never 0.
+	Position uint64
+}
+
+// Moment returns when a client has written the record.
+func (r *Record) Moment() Moment { return Moment{r.Moves, cmp.Or(r.Written, r.Version)} }
+
+// NewerThan reports whether a client has written the record after one of the same key in another place. Among equal Moves, one that is
+// still where it was written is not the newer one: the other has left that place.
+func (r *Record) NewerThan(other *Record) bool {
+	a, b := r.Moment(), other.Moment()
+	return a.Moves > b.Moves || a.Moves == b.Moves && r.Written != 0 && a.Position > b.Position
+}
+
 // Expired reports whether the record has expired at tablet time now (milliseconds since 1970).
 func (r *Record) Expired(now int64) bool {
 	return r.ExpireAt != 0 && (r.ExpireAt <= now || r.Unfinished != 0)
@@ -114,6 +138,7 @@ const (
 	flagMove
 	flagUnfinished
 	flagWatched
+	flagMoment
 	knownFlags = 1<<iota - 1
 )
 
@@ -141,10 +166,15 @@ func (r *Record) Size() int {
 	if r.Watched != 0 {
 		n += 8
 	}
+	if r.hasMoment() {
+		n += uvarintSize(uint64(r.Moves)) + uvarintSize(r.Written)
+	}
 	return n
 }
 
-func uvarintSize(n uint64) int { return (bits.Len64(n) + 6) / 7 }
+func (r *Record) hasMoment() bool { return r.Moves != 0 || r.Written != 0 }
+
+func uvarintSize(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 
 // HasElements reports whether an encoded record refers to elements. It does not verify the checksum.
 func HasElements(b []byte) bool { return len(b) > 1 && b[1]&flagElements != 0 }
@@ -182,6 +212,10 @@ func (r *Record) Append(dst, stored []byte) []byte {
 	if r.Watched != 0 {
 		dst[start+1] |= flagWatched
 		dst = binary.BigEndian.AppendUint64(dst, r.Watched)
+	}
+	if r.hasMoment() {
+		dst[start+1] |= flagMoment
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(r.Moves)), r.Written)
 	}
 	dst = append(dst, r.Value...)
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
@@ -262,6 +296,14 @@ func decodeBody(body []byte) (Record, error) {
 			return Record{}, fmt.Errorf("%w: the version for WATCH is damaged", ErrChecksum)
 		}
 		r.Watched, rest = binary.BigEndian.Uint64(rest), rest[8:]
+	}
+	if body[1]&flagMoment != 0 {
+		moves, n := binary.Uvarint(rest)
+		written, m := binary.Uvarint(rest[max(n, 0):])
+		if n <= 0 || m <= 0 || moves > math.MaxUint32 || moves == 0 && written == 0 {
+			return Record{}, fmt.Errorf("%w: the moment of the write is damaged", ErrChecksum)
+		}
+		r.Moves, r.Written, rest = uint32(moves), written, rest[n+m:]
 	}
 	r.Value = rest
 	return r, nil

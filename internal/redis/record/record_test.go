@@ -30,6 +30,11 @@ func TestFormatOnDisk(t *testing.T) {
 	if want := "\x01\x00\x00\x00\x00\x00\x00\x00\x03\x04value"; string(got[:len(got)-4]) != want {
 		t.Errorf("record without expiry: %q, want %q and a checksum", got, want)
 	}
+	r.Moves, r.Written = 2, 129
+	got = r.Append(nil, key)
+	if want := "\x01\x40\x00\x00\x00\x00\x00\x00\x03\x04\x02\x81\x01value"; string(got[:len(got)-4]) != want {
+		t.Errorf("record that has moved: %q, want %q and a checksum", got, want)
+	}
 }
 
 // A record with a flipped bit, or under a wrong key, is never served.
@@ -42,6 +47,7 @@ func TestDamageIsNoticed(t *testing.T) {
 			PartsExpireAt: rapid.Int64().Draw(rt, "part"),
 			Elements:      record.Elements{Slot: rapid.Uint16().Draw(rt, "slot"), Number: rapid.Uint64Min(1).Draw(rt, "number")},
 		}
+		r.Moves, r.Written = rapid.Uint32().Draw(rt, "moves"), rapid.Uint64().Draw(rt, "written")
 		if next := some.Draw(rt, "next"); len(next) > 0 {
 			r.Elements.Target, r.Elements.Next = rapid.Uint16().Draw(rt, "target"), string(next)
 		}

@@ -143,8 +143,17 @@ func Make(dirs []Directory, system uint32, cluster ident.ClusterID) (*Plan, erro
 	if err != nil {
 		return nil, err
 	}
-	p.Registry, err = newest.Recover(cluster, slots, survivors, p.Time)
-	return p, err
+	if p.Registry, err = newest.Recover(cluster, slots, survivors, p.Time); err != nil {
+		return p, err
+	}
+	// No node may begin with an older layout than a tablet has: it would take writes in places that their keys have left. A registry
+	// from before format 3 refuses, and package mover repeats the command after the raise.
+	for i := range p.Tablets {
+		if l := p.Tablets[i].Copy.Layout; l.Number() > p.Registry.Layout().Number() {
+			p.Registry.Apply(registry.Command{AdoptLayout: l}, p.Time)
+		}
+	}
+	return p, nil
 }
 
 // CountLoss counts the tablets with the loss l.

@@ -271,7 +271,7 @@ type draftView struct {
 	fieldsTime int64
 	// guesses is the number of guesses so far, and guessedAt the work at which the view noticed the latest one.
 	guesses, guessedAt int
-	// twice is set if the latest key is used in its new place, and was live in the old one before the batch.
+	// twice is set if the latest key was live before the batch in the place in which it is not used.
 	twice bool
 }
 
@@ -282,7 +282,8 @@ type earlierTime int64
 
 // use notes that the command uses a key, and selects its place. It returns the time of the tablet with that place.
 //
-// A key with two places is used where it is found, and created in the new one. The batch depends on both.
+// A key with two places is used where it is found, and created in the new one. The batch depends on both. After a recovery both may have
+// a record: the newer one counts.
 func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 	v.Spend(0)
 	source := v.draft.cfg.Source
@@ -293,7 +294,10 @@ func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 		nextNow := source.Use(next)
 		inOld, _ := source.Record(k, false)
 		inNew, _ := source.Record(next, false)
-		if inOld == nil || inNew != nil || v.m.Tx.find(record.AppendKey(nil, v.db, l.NewSlot(v.selected, key), key)) != nil {
+		change := v.m.Tx.find(record.AppendKey(nil, v.db, l.NewSlot(v.selected, key), key))
+		if inOld != nil && inNew != nil && inOld.NewerThan(inNew) && (change == nil || change.Kind != kv.Set) {
+			v.twice = true
+		} else if inOld == nil || inNew != nil || change != nil {
 			k, now, v.twice = next, nextNow, inOld != nil
 		}
 	}
@@ -301,18 +305,18 @@ func (v *draftView) use(key []byte) (k txn.Key, now int64) {
 	return k, now
 }
 
-// leaveOld deletes the record in the old place of the latest key if that is used in the new one, and reports whether there was one. After a
-// recovery both places may have a record, and the old one must not come to light.
-func (v *draftView) leaveOld(key []byte) (had bool) {
+// leaveOther deletes the record of the latest key in the place in which it is not used, so that it never comes to light. It reports whether
+// there was one.
+func (v *draftView) leaveOther(key []byte) (had bool) {
 	if !v.twice {
 		return false
 	}
 	defer v.peek()()
-	v.selectPlace(false)
+	v.selectPlace(!v.newPlace)
 	if _, had = v.stored(key); had {
 		v.writeView.Delete(key)
 	}
-	v.selectPlace(true)
+	v.selectPlace(!v.newPlace)
 	return had
 }
 
@@ -320,7 +324,7 @@ func (v *draftView) leaveOld(key []byte) (had bool) {
 func (v *draftView) Move(key []byte) bool {
 	k, now := v.use(key)
 	if k.New || !v.data.layout.HasTwoPlaces(v.selected, key) {
-		return v.leaveOld(key)
+		return v.leaveOther(key)
 	}
 	r, found := v.Take(key)
 	if found {
@@ -336,17 +340,20 @@ func (v *draftView) Rescue(key []byte, at uint16) bool {
 	}
 	defer func(on bool) { v.stamps.on = on }(v.stamps.on)
 	v.stamps.on = false
-	_, exists := v.Peek(key)
+	present, exists := v.Peek(key)
 	k := txn.Key{Database: uint8(v.db), Name: string(key), Stranded: at + 1}
 	now := v.draft.cfg.Source.Use(k)
 	v.selectPlaceOf(k)
 	r, found := v.stored(key)
 	switch {
-	case found && exists:
+	case found && exists && !r.NewerThan(&present):
 		v.writeView.Delete(key)
 	case found:
 		v.readElements(&r)
 		v.writeView.Take(key)
+		if exists {
+			v.Delete(key)
+		}
 		v.arrive(key, r, now)
 	}
 	return found
@@ -354,6 +361,7 @@ func (v *draftView) Rescue(key []byte, at uint16) bool {
 
 // arrive stores a record that has left another place of its key, whose tablet has a time. Clients see no change.
 func (v *draftView) arrive(key []byte, r record.Record, now int64) {
+	defer v.keepMoment(&r)()
 	events := len(v.m.Events)
 	v.selectPlace(v.data.layout.HasTwoPlaces(v.selected, key))
 	v.writeView.Put(key, r)
@@ -480,7 +488,7 @@ func (v *draftView) Version(key []byte) uint64 {
 // Put implements eval.View.
 func (v *draftView) Put(key []byte, r record.Record) {
 	v.use(key)
-	v.leaveOld(key)
+	v.leaveOther(key)
 	defer v.peek()()
 	v.writeView.Put(key, r)
 }
@@ -488,7 +496,7 @@ func (v *draftView) Put(key []byte, r record.Record) {
 // Delete implements eval.View.
 func (v *draftView) Delete(key []byte) {
 	v.use(key)
-	v.leaveOld(key)
+	v.leaveOther(key)
 	defer v.peek()()
 	v.writeView.Delete(key)
 }
@@ -497,7 +505,7 @@ func (v *draftView) Delete(key []byte) {
 func (v *draftView) Take(key []byte) (record.Record, bool) {
 	r, found := v.Get(key)
 	v.readElements(&r)
-	v.leaveOld(key)
+	v.leaveOther(key)
 	v.writeView.Take(key)
 	return r, found
 }

@@ -62,8 +62,13 @@ func (v *writeView) replayKey(c *txn.Change) {
 		v.noteDeletion()
 		v.m.noteChange(Change{Database: v.selected, Key: key})
 		return
+	case c.Record.Written != 0 && had && old.Building(v.now) && old.NewerThan(c.Record):
+		return // the coordinator has not seen that a restore is replacing the key
 	}
 	r := *c.Record
+	if r.Written != 0 {
+		defer v.keepMoment(&r)()
+	}
 	switch c.Elements {
 	case txn.NoElements:
 	case txn.OldElements:

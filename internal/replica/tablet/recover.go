@@ -27,6 +27,8 @@ type Copy struct {
 	// Descriptor and Slots are those in the state. Entries after Applied may change them.
 	Descriptor Descriptor
 	Slots      slot.Range
+	// Layout is that of the state, too. It is nil if its families cannot be read.
+	Layout *slot.Layout
 	// CorruptTail is set if entries after Last are damaged.
 	CorruptTail bool
 	// staged is set if the store has a complete snapshot that is not installed yet. The other fields describe the
@@ -44,6 +46,9 @@ func Inspect(store kv.Store, log kv.Group) (Copy, bool, error) {
 	c := Copy{
 		Last: h.applied, Applied: h.applied, Term: max(log.Hard.Term, h.applied.Term), Time: h.state.Time,
 		Descriptor: h.descriptor, Slots: h.state.Slots(), staged: staged,
+	}
+	if h.state.LoadFamilies(store) == nil {
+		c.Layout = h.state.Layout()
 	}
 	if !whole {
 		return c, true, nil

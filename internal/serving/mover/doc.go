@@ -19,11 +19,15 @@
 //
 // A recovered tablet may be from before the end of any number of moves. It gets the newest layout, which strands the keys that had yet to
 // leave it (slot.Layout.Strands). So each recovery records a registry.Rescue. The Mover then walks through the recovered tablets, beside
-// any move, and has the coordinator _rescue the stranded records: each becomes its key, unless that exists. Until then the key is absent.
+// any move, and has the coordinator _rescue the stranded records: each becomes its key, unless that is as new. Until then the key is absent,
+// or older.
+//
+// A recovery may leave copies of a key in any of the places that it has had. Each record tells when a client has written it (record.Moment),
+// and keeps that on its way, so the newest copy wins in whatever order they meet.
 //
 // # Invariants
 //
-//   - A live key is in at most one place, because one batch changes both. If a recovery leaves it in both, the new place wins.
+//   - A live key is in at most one place, because one batch changes both. If a recovery leaves it in both, the newer record wins.
 //   - A batch commits only in tablets with its version of the layout, and no layout changes under a lock. So the coordinator and a tablet
 //     never serve the same key.
 //   - A tablet answers _unmoved only with the version of the move, and then never gains a record in an old place. So a part that was found

@@ -1,0 +1,211 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// setbacks is a world whose keys move there and back, and whose disks are restored from copies of different ages. Each tablet has one
+// replica. Each write has a higher number than all before it, so the disks tell which value of a key has survived.
+type setbacks struct {
+	*run
+	chance  *rand.Rand
+	keys    []string
+	written int
+	// least is the highest number of each key that was on a disk after the latest recovery, or has been acknowledged since.
+	least map[string]int
+	// copies restore the disk of each machine to some time since the latest recovery.
+	copies map[*Machine][]func()
+	// doubled counts the keys of which a recovery has left copies with different values.
+	doubled int
+}
+
+var writeNumber = regexp.MustCompile(`<(\d+)>`)
+
+// numberIn returns the number of the write in a record or a reply, or 0.
+func numberIn(text string) (n int) {
+	if m := writeNumber.FindStringSubmatch(text); m != nil {
+		n, _ = strconv.Atoi(m[1])
+	}
+	return n
+}
+
+func isHash(key string) bool { return key[len(key)-1] == 'h' }
+
+// ask returns the first reply to commands, or "".
+func (s *setbacks) ask(commands ...[]string) string {
+	m := s.w.serving(s.chance)
+	if m == nil {
+		return ""
+	}
+	q := m.Plan(commands)
+	q.Send()
+	if s.w.Until(time.Minute, q.Over); len(q.Replies) == 0 {
+		return ""
+	}
+	return q.Replies[0]
+}
+
+// write writes a key. A hash gets a field that expires, whose removal stores its record again and is no newer write.
+func (s *setbacks) write() {
+	key := s.keys[s.chance.IntN(len(s.keys))]
+	s.written++
+	value := fmt.Sprintf("<%d>", s.written)
+	commands := [][]string{{"SET", key, value}}
+	if isHash(key) {
+		commands = [][]string{{"HSET", key, "value", value}, {"HSETEX", key, "PX", strconv.Itoa(1 + s.chance.IntN(8000)), "FIELDS", "1", "brief", ""}}
+	}
+	if reply := s.ask(commands...); reply != "" && reply[0] != '-' {
+		s.least[key] = s.written
+	}
+}
+
+// step takes one step of the clients, the operator or the time.
+func (s *setbacks) step() {
+	w, m := s.w, s.w.serving(s.chance)
+	switch n := s.chance.IntN(20); {
+	case n < 7:
+		s.write()
+	case n < 11 && m != nil:
+		m.Do(func(c *core.Core) {
+			begin := drawMove(s.chance, c.Membership().Registry().Layout(), []string{"job:", "job:", "job:1"}[s.chance.IntN(3)])
+			c.Change(registry.Command{BeginMove: &begin}, func(err error) { w.logf("the move %+v begins: %v", begin, orYes(err)) })
+		})
+	case n < 12:
+		turn(w, s.chance)
+	case n < 15 && m != nil:
+		s.copies[m] = append(s.copies[m], m.Backup())
+	default:
+		w.Run(between(s.chance, 0, between(s.chance, 0, 1500*ms)))
+	}
+}
+
+// setBack recovers the cluster from disks of which most are old copies.
+func (s *setbacks) setBack() {
+	w := s.w
+	for _, m := range w.machines {
+		m.Cut()
+	}
+	for _, m := range w.machines {
+		if i := s.chance.IntN(1 + len(s.copies[m])); i < len(s.copies[m]) {
+			s.copies[m][i]()
+		}
+	}
+	clear(s.copies)
+	s.happened++
+	w.Forget()
+	s.recover(w.machines, true, len(w.machines))
+	clear(s.least)
+	for key, numbers := range s.stored() {
+		s.least[key] = slices.Max(numbers)
+		if slices.Min(numbers) < s.least[key] {
+			s.doubled++
+		}
+	}
+	for _, m := range w.machines {
+		m.Start()
+	}
+	for _, m := range w.Running() { // a batch may go on that takes a key to a tablet which has lost its part of it
+		for t := range w.slots.Tablets() {
+			for _, key := range s.keys {
+				if g := m.Core().Replica(t); g != nil && g.Locks().Has(0, []byte(key)) {
+					delete(s.least, key)
+				}
+			}
+		}
+	}
+}
+
+// stored returns the numbers in all records of each key, in any slot on any disk.
+func (s *setbacks) stored() map[string][]int {
+	all := map[string][]int{}
+	lower, upper := record.Range(record.Head, 0, 0, 1<<14-1)
+	for _, m := range s.w.machines {
+		err := m.Disk().Scan(lower, upper, func(stored, value []byte) bool {
+			_, _, key, _ := record.ParseKey(stored)
+			all[string(key)] = append(all[string(key)], numberIn(string(value)))
+			return true
+		})
+		if err != nil {
+			s.w.violate("the disk of %s: %v", m.Name(), err)
+		}
+	}
+	return all
+}
+
+// check waits for the end of all moves. Then no key may be stranded, doubled, or older than a value that has survived.
+func (s *setbacks) check() {
+	w := s.w
+	ended := s.within(2*time.Minute, func() string {
+		for _, m := range w.Running() {
+			if r := m.Core().Membership().Registry(); r == nil || r.Rescue().Due() || r.Layout().IsMoving() {
+				return "keys still move"
+			}
+		}
+		return w.Unsettled()
+	})
+	if !ended {
+		return
+	}
+	w.Run(2 * sec)
+	stored := s.stored()
+	for _, key := range s.keys {
+		read := []string{"GET", key}
+		if isHash(key) {
+			read = []string{"HGET", key, "value"}
+		}
+		switch got, numbers := numberIn(s.ask(read)), stored[key]; {
+		case len(numbers) > 1:
+			w.violate("the key %s is doubled: its records have the writes %d", key, numbers)
+		case len(numbers) == 1 && got != numbers[0]:
+			w.violate("the key %s is stranded: its record has write %d, and a client finds %d", key, numbers[0], got)
+		case got < s.least[key]:
+			w.violate("the key %s has write %d, which is older than the surviving write %d", key, got, s.least[key])
+		}
+	}
+}
+
+// A recovery among moves leaves copies of keys in all places that they have had. If this test fails, it hides a key, or an old value
+// replaces one that a disk still had.
+func TestWorldsThatAreSetBackAmongMoves(t *testing.T) {
+	doubled := 0
+	for i := range uint64(4 * *seeds) {
+		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true, Replicas: 1, Tablets: 8}, Nodes: 4}.withDefaults()
+		s := &setbacks{run: prepare(opts), least: map[string]int{}, copies: map[*Machine][]func(){}}
+		s.chance = s.w.generator("setbacks")
+		for k := range 12 {
+			s.keys = append(s.keys, fmt.Sprint("job:", 5+k, []string{"s", "s", "h"}[k%3]))
+		}
+		if err := s.createCluster(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for round := 0; round < 3 && !s.broken(); round++ {
+			for range 80 {
+				s.step()
+			}
+			s.setBack()
+			for range s.chance.IntN(8) {
+				s.step()
+			}
+			if round == 2 || s.chance.IntN(2) == 0 { // otherwise the next copies may be from the midst of the search
+				s.check()
+			}
+		}
+		for _, v := range s.w.violations {
+			t.Errorf("seed %d: %v", opts.Seed, v)
+		}
+		doubled += s.doubled
+	}
+	if t.Logf("%d keys had copies with different values", doubled); doubled == 0 {
+		t.Error("no recovery has left different copies of a key")
+	}
+}
