@@ -30,6 +30,7 @@
 // A large collection takes several lines. All except the first one have "more":true, and add to the elements before them. So
 // neither side holds more than a part of a collection in memory. A collection that changes while it is read may miss changes, or
 // have an element of a list twice. A large stream loses its pending entries that were deleted, because no command creates those.
+// Where it loses messages of idempotent producers, Key.LostMessages or Writer.LostMessages tells.
 //
 // A key that cannot be copied does not end a copy: one of an unknown module, or one that exceeds a limit of the target. Writer.Refused is called
 // for it, and the target does not have it afterwards. All other errors end the copy.

@@ -25,6 +25,8 @@ type Key struct {
 	More bool
 	// Refused is set instead of the value if the key cannot be copied. It has the reason.
 	Refused error
+	// LostMessages is set in one part of a stream whose copy lacks the messages of idempotent producers. It has the reason.
+	LostMessages error
 
 	partial bool // a Reader has more elements of this key
 }

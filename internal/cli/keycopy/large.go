@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // large is the state of the comparison of a key that has several parts.
@@ -15,7 +17,8 @@ type large struct {
 	there   bool
 	found   bool // To had the key at first
 	changed bool
-	next    int // the index of the next element of a list
+	next    int          // the index of the next element of a list
+	last    rdb.StreamID // of the latest entry of a stream that To has
 	// fieldsExpire is true if fields of a hash have an expiry. Its length may then include expired ones.
 	fieldsExpire bool
 }

@@ -81,6 +81,7 @@ type found struct {
 	cursor string   // of the next part; "0": there is none
 	next   int      // index of the next element of a list
 	last   []string // the latest elements of a list
+	plain  bool     // see streamReader
 }
 
 // maxAttempts bounds how often a key is read if its type changes meanwhile.

@@ -11,11 +11,10 @@ import (
 )
 
 // A payload of DUMP has to fit into one command, so a large stream is copied as the commands that build it: first its entries, then its
-// counters, its settings, its consumer groups and their pending entries. No command reads the
-// messages of idempotent producers, so only those of a file are copied.
+// counters, its settings, the messages of its producers, its consumer groups and their pending entries.
 
 // builds are the commands that build a large value of each type.
-var builds = map[Type][]string{Filter: {loadChunk}, Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", "XIDMPRECORD"}}
+var builds = map[Type][]string{Filter: {loadChunk}, Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage}}
 
 // build returns a command of k.Build with the key.
 func (k *Key) build(words []string) []any {
@@ -35,11 +34,14 @@ type streamReader struct {
 	key   Key
 	count int // of the elements that are read at once
 	yield func(*Key) error
+	// last is the ID of the latest entry that was read. plain leaves the messages of producers out.
+	last  rdb.StreamID
+	plain bool
 }
 
 // readStream calls yield for the parts of a large stream. changed is true if the key has another type by now.
 func (r *Reader) readStream(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
-	s := streamReader{ask: r.ask, key: f.key, yield: yield}
+	s := streamReader{ask: r.ask, key: f.key, yield: yield, plain: f.plain}
 	s.key.partial = true
 	reply, err := s.do(ctx, "XLEN", f.key.Name)
 	if errors.Is(err, errGone) {
@@ -93,7 +95,7 @@ func (s *streamReader) part(ctx context.Context, build [][]string) error {
 		s.key.setExpiry(expiry)
 	}
 	k := s.key
-	k.Build, s.key.More = build, true
+	k.Build, s.key.More, s.key.LostMessages = build, true, nil
 	return s.yield(&k)
 }
 
@@ -172,6 +174,7 @@ func (s *streamReader) entries(ctx context.Context) error {
 		func(page [][]any) (build [][]string, err error) {
 			for _, entry := range page {
 				fields, _ := texts(entry[1])
+				s.last = parseID(fmt.Sprint(entry[0]))
 				build = append(build, append([]string{"XADD", fmt.Sprint(entry[0])}, fields...))
 			}
 			return build, nil
@@ -193,8 +196,17 @@ func (s *streamReader) state(ctx context.Context) error {
 		set = append(set, "ENTRIESADDED", added, "MAXDELETEDID", all[0]["max-deleted-entry-id"])
 	}
 	build = append(append(build, set), buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"])...)
-	if err := s.part(ctx, build); err != nil {
-		return err
+	if tracked := all[0]["iids-tracked"]; tracked != "" && tracked != "0" && !s.plain {
+		var messages [][]string
+		if messages, s.key.LostMessages, err = s.messages(ctx); err != nil {
+			return err
+		}
+		build = append(build, messages...)
+	}
+	for some := range slices.Chunk(build, partElements) {
+		if err := s.part(ctx, some); err != nil {
+			return err
+		}
 	}
 	groups, err := s.describe(ctx, "XINFO", "GROUPS", s.key.Name)
 	if err != nil {

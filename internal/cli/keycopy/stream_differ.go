@@ -30,7 +30,7 @@ func buildOf(v *rdb.Value) (build [][]string) {
 		build = append(build, BuildEntry(e))
 	}
 	// Servers forget the expired messages of producers at different times.
-	return append(build, slices.DeleteFunc(BuildState(v.Stream()), func(words []string) bool { return words[0] == "XIDMPRECORD" })...)
+	return append(build, slices.DeleteFunc(BuildState(v.Stream()), isMessage)...)
 }
 
 // BuildEntry returns the command of Key.Build that adds an entry to a stream.
@@ -48,7 +48,7 @@ func BuildState(s *rdb.StreamInfo) (build [][]string) {
 	if p := s.Producers; p != nil {
 		build = append(build, buildSettings(strconv.FormatUint(p.Seconds, 10), strconv.FormatUint(p.Each, 10))...)
 		for m := range p.Messages {
-			build = append(build, []string{"XIDMPRECORD", string(m.Producer), string(m.Name), formatID(m.ID)})
+			build = append(build, buildMessage(m))
 		}
 	}
 	for _, g := range s.Groups {
@@ -157,6 +157,9 @@ func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bo
 	deleted, added := false, false
 	for from.isEntry() || to.isEntry() {
 		var err error
+		if from.isEntry() {
+			d.large.last = from.id()
+		}
 		switch order := from.id().Compare(to.id()); {
 		case order > 0:
 			deleted, d.large.changed = true, true
@@ -186,7 +189,7 @@ func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bo
 	return !deleted || !slices.Contains(from.words, "0-0"), nil // XSETID cannot reset the largest deleted ID to 0-0
 }
 
-// renewGroups writes the counters, the settings, the consumer groups and the pending entries of a stream again.
+// renewGroups writes the counters, the settings, the messages, the consumer groups and the pending entries of a stream again.
 func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
 	to := streamReader{ask: d.To.Ask, key: *k}
 	groups, err := to.describe(ctx, "XINFO", "GROUPS", k.Name)
@@ -199,7 +202,7 @@ func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
 		}
 	}
 	from := streamReader{ask: d.From.Ask, key: *k, count: firstElements, yield: func(k *Key) error { return d.Writer.Write(ctx, k) }}
-	from.key.More, from.key.Elements = true, nil
+	from.key.More, from.key.Elements, from.last = true, nil, d.large.last
 	if err = d.resetSettings(ctx, &from, &to); err == nil {
 		err = from.state(ctx)
 	}
@@ -231,11 +234,13 @@ func (s *streamReader) hasSettings(ctx context.Context) (bool, error) {
 	return err == nil && buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"]) != nil, err
 }
 
-// build yields the commands that build the stream or the filter with the name and the type of a key, or an error.
+// build yields the commands that build the stream or the filter with the name and the type of a key, or an error. It leaves the messages of
+// producers out, as buildOf does.
 func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		all, err := r.describe(ctx, []string{of.Name})
 		if err == nil && len(all) == 1 && all[0].key.Type == of.Type {
+			all[0].plain = true
 			_, err = r.readBuild(ctx, &all[0], func(k *Key) error {
 				for _, words := range k.Build {
 					if !yield(words, nil) {

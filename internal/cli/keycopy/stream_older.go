@@ -32,7 +32,7 @@ func olderBuild(build [][]string) (older [][]string, differs bool) {
 		switch released := len(buildReleased("", "", "")); {
 		case words[0] == "XNACK" && len(words) == released:
 			older, differs = append(older, []string{"XCLAIM", words[1], "", "0", words[5], "TIME", "0", "RETRYCOUNT", words[7], "FORCE", "JUSTID"}), true
-		case words[0] == "XCFGSET", words[0] == "XIDMPRECORD":
+		case words[0] == "XCFGSET", isMessage(words):
 			differs = true
 		default:
 			older = append(older, words)
@@ -57,6 +57,9 @@ func (w *Writer) forOlderStreams(ctx context.Context, k *Key) (*Key, error) {
 	}
 	if releases, err := w.releases(ctx, k.Name); releases || err != nil {
 		return k, err
+	}
+	if k.HasMessages() {
+		w.lose(k.Name, errOlderTarget)
 	}
 	return &older, nil
 }

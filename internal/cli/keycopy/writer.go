@@ -16,6 +16,8 @@ type Writer struct {
 	// Refused, if not nil, is called for each key that cannot be stored. The server then does not have the key: neither an earlier
 	// value nor a part of the new one. If Refused is nil, such a key is an error.
 	Refused func(ctx context.Context, database int, name string, reason error) error
+	// LostMessages, if not nil, is called for a stream that is stored without some messages of its idempotent producers, maybe several times.
+	LostMessages func(database int, name string, reason error)
 	// NoPXAT is for servers before Redis 6.2, whose SET lacks that option.
 	NoPXAT bool
 
@@ -54,6 +56,9 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 	}
 	if w.skip {
 		return nil
+	}
+	if k.LostMessages != nil {
+		w.lose(k.Name, k.LostMessages)
 	}
 	if k.Type == Stream {
 		var err error
@@ -143,10 +148,14 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	for i := 0; i < len(replies); i++ {
 		err := problem(replies[i])
-		if err == nil || w.commands[i][0] == "XIDMPRECORD" && isRefusal(err) { // the entry of the message may be deleted
+		if err == nil {
 			continue
 		}
 		name := w.names[i]
+		if w.commands[i][0] == recordMessage && isRefusal(err) {
+			w.lose(name, fmt.Errorf("the target refuses an ID whose entry is deleted or trimmed: %w", err))
+			continue
+		}
 		if !isRefusal(err) {
 			return fmt.Errorf("store key %q: %w", name, err)
 		}

@@ -42,6 +42,8 @@ func ParseRDB(fieldTTL string) (_ RDB, ok bool) {
 	return r, ok
 }
 
+var errPlainFile = errors.New("an exported RDB file has none, so that older servers load it; JSON has them")
+
 // Export writes the keys and libraries of a source as an RDB file.
 func (r RDB) Export(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
 	w, err := redisfile.NewWriter()
@@ -54,7 +56,15 @@ func (r RDB) Export(ctx context.Context, from *Source, out io.Writer, p *Progres
 	if !r.drops {
 		w.Lost = lost.add
 	}
-	if err := from.visit(ctx, p, w.Visitor(ctx)); err != nil {
+	v := w.Visitor(ctx)
+	add := v.Key
+	v.Key = func(k *keycopy.Key) error {
+		if k.HasMessages() {
+			p.loseMessages(k.Database, k.Name, errPlainFile)
+		}
+		return add(k)
+	}
+	if err := from.visit(ctx, p, v); err != nil {
 		return err
 	}
 	p.show("writing " + plural(p.Keys, "key"))
@@ -100,6 +110,9 @@ func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) er
 	err := s.each(ctx, p, func(k *keycopy.Key) error {
 		if k.Refused != nil {
 			return p.refuse(ctx, k.Database, k.Name, k.Refused)
+		}
+		if k.LostMessages != nil {
+			p.loseMessages(k.Database, k.Name, k.LostMessages)
 		}
 		return v.Key(k)
 	})

@@ -28,11 +28,13 @@ type Progress struct {
 	expiring      int64    // keys that were written shortly before their expiry
 	lacking       []error  // the reasons why libraries or expiries of fields are not copied
 	start, shown  time.Time
+	// forgetful holds the first streams that were copied without messages of their producers. It outlasts reset.
+	forgetful map[changedKey]bool
 }
 
 // NewProgress returns a Progress that writes messages to log, and calls show with the status line.
 func NewProgress(log io.Writer, show func(line string)) *Progress {
-	p := &Progress{log: log, show: show}
+	p := &Progress{log: log, show: show, forgetful: map[changedKey]bool{}}
 	p.reset()
 	return p
 }
@@ -40,7 +42,7 @@ func NewProgress(log io.Writer, show func(line string)) *Progress {
 // reset begins to count again.
 func (p *Progress) reset() {
 	now := time.Now()
-	*p = Progress{log: p.log, show: p.show, start: now, shown: now}
+	*p = Progress{log: p.log, show: p.show, forgetful: p.forgetful, start: now, shown: now}
 }
 
 const (
@@ -58,6 +60,21 @@ func (p *Progress) refuse(_ context.Context, database int, name string, reason e
 		p.refusals = append(p.refusals, fmt.Sprintf("\n  %q in database %d: %v", name, database, reason))
 	}
 	return nil
+}
+
+// loseMessages tells at once, and once, of a stream whose copy lacks messages of its idempotent producers. That is no failure, because a
+// stream forgets them soon anyway.
+func (p *Progress) loseMessages(database int, name string, reason error) {
+	k := changedKey{database, name}
+	if p.forgetful[k] || len(p.forgetful) > maxRefusals {
+		return
+	}
+	if p.forgetful[k] = true; len(p.forgetful) > maxRefusals {
+		fmt.Fprintln(p.log, "further streams lose IDs of their idempotent producers, and are not named")
+		return
+	}
+	fmt.Fprintf(p.log, "the stream %.*q in database %d loses IDs of its idempotent producers, so its copy would add such a message again: %v\n",
+		maxShownName, name, database, reason)
 }
 
 // expiresSoon is the time before its expiry in which a key may be gone at one server and not yet at the other.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/jsondump"
+	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -289,5 +290,20 @@ func TestACopyFollowsTheSettingsOfAStream(t *testing.T) {
 				t.Errorf("with IDMP-MAXSIZE %d, a copy finds %d equal keys, want %d: %v", each, equal, want, err)
 			}
 		}
+	}
+}
+
+// A file of Redis may have a filter that is too large to be read. The import names it, and takes the keys behind it.
+func TestAHugeFilterInAFileIsRefused(t *testing.T) {
+	const stored = 13 << 20 // these bytes can expand to the size
+	module := rdb.BeginModule(nil, rdb.BloomType, 4)
+	file := slices.Concat(
+		[]byte("REDIS0012\x07\x01f"), module.End()[1:10],
+		[]byte("\x05\xc3\x80\x00\xd0\x00\x00\x80\x40\x00\x00\x01"), make([]byte, stored), []byte("\x05\x01x\x00"),
+		[]byte("\x00\x01s\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"),
+	)
+	lines, err := content(t, string(file))
+	if err != nil || len(lines) != 2 || !strings.Contains(lines[0], "has at most 1024 MiB: import it from the running server") || lines[1] != "0 s 0 [v] <nil>" {
+		t.Errorf("the file has %q: %v", lines, err)
 	}
 }

@@ -101,6 +101,10 @@ func readValue(f *rdb.File, key keycopy.Key, yield func(*keycopy.Key) error) err
 		Entry:   v.entry,
 		Stream:  v.stream,
 	})
+	if errors.Is(err, rdb.ErrLargeModule) {
+		key.Refused = fmt.Errorf("%w: import it from the running server", err)
+		return yield(&key)
+	}
 	if err != nil {
 		return fmt.Errorf("key %.100q: %w", key.Name, err)
 	}

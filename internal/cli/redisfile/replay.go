@@ -28,6 +28,7 @@ type replay struct {
 	server  *scratch.Server
 	writer  keycopy.Writer
 	refused map[name]error // keys whose value in the server may be wrong
+	lost    map[name]error // some of the streams that the server has without all messages of their producers
 }
 
 type name struct {
@@ -40,8 +41,8 @@ func newReplay() (*replay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &replay{server: server, refused: map[name]error{}}
-	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse}
+	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}}
+	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse, LostMessages: r.lose}
 	return r, nil
 }
 
@@ -53,6 +54,12 @@ func (r *replay) refuse(_ context.Context, database int, key string, reason erro
 		r.refused[name{database, key}] = reason
 	}
 	return nil
+}
+
+func (r *replay) lose(database int, key string, reason error) {
+	if len(r.lost) < maxRefused {
+		r.lost[name{database, key}] = reason
+	}
 }
 
 func (r *replay) in(database int) keycopy.Ask {
@@ -270,6 +277,9 @@ func (r *replay) each(ctx context.Context, v Visitor) error {
 			}
 			if k.ExpiresAt > 0 && k.ExpiresAt < maxRelative {
 				k.ExpiresAt += now
+			}
+			if k.Type == keycopy.Stream && k.LostMessages == nil && !k.More {
+				k.LostMessages = r.lost[name{database, k.Name}]
 			}
 			return v.Key(k)
 		})

@@ -62,7 +62,7 @@ func (s *stream) add(words []string, now int64) (err error) {
 	case words[0] == "XNACK":
 		g := &s.info.Groups[len(s.info.Groups)-1]
 		g.Pending = append(g.Pending, rdb.Pending{ID: streamID(words[5]), Consumer: -1, Deliveries: uint64(number("RETRYCOUNT", 0))})
-	case words[0] == "XCFGSET": // the versions of the file have no idempotent producers
+	case words[0] == "XCFGSET", words[0] == "XIDMPRECORD": // the versions of the file have no idempotent producers
 	default:
 		return fmt.Errorf("key %q: unexpected command %s", s.key.Key, words[0])
 	}

@@ -203,7 +203,9 @@ func (f *File) Value(p Parts) error {
 	case f.encoding == typeHashZipmap:
 		r.zipmap(p.Field)
 	case f.encoding == typeModule:
-		if payload := r.modulePayload(f.module); r.err == nil {
+		if payload := r.modulePayload(f.module); r.err == nil && payload == nil {
+			return ErrLargeModule
+		} else if r.err == nil {
 			p.Element(payload)
 		}
 	case kind == String:

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"strings"
 )
@@ -175,13 +176,21 @@ func (r *reader) skipModuleData() {
 // maxStreamed is for its other items.
 const MaxModuleText = maxStreamed - 1<<20
 
-// modulePayload turns the items of a file into a payload of about maxStreamed bytes at most.
+// ErrLargeModule is the error of File.Value for a value that is too large to be read. The file goes on after it.
+var ErrLargeModule = fmt.Errorf("a Bloom filter or a document in an RDB file has at most %d MiB", maxStreamed>>20)
+
+// modulePayload turns the items of a file into a payload of about maxStreamed bytes at most. It returns nil if their texts are longer.
 func (r *reader) modulePayload(id uint64) []byte {
+	r.skipping = true
+	defer func() { r.skipping, r.skipped = false, false }()
 	w := ModuleWriter{b: appendLength([]byte{typeModule}, id)}
 	for r.moduleItem(&w) {
 		if len(w.b) > maxStreamed {
 			r.fail(ErrTooLarge)
 		}
+	}
+	if r.skipped {
+		return nil
 	}
 	return w.End()
 }

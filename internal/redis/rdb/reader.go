@@ -32,6 +32,8 @@ type reader struct {
 	err     error
 	// source has the bytes after b, if they are those of a file.
 	source *source
+	// skipping is set while a text of a file that exceeds left is skipped, and no error. skipped is set after such a text.
+	skipping, skipped bool
 	// templates are those of a file, by id.
 	templates map[uint64]template
 }
@@ -132,7 +134,7 @@ func (r *reader) text(t *text) {
 	t.set(nil)
 	n, form := r.length()
 	if !form {
-		if r.reserve(n) {
+		if !r.skip(n, n) && r.reserve(n) {
 			t.set(r.take(int(n)))
 		}
 		return
@@ -152,6 +154,9 @@ func (r *reader) text(t *text) {
 		}
 	case compressedText:
 		from, to := r.number(), r.number()
+		if to/maxExpansion <= from && r.skip(from, to) {
+			return
+		}
 		if !r.has(from) || to > maxExpansion*from {
 			r.fail(ErrFormat)
 			return
@@ -171,6 +176,17 @@ func (r *reader) text(t *text) {
 	default:
 		r.fail(ErrFormat)
 	}
+}
+
+// skip passes the stored bytes of a text with a size if it is to be skipped, and reports whether it is.
+func (r *reader) skip(stored, size uint64) bool {
+	if !r.skipping || size <= uint64(r.left) {
+		return false
+	}
+	for r.left, r.skipped = 0, true; stored > 0 && r.err == nil; stored -= min(stored, readAhead) {
+		r.take(int(min(stored, readAhead)))
+	}
+	return true
 }
 
 // reserve reports whether a text of n bytes stays within the limit.
