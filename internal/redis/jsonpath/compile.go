@@ -48,7 +48,7 @@ func Compile(text []byte, m *jsontext.Meter) (Path, error) {
 	}
 	m.Spend(pathByteWork * len(text))
 	c := compiler{text: string(text), meter: m}
-	path := Path{Legacy: !strings.HasPrefix(c.text, "$.") && !strings.HasPrefix(c.text, "$[")}
+	path := Path{Legacy: len(text) < 2 || text[0] != '$' || strings.IndexByte(".[\t\n\r", text[1]) < 0}
 	switch {
 	case !path.Legacy:
 		c.at = 1
@@ -56,7 +56,7 @@ func Compile(text []byte, m *jsontext.Meter) (Path, error) {
 		path.segments = append(path.segments, segment{selectors: c.afterDot()})
 	}
 	path.segments = c.segments(path.segments)
-	if c.skipSpace(); c.at < len(c.text) {
+	if c.skipSpace(); c.at < len(c.text) || strings.TrimRight(c.text, " ") != strings.TrimRight(c.text, whiteSpace) {
 		c.fail("expected '.' or '['")
 	}
 	return path, c.err
@@ -68,6 +68,8 @@ type compiler struct {
 	at, depth int
 	meter     *jsontext.Meter
 	err       error
+	// loose is set after an integer that only Redis has.
+	loose bool
 }
 
 func (c *compiler) fail(problem string) {
@@ -94,8 +96,11 @@ func (c *compiler) span(passes func(byte) bool) string {
 	return c.text[start:c.at]
 }
 
+// whiteSpace is that of RFC 9535. Redis has only the space, but also in further places.
+const whiteSpace = " \t\n\r"
+
 func (c *compiler) skipSpace() {
-	c.span(func(b byte) bool { return b == ' ' || b == '\t' || b == '\n' || b == '\r' })
+	c.span(func(b byte) bool { return strings.IndexByte(whiteSpace, b) >= 0 })
 }
 
 // accept skips white space, and then a token if it is next.
@@ -136,7 +141,9 @@ func (c *compiler) segments(list []segment) []segment {
 }
 
 func (c *compiler) afterDot() (list []selector) {
+	c.span(func(b byte) bool { return b == ' ' })
 	switch {
+	case strings.IndexByte(whiteSpace, c.next()) >= 0: // is no name
 	case c.accept("*"):
 		return []selector{wildcard{}}
 	case c.accept("["):
@@ -162,6 +169,7 @@ func (c *compiler) selector() selector {
 	case c.next() == '"' || c.next() == '\'':
 		return member(c.string())
 	}
+	c.loose = false
 	start, hasStart := c.integer()
 	if !c.accept(":") {
 		if !hasStart {
@@ -175,6 +183,9 @@ func (c *compiler) selector() selector {
 		if step, ok := c.integer(); ok {
 			s.step = step
 		}
+	}
+	if s.step <= 0 && c.loose {
+		c.fail("a slice whose step is not positive wants integers below 2^53, and no -0")
 	}
 	if s.step < 0 {
 		s.start, s.end = farthest, -farthest
@@ -195,6 +206,8 @@ func (c *compiler) integer() (n int, ok bool) {
 	if negative && digits == "" || len(digits) > 1 && digits[0] == '0' {
 		c.fail("expected an integer")
 	}
+	const exact = "9007199254740991"
+	c.loose = c.loose || negative && digits == "0" || len(digits) > len(exact) || len(digits) == len(exact) && digits > exact
 	for _, d := range []byte(digits) {
 		n = min(10*n+int(d-'0'), farthest)
 	}
@@ -209,6 +222,9 @@ func (c *compiler) string() []byte {
 	quote, text := c.next(), []byte{'"'}
 	for c.at++; c.at < len(c.text) && c.next() != quote; c.at++ {
 		switch rest := c.text[c.at:]; {
+		case strings.HasPrefix(rest, `\'`) && quote == '"', strings.HasPrefix(rest, `\"`) && quote == '\'':
+			c.fail("only the quote of its string may be escaped")
+			return nil
 		case strings.HasPrefix(rest, `\'`):
 			text, c.at = append(text, '\''), c.at+1
 		case rest[0] == '\\' && len(rest) > 1:
@@ -266,17 +282,25 @@ func (c *compiler) simpleTest() test {
 	defer c.leave()
 	switch {
 	case c.accept("!"):
-		return negation{c.simpleTest()}
+		c.skipSpace()
+		enclosed, t := c.next() == '(', test(nil)
+		if c.next() != '!' {
+			t = c.simpleTest()
+		}
+		if !enclosed && !isAtom(t) {
+			c.fail("'!' wants a path, match(), search() or parentheses")
+		}
+		return negation{t}
 	case c.accept("("):
 		t := c.test()
 		c.expect(")")
 		return t
 	case c.accept("match"):
-		both := c.arguments(2)
-		return comparison{both[0], both[1], match}
+		both := c.arguments(2, isSingle)
+		return call{comparison{both[0], both[1], match}}
 	case c.accept("search"):
-		both := c.arguments(2)
-		return comparison{both[0], both[1], search}
+		both := c.arguments(2, isSingle)
+		return call{comparison{both[0], both[1], search}}
 	}
 	left := c.operand()
 	if c.accept("!=") {
@@ -287,18 +311,49 @@ func (c *compiler) simpleTest() test {
 			return comparison{left, c.operand(), op.relation}
 		}
 	}
+	if _, constant := left.(literal); !constant && !isQuery(left) {
+		c.fail("the result of length(), count() or value() must be compared")
+	}
 	return existence{left}
 }
 
-// arguments parses the n arguments of a function.
-func (c *compiler) arguments(n int) []operand {
+// call is the test of match() or search().
+type call struct{ comparison }
+
+// isAtom reports whether a test may be negated without parentheses.
+func isAtom(t test) bool {
+	e, exists := t.(existence)
+	_, called := t.(call)
+	return called || exists && isQuery(e.operand)
+}
+
+func isQuery(o operand) bool {
+	_, ok := o.(query)
+	return ok
+}
+
+// isSingle reports whether an operand has at most one value in any document.
+func isSingle(o operand) bool {
+	q, _ := o.(query)
+	_, _, static := Path{segments: q.segments}.Parent()
+	return static || len(q.segments) == 0
+}
+
+// arguments parses the n arguments of a function, each of which must fit.
+func (c *compiler) arguments(n int, fits func(operand) bool) []operand {
 	c.enter()
 	defer c.leave()
+	if c.next() != '(' {
+		c.fail("expected '('")
+	}
 	c.expect("(")
 	list := []operand{c.operand()}
 	for len(list) < n {
 		c.expect(",")
 		list = append(list, c.operand())
+	}
+	if slices.ContainsFunc(list, func(o operand) bool { return !fits(o) }) {
+		c.fail("count() and value() want a path, and other functions single values")
 	}
 	c.expect(")")
 	return list
@@ -313,11 +368,11 @@ func (c *compiler) operand() operand {
 	case c.next() == '"' || c.next() == '\'':
 		return literal(c.string())
 	case c.accept("length"):
-		return lengthOf{c.arguments(1)[0]}
+		return lengthOf{c.arguments(1, isSingle)[0]}
 	case c.accept("count"):
-		return countOf{c.arguments(1)[0]}
+		return countOf{c.arguments(1, isQuery)[0]}
 	case c.accept("value"):
-		return valueOf{c.arguments(1)[0]}
+		return valueOf{c.arguments(1, isQuery)[0]}
 	}
 	word := c.span(func(b byte) bool { return isLetter(b) || isDigit(b) || slices.Contains([]byte("+-."), b) })
 	return literal(c.canonical([]byte(word), "expected '@', '$', a string, a number, true, false or null"))

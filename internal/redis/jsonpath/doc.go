@@ -1,6 +1,6 @@
 // Package jsonpath compiles the paths of the JSON commands, and finds their matches in a document.
 //
-// A path that is "$", or begins with "$." or "$[", is a JSONPath. Any other is a legacy path, such as ".a[0]" or "a.b". Both have
+// A path that is "$", or begins with "$.", "$[", or "$" and a tab or a line break, is a JSONPath. Any other is a legacy path, such as ".a[0]" or "a.b". Both have
 // one syntax, and commands answer them in different shapes.
 //
 //	path       $ segments
@@ -10,7 +10,8 @@
 //	OP         ==  !=  <  <=  >  >=  =~
 //	operand    @ segments   $ segments   a string, a number, true, false, null   length(operand)  count(operand)  value(operand)
 //
-// This is the union of the paths of Redis 8.8 and of RFC 9535. Where they differ, Redis decides:
+// This is the union of the paths of Redis 8.8 and of RFC 9535. A part that both refuse is refused, such as a function with the wrong
+// kind of argument. Where they differ, Redis decides:
 //
 //   - A name after a dot may begin with a digit, and may have the characters - ` ~ + # % $ ^ / and :.
 //   - A negative index before the beginning of an array selects its first element.

@@ -65,6 +65,18 @@ func TestSyntax(t *testing.T) {
 		"$[01]":      "Error occurred at position 4, expected an integer",
 		"$[?@ == x]": "Error occurred at position 9, expected '@', '$', a string, a number, true, false or null",
 
+		"$\n.a[0]": "1", "$ .a[0]": "", "$. a[-0]": "1", "$.a\n[::-1] ": "3 2.0 1", "$.a[-0::9007199254740992]": "1", "$.a[?!(@ > 1)]": "1", `$.1[?!search(@.n, "O")].n`: `"ash"`,
+
+		"$.\ta":               "Error occurred at position 2, expected a name, '*' or '['",
+		"$.a\n":               "Error occurred at position 4, expected '.' or '['",
+		"$[-0::-1]":           "Error occurred at position 8, a slice whose step is not positive wants integers below 2^53, and no -0",
+		`$["a\'"]`:            "Error occurred at position 4, only the quote of its string may be escaped",
+		"$[?!@.a == 1]":       "Error occurred at position 12, '!' wants a path, match(), search() or parentheses",
+		"$[?count(@.*)]":      "Error occurred at position 13, the result of length(), count() or value() must be compared",
+		"$[?count(7) > 0]":    "Error occurred at position 10, count() and value() want a path, and other functions single values",
+		"$[?length(@.*) > 0]": "Error occurred at position 13, count() and value() want a path, and other functions single values",
+		"$[?length (@) > 0]":  "Error occurred at position 9, expected '('",
+
 		"$[?" + strings.Repeat("(", 1000):              "Error occurred at position 35, a filter may be nested 32 deep",
 		"$." + strings.Repeat("a", jsonpath.MaxLength): "Error occurred at position 65536, a path may take at most 65536 bytes",
 	} {
