@@ -199,8 +199,8 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run FailoverTimes ./e2e
 
 .PHONY: story
-story: packages ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; a backlog moves
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run JobQueuesWhileTheClusterGrows ./e2e
+story: packages ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run JobQueues ./e2e
 	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run ALargeBacklogMoves ./internal/core
 
 .PHONY: watched
