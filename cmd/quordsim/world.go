@@ -61,7 +61,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.IntVar(&v.opts.Clients, "clients", 8, "clients")
 	f.DurationVar(&v.opts.Think, "think", 100*time.Millisecond, "how long a client pauses between two commands, on the average")
 	f.IntVar(&v.opts.Batch, "batch", 1, "commands in one request of a client, at most")
-	f.BoolVar(&v.opts.Collections, "collections", false, "clients use hashes, sets, sorted sets, lists and streams, too")
+	f.BoolVar(&v.opts.Collections, "collections", false, "clients use hashes, sets, sorted sets, lists, streams, documents and filters, too")
 	f.BoolVar(&v.opts.Copies, "copies", false, "clients want some writes on all replicas; not with faults that change the replicas or lose disks")
 	f.IntVar(&v.opts.Pipeliners, "pipelines", 1, "clients that send pipelines with scripts, and with commands over several tablets")
 	f.IntVar(&v.opts.Transactors, "transactions", 2, "clients that share keys of several tablets in transactions and scripts")

@@ -75,7 +75,7 @@ func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 // The coordinator of sixteen tablets answers generated commands like one tablet, in batches of any size.
 func TestTheCoordinatorAnswersAsOneTablet(t *testing.T) {
-	for _, group := range gen.Groups() {
+	for _, group := range append(gen.Groups(), gen.ModuleGroups()...) {
 		t.Run(group, func(t *testing.T) {
 			s := seed.Rand.Uint64() >> 40
 			one, many := newCluster(t, sim.Config{Seed: s, Tablets: 1, Quiet: true}, 1), newCluster(t, sim.Config{Seed: s, Quiet: true}, 1)

@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Clients use hashes with some fields and sets with some members if Options.Collections is set; also sorted sets, lists and streams,
@@ -21,6 +23,8 @@ func (c *client) drawCollection(k *keyHistory, value func() string) op {
 		return c.drawList(n, value)
 	case sorted:
 		return c.drawSortedSet(n, part)
+	case document, filter, guarded:
+		return c.drawOfFormat3(k.kind, n, part, value)
 	case hashed:
 		switch {
 		case n < 35:
@@ -42,7 +46,10 @@ func (c *client) drawCollection(k *keyHistory, value func() string) op {
 		return op{verb: xrange}
 	}
 	c.l.values++
-	return op{verb: xadd, arg: strconv.Itoa(c.l.values)}
+	if !c.l.w.settings().Has(format.Streams3) {
+		part = 0
+	}
+	return op{verb: xadd, part: part, arg: strconv.Itoa(c.l.values)}
 }
 
 // collectionCommand returns the command of an operation on a collection.
@@ -62,6 +69,9 @@ func (o *op) collectionCommand(key string) []string {
 	case srem:
 		return []string{"SREM", key, part}
 	case xadd:
+		if o.part > 0 { // it is the producer
+			return []string{"XADD", key, "IDMP", part, o.arg, "*", "v", o.arg}
+		}
 		return []string{"XADD", key, "*", "v", o.arg}
 	}
 	return []string{"XRANGE", key, "-", "+"}

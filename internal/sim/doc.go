@@ -21,7 +21,7 @@
 //   - large: a cluster that begins with hundreds of nodes; scale: what their number costs
 //   - session, load, fill, history: requests; the clients; the data that they store first; their results,
 //     checked for linearizability
-//   - collection, lists, sorted_sets, streams, blocked: clients of collections, and those that wait for an element
+//   - collection, lists, sorted_sets, streams, modules, blocked: clients of collections, and those that wait for an element
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format

@@ -59,12 +59,21 @@ const (
 	zpopmin
 	zpopmax
 	bzpopmin
+	// On documents, filters and guarded numbers:
+	jsonGet
+	jsonMerge
+	jsonDel
+	bfMExists
+	bfInsert
+	increx
+	setIfNE
+	delexIfEQ
 )
 
 // reads reports whether a command is a read.
 func (v verb) reads() bool {
 	switch v {
-	case get, mget, observe, hmget, smismember, xrange, lists, zrange:
+	case get, mget, observe, hmget, smismember, xrange, lists, zrange, jsonGet, bfMExists:
 		return true
 	}
 	return false
@@ -126,6 +135,8 @@ func (o *op) command(key string) []string {
 		return o.transaction(key)
 	}
 	switch {
+	case o.verb >= jsonGet:
+		return o.commandOfFormat3(key)
 	case o.verb >= zrange:
 		return o.sortedSetCommand(key)
 	case o.verb >= lists:

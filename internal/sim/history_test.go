@@ -163,7 +163,11 @@ func TestHistoriesOfCollections(t *testing.T) {
 		ops  []op
 		fine bool
 	}{
-		"uncertain entries need no search": {stream, unseen, true},
+		"a member of a document is set and read": {document, []op{done(jsonMerge, 1, "a", "+OK\r\n"), done(jsonGet, 0, "", bulk(`{"m1":"a"}`))}, true},
+		"a document is lost":                     {document, []op{done(jsonMerge, 1, "a", "+OK\r\n"), done(jsonGet, 0, "", "_\r\n")}, false},
+		"a filter forgets an item":               {filter, []op{done(bfInsert, 1, "", "*1\r\n:1\r\n"), done(bfInsert, 1, "", "*1\r\n:1\r\n")}, false},
+		"a condition holds twice":                {guarded, []op{done(setIfNE, 0, "", "+OK\r\n"), done(setIfNE, 2, "", "+OK\r\n")}, false},
+		"uncertain entries need no search":       {stream, unseen, true},
 		"a field is set, read and deleted": {hashed, []op{
 			done(hset, 1, "a", ":1\r\n"), done(hmget, 0, "", "*4\r\n_\r\n$1\r\na\r\n_\r\n_\r\n"), done(hset, 1, "b", ":0\r\n"), done(hdel, 1, "", ":1\r\n"),
 		}, true},

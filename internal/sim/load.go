@@ -79,9 +79,11 @@ const (
 	keysInUse = 18
 	// collectionsInUse is the number of further keys with collections, two of each kind.
 	collectionsInUse = 10
-	maxOps           = 120
-	maxUnknown       = 5
-	usualValue       = 4000 // bytes, at most
+	// keysOfFormat3 is the number of further keys with documents, filters and guarded numbers.
+	keysOfFormat3 = 6
+	maxOps        = 120
+	maxUnknown    = 5
+	usualValue    = 4000 // bytes, at most
 )
 
 // keyKind determines the commands that clients use on a key.
@@ -97,9 +99,12 @@ const (
 	stream                  // XADD, XRANGE
 	listed                  // LPUSH, RPUSH, LPOP, RPOP, LMOVE, BLPOP, LRANGE on two keys of a slot
 	sorted                  // ZADD, ZINCRBY, ZREM, ZPOPMIN, ZPOPMAX, BZPOPMIN, ZRANGE
+	document                // JSON.MERGE, JSON.DEL, JSON.GET
+	filter                  // BF.INSERT, BF.MEXISTS, DEL
+	guarded                 // INCREX, SET IFNE, DELEX IFEQ, GET
 )
 
-var kindNames = [...]string{"register", "counter", "expiring", "pair", "hash", "members", "stream", "list", "zset"}
+var kindNames = [...]string{"register", "counter", "expiring", "pair", "hash", "members", "stream", "list", "zset", "document", "filter", "guarded"}
 
 // Load starts clients that use the given machines, or any if there are none.
 func (w *World) Load(at ...*Machine) *Load {
@@ -140,6 +145,9 @@ func (l *Load) rotate(i int) {
 	}
 	if i >= l.strings {
 		kind = hashed + keyKind((i-l.strings)%5)
+	}
+	if later := i - l.strings - collectionsInUse; later >= 0 {
+		kind = document + keyKind(later%3)
 	}
 	l.named++
 	k := &keyHistory{name: fmt.Sprintf("%s%d", kindNames[kind][:1], l.named), kind: kind}
@@ -267,7 +275,7 @@ func (c *client) draw(k *keyHistory) op {
 			return op{verb: getDel}
 		}
 		return op{verb: get}
-	case hashed, members, stream, listed, sorted:
+	case hashed, members, stream, listed, sorted, document, filter, guarded:
 		return c.drawCollection(k, value)
 	}
 	switch {

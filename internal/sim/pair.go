@@ -78,6 +78,10 @@ func (k keyKind) look() op {
 		return op{verb: lists}
 	case sorted:
 		return op{verb: zrange}
+	case document:
+		return op{verb: jsonGet}
+	case filter:
+		return op{verb: bfMExists}
 	}
 	return op{verb: get}
 }
@@ -95,6 +99,8 @@ func (k keyKind) model() porcupine.Model {
 		return listModel
 	case sorted:
 		return sortedSetModel
+	case document, filter, guarded:
+		return modelOfFormat3
 	}
 	return model
 }

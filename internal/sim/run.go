@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Options configure a run.
@@ -31,7 +33,7 @@ type Options struct {
 	ValueBytes int
 	// Batch bounds the number of commands in a client's request. Default 1.
 	Batch int
-	// Collections lets clients use hashes, sets, sorted sets, lists and streams, too.
+	// Collections lets clients use hashes, sets, sorted sets, lists and streams, too; in format 3 also documents and filters.
 	Collections bool
 	// Copies lets clients wait until all replicas have some of their writes. It needs faults that neither change the number of
 	// replicas nor lose disks.
@@ -207,6 +209,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	collections := 0
 	if r.opts.Collections {
 		collections = collectionsInUse
+		if w.settings().Has(format.JSON) {
+			collections += keysOfFormat3
+		}
 	}
 	r.load = w.newLoad(r.opts.Clients, r.opts.Think, keysInUse, collections)
 	r.load.ValueBytes, r.load.batch = r.opts.ValueBytes, r.opts.Batch

@@ -24,7 +24,7 @@ func sequence(t *rapid.T, now int64, groups ...string) *gen.Sequence {
 	return gen.New(gen.Config{Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Group: group, Large: large})
 }
 
-var allGroups = append(gen.Groups(), "")
+var allGroups = slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""})
 
 const anHour = 3_600_000
 

@@ -103,7 +103,7 @@ func TestCommandsKeepToTheirScope(t *testing.T) {
 			note(s, &memview.View{Time: 1000, Max: 4096}, args)
 		}
 	}
-	for _, group := range append(gen.Groups(), "") {
+	for _, group := range allGroups {
 		commands, view := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true, Format3: true}), &memview.View{Time: 1_000_000, Max: 4096}
 		for range 20_000 {
 			args := commands.Next()

@@ -164,6 +164,18 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 	"geo": func(r *rand.Rand, step, size int) []string {
 		return append([]string{fmt.Sprint("geoadd k ", 12+2*r.Float64(), " ", 37+2*r.Float64(), " e", history-step)}, leaving("zrem k e%d", step, size)...)
 	},
+	"bloom": func(_ *rand.Rand, step, size int) []string {
+		return []string{fmt.Sprint("bf.insert k capacity ", size, " items ", step)}
+	},
+	"json": func(r *rand.Rand, step, size int) []string {
+		if step == 0 {
+			return []string{fmt.Sprintf(`json.set k $ {"a":[],"o":{"e%d":0},"s":"","n":1,"t":true}`, history)}
+		}
+		return append([]string{
+			fmt.Sprintf(`json.set k $.o.e%d "%030d"`, history-step, step), fmt.Sprintf(`json.arrinsert k $.a %d "%030d"`, r.IntN(min(step, size)), step),
+			fmt.Sprint("json.arrtrim k $.a ", -max(size, history-step), " -1"), `json.strappend k $.s "xx"`,
+		}, leaving("json.del k $.o.e%d", step, size)...)
+	},
 	"stream": func(r *rand.Rand, step, size int) []string {
 		lines := []string{fmt.Sprint("xadd k maxlen ", max(size, history-step), " 0-", step+1, " f v")}
 		if step == 0 {
@@ -217,7 +229,7 @@ func (c counted) costsMore(than counted) bool {
 func TestHistoryCostsNothing(t *testing.T) {
 	typeOf := map[string]string{"sort": "list"}
 	groupsOf := map[string][]string{}
-	for _, group := range append(gen.Groups(), "") {
+	for _, group := range slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""}) {
 		kind := group
 		if churns[kind] == nil {
 			kind = typeOf[group]
@@ -247,8 +259,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 		}
 	}
 	for _, s := range command.List() {
-		// The commands on JSON documents read pieces only by their keys, so they step over no deleted ones.
-		if s.Where == eval.Tablet && s.Group != "module" && s.Group != "json" && !tried[s.Name] {
+		if s.Where == eval.Tablet && s.Group != "module" && !tried[s.Name] {
 			t.Errorf("%s was not tried", s.Name)
 		}
 	}

@@ -127,6 +127,9 @@ func (b *backedUp) mustEqual(to *backedUp, database uint8, key string) {
 		{"HPEXPIRETIME", key, "FIELDS", "3", "f1", "f2", "f9000"},
 		{"ZRANGE", key, "0", "-1", "WITHSCORES"},
 		{"XINFO", "STREAM", key, "FULL", "COUNT", "0"},
+		{"JSON.GET", key},
+		{"BF.DEBUG", key},
+		{"BF.SCANDUMP", key, "1"},
 	}
 	for _, args := range reads {
 		c := words(args...)
@@ -231,7 +234,7 @@ func TestValuesAboveTheLimitAreRestored(t *testing.T) {
 // The keys that generated commands leave come back as they were.
 func TestGeneratedKeysAreRestored(t *testing.T) {
 	compared := 0
-	groups := append(gen.Groups(), "")
+	groups := slices.Concat(gen.Groups(), []string{""}, gen.ModuleGroups())
 	for seed := range uint64(3 * len(groups)) {
 		b := newBackedUp(t)
 		commands := gen.New(gen.Config{Seed: seed, Now: b.now, Group: groups[seed/3], Valkey: true, Format2: true, Format3: true, Large: seed%3 == 0})

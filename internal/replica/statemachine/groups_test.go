@@ -1,9 +1,12 @@
 package statemachine
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -42,10 +45,10 @@ func (p *part) restart() {
 // of every group, they give the same replies and store the same bytes, and a read finds the same data as an entry of the log.
 func TestReplicasStoreTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		group := rapid.SampledFrom(append(gen.Groups(), "")).Draw(t, "group")
+		group := rapid.SampledFrom(slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""})).Draw(t, "group")
 		now := int64(someTime)
 		commands := gen.New(gen.Config{
-			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
+			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
 		})
 		single, batched := newPart(t), newPart(t)
 		for number := range uint64(150) {
@@ -90,4 +93,36 @@ func TestReplicasStoreTheSame(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The cache of a client keeps a key until its tablet reports a change. So each command of format 3 has to report each key that it changes.
+func TestNewCommandsReportTheirChanges(t *testing.T) {
+	const keys = 3
+	for _, group := range append(gen.ModuleGroups(), "", "sorted-set", "geo", "stream") {
+		p, reported, changes := newPart(t), map[string]bool{}, 0
+		p.applier.changed = func(c Change) { reported[string(c.Key)] = true }
+		commands := gen.New(gen.Config{Seed: 1, Keys: keys, Now: someTime, MaxValue: 4096, Format3: true, Group: group})
+		var dumps [keys]string
+		for range 600 {
+			c := request.NewCommand(commands.Next()...)
+			if spec, _ := command.Check(c.Args, nil); spec == nil || spec.Eval == nil || !spec.IsWrite() {
+				continue
+			}
+			clear(reported)
+			p.do(c)
+			for i, before := range dumps {
+				key := gen.Key("", i)
+				if dumps[i] = string(p.do(request.NewCommand([]byte("DUMP"), key))[0]); dumps[i] == cmp.Or(before, "_\r\n") {
+					continue
+				}
+				if !reported[string(key)] {
+					t.Fatalf("%.200s changes the key %q, and does not report it", gen.Format(c.Args), key)
+				}
+				changes += int(one(c.Spec.Needs(c.Args) >= format.JSON.Since))
+			}
+		}
+		if changes == 0 {
+			t.Errorf("no new command of the group %q has changed a key", group)
+		}
+	}
 }

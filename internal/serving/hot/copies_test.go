@@ -215,7 +215,7 @@ func TestLargeWorkStaysAtTheLeader(t *testing.T) {
 // For random values of all types, a copy gives the reply of the leader to each random read of one key.
 func TestCopiesReplyLikeTheLeader(t *testing.T) {
 	answered := map[string]bool{}
-	for i, group := range append(gen.Groups(), "", "", "stream") {
+	for i, group := range append(gen.Groups(), "", "", "stream", "bloom", "json") {
 		n := newNode(t)
 		n.leader.Rules = []format.Number{format.Number(2), format.Oldest}[i%2]
 		if i > len(gen.Groups()) { // once more, with the commands of format 3
@@ -247,7 +247,7 @@ func TestCopiesReplyLikeTheLeader(t *testing.T) {
 			answered[cmd.Spec.FullName()] = answered[cmd.Spec.FullName()] || ok
 		}
 	}
-	for _, name := range strings.Fields("get getrange ttl type hgetall hrandfield lrange smembers srandmember zrange zscore xrange pfcount bitcount geopos") {
+	for _, name := range strings.Fields("get getrange ttl type hgetall hrandfield lrange smembers srandmember zrange zscore xrange pfcount bitcount geopos json.get bf.exists") {
 		if !answered[name] {
 			t.Errorf("no copy has answered %s", name)
 		}

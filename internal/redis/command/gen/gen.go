@@ -43,7 +43,7 @@ type Config struct {
 	Without []string
 	// Databases adds SELECT, so that the sequence uses several databases.
 	Databases bool
-	// Group selects the commands of one type; see Groups. Some commands on all types, and some on strings, are among them. Empty
+	// Group selects the commands of one type; see Groups and ModuleGroups. Some commands on all types, and some on strings, are among them. Empty
 	// means strings.
 	Group string
 	// Large lets the sequence begin with commands that create large collections. Every sequence creates some later on.

@@ -27,14 +27,14 @@ func TestSequencesRepeat(t *testing.T) {
 	}
 }
 
-// Every data command must be generated, or it would never be compared with Redis or Valkey. The servers of the tests have no JSON.
+// Every data command must be generated, or it would never be compared with Redis or Valkey.
 func TestEveryDataCommandIsMadeUp(t *testing.T) {
 	made := map[string]bool{}
 	for _, name := range gen.Commands() {
 		made[name] = true
 	}
 	for _, s := range command.List() {
-		if s.Where == eval.Tablet && s.Group != "module" && s.Group != "json" && !made[s.Name] {
+		if s.Where == eval.Tablet && s.Group != "module" && !made[s.Name] {
 			t.Errorf("%s is missing", s.Name)
 		}
 	}

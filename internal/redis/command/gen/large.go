@@ -20,6 +20,12 @@ func (s *Sequence) longElement() []byte {
 
 // largeCollection returns the commands that replace a key by a large collection of the group's type; none if it has no such type.
 func (s *Sequence) largeCollection(key []byte) [][][]byte {
+	switch s.cfg.Group {
+	case "json":
+		return [][][]byte{{[]byte("del"), key}, {[]byte("json.set"), key, []byte("$"), s.documentOf(largeLength)}}
+	case "bloom":
+		return [][][]byte{{[]byte("del"), key}, {[]byte("bf.reserve"), key, []byte("0.001"), []byte("20000")}, elements(s, [][]byte{[]byte("bf.madd"), key})}
+	}
 	name := map[string]string{
 		"hash": "hset", "list": "rpush", "set": "sadd", "sorted-set": "zadd", "stream": "xadd", "geo": "geoadd", "sort": "rpush", "hyperloglog": "pfadd",
 	}[s.cfg.Group]

@@ -9,7 +9,9 @@ import (
 
 // format3Shapes lists the commands that Config.Format3 adds to each group.
 var format3Shapes = map[string][]shape{
-	"": {
+	"bloom": filterShapes,
+	"json":  documentShapes,
+	"": append([]shape{
 		{"set", 6, []part{key, likely}},
 		{"set", 8, []part{key, likely, comparison, words(1, "keepttl"), maybe(lifetime)}},
 		{"set", 2, []part{key, likely, oneWord("ifne"), likely, oneWord("get")}}, // Redis answers GET twice if a digest is too short
@@ -18,18 +20,7 @@ var format3Shapes = map[string][]shape{
 		{"increx", 12, []part{key, maybe(after("byint", amount)), bounds(amount), increxWords, maybe(lifetime)}},
 		{"increx", 8, []part{key, after("byfloat", fraction), bounds(fraction), increxWords, maybe(lifetime)}},
 		{"bitop", 8, []part{oneWord("diff", "diff1", "andor", "one"), key, keys}},
-		{"bf.reserve", 4, []part{key, rate, few, maybe(after("expansion", few)), words(2, "nonscaling")}},
-		{"bf.add", 4, []part{key, value}},
-		{"bf.madd", 4, []part{key, elements}},
-		{"bf.insert", 4, []part{key, maybe(after("capacity", few)), maybe(after("error", rate)), words(2, "nocreate", "nonscaling"), after("items", elements)}},
-		{"bf.exists", 2, []part{key, element}},
-		{"bf.mexists", 2, []part{key, elements}},
-		{"bf.card", 1, []part{key}},
-		{"bf.info", 1, []part{key, words(3, "capacity", "size", "filters", "items", "expansion")}},
-		{"bf.debug", 1, []part{key}},
-		{"bf.scandump", 1, []part{key, few}},
-		{"bf.loadchunk", 1, []part{key, few, likely}},
-	},
+	}, filterShapes...),
 	"sorted-set": {
 		{"zunion", 3, []part{weightedKeys, after("aggregate", oneWord("count")), words(7, "withscores")}},
 		{"zinter", 3, []part{weightedKeys, after("aggregate", oneWord("count")), maybe(after("aggregate", oneWord("sum"))), words(7, "withscores")}},
