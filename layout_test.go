@@ -92,7 +92,7 @@ var layout = map[string]struct {
 	"internal/redis/types/set":       {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/zset":      {pure, "collection eval format geo parts rdb record resp"},
 	"internal/redis/types/stream":    {pure, "collection eval format parts rdb record resp"},
-	"internal/redis/types/json":      {pure, "eval format jsondoc jsondump jsonpath jsontext lua/elementary parts rdb record resp"},
+	"internal/redis/types/json":      {pure, "collection eval format jsondoc jsondump jsonpath jsontext lua/elementary parts rdb record resp"},
 	"internal/redis/types/bf":        {pure, "bloom codec collection eval format parts rdb record resp"},
 	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset"},
 	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},

@@ -128,6 +128,10 @@ func copyRecord(v eval.View, r record.Record, to uint8, key []byte) {
 	elements := v.Elements(r.Elements)
 	v.Select(to)
 	r.Elements = v.NewElements(key)
-	collection.Copy(&r, elements, v.Elements(r.Elements))
+	if own := typeOf[r.Kind].Copy; own != nil {
+		own(&r, elements, v.Elements(r.Elements))
+	} else {
+		collection.Copy(&r, elements, v.Elements(r.Elements))
+	}
 	v.Put(key, r)
 }

@@ -2,6 +2,7 @@ package eval
 
 import (
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -29,6 +30,8 @@ type Type struct {
 	LeastDump func(r *record.Record) int64
 	// Restore stores a value, which is not empty, under a key that does not exist. A Module has Load instead.
 	Restore func(v View, key []byte, value *rdb.Value)
+	// Copy is set if the type finds its elements without a scan, which would step over deleted ones. It replaces collection.Copy.
+	Copy func(r *record.Record, from, to collection.Elements)
 	// NextPart adds the elements from the position at on to a part of a backup, as long as they fit. It moves the position to
 	// the next element, and reports whether there is none. The first position is all zeros.
 	NextPart func(v View, key []byte, r *record.Record, b *parts.Builder, at *[4]uint64) (last bool)

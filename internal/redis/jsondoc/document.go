@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -114,6 +115,18 @@ func (d *Document) Save(newStore func() Store) []byte {
 		}
 	}
 	return append(appendUvarints(make([]byte, 0, 48), uint64(d.bytes), uint64(d.count), d.last), d.Root...)
+}
+
+// Copy copies the pieces of the document in the value of a record. It follows the references, so deleted pieces cost nothing.
+func Copy(record []byte, from, to Store) error {
+	d := Open(record, from, &jsontext.Meter{Left: math.MaxInt64})
+	d.Drop(d.Root) // reads each piece, and is never saved
+	for _, id := range slices.Sorted(maps.Keys(d.pieces)) {
+		if p := d.pieces[id]; p.stored != nil {
+			to.Put(id.key(), p.stored)
+		}
+	}
+	return d.Err()
 }
 
 // newNumber returns a number for a run or a table.

@@ -8,7 +8,7 @@ import (
 )
 
 // sequence is a B+ tree of items, which are found by their index. Each of its pieces is a run of blobs: items at height 0, and spans
-// above. A run is divided beyond twice pieceSize, and joins a neighbour below a quarter of it. The zero value is empty.
+// above. A run is divided beyond twice pieceSize, and joins a neighbour below half of it. The zero value is empty.
 type sequence struct {
 	root   span
 	height int
@@ -116,7 +116,7 @@ func (d *Document) spliceBelow(s span, height, index, remove int, insert []byte)
 			break
 		}
 	}
-	if slices.ContainsFunc(spans, func(s span) bool { return len(d.read(s.id())) < pieceSize/4 }) {
+	if slices.ContainsFunc(spans, func(s span) bool { return len(d.read(s.id())) < pieceSize/2 }) {
 		var neighbour span
 		if from > 0 {
 			neighbour, _ = spanAt(run, previous)

@@ -17,7 +17,7 @@ import (
 type table struct {
 	number  uint64
 	buckets int
-	// weight is the sum of weigh for all members. Invariant: weight <= buckets*pieceSize, and one bucket or at least a quarter of that.
+	// weight is the sum of weigh for all members. Invariant: weight <= buckets*pieceSize, and one bucket or at least half of that.
 	weight int
 	// serial is the serial number of the newest member.
 	serial uint64
@@ -125,7 +125,7 @@ func (d *Document) putMember(t *table, name []byte, value Value) {
 	for t.weight > t.buckets*pieceSize {
 		d.addBucket(t)
 	}
-	for t.buckets > 1 && t.weight < t.buckets*pieceSize/4 {
+	for t.buckets > 1 && t.weight < t.buckets*pieceSize/2 {
 		d.removeBucket(t)
 	}
 }

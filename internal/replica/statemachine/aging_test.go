@@ -171,10 +171,14 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 		if step == 0 {
 			return []string{fmt.Sprintf(`json.set k $ {"a":[],"o":{"e%d":0},"s":"","n":1,"t":true}`, history)}
 		}
+		var popped []string // from anywhere in the array
+		for range leaving("", step, size+1) {
+			popped = append(popped, fmt.Sprint("json.arrpop k $.a ", r.IntN(max(history-step, size))))
+		}
 		return append([]string{
 			fmt.Sprintf(`json.set k $.o.e%d "%030d"`, history-step, step), fmt.Sprintf(`json.arrinsert k $.a %d "%030d"`, r.IntN(min(step, size)), step),
-			fmt.Sprint("json.arrtrim k $.a ", -max(size, history-step), " -1"), `json.strappend k $.s "xx"`,
-		}, leaving("json.del k $.o.e%d", step, size)...)
+			`json.strappend k $.s "xx"`,
+		}, slices.Concat(leaving("json.del k $.o.e%d", step, size), popped)...)
 	},
 	"stream": func(r *rand.Rand, step, size int) []string {
 		lines := []string{fmt.Sprint("xadd k maxlen ", max(size, history-step), " 0-", step+1, " f v")}

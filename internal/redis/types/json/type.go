@@ -14,6 +14,7 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsondump"
@@ -29,7 +30,7 @@ var Type = eval.Type{
 	Sections: []eval.Section{{Group: "json", Categories: eval.JSONCategory, Specs: commands}},
 	Module:   &eval.Module{Name: "ReJSON", Version: 80800, Rule: format.JSON, Load: load},
 	Encoding: func(eval.View, []byte, *record.Record) string { return "raw" },
-	Dump:     dump, NextPart: nextPart, AddPart: addPart,
+	Dump:     dump, Copy: copyPieces, NextPart: nextPart, AddPart: addPart,
 }
 
 // newCopy returns a call that copies a whole document within a bound on work. The bound must suffice for every document that commands can build.
@@ -55,6 +56,14 @@ func textOf(v eval.View, key []byte, r *record.Record) []byte {
 
 func dump(v eval.View, key []byte, r *record.Record, out []byte) []byte {
 	return jsondump.Append(out, textOf(v, key, r))
+}
+
+// copyPieces is like textOf for the stored pieces of a document.
+func copyPieces(r *record.Record, from, to collection.Elements) {
+	err := jsondoc.Copy(r.Value, from, to)
+	if _, reported := from.(jsondoc.Replica); err != nil && !reported {
+		panic(err)
+	}
 }
 
 // nextPart adds the whole document: jsontext.MaxSize keeps it within a request.
