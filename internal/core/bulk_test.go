@@ -231,3 +231,35 @@ func TestACopyLeavesTimeToClients(t *testing.T) {
 		}
 	}
 }
+
+// A change of the replicas would write all withheld changes within a turn. So it waits for the end of a checkpoint, but not for ever.
+func TestAChangeOfReplicasWaitsForACheckpoint(t *testing.T) {
+	for _, ends := range []bool{true, false} {
+		withheld, asked := int64(0), 0
+		w := newWorld(t, sim.Config{Seed: 1323, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+			cfg.MovesSoon = func() { asked++ }
+			cfg.Withheld = func(group uint32) int64 {
+				if group == core.System || withheld == 0 {
+					return 0
+				}
+				withheld++ // clients write
+				return withheld
+			}
+		}})
+		first := w.nodes[0].Core().Replica(0)
+		changed := func() bool { return len(first.Descriptor().Replicas) > 1 }
+		withheld = 100 << 20
+		w.join()
+		w.run(10 * time.Second)
+		before := asked
+		if w.run(10 * time.Second); changed() || asked != before {
+			t.Fatalf("the change does not wait for the checkpoint, or %d further ones were begun", asked-before)
+		}
+		limit := 20 * time.Second
+		if ends {
+			withheld, limit = 1<<20, 200*time.Millisecond
+		}
+		w.until(limit, "the change", changed)
+		w.settled(2 * time.Minute)
+	}
+}

@@ -87,7 +87,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
 		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages,
 		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.events.wanted,
-		Readers: func() bool { return hasReplicaReaders(c) },
+		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 	}
 }
 

@@ -36,7 +36,11 @@ type Config struct {
 	Events *statemachine.EventFilter
 	// Readers reports whether clients of this node read at followers; it may be nil. See notices.
 	Readers func() bool
-	Timing  Timing
+	// Withheld returns the size of a group's changes that the store withholds (kv.Derived), and CheckpointSoon has it write them in the
+	// background. Both may be nil together.
+	Withheld       func(group uint32) int64
+	CheckpointSoon func()
+	Timing         Timing
 }
 
 func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {

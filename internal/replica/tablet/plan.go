@@ -27,6 +27,7 @@ type plan struct {
 	epoch         uint64 // of the last proposed descriptor, and the time of the proposal
 	at            time.Duration
 	transitionEnd kv.Position // position at which the next step out of a transition was last proposed
+	checkpoint    checkpointWait
 }
 
 // Step is what the leader does next to move the replicas to their target nodes.
@@ -218,6 +219,9 @@ func (g *Group) add(nodes []ident.NodeID) (Step, string) {
 
 // change proposes the descriptor that edit derives from the current one, with the matching change for the library.
 func (g *Group) change(edit func(*Descriptor), what string) (Step, string) {
+	if g.plan.checkpoint.holds(&g.cfg, g.plan.at) {
+		return InProgress, "the store takes a checkpoint first"
+	}
 	d := &g.head.descriptor
 	next := d.Clone()
 	next.Epoch++

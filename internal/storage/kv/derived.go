@@ -82,6 +82,14 @@ func (h *Withheld[T]) Note(w *Write, d Derived) *T {
 	return &g.note
 }
 
+// Of returns the note of a group, or nil.
+func (h *Withheld[T]) Of(group uint32) *T {
+	if g := h.groups[group]; g != nil {
+		return &g.note
+	}
+	return nil
+}
+
 // TakeNeeded removes the notes of the groups whose parts must reach the disk before w, and appends them to dst. w has no
 // derived parts.
 func (h *Withheld[T]) TakeNeeded(dst []*T, w *Write) []*T {

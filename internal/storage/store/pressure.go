@@ -4,6 +4,18 @@ package store
 // those of the group to the journal, within Apply.
 func (s *Store) CheckpointSoon() { s.Evaluated(maxEffort) }
 
+// Withheld returns about how many bytes the next change of a group's members would write. A key counts as often as it was changed.
+func (s *Store) Withheld(group uint32) (bytes int64) {
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	for _, note := range []*changedKeys{s.derived.captured.Of(group), s.derived.recent.Of(group)} {
+		if note != nil {
+			bytes += note.changed
+		}
+	}
+	return bytes
+}
+
 // Behind reports whether checkpoints are falling behind the writes. If they fall further behind, all writes wait, so
 // the caller should postpone long writes.
 func (s *Store) Behind() bool { return s.checkpointDue(stallFactor - 1) }
