@@ -209,7 +209,7 @@ watched: ## a real cluster in the console (chromium) and in Prometheus (screensh
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./watched $(ARGS)
 
 .PHONY: misses
-misses: packages ## the miss ratios of LRU and LFU beside those of redis-server (ARGS='-policies allkeys-random')
+misses: packages ## the miss ratios of LRU and LFU, also in a keyspace, beside those of redis-server (ARGS='-policies allkeys-random')
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak ./misses -seed $(SEED) $(ARGS)
 
 .PHONY: packaged cross

@@ -73,7 +73,8 @@ var layout = map[string]struct {
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
 	"internal/redis/history":         {pure, "codec record resp slot"},
-	"internal/redis/eviction":        {pure, "format kv record slot"},
+	"internal/redis/eviction":        {pure, "collection format kv record slot"},
+	"internal/redis/quota":           {pure, "codec eval record slot"},
 	"internal/redis/ledger":          {pure, "codec collection ident slot"},
 	"internal/redis/rdb":             {pure, ""},
 	"internal/redis/parts":           {pure, "codec collection record slot"},
@@ -94,7 +95,7 @@ var layout = map[string]struct {
 	"internal/redis/types/stream":    {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/json":      {pure, "collection eval format jsondoc jsondump jsonpath jsontext lua/elementary parts rdb record resp"},
 	"internal/redis/types/bf":        {pure, "bloom codec collection eval format parts rdb record resp"},
-	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset"},
+	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset"},
 	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":  {pure, "command eval format"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
@@ -107,7 +108,7 @@ var layout = map[string]struct {
 	"internal/cluster/bootstrap":  {pure, "codec ident"},
 	"internal/cluster/registry":   {pure, "acl format ident jointoken kv placement policy ring slot"},
 	"internal/cluster/growth":     {pure, "slot"},
-	"internal/cluster/policy":     {pure, "request slot"},
+	"internal/cluster/policy":     {pure, "eviction request slot"},
 	"internal/cluster/pubsub":     {pure, "codec ident"},
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
 	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
@@ -117,8 +118,8 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eval eviction format growth hint ident kv ledger longstring pages parts record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv pages request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/statemachine": {pure, "codec collection command eval eviction format growth hint ident kv ledger longstring pages parts quota record request resp script slot txn"},
+	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
@@ -134,6 +135,7 @@ var layout = map[string]struct {
 	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
 	"internal/serving/family":       {pure, "eval record slot"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
+	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot slowmotion statemachine tablet txn"},
@@ -143,7 +145,7 @@ var layout = map[string]struct {
 	"internal/core": {
 		pure,
 		`admin collection command coordinator copies cut eval eventlog eviction failover family format growth heavy hint hints
-		ident kv localread longread membership mover pages participant pipeline placement policy pubsub quorum record
+		ident kv limits localread longread membership mover pages participant pipeline placement policy pubsub quorum quota record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness`,
 	},
@@ -153,7 +155,7 @@ var layout = map[string]struct {
 	"internal/front/socket":    {shell, "loop"},
 	"internal/front/input":     {shell, "budget loop socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
-	"internal/front/operator":  {shell, "admin command cut duration family fanout format hint jointoken ledger policy request resp slot upgrade wire"},
+	"internal/front/operator":  {shell, "admin command cut duration eviction family fanout format hint jointoken ledger policy request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/report":    {shell, "acl admin command eval record resp"},
@@ -178,7 +180,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts command core eval eventlog format hot ident kv membership mover pipeline placement pubsub record
+		`admin carts collection command core eval eventlog eviction format hot ident kv membership mover pipeline placement policy pubsub record
 		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 

@@ -2,12 +2,15 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -56,10 +59,6 @@ func (a *app) keyspaceList() *cobra.Command {
 		}
 		rows := [][]string{{"KEYSPACE", "STATE", "READ", "W", "WRITABLE", "SLOT", "TABLET", "PROMISE"}}
 		for _, k := range all.Keyspaces {
-			name := printable(k.Prefix) + "*"
-			if k.DB >= 0 {
-				name = fmt.Sprintf("database %d", k.DB)
-			}
 			w, place, tablet := "", "", ""
 			if k.W != 0 {
 				w = strconv.Itoa(k.W)
@@ -67,14 +66,53 @@ func (a *app) keyspaceList() *cobra.Command {
 			if k.Together {
 				place, tablet = strconv.Itoa(k.Slot), strconv.Itoa(k.Tablet)
 			}
-			rows = append(rows, []string{name, stateText(k), orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
+			rows = append(rows, []string{keyspaceName(&k), stateText(k), orDash(k.Read), orDash(w), orDash(k.Writable), orDash(place), orDash(tablet), k.Promise})
 		}
 		for _, f := range all.Families {
 			rows = append(rows, []string{printable(f.Prefix) + "*", f.State, "-", "-", "-", strconv.Itoa(f.Slot), strconv.Itoa(f.Tablet), f.Promise})
 		}
-		return table(a.out, rows)
+		if err := table(a.out, rows); err != nil {
+			return err
+		}
+		return printLimits(a.out, all.Keyspaces)
 	}
 	return cmd
+}
+
+func keyspaceName(k *admin.Keyspace) string {
+	if k.DB >= 0 {
+		return fmt.Sprintf("database %d", k.DB)
+	}
+	return printable(k.Prefix) + "*"
+}
+
+// printLimits prints a table of the keyspaces with limits, if there are any.
+func printLimits(out io.Writer, all []admin.Keyspace) error {
+	rows := [][]string{{"KEYSPACE", "MAXMEMORY", "POLICY", "KEYS", "BYTES", "HITS", "MISSES", "EVICTIONS", "ROOM"}}
+	for _, k := range all {
+		l := k.Limit
+		if l == nil {
+			continue
+		}
+		limit, room := "-", "yes"
+		if l.MaxMemory > 0 {
+			limit = bytesText(l.MaxMemory)
+		}
+		if l.Full {
+			room = "full"
+		}
+		if l.Counted < 100 {
+			room += fmt.Sprintf("; %d %% counted", l.Counted)
+		}
+		rows = append(rows, []string{
+			keyspaceName(&k), limit, l.Policy, fmt.Sprint(l.Keys), bytesText(l.Bytes), fmt.Sprint(l.Hits), fmt.Sprint(l.Misses), fmt.Sprint(l.Evictions), room,
+		})
+	}
+	if len(rows) == 1 {
+		return nil
+	}
+	fmt.Fprintln(out)
+	return table(out, rows)
 }
 
 // stateText returns the state of a keyspace, with the progress of its move.
@@ -110,17 +148,22 @@ func (a *app) keyspaceSet() *cobra.Command {
 			"With --writable always, both sides of a partition take simple writes, and merge them afterwards: for carts, counters and\n" +
 			"presence, never for locks or queues. Reads are not linearizable, replies to such writes are provisional, and an unmerged\n" +
 			"write is on one or two disks. It excludes --w and ledgers, and changes of --together. --writable leader ends it.\n\n" +
+			"--maxmemory limits the size of the keys in the whole cluster; 0 ends it. Beyond it, the keyspace evicts its own keys by\n" +
+			"--maxmemory-policy, or with noeviction, the default, answers its own writes with OOM. Both count as one policy, and either\n" +
+			"has the keys counted for `quord keyspace list`. The cluster's maxmemory holds for all keys besides.\n\n" +
 			"With --together, all keys lie in one slot. So transactions, scripts and commands can use any of them together, however\n" +
 			"many tablets the cluster has. All of them are on the replicas of one tablet, too. Keys that exist move there while clients\n" +
 			"use them, and the command returns when all have. `quord keyspace list` shows the progress, and `quord keyspace delete` cancels.",
 		Example: "  quord keyspace set sess: --read session --w 3\n  quord keyspace set bull: --together\n  quord keyspace set --db 3 --read stale=5s\n" +
-			"  quord keyspace set cart: --writable always",
+			"  quord keyspace set cart: --writable always\n  quord keyspace set cache: --maxmemory 2GiB --maxmemory-policy allkeys-lru",
 	}
 	f := cmd.Flags()
 	together := f.Bool("together", false, "keep all keys in one slot; --together=false ends that")
 	read := f.String("read", "", "`level` of reads: leader, quorum, quorum=N, session, stale=DURATION, or default")
 	w := f.Int("w", 0, "`number` of replicas that have a write on disk before it is acknowledged")
 	writable := f.String("writable", "", "`when` simple writes are taken: always, or leader (only through the leader)")
+	maxMemory := f.String("maxmemory", "", "`size` that the keys may take, such as 2GiB; 0 ends the limit")
+	evicts := f.String("maxmemory-policy", "", "`policy` at that limit: "+strings.Join(eviction.PolicyNames(), ", ")+", or default")
 	a.changeKeyspace(cmd, "SET", func() (policies []any, err error) {
 		if f.Changed("together") {
 			policies = append(policies, map[bool]string{true: "TOGETHER", false: "APART"}[*together])
@@ -143,8 +186,20 @@ func (a *app) keyspaceSet() *cobra.Command {
 			}
 			policies = append(policies, "WRITABLE", *writable)
 		}
+		if f.Changed("maxmemory") {
+			if _, ok := eviction.ParseLimit(*maxMemory); !ok {
+				return nil, usagef("--maxmemory %q: want a size such as 2GiB, or 0, which ends the limit", *maxMemory)
+			}
+			policies = append(policies, "MAXMEMORY", *maxMemory)
+		}
+		if f.Changed("maxmemory-policy") {
+			if _, _, ok := eviction.ParsePolicy(*evicts); !ok && *evicts != "default" {
+				return nil, usagef("--maxmemory-policy %q: want one of %s; or default, which ends the policy", *evicts, strings.Join(eviction.PolicyNames(), ", "))
+			}
+			policies = append(policies, "MAXMEMORY-POLICY", *evicts)
+		}
 		if len(policies) == 0 {
-			return nil, usagef("a policy is missing: want --read, --w, --writable or --together")
+			return nil, usagef("a policy is missing: want --read, --w, --writable or --together, or --maxmemory or --maxmemory-policy")
 		}
 		return policies, nil
 	})

@@ -228,7 +228,7 @@ func New(cfg Config, now Now) (*Core, error) {
 		return nil, err
 	}
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
-	c.waits = waits.New(host{c})
+	c.waits, c.limit.keeper = waits.New(host{c}), newKeeper(c)
 	c.txn, c.witness = newTransactions(c), newWitness(c)
 	c.layouts.mover = mover.New(moverHost{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)
@@ -283,6 +283,7 @@ func (c *Core) At(now Now) {
 	c.heavy.At(now.Mono)
 	c.long.At(now.Mono)
 	c.quorums.At(now.Mono)
+	c.limit.keeper.At(now.Mono)
 }
 
 // inBackground lets another goroutine read, if there is one, and then calls done.

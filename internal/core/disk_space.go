@@ -101,6 +101,9 @@ func (c *Core) checkRoom(p *tabletState, commands []request.Command) (o request.
 		o = c.checkLimit()
 	}
 	if o == request.Accepted {
+		if c.limit.keeper.Delays(commands) {
+			o = request.Busy // until the evictions have caught up
+		}
 		return o, false
 	}
 	switch growth := growthOf(commands); {

@@ -21,6 +21,7 @@ func (c *Core) handleMembership() {
 			}
 		case membership.NodeUp:
 			c.nodeBack(e.ID)
+			c.limit.keeper.Hear(e.ID, nil) // it may be another process
 		case membership.NodeDown:
 			c.nodeLost(e.ID)
 			c.router.NodeDown(e.ID)
@@ -32,6 +33,7 @@ func (c *Core) handleMembership() {
 			})
 			c.interruptTransfers(e.ID)
 			c.surveyLost(e.ID)
+			c.limit.keeper.Hear(e.ID, nil)
 		case membership.LookupEnded:
 			if !c.endReplicaLookup(&e.Result) {
 				c.endTrace(&e.Result)

@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/limits"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
@@ -19,6 +20,8 @@ type Metrics struct {
 	Keys, Expired, Sequence uint64
 	// DataBytes is the size of all data of the cluster. Evicted counts the keys that this node has evicted from its tablets.
 	DataBytes, Evicted uint64
+	// Keyspaces are those with limits.
+	Keyspaces []limits.Use
 	// Found and Missed count the keys that the reads of this node's clients have looked up, and that existed or did not.
 	Found, Missed uint64
 	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
@@ -84,7 +87,7 @@ func (c *Core) Metrics() Metrics {
 	p := c.ownStatus()
 	f.TimeOffset, f.TabletsOff, f.Synced = time.Duration(p.TimeOffset)*time.Millisecond, int(p.TabletsOff), p.ClockSynced
 	f.Leads, f.Holds, f.UnderReplicated, f.Moving, f.Keys = int(p.Leads), int(p.Holds), int(p.UnderReplicated), int(p.Moving), p.Keys
-	f.DataBytes, f.Evicted = p.Bytes+uint64(c.members.Stored().Bytes), c.limit.evicted
+	f.DataBytes, f.Evicted, f.Keyspaces = p.Bytes+uint64(c.members.Stored().Bytes), c.limit.evicted, c.limit.keeper.Uses()
 	f.Disputed, f.RejectedHints, f.LostHints = int(p.Disputed), p.Rejected.Kept, p.Rejected.Lost
 	f.Members = len(c.members.Others()) + 1
 	for _, pl := range c.tablets {
@@ -124,6 +127,7 @@ func (c *Core) Stop(f *request.Failure) {
 	c.local.Stop()
 	c.router.Stop(f)
 	c.hints.Stop(f)
+	c.limit.keeper.Stop()
 	for _, id := range slices.Sorted(maps.Keys(c.transfers.out)) { // in a fixed order, for reproducible simulations
 		c.endTransfer(c.transfers.out[id])
 	}

@@ -98,7 +98,7 @@ func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Key
 		promises = append(promises, policy.WritablePromise(phase))
 	}
 	if own := r.Policies().Of(k); own.Sets() {
-		shown.W = own.Copies
+		shown.W, shown.Limit = own.Copies, c.limit.keeper.Describe(k)
 		if own.Read != nil {
 			shown.Read = own.Read.String()
 		}

@@ -46,6 +46,9 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			c.members.FollowLeader(c.system.leader())
 			c.members.Receive(from, m)
 			c.handleMembership()
+			if status, ok := m.(*wire.NodeStatus); ok && member && c.members.Live(from) {
+				c.limit.keeper.Hear(from, status.Limits)
+			}
 		default:
 			if member {
 				c.handleMemberMessage(from, m)
@@ -194,6 +197,7 @@ func (c *Core) Tick() {
 		c.measureUsage()
 		c.broadcastStatus()
 	}
+	c.limit.keeper.Tick()
 	c.tickScrub()
 	c.tickSurveys()
 	c.tickTraces()
@@ -220,7 +224,7 @@ func (c *Core) Next() time.Duration {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.hints.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
-	next = min(next, c.transfers.dueAt())
+	next = min(next, c.transfers.dueAt(), c.limit.keeper.Next())
 	if !c.ready.ready {
 		next = min(next, c.ready.at)
 	}

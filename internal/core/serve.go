@@ -109,7 +109,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		if refusal != request.Accepted {
 			return refusal
 		}
-		g.Full = full
+		g.Full, g.FullKeyspaces = full, c.limit.keeper.Full()
 	}
 	if copies > 0 && write {
 		w = c.copies.Wrap(&p.held, g, copies, commands, w)

@@ -77,8 +77,8 @@ func (c *Core) broadcastStatus() {
 		c.checkClocksSoon()
 	}
 	c.members.SetPartners(partners(c))
+	p.Limits, c.limit.reported = c.limit.keeper.Report(), c.limit.own.Bytes
 	c.members.SendStatus(&p)
-	c.reportData()
 }
 
 // statusDelayPerTablet is how long news of a tablet may wait, for each tablet of the cluster. A status looks at all of them, so

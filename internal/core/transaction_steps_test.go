@@ -11,7 +11,6 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -204,8 +203,8 @@ func TestLockedKeysAreNotEvicted(t *testing.T) {
 	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"maxmemory": "1", "maxmemory-policy": "allkeys-random"}}})
 	g := n.Core().Replica(tabletSlots)
 	n.Do(func(*core.Core) {
-		if err := g.Evict(n.Now().Mono, eviction.Settings{Policy: eviction.Policy{Order: eviction.Random}}, 1); err != nil {
-			t.Error(err)
+		if g.Room().Evict(n.Now().Mono, statemachine.KeyList{request.NewCommand([]byte(key(tabletSlots)))}, nil) == 0 {
+			t.Error("no eviction is proposed")
 		}
 	})
 	w.run(200 * time.Millisecond)

@@ -117,7 +117,7 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	c := h.core
 	return statemachine.DraftConfig{
 		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes(), Cached: c.caches.used.Load(),
-		Memory: c.heavy.Long.Memory(),
+		Memory: c.heavy.Long.Memory(), Keyspaces: c.limit.keeper.Full(), Behind: c.limit.keeper.Behind(),
 	}
 }
 

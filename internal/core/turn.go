@@ -160,6 +160,7 @@ func (c *Core) Applied() {
 	for _, s := range c.groups.Splits {
 		c.openSplit(s)
 	}
+	c.limit.keeper.Evict()
 }
 
 // endTurn reacts to the changes of a group in a turn, or at the end of an fsync.
@@ -171,7 +172,6 @@ func (c *Core) endTurn(g *tablet.Group) {
 	c.copies.Release(&p.held, g) // this node's own replica may have more entries on disk
 	c.checkGroup(p)
 	c.measure(p)
-	c.evict(p)
 	if g.HasWork() {
 		c.touch(p)
 	}

@@ -66,6 +66,12 @@ func (b *backend) awaitLayout(ctx context.Context, version uint64) (*registry.Re
 // ChangeKeyspace implements server.Backend. An always-writable keyspace ends first and begins last, because it excludes other changes.
 // The layout comes before the policies, because keys may be in the way.
 func (b *backend) ChangeKeyspace(ctx context.Context, change operator.KeyspaceChange) (string, error) {
+	if err := b.Format().Require(format.KeyspaceLimits, "a limit of a keyspace"); err != nil {
+		if change.Limited() {
+			return "", err
+		}
+		change.EndMaxMemory, change.EndEviction = false, false // there are none, and older nodes could not decode that
+	}
 	promise, err := b.checkPolicy(ctx, change)
 	if err != nil {
 		return "", err

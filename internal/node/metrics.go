@@ -1,6 +1,8 @@
 package node
 
 import (
+	"strconv"
+
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/console"
 	"github.com/quorddb/quord/internal/front/server"
@@ -35,6 +37,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
 	e.Counter("quord_log_entries_total", "Log entries of the tablets that this node leads.", float64(f.LogEntries))
 	transactionMetrics(e, &f)
+	keyspaceMetrics(e, &f)
 	keysRead(e, "replica", f.KeysRead)
 	e.Gauge("quord_snapshots_sending", "Snapshots that this node is sending.", float64(f.Sending))
 	e.Gauge("quord_snapshots_sending_limit", "Limit of quord_snapshots_sending.", float64(f.SendingLimit))
@@ -54,11 +57,27 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Counter("quord_disk_refused_writes_total", "Writes that this node refused because no replica had enough disk space.", float64(f.Refused))
 	e.Counter("quord_disk_dropped_messages_total", "Messages with log entries that were dropped because of low disk space.", float64(f.Dropped))
 	e.Counter("quord_keys_expired_total", "Expired keys that were deleted.", float64(f.Expired))
-	e.Counter("quord_keys_evicted_total", "Keys that were deleted because the data exceeded maxmemory.", float64(f.Evicted))
+	e.Counter("quord_keys_evicted_total", "Keys that were deleted because the data or a keyspace exceeded its maxmemory.", float64(f.Evicted))
 	e.Gauge("quord_tablet_time_ahead_seconds", "Largest difference between the time of a tablet led by this node, which determines the expiry of keys, and the clocks of most nodes; negative if the tablet is behind.", f.TimeOffset.Seconds())
 	e.Gauge("quord_tablets_time_off", "Tablets led by this node whose time is off by more than an hour.", float64(f.TabletsOff))
 	e.Gauge("quord_clock_synchronised", "1 while the kernel reports this machine's clock as synchronised.", gauge(f.Synced))
 	e.Counter("quord_synced_writes_total", "Synced writes on this node's disk, over all starts. Several may share an fsync.", float64(f.Sequence))
+}
+
+func keyspaceMetrics(e console.Emitter, f *core.Metrics) {
+	for _, k := range f.Keyspaces {
+		labels := []string{"prefix", k.Keyspace.Prefix, "db", ""}
+		if k.Keyspace.Prefix == "" {
+			labels[3] = strconv.Itoa(int(k.Keyspace.Database))
+		}
+		e.Gauge("quord_keyspace_keys", "Keys of a keyspace with a limit, in the whole cluster.", float64(k.Keys), labels...)
+		e.Gauge("quord_keyspace_bytes", "Size of these keys with their values.", float64(k.Bytes), labels...)
+		e.Gauge("quord_keyspace_limit_bytes", "Limit of quord_keyspace_bytes; 0 means none.", float64(k.MaxMemory), labels...)
+		e.Gauge("quord_keyspace_full", "1 while writes that add to the keyspace answer OOM.", gauge(k.Full), labels...)
+		e.Counter("quord_keyspace_hits_total", "Keys of the keyspace that reads have found in this node's replicas.", float64(k.Hits), labels...)
+		e.Counter("quord_keyspace_misses_total", "Keys of the keyspace that reads have missed in this node's replicas.", float64(k.Misses), labels...)
+		e.Counter("quord_keyspace_evicted_total", "Keys of the keyspace that this node has evicted.", float64(k.Evictions), labels...)
+	}
 }
 
 func gauge(is bool) float64 {

@@ -35,3 +35,16 @@ func TestKeysMove(t *testing.T) {
 		}
 	}
 }
+
+// Keyspaces overflow their limits while these change, tablets are split, keys move and nodes die. The replicas agree, no key of another
+// keyspace is lost, and each node ends with the true sizes.
+func TestKeyspacesAreLimited(t *testing.T) {
+	opts := Options{Config: Config{Seed: 9500, Quiet: true, Tablets: 4}, Nodes: 3, Length: 40 * time.Second, Mix: newMix(t, "ration,ration,ration,ration,kill,divide,relocate")}
+	res := newRun(t, opts)
+	for _, v := range res.Violations {
+		t.Errorf("%v\nfaults: %v", v, res.Faults)
+	}
+	if res.Faults["ration"] < 3 {
+		t.Errorf("%d limits were set", res.Faults["ration"])
+	}
+}

@@ -123,6 +123,7 @@ type run struct {
 	load         *Load
 	transactions *Transactions // nil without Transactors
 	carts        *Carts        // nil without Shoppers
+	hoard        *hoard        // nil until a limit is set
 	began        time.Duration // start of the faults
 	faults       map[string]int
 	happened     int
@@ -482,6 +483,9 @@ func (r *run) judge(ctx context.Context) error {
 	if w.residents != nil {
 		w.residents.check()
 		l.unjudged += w.residents.count
+	}
+	if r.hoard != nil {
+		l.unjudged += r.hoard.check()
 	}
 	w.disperse()
 	if r.broken() {

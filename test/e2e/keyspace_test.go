@@ -1,11 +1,13 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
 )
@@ -89,4 +91,64 @@ func TestKeyspaceIsKeptTogether(t *testing.T) {
 	if out, code := quord("keyspace", "delete", "--db", "3"); code != 0 {
 		t.Errorf("the empty database 3: exit code %d: %s", code, out)
 	}
+}
+
+// An operator limits a cache and a database that have keys already, and sees their use. A backup has the limits.
+func TestKeyspacesHaveLimits(t *testing.T) {
+	t.Parallel()
+	n, restored := newCluster(t, cluster.Config{Nodes: 1, Tablets: 4}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
+	ctx, db := within(t, 2*time.Minute, "the limits"), client(t, n)
+	three := redis.NewClient(&redis.Options{Addr: n.Addr, DB: 3})
+	defer three.Close()
+	value := strings.Repeat("v", 990)
+	_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
+		for i := range 200 {
+			p.Set(ctx, fmt.Sprintf("cache:%03d", i), value, 0)
+			p.Set(ctx, fmt.Sprint("job:", i), value, 0)
+		}
+		return nil
+	})
+	must(t, err)
+	must(t, three.Set(ctx, "long", value+value, 0).Err())
+	expect(ctx, t, n, 2, "want a size such as 2GiB", "keyspace", "set", "cache:", "--maxmemory", "much")
+	expect(ctx, t, n, 2, "want one of volatile-lru", "keyspace", "set", "cache:", "--maxmemory-policy", "lru")
+	expect(ctx, t, n, 0, "Beyond 102400 bytes, keys are evicted by allkeys-lru", "keyspace", "set", "cache:", "--maxmemory", "100KiB", "--maxmemory-policy", "allkeys-lru")
+	expect(ctx, t, n, 0, "answer OOM", "keyspace", "set", "--db", "3", "--maxmemory", "1kb")
+	limits := func(n *cluster.Node) (cache, database admin.Limit) {
+		var all admin.Keyspaces
+		must(t, json.Unmarshal([]byte(expect(ctx, t, n, 0, "", "keyspace", "list", "--json")), &all))
+		if len(all.Keyspaces) != 2 {
+			t.Fatalf("the keyspaces are %+v", all.Keyspaces)
+		}
+		return *all.Keyspaces[0].Limit, *all.Keyspaces[1].Limit
+	}
+	var cache, database admin.Limit
+	until(ctx, t, func() bool {
+		cache, database = limits(n)
+		return cache.Counted == 100 && cache.Bytes <= 100<<10 && database.Full
+	}, func() string { return fmt.Sprintf("the cache has %+v, the database %+v", cache, database) })
+	if left := db.DBSize(ctx).Val(); cache.Keys < 95 || cache.Keys+int64(cache.Evictions) != 200 || left != 200+cache.Keys {
+		t.Errorf("%d keys are left, and the cache has %+v", left, cache)
+	}
+	if err := three.Set(ctx, "more", 1, 0).Err(); err == nil || err.Error() != "OOM command not allowed when used memory > 'maxmemory' of database 3." {
+		t.Errorf("a write to the full database: %v", err)
+	}
+	must(t, three.Get(ctx, "long").Err())
+	expect(ctx, t, n, 0, "full", "keyspace", "list")
+	page, _, err := n.HTTP(ctx, "/metrics")
+	must(t, err)
+	for _, line := range []string{`quord_keyspace_hits_total{prefix="",db="3"} 1`, fmt.Sprintf(`quord_keyspace_keys{prefix="cache:",db=""} %d`, cache.Keys)} {
+		if !strings.Contains(string(page), line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
+
+	dest := t.TempDir()
+	expect(ctx, t, n, 0, "keys", "backup", dest)
+	expect(ctx, t, restored, 0, fmt.Sprintf("restored %d keys", 201+cache.Keys), "restore", dest)
+	if c, d := limits(restored); c.MaxMemory != 100<<10 || c.Policy != "allkeys-lru" || d.MaxMemory != 1<<10 || d.Policy != "noeviction" {
+		t.Errorf("after a restore, the cache has %+v, the database %+v", c, d)
+	}
+	expect(ctx, t, n, 0, "no policies", "keyspace", "delete", "--db", "3")
+	must(t, three.Set(ctx, "more", 1, 0).Err())
 }

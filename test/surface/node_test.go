@@ -26,6 +26,7 @@ var calls = []call{
 	{"del", "key"},
 	{"import", "FILE"},
 	{"keyspace set", "sessions: --read session"},
+	{"keyspace set", "cache: --maxmemory 1GiB"},
 	{"keyspace list", ""},
 	{"keyspace delete", "sessions:"},
 	{"token new", ""},

@@ -302,6 +302,26 @@ type Keyspace struct {
 	// Writable is "always" for an always-writable keyspace. Before that it is "starting", and afterwards "draining" while nodes may hold
 	// hints. It is empty if writes need the leader.
 	Writable string `json:"writable"`
+	// Limit is set if the keyspace has a maxmemory or a maxmemory-policy of its own. The keys of other keyspaces are not counted.
+	Limit *Limit `json:"limit,omitempty"`
+}
+
+// Limit describes the limit of a keyspace and its use, in the whole cluster. Keys of a more specific keyspace with a Limit count there.
+type Limit struct {
+	// MaxMemory is in bytes; 0 means none. Policy is the maxmemory-policy in force.
+	MaxMemory int64  `json:"maxmemory"`
+	Policy    string `json:"maxmemory_policy"`
+	Keys      int64  `json:"keys"`
+	Bytes     int64  `json:"bytes"`
+	// Counted is the part of the slots whose keys these numbers include, in percent. It is below 100 while a new keyspace is counted.
+	Counted int `json:"counted_percent"`
+	// Full: writes that add to the keyspace answer OOM.
+	Full bool `json:"full"`
+	// Hits and Misses count the keys that reads have looked up, and that existed or did not. Like Evictions, they are the sums of the
+	// connected nodes, each since its start.
+	Hits      uint64 `json:"hits"`
+	Misses    uint64 `json:"misses"`
+	Evictions uint64 `json:"evictions"`
 }
 
 // Move is the progress of keys on their way to other slots.

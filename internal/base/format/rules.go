@@ -32,6 +32,7 @@ var (
 	BloomFilters       = define(three, "The commands BF.* keep Bloom filters.")
 	Reports            = define(three, "Scripts know QUORD.SLOWLOG, QUORD.CLIENTS and QUORD.USAGE, and refuse them. Clients may use them in every format.")
 	DatabaseRules      = define(three, "The ACL rules `db=` and `resetdbs` restrict a user to some databases.")
+	KeyspaceLimits     = define(three, "A keyspace can have its own `maxmemory` and `maxmemory-policy`.")
 )
 
 // The rules of format 2.

@@ -220,6 +220,12 @@ func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset erro
 		if k.W > 0 {
 			policies = append(policies, "W", k.W)
 		}
+		if k.MaxMemory > 0 {
+			policies = append(policies, "MAXMEMORY", k.MaxMemory)
+		}
+		if k.Eviction != "" {
+			policies = append(policies, "MAXMEMORY-POLICY", k.Eviction)
+		}
 		if k.Always {
 			policies = append(policies, "WRITABLE", "ALWAYS")
 		}

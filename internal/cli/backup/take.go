@@ -210,7 +210,11 @@ func (t *taking) copySettings(ctx context.Context) error {
 		return err
 	}
 	for _, k := range all.Keyspaces {
-		b, err := json.Marshal(keyspace{k.Prefix, k.DB, k.Together, k.Read, k.W, k.Writable == "always" || k.Writable == "starting"})
+		saved := keyspace{Prefix: k.Prefix, DB: k.DB, Together: k.Together, Read: k.Read, W: k.W, Always: k.Writable == "always" || k.Writable == "starting"}
+		if k.Limit != nil {
+			saved.MaxMemory, saved.Eviction = k.Limit.MaxMemory, k.Limit.Policy
+		}
+		b, err := json.Marshal(saved)
 		if err == nil {
 			err = t.files.add(ctx, parts.Item{Kind: parts.KeyspaceItem, Body: b})
 		}
@@ -233,6 +237,9 @@ type keyspace struct {
 	Read     string `json:"read"`
 	W        int    `json:"w"`
 	Always   bool   `json:"always_writable,omitempty"`
+	// These are those of admin.Limit.
+	MaxMemory int64  `json:"maxmemory,omitempty"`
+	Eviction  string `json:"maxmemory_policy,omitempty"`
 }
 
 // copyTablet copies the snapshot of a tablet, and has it closed.

@@ -122,9 +122,12 @@ func (m *Membership) closeOthers() []ident.NodeID {
 }
 
 // StatusToAllSoon is like StatusSoon for news that distant members need at once, too.
-func (m *Membership) StatusToAllSoon() {
+func (m *Membership) StatusToAllSoon() { m.StatusToAllWithin(0) }
+
+// StatusToAllWithin is the same for StatusWithin.
+func (m *Membership) StatusToAllWithin(d time.Duration) {
 	m.distance.toAll = true
-	m.StatusSoon()
+	m.StatusWithin(d)
 }
 
 // concernsAll reports whether a status has news by which distant members act.

@@ -1,5 +1,5 @@
-// Package policy holds the policies of keyspaces: at which level the keys are read, and how many replicas must have a write on disk
-// before it is acknowledged. It also describes them in plain words.
+// Package policy holds the policies of keyspaces: at which level the keys are read, how many replicas must have a write on disk
+// before it is acknowledged, and how much the keys may take. It also describes them in plain words.
 //
 // Each policy of a key is decided by itself: the longest prefix of the key that sets it wins, and any prefix wins over the
 // database. Whether keys are kept together is part of the layout instead (package slot), because it moves them.
@@ -8,6 +8,7 @@
 package policy
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -26,10 +27,11 @@ type Policy struct {
 	// Copies is the number of replicas that have a write on disk when it is acknowledged (W); 0 if the keyspace sets none. A
 	// majority always has it, so a smaller number has no effect. It can become smaller when the tablets get more replicas.
 	Copies int `json:"w,omitempty"`
+	Limit
 }
 
 // Sets reports whether the keyspace sets any policy.
-func (p Policy) Sets() bool { return p.Read != nil || p.Copies != 0 }
+func (p Policy) Sets() bool { return p.Read != nil || p.Copies != 0 || p.Limited() }
 
 // Policies are the policies of all keyspaces: longer prefixes before shorter ones, then databases. They are never changed in place.
 type Policies []Policy
@@ -94,6 +96,9 @@ type Change struct {
 	Policy
 	EndRead   bool `json:"end_read,omitempty"`
 	EndCopies bool `json:"end_w,omitempty"`
+	// EndMaxMemory and EndEviction need format.KeyspaceLimits, like a Limit.
+	EndMaxMemory bool `json:"end_maxmemory,omitempty"`
+	EndEviction  bool `json:"end_maxmemory_policy,omitempty"`
 }
 
 // With returns the policies after a change.
@@ -104,6 +109,12 @@ func (p Policies) With(c Change) Policies {
 	}
 	if c.Copies != 0 || c.EndCopies {
 		next.Copies = c.Copies
+	}
+	if c.MaxMemory != 0 || c.EndMaxMemory {
+		next.MaxMemory = c.MaxMemory
+	}
+	if c.Eviction != "" || c.EndEviction {
+		next.Eviction = c.Eviction
 	}
 	at, found := p.find(c.Keyspace)
 	all := slices.Clone(p)
@@ -136,7 +147,7 @@ func (p Policies) Changed(c Change, replicas int) (Policies, error) {
 // Equal reports whether both are the same policies.
 func (p Policies) Equal(q Policies) bool {
 	return slices.EqualFunc(p, q, func(a, b Policy) bool {
-		return a.Keyspace == b.Keyspace && a.Copies == b.Copies && (a.Read == nil) == (b.Read == nil) && (a.Read == nil || *a.Read == *b.Read)
+		return a.Keyspace == b.Keyspace && a.Copies == b.Copies && a.Limit == b.Limit && (a.Read == nil) == (b.Read == nil) && (a.Read == nil || *a.Read == *b.Read)
 	})
 }
 
@@ -172,7 +183,7 @@ func (p Policies) Check(replicas int) error {
 		if !p[i].Sets() || p[i].Copies < 0 {
 			return fmt.Errorf("%s has no policy", p[i].Keyspace)
 		}
-		if err := p[i].check(replicas); err != nil {
+		if err := errors.Join(p[i].check(replicas), p[i].validate()); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,9 @@ func (p Policies) Promise(k slot.Keyspace, replicas int) string {
 	if level := p.level(database, []byte(k.Prefix)); level != nil {
 		promise = readPromise(*level, copies, replicas) + " " + promise
 	}
+	if own := p.Of(k); own.Limited() {
+		promise = own.Promise() + " " + promise
+	}
 	return promise
 }
 

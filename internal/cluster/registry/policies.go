@@ -1,11 +1,17 @@
 package registry
 
-import "github.com/quorddb/quord/internal/cluster/policy"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/policy"
+)
 
 // Policies returns the policies of the keyspaces for reads and writes.
 func (r *Registry) Policies() policy.Policies { return r.policies }
 
 func (r *Registry) changePolicy(c *policy.Change) *Error {
+	if c.ConcernsLimit() && !r.settings.Has(format.KeyspaceLimits) {
+		return refuse(ErrFormat, "limits of keyspaces need format %d, and the cluster uses format %d", format.KeyspaceLimits.Since, r.settings.Format)
+	}
 	next, err := r.policies.Changed(*c, r.settings.Replicas)
 	if err == nil {
 		err = next.CheckWritable(r.layout)

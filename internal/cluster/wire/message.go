@@ -194,8 +194,10 @@ type NodeStatus struct {
 	Hints                   Hints
 	Rejected                Rejected
 
-	// Nodes of format 2 do not send this field.
+	// Nodes of format 2 do not send these fields.
 	Growth Growth
+	// Limits is the node's report of package limits. It is empty, and not sent, while there are none.
+	Limits []byte
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -405,7 +407,11 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Format), m.Raised)
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
-	return m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
+	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
+	if len(m.Limits) > 0 {
+		b = codec.AppendBlob(b, m.Limits)
+	}
+	return b
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -597,6 +603,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		if len(r.Rest()) > 0 {
 			p.Transactions.Independent = r.Uvarint()
 			p.Growth = decodeGrowth(&r)
+		}
+		if len(r.Rest()) > 0 {
+			p.Limits = append([]byte(nil), r.Blob()...)
 		}
 		m = p
 	case KindRegistryRequest:

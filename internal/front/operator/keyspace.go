@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -15,7 +16,7 @@ import (
 const DefaultLevel = "default"
 
 const usageKeyspace = errSyntax + ": QUORD.KEYSPACE LIST | SET <PREFIX prefix | DB number> [TOGETHER | APART] [READ <level | DEFAULT>] " +
-	"[W replicas] [WRITABLE <ALWAYS | LEADER>] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
+	"[W replicas] [WRITABLE <ALWAYS | LEADER>] [MAXMEMORY bytes] [MAXMEMORY-POLICY <policy | DEFAULT>] [DRYRUN] | DELETE <PREFIX prefix | DB number> [DRYRUN]"
 
 // quordKeyspace implements QUORD.KEYSPACE.
 func (c call) quordKeyspace(args [][]byte, out []byte) []byte {
@@ -85,6 +86,7 @@ func parseKeyspaceChange(args [][]byte) (change KeyspaceChange, problem string) 
 		return change, usageKeyspace
 	}
 	change.Apart, change.EndRead, change.EndCopies, change.EndWritable = deletes, deletes, deletes, deletes
+	change.EndMaxMemory, change.EndEviction = deletes, deletes
 	change.Keyspace, problem = parseKeyspace(args[2], args[3])
 	for problem == "" && len(words) > 0 {
 		words, problem = change.parse(words)
@@ -135,6 +137,19 @@ func (k *KeyspaceChange) parse(words [][]byte) (rest [][]byte, problem string) {
 		if !k.Writable && !k.EndWritable {
 			return nil, fmt.Sprintf("ERR writable %.40q: want always, or leader, which ends the policy", words[1])
 		}
+	case is(words[0], "maxmemory"):
+		n, ok := eviction.ParseLimit(string(words[1]))
+		if !ok {
+			return nil, fmt.Sprintf("ERR maxmemory %.40q: want a size such as 2GiB, or 0, which ends the limit", words[1])
+		}
+		k.MaxMemory, k.EndMaxMemory = int64(n), n == 0
+	case is(words[0], "maxmemory-policy") && is(words[1], "default"):
+		k.Eviction, k.EndEviction = "", true
+	case is(words[0], "maxmemory-policy"):
+		if _, _, ok := eviction.ParsePolicy(string(words[1])); !ok {
+			return nil, fmt.Sprintf("ERR maxmemory-policy %.40q: want one of %s; or default, which ends the policy", words[1], strings.Join(eviction.PolicyNames(), ", "))
+		}
+		k.Eviction, k.EndEviction = strings.ToLower(string(words[1])), false
 	default:
 		return nil, usageKeyspace
 	}

@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"sync/atomic"
@@ -22,9 +23,11 @@ func KeyOf(db record.Database, key []byte) Key { return Key(xxh3.HashSeed(key, u
 //
 // All times are milliseconds of a tablet's time. Of two simultaneous accesses one may be lost, which spares a lock.
 type Accesses struct {
-	settings Settings
+	settings Settings // their Order decides which key a full bucket forgets
 	since    int64
-	buckets  []bucket
+	buckets  []bucket // none if no policy needs them
+	cluster  Order    // Never unless the cluster's policy needs accesses
+	scopes   []Scope  // the most specific first
 }
 
 // bucket fills a cache line with entries.
@@ -59,9 +62,6 @@ type Use struct {
 	// Count grows with the logarithm of the accesses, and falls with time.
 	Count uint8
 }
-
-// Order returns LeastRecent or LeastFrequent.
-func (a *Accesses) Order() Order { return a.settings.Order }
 
 // Use returns what the table knows of a key.
 func (a *Accesses) Use(k Key, now int64) Use {
@@ -113,13 +113,13 @@ func (a *Accesses) find(k Key) (*atomic.Uint64, entry) {
 
 // coldest returns the place that a new key takes in its bucket.
 func (a *Accesses) coldest(k Key, now int64) *atomic.Uint64 {
-	b, at, most := a.bucket(k), 0, uint64(0)
+	b, at, most := a.bucket(k), 0, Rank(0)
 	for i := range b {
 		e := entry(b[i].Load())
 		if e == 0 {
 			return &b[i]
 		}
-		if c := a.coldness(a.use(e, now)); c > most {
+		if c := a.use(e, now).rank(a.settings.Order); c > most {
 			at, most = i, c
 		}
 	}
@@ -139,12 +139,21 @@ func (a *Accesses) use(e entry, now int64) Use {
 	return u
 }
 
-// coldness is higher for the key that is evicted first.
-func (a *Accesses) coldness(u Use) uint64 {
-	if a.settings.Order == LeastFrequent {
-		return uint64(math.MaxUint8-u.Count)<<timeBits | uint64(u.Idle)
+// rank returns the rank of a key. One that the table lacks has the longest idle time, because the tables of nodes differ in age.
+func (a *Accesses) rank(k Key, by Order, now int64) Rank {
+	_, e := a.find(k)
+	u := a.use(e, now)
+	if e == 0 {
+		u.Idle = timeMask
 	}
-	return uint64(u.Idle)
+	return u.rank(by)
+}
+
+func (u Use) rank(by Order) Rank {
+	if by == LeastFrequent {
+		return Rank(math.MaxUint8-u.Count)<<timeBits | Rank(u.Idle)
+	}
+	return Rank(u.Idle)
 }
 
 // mix returns a number whose highest bits depend on all bits of x.
@@ -154,7 +163,7 @@ func mix(x uint64) uint64 {
 	return (x ^ x>>32) * golden
 }
 
-// Tracker holds a node's table while the policy needs one.
+// Tracker holds a node's table while a policy needs one, or there are scopes.
 type Tracker struct {
 	// Bytes is the size of the table; 0 means 256 KiB. It must be set before the first call.
 	Bytes int
@@ -163,7 +172,7 @@ type Tracker struct {
 
 const defaultBytes = 256 << 10
 
-// Accesses returns the table, or nil if the policy needs none or t is nil.
+// Accesses returns the table, or nil if none is needed or t is nil.
 func (t *Tracker) Accesses() *Accesses {
 	if t == nil {
 		return nil
@@ -171,18 +180,27 @@ func (t *Tracker) Accesses() *Accesses {
 	return t.table.Load()
 }
 
-// Configure makes or frees the table. A change between LRU and LFU keeps its content.
-func (t *Tracker) Configure(s Settings, now int64) {
-	switch old := t.table.Load(); {
-	case s.Order != LeastRecent && s.Order != LeastFrequent:
-		t.table.Store(nil)
-	case old == nil:
-		size := t.Bytes
-		if size == 0 {
-			size = defaultBytes
-		}
-		t.table.Store(&Accesses{s, now, make([]bucket, max(size/(len(bucket{})*BytesPerKey), 1))})
-	case old.settings != s:
-		t.table.Store(&Accesses{s, old.since, old.buckets})
+// Configure makes or frees the table, for the settings of the cluster and for scopes, the most specific first. A change between LRU
+// and LFU keeps its content. If both are in use, a full table forgets the keys that were used longest ago.
+func (t *Tracker) Configure(s Settings, now int64, scopes ...Scope) {
+	next := &Accesses{settings: s, since: now, scopes: scopes}
+	if s.Order.NeedsAccesses() {
+		next.cluster = s.Order
 	}
+	next.settings.Order = next.cluster
+	for _, scope := range scopes {
+		if scope.Order.NeedsAccesses() && next.settings.Order != LeastRecent {
+			next.settings.Order = scope.Order
+		}
+	}
+	switch old := t.table.Load(); {
+	case next.settings.Order == Never && len(scopes) == 0:
+		next = nil
+	case next.settings.Order == Never:
+	case old != nil && old.buckets != nil:
+		next.since, next.buckets = old.since, old.buckets
+	default:
+		next.buckets = make([]bucket, max(cmp.Or(t.Bytes, defaultBytes)/(len(bucket{})*BytesPerKey), 1))
+	}
+	t.table.Store(next)
 }

@@ -90,8 +90,8 @@ func TestOnlyLRUAndLFUHaveATable(t *testing.T) {
 	tracker.Configure(settings("allkeys-lru"), start)
 	tracker.Accesses().Touch(key(1), start, 0)
 	tracker.Configure(settings("volatile-lfu"), start)
-	if a := tracker.Accesses(); a.Order() != LeastFrequent || a.Use(key(1), start).Count != 6 {
-		t.Errorf("after a change of the policy, the order is %d and the key has %+v", a.Order(), a.Use(key(1), start))
+	if a := tracker.Accesses(); a.OrderOf(0, nil) != LeastFrequent || a.Use(key(1), start).Count != 6 {
+		t.Errorf("after a change of the policy, the order is %d and the key has %+v", a.OrderOf(0, nil), a.Use(key(1), start))
 	}
 	if tracker.Configure(settings("allkeys-random"), start); tracker.Accesses() != nil {
 		t.Error("allkeys-random has a table")

@@ -22,6 +22,9 @@ const (
 	LeastFrequent              // LFU
 )
 
+// NeedsAccesses reports whether keys are ranked by their accesses.
+func (o Order) NeedsAccesses() bool { return o == LeastRecent || o == LeastFrequent }
+
 // Policy is a value of maxmemory-policy. The zero value is noeviction.
 type Policy struct {
 	Order Order

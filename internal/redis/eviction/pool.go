@@ -3,123 +3,257 @@ package eviction
 import (
 	"bytes"
 	"cmp"
+	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Pool holds the coldest keys of a tablet's latest sample. One sample serves many small evictions, because each costs several
-// seeks in the store. The zero value is empty.
+// Pool holds the latest sample of the keys that one limit covers on a node. One sample serves many small evictions, because each costs
+// several seeks in the store. The zero value is empty. All calls must have the same Settings.
 type Pool struct {
-	sampler    Sampler
-	policy     Policy
-	sampled    int64       // the time of the sample
-	candidates []Candidate // the coldest first
+	samplers map[uint32]*Sampler // by tablet
+
+	candidates []Candidate // those that were not offered, the coldest first
+	size, used int         // the keys of the sample, and those that have had their turn
+	ranks      []Rank      // of its Profile
+
+	// The next sample, while it is too small.
+	next   []Candidate
+	seen   map[Key]bool
+	passed int64 // stored keys
 }
 
-// Candidate is a key that may be evicted. It may have been changed or deleted since it was sampled.
+// Candidate is a key that may be evicted.
 type Candidate struct {
+	Tablet   uint32
 	Database record.Database
 	Slot     uint16
 	Key      []byte
+	// Bytes is the size of the key with its value, or Damage the reason why that is unknown. Take sets them.
+	Bytes  int64
+	Damage error
 
-	id       Key
-	coldness uint64
+	id      Key
+	rank    Rank
+	sampled int64 // the time of its tablet
 }
 
-// Search is a request for keys to evict, by any order but Soonest.
+// Search tells how keys are ranked.
 type Search struct {
 	Settings
-	// Keys are those of the tablet. Take sets their Area.
-	Keys Keys
-	// Accesses is nil for the order Random.
+	// Accesses is needed for the orders LeastRecent and LeastFrequent.
 	Accesses *Accesses
-	Now      int64
 	Random   *rand.Rand
 }
 
-// The bounds of the number of keys in a sample.
+// Source is a tablet with keys to evict.
+type Source struct {
+	Tablet uint32
+	// Keys are the stored keys among which they lie. The pool sets their Area.
+	Keys Keys
+	// Stored is the number of these, and Own that of those that the limit covers. For a volatile policy both count keys with an expiry.
+	Stored, Own int64
+	// Covers reports whether the limit covers a key; nil stands for all keys.
+	Covers func(db record.Database, key []byte) bool
+	// Soonest visits about n keys that expire first. If it is not nil, they stand in for the sample of the order Soonest.
+	Soonest func(n int, visit func(db record.Database, slot uint16, key []byte)) error
+	// Now is the time of the tablet.
+	Now int64
+	// Failed is told when its store cannot be read.
+	Failed func(error)
+}
+
 const (
-	minSample = 10 * strides
-	maxSample = 8192
+	// minSample and maxSample bound the number of keys that Fill looks for. A sample with less than fewest keys is no basis for a
+	// choice, unless there are no more.
+	minSample, maxSample = 10 * strides, 8192
+	fewest               = 64
+	// maxPassed and maxPassedBytes bound what one call of Fill reads, because the worker waits for it.
+	maxPassed, maxPassedBytes = 16384, 8 << 20
+	// maxSeeks is about the number of tablets that it reads at most.
+	maxSeeks = 32
 )
 
-// Take offers candidates, the coldest first, until accept has taken limit of them or the pool is empty. So it may find none
-// although there are some; another call then goes on with other keys.
-func (p *Pool) Take(s *Search, limit int, accept func(Candidate) (bool, error)) error {
-	if len(p.candidates) < limit || p.policy != s.Policy {
-		if err := p.fill(s, limit); err != nil {
-			return err
+// Fill samples the keys of all sources, for about wanted evictions. Each key has the same chance. It reports whether it has replaced
+// the candidates. If the limit covers few of the stored keys, that takes several calls.
+func (p *Pool) Fill(s *Search, sources []Source, wanted int) (complete bool) {
+	var stored, own int64
+	for i := range sources {
+		stored, own = stored+sources[i].Stored, own+sources[i].Own
+	}
+	if p.samplers == nil || len(p.samplers) > 2*len(sources) {
+		p.samplers = map[uint32]*Sampler{}
+	}
+	if p.seen == nil {
+		p.seen = map[Key]bool{}
+	}
+	n := min(float64(min(max(wanted*s.each(), minSample), maxSample))*float64(stored)/float64(max(own, 1)), maxPassed)
+	for i := range sources {
+		from := &sources[i]
+		part, least := n*float64(from.Stored)/float64(max(stored, 1)), min(n/maxSeeks, float64(from.Stored))
+		if from.Own == 0 || part < least && s.Random.Float64()*least >= part {
+			continue
+		}
+		part = math.Ceil(max(part, least))
+		before := p.passed
+		if err := p.sample(s, from, int(part), int(maxPassedBytes*min(part/n, 1))); err != nil {
+			from.Failed(err)
+		}
+		if p.passed == before { // its count is too high, or its store is damaged
+			p.passed += int64(part)
 		}
 	}
-	for limit > 0 && len(p.candidates) > 0 {
+	if int64(len(p.next)) < min(fewest, own) && p.passed < stored {
+		return false
+	}
+	slices.SortFunc(p.next, func(a, b Candidate) int { return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.id, b.id)) })
+	p.candidates, p.size, p.used, p.ranks = p.next, len(p.next), 0, nil
+	p.next, p.seen, p.passed = nil, nil, 0
+	for i, n := 0, min(p.size, MaxRanks); i < n && s.Order != Random; i++ {
+		p.ranks = append(p.ranks, p.candidates[(2*i+1)*p.size/(2*n)].rank)
+	}
+	return true
+}
+
+// each returns the number of keys that are sampled for each one that is evicted.
+func (s *Search) each() int {
+	if s.Order == Random {
+		return 2 // so that keys with one tag do not all go together
+	}
+	return max(s.Samples, 1)
+}
+
+// sample adds those to the next sample that the limit covers, of about n keys or size bytes of a tablet.
+func (p *Pool) sample(s *Search, from *Source, n, size int) error {
+	var bad error
+	visit := func(db record.Database, slot uint16, key []byte) {
+		if from.Covers != nil && !from.Covers(db, key) {
+			return
+		}
+		c := Candidate{Tablet: from.Tablet, Database: db, Slot: slot, Key: key, id: KeyOf(db, key), sampled: from.Now}
+		if p.seen[c.id] {
+			return
+		}
+		p.seen[c.id], c.Key = true, bytes.Clone(key)
+		if s.Order == Random {
+			c.rank = Rank(s.Random.Uint64())
+		}
+		p.next = append(p.next, c)
+	}
+	first := len(p.next)
+	if s.Order == Soonest && from.Soonest != nil {
+		bad, p.passed = from.Soonest(n, visit), p.passed+from.Stored
+	} else {
+		if p.samplers[from.Tablet] == nil {
+			p.samplers[from.Tablet] = new(Sampler)
+		}
+		keys := from.Keys
+		if keys.Area = record.Head; s.Volatile {
+			keys.Area = record.Expiry
+		}
+		err := p.samplers[from.Tablet].Sample(keys, n, size, s.Random, func(stored []byte) {
+			db, key, err := parse(stored)
+			if p.passed, bad = p.passed+1, cmp.Or(bad, err); err == nil {
+				visit(db, record.SlotOf(stored), key)
+			}
+		})
+		bad = cmp.Or(err, bad)
+	}
+	for i := first; i < len(p.next) && bad == nil; i++ {
+		p.next[i].rank, bad = s.rank(from, &p.next[i])
+	}
+	if bad != nil {
+		p.next = p.next[:first]
+	}
+	return bad
+}
+
+// rank returns the rank of a candidate.
+func (s *Search) rank(from *Source, c *Candidate) (Rank, error) {
+	switch s.Order {
+	case LeastRecent, LeastFrequent:
+		return s.Accesses.rank(c.id, s.Order, from.Now), nil
+	case Soonest:
+		expireAt, _, err := c.read(from.Keys.Store)
+		if expireAt == 0 && c.Damage == nil { // only fields expire
+			return 0, err
+		}
+		return Rank(math.MaxInt64 - max(expireAt-from.Now, 0)), err
+	}
+	return c.rank, nil
+}
+
+// Ranks returns those of the sample's Profile. A random choice has none.
+func (p *Pool) Ranks() []Rank { return p.ranks }
+
+// Spent reports whether the candidates in the coldest part of the sample, from 0 to 1, have had their turn. No more than one of
+// Settings.Samples gets one.
+func (p *Pool) Spent(s *Search, part float64) bool {
+	return len(p.candidates) == 0 || float64(p.used) >= float64(p.size)*min(part, 1/float64(s.each()))
+}
+
+// Take offers the coldest candidates that may still be evicted, until accept returns false or the pool is Spent. source returns the
+// tablet with a number as it is now, or nil if it has no keys to evict any more.
+func (p *Pool) Take(s *Search, part float64, source func(tablet uint32) *Source, accept func(Candidate) (more bool)) {
+	for more := true; more && !p.Spent(s, part); {
 		c := p.candidates[0]
-		p.candidates = p.candidates[1:]
-		if s.Accesses != nil && s.Accesses.Use(c.id, s.Now).Idle < s.Now-p.sampled {
+		p.candidates, p.used = p.candidates[1:], p.used+1
+		from := source(c.Tablet)
+		if from == nil || !from.Keys.Slots.Contains(c.Slot) || from.Covers != nil && !from.Covers(c.Database, c.Key) {
+			continue
+		}
+		if s.Order.NeedsAccesses() && s.Accesses.Use(c.id, from.Now).Idle < from.Now-c.sampled {
 			continue // it has been used since
 		}
-		taken, err := accept(c)
-		if err != nil {
-			return err
-		}
-		if taken {
-			limit--
+		switch expireAt, found, err := c.read(from.Keys.Store); {
+		case err != nil:
+			from.Failed(err)
+		case !found:
+		case s.Volatile && expireAt == 0 && c.Damage == nil: // it has lost its expiry, or is a hash of which only fields expire
+			p.used-- // or many of these would keep all others from their turn
+		default:
+			more = accept(c)
 		}
 	}
 	if len(p.candidates) == 0 {
 		p.candidates = nil
 	}
-	return nil
 }
 
-// fill replaces the candidates by the coldest keys of a new sample: one of every Settings.Samples.
-func (p *Pool) fill(s *Search, wanted int) error {
-	samples := max(s.Samples, 1)
-	if s.Order == Random {
-		samples = 2 // so that keys with one tag do not all go together
+// read reads the record of the candidate, and sets Bytes or Damage.
+func (c *Candidate) read(store kv.Reader) (expireAt int64, found bool, err error) {
+	stored := record.AppendKey(nil, c.Database, c.Slot, c.Key)
+	b, err := store.Get(stored)
+	var r record.Record
+	if err == nil {
+		r, err = record.Decode(stored, b)
 	}
-	s.Keys.Area = record.Head
-	if s.Volatile {
-		s.Keys.Area = record.Expiry
+	c.Bytes, c.Damage = int64(len(stored)+len(b)), nil
+	switch {
+	case errors.Is(err, kv.ErrNotFound):
+		return 0, false, nil
+	case errors.Is(err, kv.ErrCorrupt):
+		c.Damage = err
+		return 0, true, nil
+	case err != nil:
+		return 0, false, err
 	}
-	var sample []Candidate
-	var bad error
-	seen := map[Key]bool{}
-	err := p.sampler.Sample(s.Keys, min(max(wanted*samples, minSample), maxSample), s.Random, func(stored []byte) {
-		c, err := parse(stored)
-		if bad = cmp.Or(bad, err); err != nil || seen[c.id] {
-			return
-		}
-		seen[c.id], c.Key, c.coldness = true, bytes.Clone(c.Key), s.coldness(c.id)
-		sample = append(sample, c)
-	})
-	if err = cmp.Or(err, bad); err != nil {
-		return err
-	}
-	slices.SortFunc(sample, func(a, b Candidate) int { return cmp.Or(cmp.Compare(b.coldness, a.coldness), cmp.Compare(a.id, b.id)) })
-	p.policy, p.sampled, p.candidates = s.Policy, s.Now, slices.Clone(sample[:(len(sample)+samples-1)/samples])
-	return nil
+	c.Bytes += collection.ElementBytes(&r)
+	return r.ExpireAt, true, nil
 }
 
-func (s *Search) coldness(k Key) uint64 {
-	if s.Accesses == nil {
-		return s.Random.Uint64()
-	}
-	return s.Accesses.coldness(s.Accesses.Use(k, s.Now))
-}
-
-// parse returns the candidate with a stored key. Its Key aliases stored.
-func parse(stored []byte) (c Candidate, err error) {
+// parse returns the database and the name in a stored key, which it aliases.
+func parse(stored []byte) (db record.Database, key []byte, err error) {
 	area, db, _ := record.AreaOf(stored)
 	if area == record.Expiry {
-		_, c.Key, err = record.ParseExpiry(stored)
+		_, key, err = record.ParseExpiry(stored)
 	} else {
-		_, _, c.Key, err = record.ParseKey(stored)
+		_, _, key, err = record.ParseKey(stored)
 	}
-	if err != nil {
-		return c, err
-	}
-	c.Database, c.Slot, c.id = db, record.SlotOf(stored), KeyOf(db, c.Key)
-	return c, nil
+	return db, key, err
 }

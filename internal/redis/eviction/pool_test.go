@@ -25,6 +25,14 @@ func (s *sortedKeys) Scan(lower, upper []byte, fn func(key, value []byte) bool) 
 	return nil
 }
 
+func (s *sortedKeys) Get(key []byte) ([]byte, error) {
+	if _, found := slices.BinarySearch(s.keys, string(key)); !found {
+		return nil, kv.ErrNotFound
+	}
+	r := record.Record{Kind: record.String}
+	return r.Append(nil, key), nil
+}
+
 func stored(db record.Database, key string) string {
 	return string(record.AppendKey(nil, db, slot.Of([]byte(key)), []byte(key)))
 }
@@ -34,25 +42,27 @@ type cache struct {
 	sortedKeys
 	pool   Pool
 	search Search
+	source Source
 }
 
 func newCache(policy string, seed uint64) *cache {
 	c := new(cache)
-	c.search = Search{
-		Settings: settings(policy), Accesses: newAccesses(policy, 0), Now: start, Random: rand.New(rand.NewPCG(seed, 0)),
-		Keys: Keys{Store: &c.sortedKeys, Databases: []record.Database{0, 3}, Slots: slot.Range{End: slot.Count}},
+	c.search = Search{Settings: settings(policy), Accesses: newAccesses(policy, 0), Random: rand.New(rand.NewPCG(seed, 0))}
+	c.source = Source{
+		Keys: Keys{Store: &c.sortedKeys, Databases: []record.Database{0, 3}, Slots: slot.Range{End: slot.Count}}, Now: start,
+		Failed: func(err error) { panic(err) },
 	}
 	return c
 }
 
 // add adds n keys, a millisecond after the previous ones.
 func (c *cache) add(db record.Database, prefix string, n int) {
-	c.search.Now++
+	c.source.Now++
 	for i := range n {
 		key := fmt.Sprint(prefix, i)
 		c.keys = append(c.keys, stored(db, key))
 		if a := c.search.Accesses; a != nil {
-			a.Add(KeyOf(db, []byte(key)), c.search.Now)
+			a.Add(KeyOf(db, []byte(key)), c.source.Now)
 		}
 	}
 	slices.Sort(c.keys)
@@ -60,17 +70,17 @@ func (c *cache) add(db record.Database, prefix string, n int) {
 
 func (c *cache) evict(t *testing.T, limit int) (keys []string) {
 	t.Helper()
-	err := c.pool.Take(&c.search, limit, func(victim Candidate) (bool, error) {
+	c.source.Stored, c.source.Own = int64(len(c.keys)), int64(len(c.keys))
+	for c.pool.Spent(&c.search, 1) && !c.pool.Fill(&c.search, []Source{c.source}, limit) {
+	}
+	c.pool.Take(&c.search, 1, func(uint32) *Source { return &c.source }, func(victim Candidate) bool {
 		i, found := slices.BinarySearch(c.keys, stored(victim.Database, string(victim.Key)))
 		if !found {
 			t.Fatalf("%s is offered twice", victim.Key)
 		}
 		c.keys, keys = slices.Delete(c.keys, i, i+1), append(keys, string(victim.Key))
-		return true, nil
+		return len(keys) < limit
 	})
-	if err != nil || len(keys) > limit {
-		t.Fatalf("%d keys for a limit of %d: %v", len(keys), limit, err)
-	}
 	return keys
 }
 
@@ -123,9 +133,9 @@ func TestACandidateThatIsUsedAgainStays(t *testing.T) {
 	c.add(0, "old", 10)
 	c.add(0, "new", 40)
 	gone := c.evict(t, 1)[0]
-	c.search.Now++
+	c.source.Now++
 	for i := range 10 {
-		c.search.Accesses.Touch(KeyOf(0, fmt.Append(nil, "old", i)), c.search.Now, 0)
+		c.search.Accesses.Touch(KeyOf(0, fmt.Append(nil, "old", i)), c.source.Now, 0)
 	}
 	if next := slices.Concat(c.evict(t, 1), c.evict(t, 1)); !strings.HasPrefix(gone, "old") || len(next) != 1 || !strings.HasPrefix(next[0], "new") {
 		t.Errorf("%s went first, and then %v", gone, next)
@@ -139,7 +149,7 @@ func TestEveryKeyOfATabletCanGoAndNoOther(t *testing.T) {
 	c.evict(t, 1)
 	c.pool.candidates = nil
 	half := slot.Range{First: 4096, End: 8192} // after splits
-	c.search.Keys.Slots = half
+	c.source.Keys.Slots = half
 	inside := func(stored string) bool { return half.Contains(record.SlotOf([]byte(stored))) }
 	others := slices.DeleteFunc(slices.Clone(c.keys), inside)
 	for len(c.evict(t, 100)) > 0 {

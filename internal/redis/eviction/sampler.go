@@ -24,8 +24,8 @@ const (
 	hands = 8
 	// strides is the sum of the hands' speeds, which are 1, 2, 3 and so on.
 	strides = hands * (hands + 1) / 2
-	// maxHandBytes is the size of keys and values after which a hand stops, because the worker waits for it.
-	maxHandBytes = 1 << 20
+	// keysPerHand is the number of keys for which another hand is worth its seek.
+	keysPerHand = 45
 )
 
 // Keys describes the stored keys from which a sample is taken.
@@ -37,18 +37,20 @@ type Keys struct {
 	Slots     slot.Range
 }
 
-// Sample calls visit with about n stored keys, or fewer if they are long. A key may come several times, and is valid only during
-// the call.
-func (s *Sampler) Sample(keys Keys, n int, random *rand.Rand, visit func(stored []byte)) error {
+// Sample calls visit with about n stored keys, or fewer if they and their values exceed size bytes. A key may come several times,
+// and is valid only during the call.
+func (s *Sampler) Sample(keys Keys, n, size int, random *rand.Rand, visit func(stored []byte)) error {
 	if len(keys.Databases) == 0 {
 		return nil
 	}
-	for i, at := range s.hands {
+	used := min(max(n/keysPerHand, 1), hands)
+	speeds := used * (used + 1) / 2
+	for i, at := range s.hands[:used] {
 		if area, _, _ := record.AreaOf(at); area != keys.Area || !keys.Slots.Contains(record.SlotOf(at)) {
 			at = keys.randomPosition(random)
 		}
 		var err error
-		s.hands[i], err = keys.advance(at, (i+1)*((n+strides-1)/strides), visit)
+		s.hands[i], err = keys.advance(at, (i+1)*((n+speeds-1)/speeds), size/used, visit)
 		if err != nil {
 			s.hands[i] = nil // it must not stay before damaged data
 			return err
@@ -62,14 +64,13 @@ func (k *Keys) randomPosition(random *rand.Rand) []byte {
 	return binary.BigEndian.AppendUint64(record.AppendPrefix(nil, k.Area, db, s), random.Uint64())
 }
 
-// advance visits n keys from a position on, or all if there are fewer, and returns the position after them.
-func (k *Keys) advance(from []byte, n int, visit func(stored []byte)) (next []byte, err error) {
-	size := 0
+// advance visits n keys or size bytes from a position on, or all if there are fewer, and returns the position after them.
+func (k *Keys) advance(from []byte, n, size int, visit func(stored []byte)) (next []byte, err error) {
 	for _, r := range k.round(from) {
 		err := k.Store.Scan(r[0], r[1], func(stored, value []byte) bool {
 			visit(stored)
-			n, size = n-1, size+len(stored)+len(value)
-			if n <= 0 || size >= maxHandBytes {
+			n, size = n-1, size-len(stored)-len(value)
+			if n <= 0 || size <= 0 {
 				next = append(bytes.Clone(stored), 0)
 			}
 			return next == nil

@@ -15,7 +15,7 @@
 //	2 Script    its source
 //	3 Library   the source of a library of functions
 //	4 Time      the tablet time at which the following keys were read, in milliseconds since 1970
-//	5 Keyspace  its policies as JSON: prefix, db, together, read and w, as in admin.Keyspace
+//	5 Keyspace  its policies as JSON: prefix, db, together, read and w, as in admin.Keyspace; maxmemory and maxmemory_policy if it has them
 //	6 Users     all users, as a file users.acl
 //	7 Leaf      the id of a ledger (16 bytes), its prefix (text), a leaf (text; package ledger), its value. The first item of a ledger has
 //	            an empty leaf

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"reflect"
 	"runtime"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -207,9 +209,9 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	t.Run("order to split", func(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) {
 			u := rapid.Uint64()
-			o := SplitOrder{rapid.Uint16().Draw(t, "upper"), u.Draw(t, "count"), u.Draw(t, "epoch"), Sizes{Counts{5: rapid.Int64().Draw(t, "keys")}, Counts{5: rapid.Int64().Draw(t, "expiring")}, Counts{5: rapid.Int64().Draw(t, "bytes")}}}
+			o := SplitOrder{rapid.Uint16().Draw(t, "upper"), u.Draw(t, "count"), u.Draw(t, "epoch"), Sizes{Counts{5: rapid.Int64().Draw(t, "keys")}, Counts{5: rapid.Int64().Draw(t, "expiring")}, Counts{5: rapid.Int64().Draw(t, "bytes")}}, quota.Found{}}
 			got, err := (&Entry{Commands: o.Commands()}).SplitOrder()
-			if err != nil || got != o {
+			if err != nil || !reflect.DeepEqual(got, o) {
 				t.Fatalf("%v became %v: %v", o, got, err)
 			}
 		})

@@ -38,9 +38,10 @@
 //
 // Format of a log entry (numbers are uvarint unless a size is given):
 //
+//	only for a write or an eviction with keyspaces: 31 (1 byte), and their quota.Marks
 //	kind (1 byte; 1: commands, 2: expiry, 3: dismissal, 4: set the time, 5: count for a split, 6: split, 7: eviction,
 //	      8: cross-slot read, 9: set the layout, 10: move elements, 11: set the format, 12: cut for a backup,
-//	      13: remove old stamps;
+//	      13: remove old stamps, 14: count keyspaces;
 //	      plus 128 if there was no room for more data, plus 64 if there is a limit of scripts, plus 32 if one of memory)
 //	request id: node (16 bytes), boot, number, low
 //	time (8 bytes, milliseconds since 1970)  seed (8 bytes)  maximum size of a value

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -71,8 +72,11 @@ type DraftConfig struct {
 	Format                format.Number
 	MaxValue, ScriptLimit int
 	Notify                eval.EventClasses
-	// Memory is that of an Entry.
-	Memory uint64
+	// Memory and Keyspaces are those of an Entry.
+	Memory    uint64
+	Keyspaces *quota.Marks
+	// Behind are the keyspaces whose writes wait for evictions; it may be nil.
+	Behind *quota.Marks
 	// Cached is set if a client has a cache. The changes then name their writers.
 	Cached bool
 }
@@ -96,7 +100,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	memory := memoryOf(cfg.Format, cfg.Memory)
 	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
 	d.context = ApplyContext{
-		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory,
+		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
 	}
 	if cfg.Cached {
@@ -179,12 +183,20 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	if c.Attempt != 0 && v.superseded(c.Attempt) {
 		return resp.AppendError(nil, command.ErrSuperseded), true
 	}
+	if refusal := v.noRoom(c); refusal != nil {
+		return refusal, true
+	}
 	reply = command.EvaluateEverywhere(v, c, nil)
 	if v.missing != nil {
 		v.undoCommand()
 		return command.AppendMissing(nil, *v.missing), true
 	}
 	return v.withEffects(reply), true
+}
+
+// Delays reports whether a command may add to a keyspace of DraftConfig.Behind.
+func (d *Draft) Delays(c *request.Command) bool {
+	return d.cfg.Behind != nil && d.cfg.Behind.MayGrow(c)
 }
 
 // Mark is a state of a Draft between two commands.

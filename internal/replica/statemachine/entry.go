@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/zeebo/xxh3"
 )
@@ -35,7 +36,7 @@ const (
 	Split
 	// Eviction deletes keys that the leader has chosen to make room for others. The argument of its first command is the log
 	// index of the state in which they were chosen (8 bytes, big endian). The other commands list the keys, like those of
-	// an Expiry. Keys that were written since stay.
+	// an Expiry. Keys that were written since stay, and so do those outside of its Keyspaces, if it has any.
 	Eviction
 	// CrossSlot sets State.CrossSlot, because a read has used keys of several slots together. Writes do it by themselves.
 	CrossSlot
@@ -49,6 +50,10 @@ const (
 	Cut
 	// RemoveStamps removes old stamps and marks, see stamp_removal.go. It has no commands.
 	RemoveStamps
+	// CountKeyspaces changes State.Tally. The argument of its only command is a quota.Order.
+	CountKeyspaces
+
+	lastKind = CountKeyspaces
 )
 
 // ErrEntry is wrapped by errors about log entries that cannot be decoded.
@@ -91,8 +96,11 @@ type Entry struct {
 	// Memory is the leader's value of eval.MemoryLimit in MiB, or 0 for eval.DefaultMemory. It must be 0 without format.CommandMemory.
 	Memory uint64
 	// Full is set if there was no room for more data. Commands of scripts that need some then get an error.
-	Full     bool
-	Commands []request.Command
+	Full bool
+	// Keyspaces are, for a Write, those without room: commands that add to them get an error. It is nil if there are none, without
+	// format.KeyspaceLimits, and for all kinds but Write and Eviction.
+	Keyspaces *quota.Marks
+	Commands  []request.Command
 }
 
 // Encode returns the encoded entry.
@@ -101,6 +109,9 @@ func (e *Entry) Encode() []byte {
 }
 
 func (e *Entry) append(dst []byte) []byte {
+	if e.Keyspaces != nil {
+		dst = e.Keyspaces.Append(append(dst, headKeyspaces))
+	}
 	head := byte(e.Kind)
 	if e.Full {
 		head |= headFull
@@ -139,7 +150,10 @@ const headScriptLimit = 0x40
 // headMemory is the same for Memory. headFlags has all these bits.
 const headMemory, headFlags = 0x20, headFull | headScriptLimit | headMemory
 
-// entryHead is the maximum size of an entry without its commands.
+// headKeyspaces is the first byte of an entry with Keyspaces. The usual one follows them. No kind has this number.
+const headKeyspaces = 0x1f
+
+// entryHead is the maximum size of an entry without its Keyspaces and commands.
 const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 5*binary.MaxVarintLen64
 
 // DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
@@ -164,7 +178,11 @@ func CountCommands(b []byte) int {
 // decodeHead decodes an entry up to its commands.
 func decodeHead(r *codec.Reader) (Entry, error) {
 	head := r.Byte()
-	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0}
+	var marks *quota.Marks
+	if head == headKeyspaces {
+		marks, head = quota.DecodeMarks(r), r.Byte()
+	}
+	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0, Keyspaces: marks}
 	r.Fill(e.ID.Node[:])
 	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
@@ -179,10 +197,10 @@ func decodeHead(r *codec.Reader) (Entry, error) {
 			r.Fail()
 		}
 	}
-	if e.Kind > RemoveStamps {
+	if e.Kind > lastKind {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}
-	if r.Failed() || e.Kind < Write {
+	if r.Failed() || e.Kind < Write || marks != nil && e.Kind != Write && e.Kind != Eviction {
 		return Entry{}, ErrEntry
 	}
 	return e, nil

@@ -3,23 +3,20 @@ package statemachine
 import (
 	"container/heap"
 	"encoding/binary"
-	"errors"
 	"math/rand/v2"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/eviction"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // EvictingMachine is a Machine that can delete keys to make room for others.
 type EvictingMachine interface {
 	Machine
-	// FindEvictable returns at most limit keys to delete by a policy. s and pool hold the state of the search. It may find none
-	// although there are some; another call then continues the search.
-	FindEvictable(r *ReadContext, s *ExpirySchedule, pool *eviction.Pool, by eviction.Settings, limit int) (KeyList, error)
 	// Evict deletes those of the given keys whose last write is not after the entry at index chosen. It returns their number.
 	Evict(m *ApplyContext, keys KeyList, chosen uint64) int
 }
@@ -29,10 +26,11 @@ func EvictionCommands(keys KeyList, chosen uint64) []request.Command {
 	return append([]request.Command{request.NewCommand(binary.BigEndian.AppendUint64(nil, chosen))}, keys...)
 }
 
-// FindEvictable returns keys for an Eviction; see EvictingMachine.
-func (a *Applier) FindEvictable(r *ReadContext, by eviction.Settings, limit int) (KeyList, error) {
-	if m, ok := a.machine.(EvictingMachine); ok {
-		return m.FindEvictable(r, &a.expiries, &a.coldest, by, limit)
+// FindSoonest returns at most limit keys that expire first. It may find none although there are some; another call then continues the
+// search.
+func (a *Applier) FindSoonest(r *ReadContext, limit int) (KeyList, error) {
+	if d, ok := a.machine.(*Data); ok {
+		return d.findSoonest(r, &a.expiries, rand.New(rand.NewPCG(r.Seed, 0)), limit)
 	}
 	return nil, nil
 }
@@ -55,6 +53,9 @@ func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 	for _, c := range keys {
 		v.Select(m.Databases.client(record.Database(c.Database)))
 		for _, k := range c.Args {
+			if m.Keyspaces != nil && !m.Keyspaces.Has(v.selected, k) {
+				continue // SWAPDB has given it to another keyspace
+			}
 			if !m.Locks.Has(v.selected, k) {
 				v.eachPlace(k, func() { n += int(one(v.evict(k, chosen))) })
 			}
@@ -74,19 +75,15 @@ func (v *writeView) evict(key []byte, chosen uint64) bool {
 		return false
 	}
 	v.Delete(key)
+	if v.m.Leads && v.m.Accesses.HasScopes() {
+		if s := v.m.Accesses.ScopeOf(v.selected, key); s != nil {
+			s.Counts.Evicted.Add(1)
+		}
+	}
 	if !r.Expired(v.now) {
 		v.Notify(eval.EvictedEvent, "evicted", key)
 	}
 	return true
-}
-
-// FindEvictable implements EvictingMachine.
-func (d *Data) FindEvictable(r *ReadContext, s *ExpirySchedule, pool *eviction.Pool, by eviction.Settings, limit int) (KeyList, error) {
-	random := rand.New(rand.NewPCG(r.Seed, 0))
-	if by.Order == eviction.Soonest {
-		return d.findSoonest(r, s, random, limit)
-	}
-	return d.findColdest(r, pool, &eviction.Search{Settings: by, Accesses: r.Accesses, Now: r.Time, Random: random}, limit)
 }
 
 // findSoonest returns the keys that expire soonest.
@@ -161,41 +158,21 @@ func (q *slotQueue) Pop() any {
 	return x
 }
 
-// findColdest returns the first keys of a sample, in the order of a search.
-func (d *Data) findColdest(r *ReadContext, pool *eviction.Pool, s *eviction.Search, limit int) (keys KeyList, err error) {
-	s.Keys = eviction.Keys{Store: r.State, Slots: d.Slots()}
-	for db, n := range r.Sizes.Keys {
-		if n > 0 && (!s.Volatile || r.Sizes.Expiring[db] > 0) {
-			s.Keys.Databases = append(s.Keys.Databases, record.Database(db))
-		}
-	}
-	err = pool.Take(s, limit, func(c eviction.Candidate) (bool, error) {
-		if s.Volatile {
-			if expires, err := stillExpires(r, c); !expires {
-				return false, err
-			}
-		}
-		keys.add(c.Database, c.Key)
-		return true, nil
-	})
-	return keys, err
-}
+// Tally returns the sizes of the prefixes with limits, or nil if there are none. The caller must not modify it.
+func (s *State) Tally() *quota.Tally { return s.tally }
 
-// stillExpires reports whether a candidate from the index of expiries is a key with an expiry. It may have lost that since it was
-// sampled, or be a hash of which only fields expire. Damage to the record is noted in r.
-func stillExpires(r *ReadContext, c eviction.Candidate) (bool, error) {
-	stored := record.AppendKey(nil, c.Database, c.Slot, c.Key)
-	b, err := r.State.Get(stored)
-	var rec record.Record
-	if err == nil {
-		rec, err = record.Decode(stored, b)
+// countKeyspaces applies a CountKeyspaces.
+func (a *Applier) countKeyspaces(e *Entry) error {
+	if len(e.Commands) != 1 || len(e.Commands[0].Args) != 1 {
+		return ErrEntry
 	}
-	switch {
-	case errors.Is(err, kv.ErrNotFound):
-		return false, nil
-	case errors.Is(err, kv.ErrCorrupt):
-		r.Corruption = err
-		return true, nil
+	r := codec.NewReader(e.Commands[0].Args[0])
+	o := quota.DecodeOrder(&r)
+	if !r.Done() {
+		return ErrEntry
 	}
-	return err == nil && rec.ExpireAt != 0, err
+	if s := a.state; s.Format().Has(format.KeyspaceLimits) {
+		s.tally = s.tally.With(&o, a.context.Index, s.Keys.Total() == 0)
+	}
+	return nil
 }

@@ -2,8 +2,10 @@ package statemachine
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -30,10 +32,33 @@ func (p *part) find(soonest bool, limit int) KeyList {
 	p.t.Helper()
 	p.flush()
 	r := ReadContext{State: p.store, Time: someTime, Seed: p.index, Databases: p.state.Databases, Sizes: &p.state.Sizes}
-	keys, err := p.applier.FindEvictable(&r, map[bool]eviction.Settings{true: policy("volatile-ttl"), false: policy("allkeys-random")}[soonest], limit)
+	if !soonest {
+		return p.sample(&r, "allkeys-random", limit)
+	}
+	keys, err := p.applier.FindSoonest(&r, limit)
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	return keys
+}
+
+func (p *part) sample(r *ReadContext, by string, limit int) KeyList {
+	return sampleKeys(p.t, &p.pool, r, by, limit)
+}
+
+// sampleKeys returns keys to evict from a tablet with all slots, by a random policy.
+func sampleKeys(t rapid.TB, pool *eviction.Pool, r *ReadContext, by string, limit int) (keys KeyList) {
+	s := eviction.Search{Settings: policy(by), Random: rand.New(rand.NewPCG(r.Seed, 0))}
+	from := eviction.Source{
+		Keys: eviction.Keys{Store: r.State, Databases: []record.Database{0, 1, 2}, Slots: slot.All}, Stored: r.Sizes.Keys.Total(), Own: r.Sizes.Keys.Total(),
+		Failed: func(err error) { t.Fatal(err) },
+	}
+	for pool.Spent(&s, 1) && !pool.Fill(&s, []eviction.Source{from}, limit) {
+	}
+	pool.Take(&s, 1, func(uint32) *eviction.Source { return &from }, func(c eviction.Candidate) bool {
+		keys.add(c.Database, c.Key)
+		return keys.Len() < limit
+	})
 	return keys
 }
 

@@ -86,7 +86,7 @@ func TestAReplicaStopsAtWhatItDoesNotKnow(t *testing.T) {
 	transaction := eval.Transaction{Commands: []eval.Command{{Args: commandOf("newset k v").Args}}}
 	for name, apply := range map[string]func(*formatTablet) (Result, error){
 		"format":  func(f *formatTablet) (Result, error) { return f.apply(SetFormat, FormatCommands(format.Newest+1)...) },
-		"kind":    func(f *formatTablet) (Result, error) { return f.apply(RemoveStamps + 1) },
+		"kind":    func(f *formatTablet) (Result, error) { return f.apply(lastKind + 1) },
 		"command": func(f *formatTablet) (Result, error) { return f.apply(Write, commandOf("newset k v")) },
 		"transaction": func(f *formatTablet) (Result, error) {
 			return f.apply(Write, request.NewCommand(transaction.Encode(true)...))

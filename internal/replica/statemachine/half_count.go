@@ -7,11 +7,12 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// HalfCount measures the upper half of a tablet's slots, in a snapshot of the store. The caller must close it. One goroutine at a time
+// HalfCount measures the upper half of a tablet's slots, or all of them for its tally, in a snapshot of the store. The caller must close it. One goroutine at a time
 // may use it.
 type HalfCount struct {
 	order SplitOrder
@@ -28,9 +29,15 @@ func (s *State) CountUpperHalf(m Machine, view kv.Snapshot) *HalfCount {
 		return nil
 	}
 	_, half := SlotsOf(m).Halves()
-	c := &HalfCount{order: SplitOrder{Upper: half.First, Count: s.upper.begun}, view: view, half: half}
+	c := &HalfCount{order: SplitOrder{Upper: half.First, Count: s.upper.begun, Prefixes: s.tally.UpperCensus()}, view: view, half: half}
 	c.order.add(&s.upper.sizes, -1)
 	return c
+}
+
+// CountPrefixes is like CountUpperHalf, for all slots and the prefixes that the tally has not counted yet. Only the Prefixes of its Order
+// have a meaning.
+func (s *State) CountPrefixes(m Machine, view kv.Snapshot) *HalfCount {
+	return &HalfCount{order: SplitOrder{Prefixes: s.tally.Census()}, view: view, half: SlotsOf(m)}
 }
 
 // Next reads stored keys until it has read limit keys or about size bytes, and reports whether all are counted.
@@ -59,10 +66,14 @@ func (c *HalfCount) Next(limit, size int) (done bool, err error) {
 				occupied += collection.ElementBytes(&r)
 			}
 			c.order.Bytes[c.db] += occupied
+			if !c.order.Prefixes.Empty() {
+				_, _, key, _ := record.ParseKey(stored)
+				c.order.Prefixes.Add(c.db, key, quota.Size{Keys: 1, Expiring: one(record.HasExpiry(value)), Bytes: occupied})
+			}
 			return bad == nil
 		})
 		if err = errors.Join(err, bad); err != nil {
-			return false, fmt.Errorf("count the keys for a split: %w", err)
+			return false, fmt.Errorf("count the keys: %w", err)
 		}
 		if c.lower != nil {
 			return false, nil

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
 // An entry that fits into no message would keep all later writes of its tablet waiting.
@@ -21,7 +23,7 @@ func TestAnEntryListsBoundedBytesOfKeys(t *testing.T) {
 	}
 	for name, find := range map[string]func() (KeyList, error){
 		"expired": func() (KeyList, error) { return f.applier.FindExpired(&r, keys) },
-		"soonest": func() (KeyList, error) { return f.applier.FindEvictable(&r, policy("volatile-ttl"), keys) },
+		"soonest": func() (KeyList, error) { return f.applier.FindSoonest(&r, keys) },
 	} {
 		found, err := find()
 		if size := found.Len() * keySize; err != nil || size < maxListedBytes/2 || size > maxListedBytes+16*keySize {
@@ -29,8 +31,8 @@ func TestAnEntryListsBoundedBytesOfKeys(t *testing.T) {
 		}
 	}
 	// A sample has a lower bound of its own.
-	found, err := f.applier.FindEvictable(&r, policy("allkeys-random"), keys)
-	if size := found.Len() * keySize; err != nil || size == 0 || size > maxListedBytes {
-		t.Errorf("the random keys have %d bytes, want up to %d; error %v", size, maxListedBytes, err)
+	found := sampleKeys(t, new(eviction.Pool), &r, "allkeys-random", keys)
+	if size := found.Len() * keySize; size == 0 || size > maxListedBytes {
+		t.Errorf("the random keys have %d bytes, want up to %d", size, maxListedBytes)
 	}
 }

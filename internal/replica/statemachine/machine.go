@@ -5,6 +5,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -51,8 +52,9 @@ type ApplyContext struct {
 	Format format.Number
 	// Locks are those of the State. A command that uses a locked key has no effect, and Apply stops before it.
 	Locks *txn.Locks
-	// Full is that of the entry.
-	Full bool
+	// Full and Keyspaces are those of the entry.
+	Full      bool
+	Keyspaces *quota.Marks
 	// Databases and Sizes are those of State.
 	Databases DatabaseOrder
 	Sizes
@@ -60,6 +62,7 @@ type ApplyContext struct {
 	kept        []KeptSlot   // that of State, changed in place
 	keptChanges []keptChange // of this entry
 	hints       *hintState   // that of State, changed in place; nil outside the log
+	tally       *quota.Tally // that of State, changed in place
 	// Removed, Swaps and Collections are those of State.
 	Removed     uint64
 	Swaps       *Swaps
@@ -86,6 +89,8 @@ type ApplyContext struct {
 	Memory int
 	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
 	Accesses *eviction.Accesses
+	// Leads is set if this replica counts the evictions in Accesses. The effect of the entry must not depend on it.
+	Leads bool
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
 	Changed ChangeFunc
 	writer  uint64 // for Change.Writer
@@ -127,6 +132,7 @@ type savepoint struct {
 	sizes     Sizes
 	upper     upperCount
 	kept      int // number of keptChanges
+	tally     int
 
 	removed     uint64
 	swaps       *Swaps
@@ -143,7 +149,7 @@ func (m *ApplyContext) savepoint() (p savepoint) {
 func (m *ApplyContext) save(p *savepoint) {
 	p.changes, p.pages, p.size, p.kept = m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), len(m.keptChanges)
 	p.databases, p.removed, p.swaps, p.collections, p.events = m.Databases, m.Removed, m.Swaps, m.Collections, len(m.Events)
-	p.sizes = m.Sizes
+	p.sizes, p.tally = m.Sizes, m.tally.Mark()
 	if m.upper.begun > 0 || p.upper.begun > 0 { // otherwise both are zero
 		p.upper = m.upper
 	}
@@ -155,6 +161,7 @@ func (m *ApplyContext) rollback(p savepoint) {
 	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
 	m.Swaps = p.swaps
 	m.rollbackKept(p.kept)
+	m.tally.Rollback(p.tally)
 	m.Events = m.Events[:p.events]
 }
 

@@ -28,6 +28,7 @@ func (s *State) Part(store kv.Store, from, to uint32, slots slot.Range) (*State,
 	next := *s
 	next.dedup, next.slots, next.upper = s.dedup.clone(), slots, upperCount{}
 	next.Sizes, next.kept = count.order.Sizes, keptWithin(s.kept, slots)
+	next.tally = nil // the leader has the keyspaces counted again
 	if from == to {
 		return &next, nil, nil
 	}

@@ -25,6 +25,7 @@ type readView struct {
 	copies  bool   // the command would copy the values that it reads
 
 	lookedUp, missed uint64 // keys, and those that do not exist
+	scoped           scopedLookups
 	expiredVersion   uint64 // of the latest expired record that Get has found
 }
 
@@ -87,6 +88,9 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.key = record.AppendKey(v.key[:0], v.db, v.slotOf(key), key)
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
+	if v.scoped.on {
+		v.enterScope(v.touches.table.ScopeOf(v.selected, key))
+	}
 	v.lookedUp++
 	if l := v.data.layout.LedgerOf(key); l != nil {
 		r, found := latestVersion(v.openLedger(l), key)

@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -115,6 +116,10 @@ func (m *ApplyContext) count(stored []byte, keys, expiring, bytes int64) {
 	if u := &m.upper; u.begun > 0 && record.SlotOf(stored) >= u.first {
 		u.sizes.count(db, keys, expiring, bytes)
 	}
+	if m.tally != nil {
+		_, _, key, _ := record.ParseKey(stored)
+		m.tally.Count(db, key, quota.Size{Keys: keys, Expiring: expiring, Bytes: bytes}, m.upper.begun > 0 && record.SlotOf(stored) >= m.upper.first)
+	}
 	if len(m.kept) > 0 {
 		m.countKept(record.SlotOf(stored), db, keys, bytes)
 	}
@@ -125,6 +130,7 @@ func (a *Applier) countSplit(index uint64, e *Entry) {
 	_, upper := SlotsOf(a.machine).Halves()
 	if !upper.Empty() && len(e.Commands) == 1 && bytes.Equal(e.Commands[0].Args[0], binary.BigEndian.AppendUint16(nil, upper.First)) {
 		a.context.upper = upperCount{begun: index, first: upper.First}
+		a.state.tally.BeginSplit()
 	}
 }
 
@@ -185,6 +191,7 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	next.dedup, next.Sizes, next.slots, next.upper = s.dedup.clone(), sizes, upper, upperCount{}
 	s.Sizes, s.slots, s.upper = left, lower, upperCount{}
 	next.kept, s.kept = keptWithin(s.kept, upper), keptWithin(s.kept, lower)
+	s.tally, next.tally = s.tally.Split(o.Prefixes, a.context.Index)
 	return &next, ""
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -19,6 +20,8 @@ type SplitOrder struct {
 	// Sizes holds the sizes of the upper half at some moment after the CountSplit, minus the changes that the state had
 	// counted at this moment.
 	Sizes
+	// Prefixes is the same for those of the tally. It is encoded only if there are any.
+	Prefixes quota.Found
 }
 
 // Commands returns the commands of the Split.
@@ -26,7 +29,10 @@ func (o *SplitOrder) Commands() []request.Command {
 	b := binary.BigEndian.AppendUint16(nil, o.Upper)
 	b = binary.BigEndian.AppendUint64(b, o.Count)
 	b = binary.BigEndian.AppendUint64(b, o.Epoch)
-	return []request.Command{request.NewCommand(o.Sizes.append(b))}
+	if b = o.Sizes.append(b); !o.Prefixes.Empty() {
+		b = o.Prefixes.Append(b)
+	}
+	return []request.Command{request.NewCommand(b)}
 }
 
 // SplitOrder returns the argument of a Split.
@@ -37,7 +43,11 @@ func (e *Entry) SplitOrder() (SplitOrder, error) {
 	r := codec.NewReader(e.Commands[0].Args[0])
 	first := r.Bytes(2)
 	o := SplitOrder{Count: r.Uint64(), Epoch: r.Uint64()}
-	o.Sizes.decode(&r)
+	if o.Sizes.decode(&r); len(r.Rest()) > 0 {
+		if o.Prefixes = quota.DecodeFound(&r); o.Prefixes.Empty() {
+			r.Fail()
+		}
+	}
 	if !r.Done() {
 		return SplitOrder{}, ErrEntry
 	}

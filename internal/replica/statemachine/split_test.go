@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -26,6 +27,7 @@ type part struct {
 	machine Machine
 	applier *Applier
 	index   uint64
+	pool    eviction.Pool
 }
 
 func newPart(t rapid.TB) *part {

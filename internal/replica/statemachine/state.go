@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -48,9 +49,10 @@ type State struct {
 	// hints is zero unless the tablet has had an always-writable keyspace. See hintState.upperHalf for splits.
 	hints hintState `split:"own"`
 	// slots are the slots of the tablet. They are empty for the system group.
-	slots slot.Range `split:"own"`
-	upper upperCount `split:"own"`
-	kept  []KeptSlot `split:"own"` // see KeptSlots
+	slots slot.Range   `split:"own"`
+	upper upperCount   `split:"own"`
+	kept  []KeptSlot   `split:"own"` // see KeptSlots
+	tally *quota.Tally `split:"own"` // see Tally
 }
 
 // NewState returns the state of an empty tablet. slots are empty for the system group.
@@ -102,11 +104,19 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	}
 	dst = appendKept(s.appendLayout(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
-		dst = s.Swaps.append(binary.AppendUvarint(dst, uint64(s.raised)))
+		if s.tally == nil {
+			dst = binary.AppendUvarint(dst, uint64(s.raised))
+		} else {
+			dst = s.tally.Append(binary.AppendUvarint(dst, uint64(s.raised|withTally)))
+		}
+		dst = s.Swaps.append(dst)
 		dst = s.hints.append(binary.AppendUvarint(s.batch.append(dst), s.dedup.parked))
 	}
 	return dst
 }
+
+// withTally is added to the encoded format if the quota.Tally follows it.
+const withTally = 1 << 30
 
 // DecodePartition decodes the output of AppendPartition. r must end there. The caller checks Format, because a later
 // format may add bytes, and then r for a failure.
@@ -119,6 +129,9 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	s.kept = decodeKept(r)
 	if len(r.Rest()) > 0 {
 		s.raised = format.Number(r.Uvarint32())
+		if s.raised&withTally != 0 {
+			s.raised, s.tally = s.raised&^withTally, quota.DecodeTally(r)
+		}
 		if !s.raised.Has(format.TabletFormats) {
 			r.Fail()
 		}

@@ -6,7 +6,7 @@ import (
 
 // touches is a view's part in the notes of accesses. The effect of an entry must not depend on it.
 type touches struct {
-	table *eviction.Accesses // nil unless the policy is LRU or LFU
+	table *eviction.Accesses // nil unless the policy is LRU or LFU, or a keyspace has a limit
 	off   bool
 	seed  uint64       // changes with each access
 	last  eviction.Key // the latest key of this command, which may look it up several times
@@ -23,10 +23,12 @@ func (v *view) touch(key []byte, created bool) {
 }
 
 func (v *view) noteAccess(key []byte, created bool) {
-	t, k := &v.touches, eviction.KeyOf(v.db, key)
-	switch {
-	case t.off:
+	t := &v.touches
+	if t.off || t.table.OrderOf(v.selected, key) == eviction.Never {
 		return
+	}
+	k := eviction.KeyOf(v.db, key)
+	switch {
 	case created:
 		t.table.Add(k, v.now)
 	case k != t.last:
@@ -39,8 +41,33 @@ func (v *view) noteAccess(key []byte, created bool) {
 // Use implements command.Observer.
 func (v *readView) Use(key []byte) (eviction.Use, eviction.Order) {
 	table := v.touches.table
-	if table == nil {
+	if table == nil || table.OrderOf(v.selected, key) == eviction.Never {
 		return eviction.Use{}, eviction.Never
 	}
-	return table.Use(eviction.KeyOf(v.db, key), v.now), table.Order()
+	return table.Use(eviction.KeyOf(v.db, key), v.now), table.OrderOf(v.selected, key)
+}
+
+// scopedLookups counts the lookups of a read by keyspace. Those in a row mostly belong to one, and are added to its shared counts together.
+type scopedLookups struct {
+	on               bool
+	scope            *eviction.Scope // of the latest lookup, or nil
+	lookedUp, missed uint64          // those of the view before the row
+}
+
+// enterScope is called before a lookup with the scope of its key, and with nil after the last one.
+func (v *readView) enterScope(next *eviction.Scope) {
+	s := &v.scoped
+	if next == s.scope {
+		return
+	}
+	if s.scope != nil {
+		missed := v.missed - s.missed
+		if hits := v.lookedUp - s.lookedUp - missed; hits > 0 {
+			s.scope.Counts.Hits.Add(hits)
+		}
+		if missed > 0 {
+			s.scope.Counts.Misses.Add(missed)
+		}
+	}
+	s.scope, s.lookedUp, s.missed = next, v.lookedUp, v.missed
 }

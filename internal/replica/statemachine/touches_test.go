@@ -42,11 +42,7 @@ func TestVolatilePoliciesSpareKeysWithoutAnExpiry(t *testing.T) {
 	}
 	find := func() int {
 		r := ReadContext{State: p.store, Time: someTime, Sizes: &p.state.Sizes}
-		keys, err := p.applier.FindEvictable(&r, policy("volatile-random"), 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return keys.Len()
+		return p.sample(&r, "volatile-random", 1).Len()
 	}
 	names := []string{"a", "b", "c", "d", "e", "f"}
 	for _, key := range names {

@@ -94,7 +94,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
 	g.applier.Notify, g.applier.Lookups = g.cfg.Events.Classes(), g.cfg.Lookups
-	g.applier.Accesses = g.cfg.Accesses.Accesses()
+	g.applier.Accesses, g.applier.Leads = g.cfg.Accesses.Accesses(), g.leading
 	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
 		g.applier.Notify = 0 // another replica has proposed the entry
 	}
@@ -122,7 +122,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		}
 	case statemachine.Dismissal:
 		return g.applyDismissal(&e)
-	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat:
+	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat, statemachine.CountKeyspaces:
 		return nil
 	case statemachine.SetLayout:
 		g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)
@@ -133,7 +133,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		g.clock.moreExpired = r.MoreExpired
 		return nil
 	case statemachine.Eviction:
-		g.eviction.freed += r.Freed
+		g.freed += r.Freed
 		if g.leading {
 			l.evicted += r.Evicted
 		}

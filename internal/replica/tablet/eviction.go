@@ -1,48 +1,66 @@
 package tablet
 
 import (
+	"fmt"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/eviction"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
-	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// evictions is the state of the evictions that this replica has proposed as the leader.
-type evictions struct {
-	last  kv.Position // approximate position of the last one
-	freed int64       // see Group.Freed
-}
+// Room is the part of a leader with which its node keeps the limits of the data.
+type Room struct{ g *Group }
 
-// evictLimit is the number of keys that one entry evicts at most.
-const evictLimit = 1024
-
-// Evict proposes to delete some keys by a policy, to make room for others. An entry deletes at most evictLimit keys. Evict has
-// no effect while the previous entry is not applied.
-func (g *Group) Evict(now time.Duration, by eviction.Settings, keys int) error {
-	if !g.Serving() || g.eviction.last.Term == g.term && g.eviction.last.Index > g.head.applied.Index {
-		return nil
-	}
-	r := g.readContext(now)
-	found, err := g.applier.FindEvictable(&r, by, max(1, min(keys, evictLimit)))
-	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
-		err = r.Corruption // the damage must be repaired first
-	}
-	if err != nil || len(found) == 0 {
-		return err
-	}
-	e := statemachine.Entry{Kind: statemachine.Eviction, Time: g.clock.Now(now), Commands: statemachine.EvictionCommands(found, g.head.applied.Index)}
-	at := g.lastIndex() + 1
-	g.touch(now)
-	if g.propose(&e) == request.Accepted {
-		g.eviction.last = kv.Position{Index: at, Term: g.term}
-	}
-	return nil
-}
-
-// Freed returns how many bytes evictions have freed in this replica since it was opened.
-func (g *Group) Freed() int64 { return g.eviction.freed }
+// Room returns that part of the group.
+func (g *Group) Room() Room { return Room{g} }
 
 // Sizes tells how much the tablet stores. The caller must not modify it.
 func (g *Group) Sizes() *statemachine.Sizes { return &g.head.state.Sizes }
+
+// Tally is like Sizes, for the prefixes with limits.
+func (r Room) Tally() *quota.Tally { return r.g.head.state.Tally() }
+
+// Freed returns how many bytes evictions have freed in this replica since it was opened.
+func (r Room) Freed() int64 { return r.g.freed }
+
+// Soonest returns at most limit keys that expire first. It may find none although there are some.
+func (r Room) Soonest(now time.Duration, limit int) (statemachine.KeyList, error) {
+	c := r.g.readContext(now)
+	return r.g.applier.FindSoonest(&c, limit)
+}
+
+// MayDrop reports whether a damaged key may be evicted. If another replica may have it, the damage must be repaired first.
+func (r Room) MayDrop() bool { return r.g.staysOnlyReplica() }
+
+// Evict proposes to delete keys of the applied state, to make room for others. Unless within is nil, only those go that still belong to its
+// keyspaces. It returns about the log index of the entry, or 0 if there is none.
+func (r Room) Evict(now time.Duration, keys statemachine.KeyList, within *quota.Marks) (index uint64) {
+	return r.propose(now, statemachine.Entry{Kind: statemachine.Eviction, Keyspaces: within, Commands: statemachine.EvictionCommands(keys, r.g.Applied())})
+}
+
+// Order proposes to change the tally. Its result is like that of Evict.
+func (r Room) Order(now time.Duration, o *quota.Order) (index uint64) {
+	return r.propose(now, statemachine.Entry{Kind: statemachine.CountKeyspaces, Commands: []request.Command{request.NewCommand(o.Append(nil))}})
+}
+
+func (r Room) propose(now time.Duration, e statemachine.Entry) (index uint64) {
+	g := r.g
+	if !g.Serving() {
+		return 0
+	}
+	e.Time, index = g.clock.Now(now), g.lastIndex()+1
+	if g.touch(now); g.propose(&e) != request.Accepted {
+		return 0
+	}
+	return index
+}
+
+// CountPrefixes returns the count of the prefixes that the tally has not counted yet. It must be called between two turns.
+func (r Room) CountPrefixes() (*statemachine.HalfCount, error) {
+	view, err := r.g.cfg.Store.Snapshot()
+	if err != nil {
+		return nil, fmt.Errorf("tablet %d: count the keys of keyspaces: %w", r.g.cfg.Tablet, err)
+	}
+	return r.g.head.state.CountPrefixes(r.g.cfg.Machine, view), nil
+}

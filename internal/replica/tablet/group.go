@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"go.etcd.io/raft/v3"
@@ -18,6 +19,8 @@ type Group struct {
 	replica uint64
 	// Full says that there is no room for more data. The entries of the next writes carry it; see statemachine.Entry.
 	Full bool
+	// FullKeyspaces is the same for keyspaces; it may be nil.
+	FullKeyspaces *quota.Marks
 
 	// The replicated state: the head in memory, and the applier, which changes it.
 	head    *head
@@ -45,7 +48,7 @@ type Group struct {
 	compare comparison
 	locking locking
 
-	eviction    evictions
+	freed       int64         // see Room.Freed
 	formatAgain time.Duration // when the leader may propose a format again
 
 	// Requests that wait for an outcome.

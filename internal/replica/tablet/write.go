@@ -69,6 +69,9 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	if g.Format().Has(format.CommandMemory) {
 		e.Memory = g.cfg.Long.Memory()
 	}
+	if g.FullKeyspaces != nil && e.Kind == statemachine.Write && g.Format().Has(format.KeyspaceLimits) {
+		e.Keyspaces = g.FullKeyspaces
+	}
 	o := g.propose(e)
 	if o != request.Accepted {
 		return o

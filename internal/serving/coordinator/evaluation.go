@@ -154,6 +154,9 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		it.reply, it.last = resp.AppendError(nil, it.problem), false
 		return true
 	}
+	if e.draft.Delays(it.command) {
+		return true
+	}
 	*u = usage{item: i}
 	reply, complete := e.draft.Evaluate(it.command, at)
 	it.work = e.draft.Work()
