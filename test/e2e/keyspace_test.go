@@ -137,7 +137,7 @@ func TestKeyspacesHaveLimits(t *testing.T) {
 	expect(ctx, t, n, 0, "full", "keyspace", "list")
 	page, _, err := n.HTTP(ctx, "/metrics")
 	must(t, err)
-	for _, line := range []string{`quord_keyspace_hits_total{prefix="",db="3"} 1`, fmt.Sprintf(`quord_keyspace_keys{prefix="cache:",db=""} %d`, cache.Keys)} {
+	for _, line := range []string{`quord_keyspace_hits_total{db="3",prefix=""} 1`, fmt.Sprintf(`quord_keyspace_keys{db="",prefix="cache:"} %d`, cache.Keys)} {
 		if !strings.Contains(string(page), line+"\n") {
 			t.Errorf("the metrics lack %s", line)
 		}
