@@ -92,6 +92,9 @@ func tabletChanged(c *Core) {
 
 // ownStatus returns this node's status.
 func (c *Core) ownStatus() wire.NodeStatus {
+	if c.syncs.ahead {
+		return c.syncs.status
+	}
 	p := wire.NodeStatus{
 		Wall: c.now.Wall, ClockSynced: c.trust.Synced, ClockSteady: uint64(c.trust.Steady.Seconds()),
 		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
@@ -161,6 +164,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 			p.Pending++
 		}
 	}
+	c.syncs.status = p
 	return p
 }
 

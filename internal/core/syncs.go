@@ -1,6 +1,9 @@
 package core
 
-import "github.com/quorddb/quord/internal/base/ident"
+import (
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/wire"
+)
 
 // One fsync is under way at a time. It covers the turns before Begin. Later turns may run meanwhile: they send entries, apply those that
 // are committed and answer their clients. Their promises wait for the next fsync.
@@ -18,9 +21,12 @@ type Syncs struct {
 	core    *Core
 	needed  bool // a turn since Begin needs an fsync
 	running bool // between Begin and Persisted
+	ahead   bool // between Anticipate and Core.Applied
 	bytes   int  // written since Persisted
 	// next and syncing are called when the turns since and before Begin are persisted.
 	next, syncing []func()
+	// status is the latest result of Core.ownStatus, for the time in which the replicas are ahead of the disk.
+	status wire.NodeStatus
 }
 
 // first reports whether the next turn is the first one since Persisted, and the next fsync covers it. Only that one writes snapshots and
@@ -44,7 +50,11 @@ func (s *Syncs) Begin() {
 // Anticipate lets the next call of Core.Apply evaluate entries that only the fsync since Begin has to commit, and reports whether there are
 // any. That fsync must cover the current turn. After that call of Apply, the caller waits for the fsync as it would for the store: before
 // it writes the changes, and without input. So nobody sees the entries earlier than otherwise.
-func (s *Syncs) Anticipate() bool { return s.running && !s.needed && s.core.groups.Anticipate() }
+// It may ask for figures meanwhile, which are those of the latest status.
+func (s *Syncs) Anticipate() bool {
+	s.ahead = s.running && !s.needed && s.core.groups.Anticipate()
+	return s.ahead
+}
 
 // Persisted reports that the fsync since Begin has ended, or that none is under way. It calls send for each frame that has waited for the
 // turns that are now on disk. These are all turns, unless another fsync is Needed.

@@ -130,6 +130,7 @@ func (c *Core) BeforeSync(send func(to ident.NodeID, frame []byte)) {
 // Applied reports that the changes returned by Apply are visible in the store. It answers their requests, and updates
 // the read leases first, so that a read after an answer is never older than the answer.
 func (c *Core) Applied() {
+	c.syncs.ahead = false
 	c.expired += uint64(c.groups.Expired)
 	c.limit.evicted += uint64(c.groups.Evicted)
 	for _, s := range c.groups.Splits {

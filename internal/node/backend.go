@@ -57,7 +57,7 @@ func (b *backend) Slots() *slot.Map { return b.node.worker.core.Slots() }
 // Topology implements server.Backend.
 func (b *backend) Topology() (t topology.Topology) {
 	t.Nodes = []topology.Node{{ID: b.node.self.String()}}
-	b.node.worker.do(b.node.ctx, func(c *core.Core) {
+	_ = b.node.worker.doUnlessStuck(b.node.ctx, func(c *core.Core) { // otherwise the node names only itself
 		at := map[ident.NodeID]int{b.node.self: 0}
 		for _, m := range c.Membership().Registry().Members() {
 			if m.Addresses.Cluster == "" && m.ID != b.node.self {
@@ -253,7 +253,7 @@ func (b *backend) Identity() server.Identity {
 		NodeID: n.self.String(), Version: n.build.Version, Addr: n.addrs.RESP, PeerAddr: n.addrs.Peer, HTTPAddr: n.addrs.HTTP, ClusterAddr: n.addrs.Cluster,
 		Zone: n.cfg.Zone, Started: n.started, Dir: n.cfg.Dir,
 	}
-	n.worker.do(n.ctx, func(c *core.Core) {
+	_ = n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { // otherwise these fields are empty
 		id.ClusterID = c.Membership().Cluster().String()
 		if reg := c.Membership().Registry(); reg != nil {
 			id.Replicas = reg.Settings().Replicas

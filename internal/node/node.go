@@ -439,8 +439,13 @@ func (n *Node) expendable(ctx context.Context) error {
 
 // joined returns nil if this node is part of the ring.
 func (n *Node) joined() error {
-	err := errStopping
-	n.worker.do(n.ctx, func(c *core.Core) { err = c.Joined() })
+	var err error
+	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { err = c.Joined() })
+	if errors.Is(stuck, errStalled) {
+		return stuck
+	} else if stuck != nil {
+		return errStopping
+	}
 	return err
 }
 

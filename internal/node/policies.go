@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -59,14 +60,13 @@ func (b *backend) ExpectReplicaReads(lasts func() bool) {
 
 // SessionToken implements server.Backend.
 func (b *backend) SessionToken() (token string, err error) {
-	err = errStopping
-	b.node.worker.do(b.node.ctx, func(c *core.Core) { token, err = c.SessionToken(), nil })
+	err = b.node.worker.await(b.node.ctx, func(c *core.Core) { token = c.SessionToken() }, false)
 	return token, err
 }
 
 // AdoptSession implements server.Backend.
 func (b *backend) AdoptSession(token []byte) error {
-	err := errStopping
-	b.node.worker.do(b.node.ctx, func(c *core.Core) { err = c.AdoptSession(token) })
-	return err
+	var err error
+	stuck := b.node.worker.await(b.node.ctx, func(c *core.Core) { err = c.AdoptSession(token) }, false)
+	return cmp.Or(stuck, err)
 }

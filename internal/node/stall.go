@@ -25,8 +25,9 @@ const (
 )
 
 var (
-	errStalled     = fmt.Errorf("the disk of this node hangs: a write or fsync has lasted more than %v", stallAfter)
-	stalledFailure = &request.Failure{Outcome: request.Busy, Message: errStalled.Error() + "; nothing was applied. Use another node"}
+	errStalled      = fmt.Errorf("the disk of this node hangs: a write or fsync has lasted more than %v", stallAfter)
+	stalledFailure  = &request.Failure{Outcome: request.Busy, Message: errStalled.Error() + "; nothing was applied. Use another node"}
+	slowDiskFailure = &request.Failure{Outcome: request.Busy, Message: "this node has waited for its disk beyond --request-timeout; nothing was applied"}
 )
 
 // diskWait is the worker's wait inside the store, as other goroutines see it.
@@ -153,6 +154,13 @@ func (n *Node) duringWait(waited time.Duration) {
 	})
 	switch {
 	case waited < stallAfter:
+		if waited >= n.cfg.RequestTimeout {
+			w.lookAhead(func(*core.Core) { // the core does not get these requests, so it cannot end them
+				for _, r := range w.inbox.takeRequests() {
+					r.End(nil, slowDiskFailure)
+				}
+			})
+		}
 		return
 	case waited == stallAfter:
 		w.disk.stalled.Store(true)
@@ -194,6 +202,11 @@ func (in *inbox) takeRequests() []*request.Request {
 // doUnlessStuck is like do for a function that only looks at the core. It gives up if the node is stalled and the worker is inside the store.
 // It returns nil if fn ran.
 func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
+	return w.await(ctx, fn, true)
+}
+
+// await is like doUnlessStuck. Unless looks is true, fn never runs while the core is ahead of the disk.
+func (w *worker) await(ctx context.Context, fn func(*core.Core), looks bool) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 2*watchEvery)
 		ran := w.do(attempt, fn)
@@ -206,7 +219,7 @@ func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
 			return ctx.Err()
 		case !late:
 			return errStopping
-		case w.lookAhead(fn):
+		case looks && w.lookAhead(fn):
 			return nil
 		case w.disk.stalled.Load():
 			return errStalled

@@ -164,10 +164,11 @@ func TestALeaderGoesOnDuringItsSync(t *testing.T) {
 func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.start("--init")
+	m.start("--init", "--request-timeout", "1s")
 	writer, reader, w := m.client(), m.client(), m.node.worker
 	var resume func()
 	var written chan string
+	var size uint64
 	eventually(t, "a write is evaluated during its sync", func() error { // not before the tablet has left the library
 		if resume != nil {
 			resume()
@@ -175,6 +176,7 @@ func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 		}
 		writer.must("+OK", "SET", "k", "before")
 		reader.must("before", "GET", "k")
+		size = (&backend{node: m.node}).Metrics().DataBytes
 		w.do(t.Context(), func(*core.Core) { w.commits.evaluation = time.Hour })
 		resume, written = m.hang(false), make(chan string, 1)
 		go func() {
@@ -184,8 +186,8 @@ func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 		for w.sync.number.Load()%2 == 0 {
 			runtime.Gosched()
 		}
-		if (&backend{node: m.node}).Metrics().Holds == 0 {
-			t.Fatal("the figures of the node cannot be read")
+		if f := (&backend{node: m.node}).Metrics(); f.Holds == 0 || f.DataBytes > size {
+			t.Fatalf("the figures are %+v, and the size of the data was %d before the write", f, size)
 		}
 		if !w.lookAhead(func(*core.Core) {}) {
 			return errors.New("not yet")
@@ -194,6 +196,12 @@ func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 	})
 	if got, _ := reader.do("GET", "k"); got == "unsynced" {
 		t.Error("a read shows the write before its sync")
+	}
+	if got, err := reader.do("SET", "other", "v"); !strings.HasPrefix(got, "-TRYAGAIN ") {
+		t.Errorf("a later write got %q, %v", got, err)
+	}
+	if got, err := reader.do("INFO", "server"); !strings.Contains(got, "redis_version") {
+		t.Errorf("INFO answers %q, %v", got, err)
 	}
 	select {
 	case got := <-written:
