@@ -72,6 +72,7 @@ var layout = map[string]struct {
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
+	"internal/redis/recorder":        {pure, "codec collection command eval history longstring parts record resp types/stream"},
 	"internal/redis/history":         {pure, "codec record resp slot"},
 	"internal/redis/eviction":        {pure, "collection format kv record slot"},
 	"internal/redis/quota":           {pure, "codec eval record slot"},
@@ -118,21 +119,23 @@ var layout = map[string]struct {
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot"},
-	"internal/replica/statemachine": {pure, "codec collection command eval eviction format growth hint ident kv ledger longstring pages parts quota record request resp script slot txn"},
-	"internal/replica/tablet":       {pure, "codec eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/statemachine": {pure, "backlog codec collection command eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp script slot txn"},
+	"internal/replica/tablet":       {pure, "backlog codec eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
+	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "collection command copies eval format ident participant record request resp script slot statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "backlog collection command copies eval format ident participant record request resp script slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
 	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},
 	"internal/serving/copies":       {pure, "command eval ident request resp tablet"},
-	"internal/serving/cut":          {pure, "admin codec ident kv parts request resp slot tablet wire"},
+	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp slot tablet wire"},
+	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
 	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
@@ -147,7 +150,7 @@ var layout = map[string]struct {
 		`admin collection command coordinator copies cut eval eventlog eviction failover family format growth heavy hint hints
 		ident kv limits localread longread membership mover pages participant pipeline placement policy pubsub quorum quota record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
-		txn upgrade waits wire witness`,
+		txn upgrade waits wire witness backlog history`,
 	},
 
 	"internal/front/auth":      {shell, ""},
@@ -155,7 +158,7 @@ var layout = map[string]struct {
 	"internal/front/socket":    {shell, "loop"},
 	"internal/front/input":     {shell, "budget loop socket"},
 	"internal/front/fanout":    {shell, "pipeline request slot"},
-	"internal/front/operator":  {shell, "admin command cut duration eviction family fanout format hint jointoken ledger policy request resp slot upgrade wire"},
+	"internal/front/operator":  {shell, "admin command cut duration eval eviction family fanout feed format hint history jointoken ledger policy registry request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/report":    {shell, "acl admin command eval record resp"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -43,6 +44,10 @@ var settable = []struct {
 		check: either("all", "own"),
 	},
 	{name: "together", value: "auto|manual", does: "whether the cluster finds prefixes to keep in one slot by itself", check: either("auto", "manual")},
+	{
+		name: "history", value: "DURATION|off", does: "how long tablets keep their changes, for QUORD.CHANGES and a continuous backup",
+		check: func(value string) error { _, err := operator.ParseHistory(value); return err },
+	},
 	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {

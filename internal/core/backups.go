@@ -1,11 +1,15 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/cut"
 )
 
@@ -24,3 +28,31 @@ func (h cutHost) BetweenBatches() bool             { return h.core.txn.coordinat
 func (h cutHost) DiskLow() bool                    { return h.core.disk.low }
 func (h cutHost) InUse() bool                      { return h.core.now.Mono < h.core.usedAt+idleAfter }
 func (h cutHost) InBackground(read, done func())   { h.core.inBackground(read, done) }
+
+// keepHistory makes the tablets that a node leads follow the setting of history, and trim their changes while they are idle.
+func keepHistory(c *Core) {
+	r := c.members.Registry()
+	id, millis, used := r.History()
+	if !used {
+		return
+	}
+	low := func(replica tablet.Replica) bool {
+		n, live := c.members.Node(replica.Node)
+		return replica.Node == c.self && c.disk.low || live && n.Status.DiskLow
+	}
+	for _, p := range c.tablets {
+		if !p.led || p.group == nil {
+			continue
+		}
+		wanted := backlog.Settings{ID: history.ID(id), Millis: millis, Bytes: backlog.MaxBytes, Revision: r.Revision()}
+		switch {
+		case id == 0:
+			wanted.Bytes = 0
+		case slices.ContainsFunc(p.group.Descriptor().Replicas, low):
+			wanted.Bytes = backlog.LowBytes
+		}
+		if p.history.Keep(p.group, c.now.Mono, wanted) {
+			c.touch(p)
+		}
+	}
+}

@@ -60,6 +60,7 @@ func (c *Core) handleMembership() {
 		c.heavy.Long.Running.Limit.Store(scriptLimit(r))
 		c.adoptPolicies(r)
 		c.adoptFormat(format.Number(r.Settings().Format))
+		keepHistory(c)
 	}
 }
 

@@ -206,6 +206,7 @@ func (c *Core) Tick() {
 		c.repairs.at = c.members.NextPeriod(repairStepEvery)
 		c.tickTransfers()
 		c.tickRepairs()
+		keepHistory(c)
 		if c.disk.low && !c.closing {
 			c.handOverAll()
 		}

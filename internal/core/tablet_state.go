@@ -28,10 +28,11 @@ import (
 //
 // When its group has removed a replica, the node deletes it: the tablet is absent again.
 type tabletState struct {
-	id    uint32
-	group *tablet.Group     // this node's replica, or nil
-	led   bool              // the group led at the last call of checkGroup
-	reads *localread.Tablet // the replica's published read lease; nil for the system group
+	history tablet.History
+	id      uint32
+	group   *tablet.Group     // this node's replica, or nil
+	led     bool              // the group led at the last call of checkGroup
+	reads   *localread.Tablet // the replica's published read lease; nil for the system group
 
 	// The worker's queues.
 	dirty     bool          // it is in Core.dirty

@@ -26,3 +26,10 @@ func (b *backend) AnnounceBackup(ctx context.Context, m wire.BackupNotice) error
 	}
 	return nil
 }
+
+// KeepsHistory implements operator.Node.
+func (b *backend) KeepsHistory(ctx context.Context) bool {
+	var id uint64
+	b.node.worker.do(ctx, func(c *core.Core) { id, _, _ = c.Membership().Registry().History() })
+	return id != 0
+}

@@ -33,6 +33,7 @@ var (
 	Reports            = define(three, "Scripts know QUORD.SLOWLOG, QUORD.CLIENTS and QUORD.USAGE, and refuse them. Clients may use them in every format.")
 	DatabaseRules      = define(three, "The ACL rules `db=` and `resetdbs` restrict a user to some databases.")
 	KeyspaceLimits     = define(three, "A keyspace can have its own `maxmemory` and `maxmemory-policy`.")
+	History            = define(three, "`quord set history` makes tablets keep their recent changes, and QUORD.CHANGES returns them. Backups then include the expired keys that are still stored.")
 )
 
 // The rules of format 2.

@@ -27,6 +27,9 @@ func (r *Registry) setParameters(c *SetParameters) *Error {
 		next = map[string]string{}
 	}
 	maps.Copy(next, c.Values)
+	if r.parameters[HistoryParameter] == "" {
+		next = r.withNewHistory(next, r.revision+1)
+	}
 	if refusal := checkParameters(next); refusal != nil {
 		return refusal
 	}

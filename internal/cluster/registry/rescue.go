@@ -40,6 +40,7 @@ func (r *Registry) recovered(slots slot.Range) {
 	if !r.settings.Has(format.MovedKeys) {
 		return
 	}
+	r.parameters = r.withNewHistory(r.parameters, r.revision)
 	if r.rescue.Due() {
 		slots = slot.Range{First: min(slots.First, r.rescue.First), End: max(slots.End, r.rescue.End)}
 	}

@@ -187,6 +187,9 @@ func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, f
 	return tablets
 }
 
+// Slots returns the tablets that the node knows.
+func (f Fanout) Slots() *slot.Map { return f.node.Slots() }
+
 // Tablets returns all tablets, in the order of their slots.
 func (f Fanout) Tablets() []slot.Range {
 	slots := f.node.Slots()

@@ -26,6 +26,8 @@ type BackupNode interface {
 	ReadBackup(ctx context.Context, node string, q wire.BackupRead) (*wire.BackupPage, error)
 	// AnnounceBackup tells all connected nodes about the progress of a backup.
 	AnnounceBackup(ctx context.Context, m wire.BackupNotice) error
+	// KeepsHistory reports whether history is on, as far as the node knows.
+	KeepsHistory(ctx context.Context) bool
 	// Format returns the format of the cluster.
 	Format() format.Number
 	// SetParameters changes parameters in the registry.
@@ -84,26 +86,32 @@ const askCutEvery = 20 * time.Millisecond
 
 // cut has the leader of tablet 0 make the cut of a backup, and waits for it.
 func (c call) cut(backup uint64, out []byte) []byte {
+	answer, err := c.awaitCut(cut.Begin(backup))
+	if err != nil {
+		return c.AppendFailure(out, err)
+	}
+	return appendTree(out, answer)
+}
+
+// awaitCut repeats the question for a cut until that has ended.
+func (c call) awaitCut(question request.Command) (answer admin.Cut, err error) {
 	ticker := time.NewTicker(askCutEvery)
 	defer ticker.Stop()
 	for {
-		r := fanout.About(c.cfg.Fanout.Tablets()[0], false, cut.Begin(backup))
+		r := fanout.About(c.cfg.Fanout.Tablets()[0], false, question)
 		c.cfg.Fanout.AskLeaders([]*request.Request{r})
 		reply, problem := fanout.Answer(r)
 		if problem != "" {
-			return resp.AppendError(out, problem)
+			return answer, Refusal(problem)
 		}
 		if encoded, _, err := resp.BulkAt(reply); err == nil && len(encoded) > 0 {
-			var answer admin.Cut
-			if err := json.Unmarshal(encoded, &answer); err != nil {
-				return c.AppendFailure(out, err)
-			}
-			return appendTree(out, answer)
+			err = json.Unmarshal(encoded, &answer)
+			return answer, err
 		}
 		select {
 		case <-ticker.C:
 		case <-c.ctx.Done():
-			return c.AppendFailure(out, c.ctx.Err())
+			return answer, c.ctx.Err()
 		}
 	}
 }

@@ -53,6 +53,7 @@ var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 	"quord.remove":   call.quordRemove,
 	"quord.replace":  call.quordReplace,
 	"quord.backup":   call.quordBackup,
+	"quord.changes":  call.quordChanges,
 	"quord.split":    call.quordSplit,
 	"quord.recover":  call.quordRecover,
 	"quord.setting":  call.quordSetting,

@@ -11,3 +11,5 @@ func (n *fakeNode) ReadBackup(context.Context, string, wire.BackupRead) (*wire.B
 }
 
 func (n *fakeNode) AnnounceBackup(context.Context, wire.BackupNotice) error { return nil }
+
+func (n *fakeNode) KeepsHistory(context.Context) bool { return false }

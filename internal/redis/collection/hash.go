@@ -243,21 +243,17 @@ func (h *Hash) Backdate(by int64) {
 	}
 }
 
-// ExpireFields deletes at most limit expired fields and returns their number.
-func (h *Hash) ExpireFields(limit int) (expired int) {
+// ExpireFields deletes at most limit expired fields and returns their names.
+func (h *Hash) ExpireFields(limit int) (expired [][]byte) {
 	r, now := &h.entries.record, h.store.Now()
 	if r.PartsExpireAt == 0 || r.PartsExpireAt > now {
-		return 0
-	}
-	type expiredField struct {
-		name   []byte
-		expiry int64
+		return nil
 	}
 	next := int64(0)
-	var due []expiredField
+	var due []int64
 	h.eachExpiry(func(field []byte, expiry int64) bool {
 		if expiry <= now && len(due) < limit {
-			due = append(due, expiredField{bytes.Clone(field), expiry})
+			expired, due = append(expired, bytes.Clone(field)), append(due, expiry)
 			return true
 		}
 		if next == 0 || expiry < next {
@@ -265,11 +261,11 @@ func (h *Hash) ExpireFields(limit int) (expired int) {
 		}
 		return h.entries.large == nil // the next one of a large hash is the first
 	})
-	for _, f := range due { // not with Delete, which would look up each three times
-		h.dropExpiry(f.name, f.expiry)
-		h.entries.Delete(f.name)
+	for i, field := range expired { // not with Delete, which would look up each three times
+		h.dropExpiry(field, due[i])
+		h.entries.Delete(field)
 	}
 	r.PartsExpireAt = next
 	h.entries.changed = true
-	return len(due)
+	return expired
 }

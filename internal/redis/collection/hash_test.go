@@ -78,7 +78,7 @@ func TestFieldsExpire(t *testing.T) {
 				}
 			},
 			"sweep": func(t *rapid.T) {
-				for h.ExpireFields(3) > 0 {
+				for len(h.ExpireFields(3)) > 0 {
 				}
 				if h.Len() != len(model) {
 					t.Fatalf("%d fields are left, want %d", h.Len(), len(model))
@@ -126,7 +126,7 @@ func TestAGrowingHashKeepsExpiries(t *testing.T) {
 		h.Set(fmt.Append(nil, i), []byte("1"), 0)
 	}
 	v.Time = 10
-	if n := h.ExpireFields(100); n != 1 || h.Len() != 200 {
+	if n := len(h.ExpireFields(100)); n != 1 || h.Len() != 200 {
 		t.Errorf("%d fields were deleted, %d are left", n, h.Len())
 	}
 }

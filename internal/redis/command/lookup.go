@@ -114,6 +114,16 @@ func Resolve(args [][]byte) *eval.Spec {
 // List returns the commands for clients, sorted by name. The slice must not be modified.
 func List() []*eval.Spec { return public }
 
+// All returns all commands and subcommands, also the internal ones.
+func All() (all []*eval.Spec) {
+	for _, s := range commands {
+		if s != nil {
+			all = append(append(all, s), s.Subcommands...)
+		}
+	}
+	return all
+}
+
 // Check returns the command or subcommand for args, which must hold at least the name, and checks the number of
 // arguments. If the command is invalid, it returns nil and appends the error to out.
 func Check(args [][]byte, out []byte) (*eval.Spec, []byte) {
@@ -153,7 +163,7 @@ func Evaluate(v eval.View, s *eval.Spec, args [][]byte, out []byte) []byte {
 	if !s.CheckArity(len(args)) {
 		return AppendWrongArity(out, s)
 	}
-	return s.Eval(v, args, out)
+	return evaluate(v, s, args, out)
 }
 
 // Execute is like Evaluate for a Command, whose transaction it does not decode again.

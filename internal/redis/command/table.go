@@ -18,6 +18,7 @@ var table = append(sectionsOf(types), []eval.Section{
 	{Group: "cluster", Specs: clusterCommands},
 	{Group: "module", Specs: ownCommands},
 	{Group: "module", Specs: backupCommands},
+	{Group: "module", Specs: historyCommands},
 	{Group: "module", Specs: ledgerCommands},
 	{Group: "module", Specs: rejectedCommands},
 	{Group: "module", Specs: userCommands},
@@ -26,6 +27,7 @@ var table = append(sectionsOf(types), []eval.Section{
 	{Group: "internal", Specs: hintCommands},
 	{Group: "internal", Specs: internalLedgerCommands},
 	{Group: "internal", Specs: internalBackupCommands},
+	{Group: "internal", Specs: internalHistoryCommands},
 	{Group: "internal", Specs: valueCommands},
 	{Group: "internal", Specs: restrictedScripts(scriptingCommands)},
 }...)

@@ -44,7 +44,7 @@ func EvaluateEverywhere(v eval.View, c *eval.Command, out []byte) []byte {
 	if s.In(v.Format()) == nil || s.Inside == nil || s.Eval != nil || !s.CheckArity(len(args)) {
 		return Execute(v, c, out)
 	}
-	return s.Inside(v, args, out)
+	return evaluate(v, s, args, out)
 }
 
 // Watches reports whether an encoded transaction has watched keys.

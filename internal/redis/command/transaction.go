@@ -61,7 +61,7 @@ func evaluateInner(v eval.View, c *eval.Command, out []byte) []byte {
 		return AppendWrongArity(out, s)
 	}
 	v.NextCommand()
-	return s.Evaluation()(v, c.Args, out)
+	return evaluate(v, s, c.Args, out)
 }
 
 // evalVersions returns the versions of keys, for WATCH.

@@ -67,3 +67,6 @@ func Substitute(t *eval.Type) (undo func()) {
 
 // Types returns the types of values. The slice must not be modified.
 func Types() []*eval.Type { return types }
+
+// TypeOf returns the type of the values of a kind.
+func TypeOf(kind record.Kind) *eval.Type { return typeOf[kind] }

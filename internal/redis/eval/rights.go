@@ -148,6 +148,8 @@ func (s *Spec) appendNeededKeys(f format.Number, keys []acl.Key, args [][]byte) 
 		return keys
 	case s.Name == "quord.lookup" && len(args) > 1:
 		return append(keys, acl.Key{Name: args[1]})
+	case s.Name == "quord.changes": // history has the values of all keys, also of deleted ones
+		return append(keys, acl.Key{Name: []byte("QUORD.CHANGES"), Access: acl.ReadAll})
 	case isBroadcast(s, args):
 		return append(keys, acl.Key{Name: []byte("BCAST"), Access: acl.ReadAll})
 	case s.Keyword != "":
@@ -203,7 +205,9 @@ func (s *Spec) appendKeysOfOptions(keys []acl.Key, args [][]byte) []acl.Key {
 }
 
 // BySort reports whether an option of SORT is refused. Redis finds that only when it executes the command.
-func (r Refusal) BySort() bool { return r.AllKeys && string(r.Object) != "BCAST" }
+func (r Refusal) BySort() bool {
+	return r.AllKeys && (string(r.Object) == "BY" || string(r.Object) == "GET")
+}
 
 // Reply returns the text of the error for the refusal, which begins with a prefix such as "NOPERM ".
 func (r Refusal) Reply(prefix, user string) string {

@@ -19,5 +19,7 @@
 //	transaction: [position, time, more, [command ...]]
 //	command:     [database, name, argument ...]
 //
+// A tablet stores a command as its database (1 byte), the number of its words, and each word with its length.
+//
 // The package is pure.
 package history

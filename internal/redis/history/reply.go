@@ -2,6 +2,7 @@ package history
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -9,6 +10,9 @@ import (
 
 // Gap is the code of the error for a cursor after which changes are missing. The reader has to begin again with a new one.
 const Gap = "GAP"
+
+// IsGap reports whether the text of an error has that code.
+func IsGap(text string) bool { return strings.HasPrefix(text, Gap+" ") }
 
 // Command is one change.
 type Command struct {

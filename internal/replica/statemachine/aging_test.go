@@ -128,8 +128,8 @@ func (a *agedTablet) try(c request.Command) (work counted) {
 	return work
 }
 
-// history is the number of steps with which a key is aged.
-const history = 3000
+// earlierWrites is the number of steps with which a key is aged.
+const earlierWrites = 3000
 
 // churns age a key of each type. Each returns the commands of a step. The key grows in the first steps, and ends with about size elements.
 var churns = map[string]func(r *rand.Rand, step, size int) []string{
@@ -144,25 +144,25 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 		}
 		return []string{
 			push, fmt.Sprint("linsert k before e", r.IntN(400), " e", r.IntN(400)), fmt.Sprint("lrem k 1 e", r.IntN(400)),
-			fmt.Sprint("ltrim k ", -max(size, history-step), " -1"),
+			fmt.Sprint("ltrim k ", -max(size, earlierWrites-step), " -1"),
 		}
 	},
 	"set": func(_ *rand.Rand, step, size int) []string {
-		return append([]string{fmt.Sprint("sadd k e", history-step)}, leaving("srem k e%d", step, size)...)
+		return append([]string{fmt.Sprint("sadd k e", earlierWrites-step)}, leaving("srem k e%d", step, size)...)
 	},
 	"hash": func(r *rand.Rand, step, size int) []string {
-		set := fmt.Sprint("hsetex k ex ", 1000+r.IntN(1000), " fields 1 e", history-step, " ", r.IntN(1000))
+		set := fmt.Sprint("hsetex k ex ", 1000+r.IntN(1000), " fields 1 e", earlierWrites-step, " ", r.IntN(1000))
 		return append([]string{set}, leaving("hdel k e%d", step, size)...)
 	},
 	"sorted-set": func(r *rand.Rand, step, size int) []string {
-		lines := []string{fmt.Sprint("zadd k ", float64(step-history)/100+r.Float64(), " e", history-step)}
+		lines := []string{fmt.Sprint("zadd k ", float64(step-earlierWrites)/100+r.Float64(), " e", earlierWrites-step)}
 		if step%10 == 0 {
-			lines = append(lines, fmt.Sprint("zremrangebyscore k -inf ", float64(step-history-800)/100))
+			lines = append(lines, fmt.Sprint("zremrangebyscore k -inf ", float64(step-earlierWrites-800)/100))
 		}
 		return append(lines, leaving("zrem k e%d", step, size)...)
 	},
 	"geo": func(r *rand.Rand, step, size int) []string {
-		return append([]string{fmt.Sprint("geoadd k ", 12+2*r.Float64(), " ", 37+2*r.Float64(), " e", history-step)}, leaving("zrem k e%d", step, size)...)
+		return append([]string{fmt.Sprint("geoadd k ", 12+2*r.Float64(), " ", 37+2*r.Float64(), " e", earlierWrites-step)}, leaving("zrem k e%d", step, size)...)
 	},
 	"bloom": func(_ *rand.Rand, step, size int) []string {
 		return []string{fmt.Sprint("bf.insert k capacity ", size, " items ", step)}
@@ -181,7 +181,7 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 		}, slices.Concat(leaving("json.del k $.o.e%d", step, size), popped)...)
 	},
 	"stream": func(r *rand.Rand, step, size int) []string {
-		lines := []string{fmt.Sprint("xadd k maxlen ", max(size, history-step), " 0-", step+1, " f v")}
+		lines := []string{fmt.Sprint("xadd k maxlen ", max(size, earlierWrites-step), " 0-", step+1, " f v")}
 		if step == 0 {
 			lines = append(lines, "xgroup create k g0 0", "xgroup create k g1 0")
 		}
@@ -196,9 +196,9 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 // leaving returns the commands that remove the oldest members, which are counted down to 1, so that size of them are left at the end.
 func leaving(line string, step, size int) (lines []string) {
 	const start = 1000
-	gone := func(step int) int { return max(step-start, 0) * (history - size) / (history - start) }
+	gone := func(step int) int { return max(step-start, 0) * (earlierWrites - size) / (earlierWrites - start) }
 	for i := gone(step); i < gone(step+1); i++ {
-		lines = append(lines, fmt.Sprintf(line, history-i))
+		lines = append(lines, fmt.Sprintf(line, earlierWrites-i))
 	}
 	return lines
 }
@@ -212,7 +212,7 @@ func age(t *testing.T, f format.Number, kind string) (aged, fresh *agedTablet) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for i, size := range agedSizes {
 		key := gen.Key(kind, i)
-		for step := range history {
+		for step := range earlierWrites {
 			for _, line := range churns[kind](r, step, size) {
 				aged.run(key, line)
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -29,6 +30,7 @@ type Frozen struct {
 	*Data
 	Time      int64
 	Sizes     Sizes
+	History   history.ID
 	databases DatabaseOrder
 }
 
@@ -38,7 +40,7 @@ func (a *Applier) Freeze() *Frozen {
 	if !ok {
 		return nil
 	}
-	return &Frozen{Data: data, Time: a.state.Time, Sizes: a.state.Sizes, databases: a.state.Databases}
+	return &Frozen{Data: data, Time: a.state.Time, Sizes: a.state.Sizes, History: a.state.history.ID, databases: a.state.Databases}
 }
 
 // Page returns the items of the tablet from a cursor on, about a MiB, and the next cursor. store must show the moment of Freeze. Only
@@ -69,6 +71,9 @@ func (f *Frozen) Page(store kv.Reader, at parts.Cursor, pattern []byte) (items [
 // evaluate reads keys or libraries in the same way as the commands of clients.
 func (f *Frozen) evaluate(store kv.Reader, at parts.Cursor, pattern []byte) (items []byte, next parts.Cursor, err error) {
 	r := ReadContext{State: store, Time: f.Time, Recorded: f.Time, Databases: f.databases, Sizes: &f.Sizes}
+	if f.History != 0 { // the changes after the cut may use an expired key, as a hint does
+		r.Time, r.Recorded = 0, 0
+	}
 	replies, _ := f.Read(&r, []request.Command{request.NewCommand([]byte("_parts"), at.Append(nil), pattern)}, nil)
 	if r.Corruption != nil {
 		return nil, at, r.Corruption

@@ -34,14 +34,15 @@
 //	'w' tablet (4) node (16) boot (8) number (8)    a result too large for the head: replies (AppendReplies), sealed
 //	'w' tablet (4) node (16)                        a parked session: a deduplication table with only this one, sealed
 //
-// The stamps, marks and rejected hints of always-writable keyspaces are described in stamps.go and hint_state.go.
+// The stamps, marks and rejected hints of always-writable keyspaces are described in stamps.go and hint_state.go, and the
+// records of history in package backlog.
 //
 // Format of a log entry (numbers are uvarint unless a size is given):
 //
 //	only for a write or an eviction with keyspaces: 31 (1 byte), and their quota.Marks
 //	kind (1 byte; 1: commands, 2: expiry, 3: dismissal, 4: set the time, 5: count for a split, 6: split, 7: eviction,
 //	      8: cross-slot read, 9: set the layout, 10: move elements, 11: set the format, 12: cut for a backup,
-//	      13: remove old stamps, 14: count keyspaces;
+//	      13: remove old stamps, 14: count keyspaces, 15: set the history;
 //	      plus 128 if there was no room for more data, plus 64 if there is a limit of scripts, plus 32 if one of memory)
 //	request id: node (16 bytes), boot, number, low
 //	time (8 bytes, milliseconds since 1970)  seed (8 bytes)  maximum size of a value

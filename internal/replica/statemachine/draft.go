@@ -10,8 +10,10 @@ import (
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/recorder"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -79,6 +81,8 @@ type DraftConfig struct {
 	Behind *quota.Marks
 	// Cached is set if a client has a cache. The changes then name their writers.
 	Cached bool
+	// History is that of tablet 0. Unless it is 0, the commands are recorded.
+	History history.ID
 }
 
 const (
@@ -102,6 +106,9 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
+	}
+	if cfg.History != 0 {
+		d.context.history = recorder.New()
 	}
 	if cfg.Cached {
 		d.writers, d.context.Changed = map[string]uint64{}, d.noteWriter
@@ -213,7 +220,7 @@ func (d *Draft) Undo(to Mark) {
 }
 
 // Release frees the data and the changes. Afterwards only Scripts, Events and Failure may be called.
-func (d *Draft) Release() { d.tx, d.store = Tx{}, draftStore{} }
+func (d *Draft) Release() { d.tx, d.store, d.context.history = Tx{}, draftStore{}, nil }
 
 // Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
 func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
@@ -462,6 +469,15 @@ func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uin
 		}
 		return fn(s, hash, key, r)
 	})
+}
+
+// Aside implements recorder.View.
+func (v *draftView) Aside() (back func()) {
+	fieldsTime, inner := v.fieldsTime, v.writeView.Aside()
+	return func() {
+		v.fieldsTime = fieldsTime
+		inner()
+	}
 }
 
 // Now implements eval.View.

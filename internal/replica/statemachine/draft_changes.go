@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -110,4 +111,16 @@ func (d *Draft) swaps() (list [][2]uint8) {
 		}
 	}
 	return list
+}
+
+// Share returns the record of the batch for the tablet that carries its commands, without the other tablets. Its History is 0 while that is off.
+func (d *Draft) Share() backlog.Share {
+	if d.context.history == nil {
+		return backlog.Share{}
+	}
+	commands, lost := d.context.history.Commands()
+	if lost {
+		return backlog.Share{History: d.cfg.History, Kind: backlog.Lost}
+	}
+	return backlog.Share{History: d.cfg.History, Kind: backlog.Carrier, Commands: commands}
 }

@@ -52,8 +52,10 @@ const (
 	RemoveStamps
 	// CountKeyspaces changes State.Tally. The argument of its only command is a quota.Order.
 	CountKeyspaces
+	// SetHistory changes what the tablet keeps of its changes, and trims them. The argument of its only command is a backlog.Settings.
+	SetHistory
 
-	lastKind = CountKeyspaces
+	lastKind = SetHistory
 )
 
 // ErrEntry is wrapped by errors about log entries that cannot be decoded.

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/recorder"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -63,6 +64,8 @@ type ApplyContext struct {
 	keptChanges []keptChange // of this entry
 	hints       *hintState   // that of State, changed in place; nil outside the log
 	tally       *quota.Tally // that of State, changed in place
+	// history records the changes of keys. It is nil while history is off.
+	history *recorder.Recorder
 	// Removed, Swaps and Collections are those of State.
 	Removed     uint64
 	Swaps       *Swaps
@@ -138,6 +141,7 @@ type savepoint struct {
 	swaps       *Swaps
 	collections uint64
 	events      int
+	history     recorder.Mark
 }
 
 func (m *ApplyContext) savepoint() (p savepoint) {
@@ -150,6 +154,9 @@ func (m *ApplyContext) save(p *savepoint) {
 	p.changes, p.pages, p.size, p.kept = m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), len(m.keptChanges)
 	p.databases, p.removed, p.swaps, p.collections, p.events = m.Databases, m.Removed, m.Swaps, m.Collections, len(m.Events)
 	p.sizes, p.tally = m.Sizes, m.tally.Mark()
+	if m.history != nil {
+		p.history = m.history.Mark()
+	}
 	if m.upper.begun > 0 || p.upper.begun > 0 { // otherwise both are zero
 		p.upper = m.upper
 	}
@@ -163,6 +170,9 @@ func (m *ApplyContext) rollback(p savepoint) {
 	m.rollbackKept(p.kept)
 	m.tally.Rollback(p.tally)
 	m.Events = m.Events[:p.events]
+	if m.history != nil {
+		m.history.Rollback(p.history)
+	}
 }
 
 // ReadContext is the context of a read.

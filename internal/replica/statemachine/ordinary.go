@@ -7,5 +7,5 @@ func IsOrdinary(b []byte) bool {
 		return false
 	}
 	kind := Kind(b[0] &^ headFlags)
-	return kind == Write || kind == Expiry || kind == Eviction || b[0] == headKeyspaces
+	return kind == Write || kind == Expiry || kind == Eviction || kind == SetHistory || b[0] == headKeyspaces
 }

@@ -6,8 +6,20 @@ import (
 	"math"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
+
+// EndHistory switches the history of a recovered tablet off, and returns the change that deletes its records. The log may have lost
+// entries that readers have seen, and will use their indexes again.
+func (s *State) EndHistory() (ops []kv.Op) {
+	if s.history.ID != 0 {
+		all := backlog.Range(s.slots)
+		ops = []kv.Op{{Kind: kv.DeleteRange, Key: all[0], Value: all[1]}}
+	}
+	s.history = backlog.State{}
+	return ops
+}
 
 // Part returns the state of tablet to, which takes over some slots from the stored replica of tablet from with the state
 // s. It also returns copies of the results and marks that tablet to needs. It is for recovery, where replicas of different tablets

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -209,13 +210,19 @@ func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
 		changes, err := a.storedChanges(d, parts)
 		switch {
 		case err == nil:
+			recording := m.history
+			m.history = nil // the coordinator has recorded the commands
 			d.replay(m, &changes)
+			m.history = recording
 			version = m.Index
 		case a.lostForGood():
 			m.rollback(before)
 			m.CorruptCount++
 		default:
 			a.tx.fail(err)
+		}
+		if h := &a.state.history; h.ID != 0 {
+			h.Add(a.historyEntry(), h.RecordOf(f.Batch, changes.History))
 		}
 	}
 	for i := range parts {
@@ -241,7 +248,25 @@ func (a *Applier) storedChanges(d *Data, parts uint32) (txn.Changes, error) {
 	}
 	c, err := txn.DecodeChanges(encoded)
 	if err != nil {
-		return c, fmt.Errorf("%w: the changes of a transaction: %w", kv.ErrCorrupt, err)
+		return txn.Changes{}, fmt.Errorf("%w: the changes of a transaction: %w", kv.ErrCorrupt, err)
 	}
 	return c, nil
+}
+
+// Changes implements command.Historian. It waits for no locks.
+func (v *readView) Changes(query, out []byte) []byte {
+	start, until := len(out), v.now
+	if v.locks != nil { // the batch may be acknowledged, but not before its time, with which its changes begin
+		k := batchKey(v.data.first, storedChanges, 0)
+		if changes := (readState{v.r.State, v}).value(k); changes != nil {
+			r := codec.NewReader(changes)
+			until = min(until, int64(r.Uvarint()))
+		}
+	}
+	out, err := backlog.Answer(v.r.State, v.data.first, until, query, out)
+	if err != nil {
+		v.fail(err)
+	}
+	v.work += (len(out) - start) / pageBytesPerWork
+	return out
 }

@@ -186,7 +186,9 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	a.splitParked(uint32(o.Upper))
 	a.copyLibraries(lower.First, upper.First)
 	a.copyMarks(lower.First, upper.First)
+	history := s.history.Split(a.historyEntry(), upper.First)
 	next := *s
+	next.history = history
 	next.hints = s.hints.upperHalf()
 	next.dedup, next.Sizes, next.slots, next.upper = s.dedup.clone(), sizes, upper, upperCount{}
 	s.Sizes, s.slots, s.upper = left, lower, upperCount{}

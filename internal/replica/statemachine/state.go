@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/backlog"
 )
 
 // State is the part of a tablet's replicated state that each replica keeps in memory. The tablet's head stores it
@@ -48,6 +49,8 @@ type State struct {
 	batch batchState `split:"copy"`
 	// hints is zero unless the tablet has had an always-writable keyspace. See hintState.upperHalf for splits.
 	hints hintState `split:"own"`
+	// history is zero unless history was ever on.
+	history backlog.State `split:"own"`
 	// slots are the slots of the tablet. They are empty for the system group.
 	slots slot.Range   `split:"own"`
 	upper upperCount   `split:"own"`
@@ -93,6 +96,12 @@ func (s *State) Partitioned() bool { return !s.slots.Empty() }
 // Layout returns the layout of the tablet.
 func (s *State) Layout() *slot.Layout { return s.layout }
 
+// History returns the state of the tablet's history. The caller must not modify it.
+func (s *State) History() *backlog.State { return &s.history }
+
+// withHistory is added to the encoded format if the state of the history follows it.
+const withHistory = 1 << 31
+
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
 // sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps, the batchState,
@@ -104,10 +113,19 @@ func (s *State) AppendPartition(dst []byte) []byte {
 	}
 	dst = appendKept(s.appendLayout(u.sizes.append(dst)), s.kept)
 	if s.raised != 0 {
-		if s.tally == nil {
-			dst = binary.AppendUvarint(dst, uint64(s.raised))
-		} else {
-			dst = s.tally.Append(binary.AppendUvarint(dst, uint64(s.raised|withTally)))
+		flagged := s.raised
+		if s.tally != nil {
+			flagged |= withTally
+		}
+		if s.history != (backlog.State{}) {
+			flagged |= withHistory
+		}
+		dst = binary.AppendUvarint(dst, uint64(flagged))
+		if flagged&withTally != 0 {
+			dst = s.tally.Append(dst)
+		}
+		if flagged&withHistory != 0 {
+			dst = s.history.Append(dst)
 		}
 		dst = s.Swaps.append(dst)
 		dst = s.hints.append(binary.AppendUvarint(s.batch.append(dst), s.dedup.parked))
@@ -131,6 +149,9 @@ func (s *State) DecodePartition(r *codec.Reader) {
 		s.raised = format.Number(r.Uvarint32())
 		if s.raised&withTally != 0 {
 			s.raised, s.tally = s.raised&^withTally, quota.DecodeTally(r)
+		}
+		if s.raised&withHistory != 0 {
+			s.raised, s.history = s.raised&^withHistory, backlog.DecodeState(r)
 		}
 		if !s.raised.Has(format.TabletFormats) {
 			r.Fail()

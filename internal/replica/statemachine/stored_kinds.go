@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -20,6 +21,7 @@ var storedKinds = map[byte]storedKind{
 	prefixBatch:           {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixLedger:          {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixStamp:           {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
+	backlog.Prefix:        {bySlot, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixHints:           {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 	prefixResult:          {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 }

@@ -122,7 +122,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 		}
 	case statemachine.Dismissal:
 		return g.applyDismissal(&e)
-	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat, statemachine.CountKeyspaces:
+	case statemachine.CountSplit, statemachine.CrossSlot, statemachine.MoveElements, statemachine.SetFormat, statemachine.CountKeyspaces, statemachine.SetHistory:
 		return nil
 	case statemachine.SetLayout:
 		g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)

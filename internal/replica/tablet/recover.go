@@ -216,7 +216,7 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 	if err != nil {
 		return nil, fmt.Errorf("tablet %d: %w", tablet, err)
 	}
-	w := &kv.Write{}
+	w := &kv.Write{State: h.state.EndHistory()}
 	for i := range parts {
 		r := &parts[i]
 		state, results, err := h.state.Part(store, tablet, r.Tablet, r.Slots)

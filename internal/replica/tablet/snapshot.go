@@ -55,7 +55,7 @@ func (g *Group) Snapshot() (*OutgoingSnapshot, error) {
 	}
 	return &OutgoingSnapshot{
 		Head: g.head.append(nil), Position: g.head.applied, view: view,
-		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size: g.head.state.Sizes.Bytes.Total(),
+		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size: g.head.state.Sizes.Bytes.Total() + g.head.state.History().Size(),
 	}, nil
 }
 
@@ -163,7 +163,7 @@ func NewIncomingSnapshot(tablet uint32, node ident.NodeID, m statemachine.Machin
 	}
 	return &IncomingSnapshot{
 		tablet: tablet, machine: h.state.MachineFor(m), created: m, store: store, head: bytes.Clone(head),
-		position: h.applied, size: h.state.Sizes.Bytes.Total(), moveSize: moveBytes,
+		position: h.applied, size: h.state.Sizes.Bytes.Total() + h.state.History().Size(), moveSize: moveBytes,
 	}, nil
 }
 

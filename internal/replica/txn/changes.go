@@ -24,7 +24,11 @@ type Changes struct {
 	// Stamps are those that the batch sets for keys of always-writable keyspaces. Stamped has bit i set if it sets that of database i.
 	Stamps  []Stamp
 	Stamped uint16
+	// History is the encoded backlog.Share, or empty while history is off. If there is one, Stamped is encoded with hasHistory.
+	History []byte
 }
+
+const hasHistory = 1 << record.Databases
 
 // Stamp names a stamp of a key in a slot, or of one of its fields. Package statemachine defines the name.
 type Stamp struct {
@@ -76,12 +80,12 @@ const (
 
 // Empty reports whether there are no changes.
 func (c *Changes) Empty() bool {
-	return c.Cleared|c.Stamped == 0 && len(c.Keys)+len(c.Swaps)+len(c.Stamps) == 0 && !c.NewLibraries
+	return c.Cleared|c.Stamped == 0 && len(c.Keys)+len(c.Swaps)+len(c.Stamps)+len(c.History) == 0 && !c.NewLibraries
 }
 
 // Append appends the encoded changes.
 func (c *Changes) Append(dst []byte) []byte {
-	dst = appendNumbers(slices.Grow(dst, c.size()), uint64(c.Time), uint64(c.Cleared), uint64(len(c.Keys)))
+	dst = appendNumbers(slices.Grow(dst, c.size()+len(c.History)), uint64(c.Time), uint64(c.Cleared), uint64(len(c.Keys)))
 	for i := range c.Keys {
 		k := &c.Keys[i]
 		dst = appendNumbers(appendRecord(k.Key.append(dst), k.Record), uint64(k.Elements), uint64(len(k.Edits)))
@@ -94,9 +98,12 @@ func (c *Changes) Append(dst []byte) []byte {
 		dst = appendNumbers(dst, uint64(s[0]), uint64(s[1]))
 	}
 	dst = appendElements(appendNumbers(dst, bit(c.NewLibraries)), c.Libraries)
-	dst = appendNumbers(dst, uint64(c.Stamped), uint64(len(c.Stamps)))
+	dst = appendNumbers(dst, uint64(c.Stamped)|hasHistory*bit(len(c.History) > 0), uint64(len(c.Stamps)))
 	for _, s := range c.Stamps {
 		dst = codec.AppendBlob(appendNumbers(dst, uint64(s.Slot)), s.Name)
+	}
+	if len(c.History) > 0 {
+		dst = codec.AppendBlob(dst, c.History)
 	}
 	if c.hasWriters() {
 		for i := range c.Keys {
@@ -137,8 +144,14 @@ func DecodeChanges(b []byte) (Changes, error) {
 		return [2]uint8{uint8(below(&r, record.Databases)), uint8(below(&r, record.Databases))}
 	})
 	c.NewLibraries, c.Libraries = decodeBool(&r), decodeElements(&r)
-	c.Stamped = uint16(below(&r, 1<<record.Databases))
+	stamped := below(&r, 2*hasHistory)
+	c.Stamped = uint16(stamped)
 	c.Stamps = decodeList(&r, func() Stamp { return Stamp{uint16(below(&r, slot.Count)), r.Blob()} })
+	if stamped&hasHistory != 0 {
+		if c.History = r.Blob(); len(c.History) == 0 {
+			r.Fail()
+		}
+	}
 	if len(r.Rest()) > 0 {
 		for i := range c.Keys {
 			c.Keys[i].Writer = r.Uint64()

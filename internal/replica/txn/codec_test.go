@@ -47,7 +47,7 @@ func examples() [][]byte {
 		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}, {Key: Key{15, "stranded", false, 16384}}}}).Append(nil),
 		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
 		p.Append(nil),
-		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15}).Append(nil),
+		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15, []byte("share")}).Append(nil),
 		Finish{id, true}.Append(nil),
 		Question{id, 1024}.Append(nil),
 		AppendPositions(nil, []Position{{1024, 2048, 7, 8}}),

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving/participant"
 )
@@ -106,6 +107,7 @@ func (c *Coordinator) begin() {
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
+	cfg.History = tablet.HistoryOf(c.group).ID
 	b.draft = statemachine.NewDraft(cfg)
 	b.scriptLimit = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit)
 	if limit := b.draft.Memory().Limit; limit > 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
@@ -31,6 +32,9 @@ func (b *batch) decide() {
 		return
 	}
 	b.divide(changes)
+	if share := b.draft.Share(); share.History != 0 && (!changes.Empty() || len(share.Commands) > 0) {
+		b.divideHistory(share)
+	}
 	b.prepare()
 }
 
@@ -73,6 +77,23 @@ func (b *batch) divide(all txn.Changes) {
 		p := b.data.part(b.data.slots.Tablet(s.Slot))
 		p.changes.Stamps = append(p.changes.Stamps, s)
 	}
+}
+
+// divideHistory gives the commands of the batch to the tablet with the most changed keys, and a part to each other one that will prepare
+// it. One that was only read needs it too: Prepare deletes an expired key in its old place, and that must precede its creation in the new one.
+func (b *batch) divideHistory(share backlog.Share) {
+	used := slices.DeleteFunc(slices.Clone(b.asked), func(p *part) bool { return len(p.checks()) == 0 && !b.data.usedAll })
+	if len(used) == 0 {
+		return
+	}
+	carrier := slices.MaxFunc(used, func(p, q *part) int { return len(p.changes.Keys) - len(q.changes.Keys) })
+	other := (&backlog.Share{History: share.History, Kind: backlog.Part, Tablets: []uint32{carrier.tablet()}}).Append(nil)
+	for _, p := range used {
+		if p != carrier {
+			p.changes.History, share.Tablets = other, append(share.Tablets, p.tablet())
+		}
+	}
+	carrier.changes.History = share.Append(nil)
 }
 
 // prepare sends a Prepare to each tablet that was used, and releases the others.

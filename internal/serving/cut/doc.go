@@ -20,6 +20,8 @@
 // Safety depends on these rules and the confirmation. The hold and the pause only make success likely, and end by themselves. If a tablet
 // does not confirm, the cut is repeated, up to maxAttempts times.
 //
+// A reader of the history gets its first cursor from the same protocol, as the backup 0, which has no snapshots.
+//
 // # The copy
 //
 // Any node reads pages of a snapshot at any replica. A snapshot does not depend on its replica, so it survives splits and moves. It

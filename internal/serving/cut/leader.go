@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -23,6 +25,7 @@ const (
 	probe
 	hold
 	confirm
+	mark // like begin, for a cursor of the history. It is the cut of the backup 0, and the index tells its callers apart
 )
 
 // order is the argument of a request.
@@ -44,12 +47,16 @@ func (o order) command() request.Command {
 func decodeOrder(b []byte) (o order, ok bool) {
 	r := codec.NewReader(b)
 	o = order{step(r.Byte()), r.Uvarint(), r.Uvarint(), r.Uvarint()}
-	return o, r.Done() && o.step >= begin && o.step <= confirm && o.backup != 0
+	return o, r.Done() && o.step >= begin && o.step <= mark && (o.step != begin || o.backup != 0)
 }
 
 // Begin returns the read with which tablet 0 is asked for the cut of a backup, whose number is not 0. The reply is null while the cut
 // is under way; the caller then asks again. In the end it is an admin.Cut as JSON, or an error.
 func Begin(backup uint64) request.Command { return order{step: begin, backup: backup}.command() }
+
+// Mark is like Begin for a cut that only yields a cursor: no replica keeps a snapshot, and a backup may be running. The caller chooses a
+// random number.
+func Mark(caller uint64) request.Command { return order{step: mark, index: caller}.command() }
 
 // IsRequest reports whether reads are for Serve.
 func IsRequest(commands []request.Command) bool {
@@ -65,6 +72,9 @@ func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waite
 	switch o.step {
 	case begin:
 		w.Ended(request.Done, [][]byte{n.begin(g, o.backup)})
+		return request.Accepted
+	case mark:
+		w.Ended(request.Done, [][]byte{n.mark(g, o.index)})
 		return request.Accepted
 	case hold:
 		outcome := g.ProposeCut(n.now, o.backup, o.attempt, w)
@@ -95,6 +105,24 @@ func (n *Node) begin(g *tablet.Group, backup uint64) []byte {
 		return resp.AppendNull(nil)
 	}
 	return n.maker.result
+}
+
+// maxMarks bounds the cuts for cursors that wait, or whose results are kept.
+const maxMarks = 64
+
+// mark begins the cut for a caller of Mark unless it has begun, and returns the reply.
+func (n *Node) mark(g *tablet.Group, caller uint64) []byte {
+	i := slices.IndexFunc(n.marks, func(m *maker) bool { return m.caller == caller })
+	switch {
+	case i >= 0 && !n.marks[i].running():
+		return n.marks[i].result
+	case i >= 0:
+	case len(n.marks) == maxMarks && n.marks[0].running():
+		return resp.AppendError(nil, "TRYAGAIN too many readers ask for a first cursor")
+	default:
+		n.marks = append(n.marks[max(len(n.marks)+1-maxMarks, 0):], &maker{host: n.host, leader: g, term: g.Term(), caller: caller})
+	}
+	return resp.AppendNull(nil)
 }
 
 // doubtFor is how long the other nodes have to tell that a backup has ended.
@@ -141,8 +169,9 @@ func (all holds) release(g *tablet.Group, backup, attempt uint64) {
 
 // confirmed is the reply of a tablet that confirms its Cut.
 type confirmed struct {
-	Layout uint64          `json:"layout"`
-	Tablet admin.CutTablet `json:"tablet"`
+	Layout  uint64          `json:"layout"`
+	Tablet  admin.CutTablet `json:"tablet"`
+	History history.ID      `json:"history,omitempty"`
 }
 
 // confirmation completes the answer to confirm, after a read that has confirmed the leader.
@@ -165,7 +194,7 @@ func (w *confirmation) Ended(o request.Outcome, _ [][]byte) {
 		reply = mustMarshal(confirmed{c.Layout().Number(), admin.CutTablet{
 			Slots: [2]int{int(c.Slots().First), int(c.Slots().Last())}, Index: int64(c.Index), TimeMillis: c.Time,
 			Keys: c.Sizes.Keys.Total(), Bytes: c.Sizes.Bytes.Total(), Nodes: followersFirst(w.group.Descriptor(), w.node.self),
-		}})
+		}, c.History})
 	}
 	w.Waiter.Ended(o, [][]byte{reply})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -27,6 +28,7 @@ type maker struct {
 	leader *tablet.Group
 	term   uint64
 	backup uint64
+	caller uint64 // of Mark
 
 	attempt  uint64
 	slots    *slot.Map // the tablets of this attempt
@@ -117,12 +119,17 @@ func indexOf(r *request.Request) uint64 {
 func (m *maker) finish(now time.Duration) {
 	cut := admin.Cut{Attempts: int(m.attempt)}
 	var layout uint64
+	var cursor history.Cursor
 	for i, r := range m.requests {
 		var c confirmed
 		err := json.Unmarshal(r.Replies[0], &c)
 		if i == 0 {
-			layout = c.Layout
+			layout, cursor.History = c.Layout, c.History
 		}
+		if c.History != cursor.History {
+			cursor.History = 0
+		}
+		cursor.Tablets = append(cursor.Tablets, history.Position{Tablet: r.Tablet, Index: uint64(c.Tablet.Index)})
 		switch slots := m.slots.At(i); {
 		case err != nil:
 			m.repeat(now, fmt.Sprintf("tablet %d has changed before all others were ready", r.Tablet))
@@ -132,6 +139,9 @@ func (m *maker) finish(now time.Duration) {
 			return
 		}
 		cut.Tablets = append(cut.Tablets, c.Tablet)
+	}
+	if cursor.History != 0 {
+		cut.Cursor = cursor.String()
 	}
 	m.requests, m.result = nil, resp.AppendBulk(nil, mustMarshal(cut))
 }

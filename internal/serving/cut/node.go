@@ -40,7 +40,8 @@ type Node struct {
 	out  *wire.Outbox
 	now  time.Duration
 
-	maker *maker // the latest cut that this node has begun, or nil
+	maker *maker   // the latest cut that this node has begun, or nil
+	marks []*maker // the latest cuts for cursors, the oldest first
 	// doubtUntil is the end of the wait for word that the running backup has ended.
 	doubtUntil time.Duration
 	holds      holds
@@ -69,16 +70,26 @@ func (n *Node) Tick() {
 
 // Busy reports whether Tick has to be called without a pause. Otherwise every few seconds is enough.
 func (n *Node) Busy() bool {
-	return len(n.holds)+len(n.readers.asked)+len(n.readers.pace.waiting) > 0 || n.maker.running()
+	return len(n.holds)+len(n.readers.asked)+len(n.readers.pace.waiting) > 0 || n.current().running()
 }
 
 // HasWork reports whether Step has something to do.
-func (n *Node) HasWork() bool { return n.maker.due(n.now) }
+func (n *Node) HasWork() bool { return n.current().due(n.now) }
+
+// current returns the cut whose turn it is, or nil. Two at a time would spoil each other.
+func (n *Node) current() *maker {
+	for _, m := range n.marks {
+		if m.running() && (m.attempt > 0 || !n.maker.running()) {
+			return m
+		}
+	}
+	return n.maker
+}
 
 // Step sends the next requests of the cut that this node makes.
 func (n *Node) Step() {
 	if n.HasWork() {
-		n.maker.step(n.now)
+		n.current().step(n.now)
 	}
 }
 

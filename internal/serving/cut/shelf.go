@@ -57,7 +57,7 @@ func (s *shelf) open(now time.Duration, cuts []*tablet.Cut) {
 	v := &view{store, 1}
 	defer v.release()
 	for _, c := range cuts {
-		if slices.Contains(s.ended, c.Backup) {
+		if c.Backup == 0 || slices.Contains(s.ended, c.Backup) {
 			continue
 		}
 		if all := s.tablets[c.Tablet]; len(all) == maxSnapshots {

@@ -1,0 +1,141 @@
+package recorder
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// asSent records the write itself.
+func (c *call) asSent() {
+	s := c.spec
+	if s.Container != nil {
+		s = s.Container
+	}
+	c.add(s.Name, c.args[1:]...)
+}
+
+// expiry records the expiry that the key has now.
+func (c *call) expiry() {
+	switch k := &c.changes[len(c.changes)-1]; {
+	case k.deleted:
+		c.add("DEL", k.key)
+	case k.record.ExpireAt == 0:
+		c.add("PERSIST", k.key)
+	default:
+		c.add("PEXPIREAT", k.key, number(k.record.ExpireAt))
+	}
+}
+
+// renamed records a RENAME, because a large value takes no time to get another key.
+func (c *call) renamed() { c.add("RENAME", c.args[1], c.args[2]) }
+
+// parsedReply returns the reply of the write.
+func (c *call) parsedReply() resp.Value {
+	v, _, err := resp.Parse(c.reply)
+	if err != nil {
+		panic(err) // the evaluation has built it
+	}
+	return v
+}
+
+// poppedOne returns the form of a write that takes an element from the first of its keys that has one.
+func poppedOne(name string) form {
+	return form{after: func(c *call) { c.add(name, c.changes[0].key) }}
+}
+
+// poppedSeveral returns the form of LMPOP or ZMPOP, whose arguments end with the end of the collection and perhaps with a count. near is
+// the word for the end at which atNear pops.
+func poppedSeveral(near, atNear, atFar string) form {
+	return form{after: func(c *call) {
+		end, name := len(c.args)-1, atFar
+		if _, counted := resp.ParseInt(c.args[end]); counted {
+			end -= 2
+		}
+		if eval.EqualFold(c.args[end], near) {
+			name = atNear
+		}
+		c.add(name, c.changes[0].key, number(int64(len(c.parsedReply().Elems[1].Elems))))
+	}}
+}
+
+// elementMoved records LMOVE.
+func (c *call) elementMoved() {
+	pop, push := "RPOP", "RPUSH"
+	if eval.EqualFold(c.args[3], "left") {
+		pop = "LPOP"
+	}
+	if eval.EqualFold(c.args[4], "left") {
+		push = "LPUSH"
+	}
+	c.moveElement(pop, push)
+}
+
+// moveElement records the push first, so that a list which rotates its only element keeps its expiry.
+func (c *call) moveElement(pop, push string) {
+	c.add(push, c.args[2], c.parsedReply().Text)
+	c.add(pop, c.args[1])
+}
+
+// membersPopped records SPOP.
+func (c *call) membersPopped() {
+	reply := c.parsedReply()
+	if len(c.args) == 2 {
+		c.add("SREM", c.args[1], reply.Text)
+	}
+	for some := range slices.Chunk(reply.Elems, maxListed) {
+		members := make([][]byte, len(some))
+		for i := range some {
+			members[i] = some[i].Text
+		}
+		c.emitList(c.database, "SREM", c.args[1:2], members)
+	}
+}
+
+// maxListed bounds the elements in one rewritten command, because a server bounds the arguments of a request.
+const maxListed = 4096
+
+// memberMoved records SMOVE.
+func (c *call) memberMoved() {
+	if !bytes.Equal(c.args[1], c.args[2]) {
+		c.add("SREM", c.args[1], c.args[3])
+		c.add("SADD", c.args[2], c.args[3])
+	}
+}
+
+// documentsSet records JSON.MSET.
+func (c *call) documentsSet() {
+	for triple := range slices.Chunk(c.args[1:], 3) {
+		c.add("JSON.SET", triple...)
+	}
+}
+
+// countLeaves notes the size of the ledger with the key of the write.
+func (c *call) countLeaves() {
+	c.inspect(c.database, func(eval.View) {
+		if l, _ := c.view.(command.LedgerKeeper).Ledger(c.args[1]); l != nil { //nolint:forcetypeassert // the views of tablets are
+			c.count = l.Size()
+		}
+	})
+}
+
+// leavesAdded records the new leaves of a ledger as a restore stores them, because they have the time of the write.
+func (c *call) leavesAdded() {
+	c.inspect(c.database, func(eval.View) {
+		l, _ := c.view.(command.LedgerKeeper).Ledger(c.args[1]) //nolint:forcetypeassert // as in countLeaves
+		for n := c.count; n < l.Size(); n++ {
+			leaf := l.Leaf(n)
+			if leaf == nil { // it is damaged
+				c.lost = true
+				return
+			}
+			if n == 0 {
+				c.add("QUORD.LEDGER", word("ADD"), word(l.Prefix), word(l.ID.String()))
+			}
+			c.add("QUORD.LEAF", word(l.Prefix), leaf.Encode(), l.Value(n))
+		}
+	})
+}
