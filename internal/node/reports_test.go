@@ -29,7 +29,7 @@ func TestReportsCoverOtherNodes(t *testing.T) {
 	v.get("/console/slowlog", 200, `"args":["SET","slow\\x1b","v"]`, `"node":"`+id, none)
 	v.get("/console/clients", 200, `"name":"\u003cworker\u003e"`, `"last_command":"flushdb"`, none)
 	v.get("/console/figures", 200, `"node":"`+id[:8], `{"name":"flushdb","calls":1,"rejected":0,"failed":0,`, `"connections":1,`, none)
-	want := fmt.Sprintf("in database 0 by default from %s at node %s", c.conn.LocalAddr(), id[:8])
+	want := fmt.Sprintf("in database 0 by user default from %s at node %s", c.conn.LocalAddr(), id[:8])
 	for stream := bufio.NewScanner(v.send("GET", "/console/stream", "").Body); !strings.Contains(stream.Text(), want); {
 		if !stream.Scan() {
 			t.Fatalf("the events lack %q: %v", want, stream.Err())

@@ -94,7 +94,7 @@ func TestConsole(t *testing.T) {
 
 	b.open("overview")
 	b.sees("#events", `(?s)A split.*has joined.*is down`)
-	b.sees("#events", `CONFIG SET slowlog-log-slower-than 0 by default from 127\.0\.0\.1:\d+ at node [0-9a-f]{8}`)
+	b.sees("#events", `CONFIG SET slowlog-log-slower-than 0 by user default from 127\.0\.0\.1:\d+ at node [0-9a-f]{8}`)
 	b.sees("#health", "^Healthy")
 	b.sees("#figures", `6 of 7(?s).*2,002`)
 	b.sees("#chart-latency", `p99\.9\s*[\d.]+ m?s`)
@@ -140,7 +140,7 @@ func browseData(b *browser) {
 
 func browseMachines(b *browser, dead *cluster.Node) {
 	b.open("machines")
-	b.sees("#usage-of-nodes", `up\s+[\d.]+ [KM]iB [\d.]+ \w+ free of [\d.]+ \w+\s+[\d.]+ MiB .*\s+\d+ % of \d+ %\s+\d+ of [\d,]+\s+[\d.]+ (s|min)`)
+	b.sees("#usage-of-nodes", `up\s+[\d.]+ [KM]iB stored\s+[\d.]+ \w+ free of .*\s+[\d.]+ MiB\s+with .*\s+\d+ %\s+of \d+ %\s+\d+\s+of [\d,]+\s+[\d.]+ (s|min)`)
 	b.sees("#usage-of-nodes", regexp.QuoteMeta(dead.Addr)+`\s+north\s+down\s+No figures: it is down`)
 	b.press(`#tablet-order [data-id=slots]`, "\r")
 	b.sees("#tablets tbody", `^\s*0–\d+\s+[\d.]+ (Ki)?B`)
@@ -149,7 +149,7 @@ func browseMachines(b *browser, dead *cluster.Node) {
 
 func browseActivity(b *browser, dead *cluster.Node) {
 	b.open("activity")
-	b.sees("#commands", `hincrby\s+[\d,]+\s+[1-9][\d.]*\s+[\d.]+ ms`)
+	b.sees("#commands", `hincrby\s+[\d,]+\s+[\d.]*[1-9][\d.]*\s+[\d.]+ m?s`)
 	b.sees("#slowlog", `(?i)hincrby user:|get session:`)
 	b.sees("#clients", `default\s+127\.0\.0\.1\s+go-redis`)
 	for _, part := range []string{"#commands", "#slowlog", "#clients"} {

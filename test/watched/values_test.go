@@ -20,6 +20,7 @@ import (
 func (b *browser) choose(key string) {
 	b.t.Helper()
 	b.press("#search [name=prefix]", key[:min(len(key), 20)]+"\r")
+	b.sees("#page", "^Page 1: 1 key$")
 	b.press(`#keys button[data-id="`+base64.RawURLEncoding.EncodeToString([]byte(key))+`"]`, "\r")
 }
 

@@ -74,7 +74,7 @@ func (c *Console) changeEvents(v *server.Visitor) []event {
 			e.Text = fmt.Sprintf("in database %d ", change.Database)
 		}
 		if change.User != "" {
-			e.Text += fmt.Sprintf("by %s from %s ", display(change.User, maxText), display(cmp.Or(change.Addr, "this machine"), maxText))
+			e.Text += fmt.Sprintf("by user %s from %s ", display(change.User, maxText), display(cmp.Or(change.Addr, "this machine"), maxText))
 		}
 		e.Text += "at node " + shortID(change.Node)
 		if change.Count > 1 {

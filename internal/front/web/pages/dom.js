@@ -56,8 +56,8 @@ export function table(headings, rows) {
  * @param {string} text
  * @param {Child} remark
  */
-export const meter = (value, limit, text, remark) => html("div", { class: "meter" }, text, " ", html("small", { class: "quiet" }, remark),
-  limit > 0 && html("progress", { value, max: limit, class: value >= 0.9 * limit ? "warn" : "" }));
+export const meter = (value, limit, text, remark) => html("div", { class: "meter" }, text,
+  limit > 0 && html("progress", { value, max: limit, class: value >= 0.9 * limit ? "warn" : "" }), html("small", { class: "quiet" }, remark));
 
 /** @param {string} text */
 export const code = (text) => html("code", {}, text);

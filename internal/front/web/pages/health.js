@@ -65,13 +65,14 @@ const moving = ({ keys, moved, cancelled, problem }) => [
 /**
  * Returns the remarks on the prefixes that the cluster has learned or could learn. A prefix is not part of a sentence, whose backticks are marks.
  * @param {Status} status
- * @returns {Child[][]}
  */
 function families({ families: f }) {
+  if (!f) return [];
   const names = state.proposed.flatMap((prefix, i) => [i > 0 && ", ", code(prefix)]);
+  const learned = f.learned === 1 ? "one prefix" : `${count(f.learned)} prefixes`;
   return [
-    ...(f?.learned ? [[`The cluster has learned to keep the keys of ${f.learned === 1 ? "one prefix" : `${count(f.learned)} prefixes`} together: see `, html("a", { href: "#data" }, "Data"), "."]] : []),
-    ...(f && names.length > 0 ? [["Commands use several keys of ", ...names, " together. ", ...sentence(f.advice)]] : []),
+    f.learned > 0 && note(`The cluster has learned to keep the keys of ${learned} together: see `, html("a", { href: "#data" }, "Data"), "."),
+    names.length > 0 && note("Commands use several keys of ", ...names, " together. ", ...sentence(f.advice)),
   ];
 }
 
@@ -83,12 +84,12 @@ export function describeHealth() {
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
   const reasons = status.why.filter((text) => !text.includes("If it is gone for good")); // advice says the same, with the time left
   const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
-  const items = [...remarks.map(sentence), ...families(status)];
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),
-    items.length > 0 && html("ul", {}, ...items.map((item) => html("li", {}, ...item))),
+    remarks.length > 0 && html("ul", {}, ...remarks.map((text) => html("li", {}, ...sentence(text)))),
     ...advice(),
+    ...families(status),
     ...work(state.health),
   ];
 }

@@ -1,7 +1,7 @@
 // The view Nodes: what each node uses of its machine, and the tablets.
 
 import { byId, fill, html, meter, note, onChoice, problem, table } from "./dom.js";
-import { bytes, count, duration, plural, rounded } from "./format.js";
+import { bytes, count, duration, rounded } from "./format.js";
 import { badge, members, stateOf } from "./nodes.js";
 import { poll } from "./poll.js";
 import { state } from "./stream.js";
@@ -21,8 +21,8 @@ let drawn = [];
  * @param {NodeFigures} n
  */
 const cells = (n) => [
-  meter(n.disk_bytes - n.disk_free, n.disk_bytes, bytes(n.store_bytes), n.disk_bytes > 0 && `${bytes(n.disk_free)} free of ${bytes(n.disk_bytes)}`),
-  meter(n.resident, 1.25 * n.memory_budget + 64e6, bytes(n.resident), `--memory ${bytes(n.memory_budget)}`),
+  meter(n.disk_bytes - n.disk_free, n.disk_bytes, `${bytes(n.store_bytes)} stored`, n.disk_bytes > 0 && `${bytes(n.disk_free)} free of ${bytes(n.disk_bytes)}`),
+  meter(n.resident, 1.25 * n.memory_budget + 64e6, bytes(n.resident), `with --memory ${bytes(n.memory_budget)}`), // the bound of the process
   meter(n.busy, n.processors, `${Math.round(100 * n.busy)} %`, `of ${100 * n.processors} %`),
   meter(n.connections, n.max_connections, count(n.connections), `of ${count(n.max_connections)}`),
   duration(Math.max(n.uptime_ms, 1000)),
@@ -52,7 +52,7 @@ function drawTablets() {
     html("span", { class: "badges" }, ...t.replicas.map(badge))]);
   fill(byId("tablets"), state.refused.tablets ? note(state.refused.tablets) :
     table(["Slots", "#Size", "#Keys", "#Reads/s", "#Writes/s", "#Processor", "Replicas, leader first"], rows));
-  fill(byId("tablet-count"), shown.length < state.tablets.length ? `the first ${shown.length} of ${count(state.tablets.length)}` : plural(shown.length, "tablet"));
+  fill(byId("tablet-count"), shown.length < state.tablets.length ? `the first ${shown.length} of ${count(state.tablets.length)}` : `all ${shown.length}`);
   for (const button of byId("tablet-order").querySelectorAll("button")) button.ariaPressed = String(button.dataset.id === order);
 }
 

@@ -3,8 +3,8 @@
 import { html, svg } from "./dom.js";
 import { state } from "./stream.js";
 
-/** The hues leave out red, which means a failure. Neighbours in this list differ much, because they go to the nodes of one zone. */
-const hues = [255, 68, 168, 310, 125, 215, 345, 95, 285, 190];
+/** The lightness and the hue of each colour. Red is left out, because it means a failure. */
+const palette = [[0.6, 258], [0.72, 60], [0.66, 165], [0.58, 308], [0.84, 100], [0.8, 210], [0.78, 345], [0.52, 135], [0.5, 70], [0.78, 285]];
 /** The outlines of the zones' marks, with a radius of about 1: a circle, a square, a triangle, a diamond, a triangle on its tip, a cross. */
 const shapes = ["M-1 0a1 1 0 1 0 2 0a1 1 0 1 0-2 0z", "M-.88-.88h1.76v1.76h-1.76z", "M0-1.15l1.15 2h-2.3z", "M0-1.2l1.2 1.2l-1.2 1.2l-1.2-1.2z",
   "M0 1.15l1.15-2h-2.3z", "M-.4-1.1h.8v.7h.7v.8h-.7v.7h-.8v-.7h-.7v-.8h.7z"];
@@ -20,6 +20,11 @@ export const isGone = (member) => member.state === "suspect" || member.state ===
 let marks = new Map();
 /** @type {Members | undefined} */
 let marked;
+/**
+ * The position of each node that the page has seen, so that a join changes no colour.
+ * @type {Map<string, number>}
+ */
+const turns = new Map();
 
 /**
  * Returns a node's mark. Each node has a colour, and each zone a shape.
@@ -30,10 +35,11 @@ export function markOf(id) {
     marked = state.members;
     const all = members();
     const zones = [...new Set(all.map((m) => m.zone))];
-    marks = new Map(all.map((m, i) => [m.id, {
-      colour: `oklch(${[0.68, 0.82, 0.52][Math.floor(i / hues.length) % 3]} 0.14 ${hues[i % hues.length]})`,
-      shape: shapes[zones.indexOf(m.zone) % shapes.length],
-    }]));
+    marks = new Map(all.map((m) => {
+      if (!turns.has(m.id)) turns.set(m.id, turns.size);
+      const [lightness, hue] = palette[Number(turns.get(m.id)) % palette.length];
+      return [m.id, { colour: `oklch(${lightness} 0.14 ${hue})`, shape: shapes[zones.indexOf(m.zone) % shapes.length] }];
+    }));
   }
   return marks.get(id) ?? { colour: "gray", shape: shapes[0] };
 }
