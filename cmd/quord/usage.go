@@ -62,7 +62,10 @@ func (a *app) usage() *cobra.Command {
 
 func printUsage(w io.Writer, u admin.Usage) error {
 	if u.Share < 1 {
-		fmt.Fprintf(w, "estimated from %.2g%% of the keys\n\n", 100*u.Share)
+		fmt.Fprintf(w, "estimated from a sample: %.3g%% of the largest database\n\n", 100*u.Share)
+	}
+	if len(u.Databases) == 0 && len(u.MissingTablets) > 0 {
+		return nil
 	}
 	if len(u.Databases) == 0 {
 		_, err := fmt.Fprintln(w, "found no such key that the user may read")

@@ -82,7 +82,7 @@ func TestChangesAreLoggedWithoutSecrets(t *testing.T) {
 	}
 }
 
-// A sample must be right also for keys that share one slot, and must not miss the largest collection.
+// A sample must be right also for keys that share one slot, and must miss neither the largest collection nor a small database.
 func TestUsageByPrefix(t *testing.T) {
 	t.Parallel()
 	m, v := startConsole(t, "--password", "secret")
@@ -108,8 +108,8 @@ func TestUsageByPrefix(t *testing.T) {
 	all := m.node.server.Load().VisitAs(t.Context(), "default", "secret", nil)
 	for sample, tolerance := range map[int]float64{usage.DefaultSample: 0, 1000: 0.15} {
 		eventually(t, "the usage with the largest collection", func() error {
-			u, err := all.Usage(t.Context(), usage.Options{Database: 0, Depth: 1, Sample: sample})
-			if err != nil || len(u.MissingTablets) > 0 || len(u.Databases) != 1 || len(u.Databases[0].Children) != 3 || (u.Share < 1) != (tolerance > 0) {
+			u, err := all.Usage(t.Context(), usage.Options{Database: -1, Depth: 1, Sample: sample})
+			if err != nil || len(u.MissingTablets) > 0 || len(u.Databases) != 2 || u.Databases[1].Keys != 1 || len(u.Databases[0].Children) != 3 || (u.Share < 1) != (tolerance > 0) {
 				return fmt.Errorf("%+v, %v", u, err)
 			}
 			for _, p := range u.Databases[0].Children {

@@ -128,7 +128,7 @@ func watchMove(ctx context.Context, b *browser, client *redis.Client) {
 	b.sees("#keyspaces", `cart:\s+(moving into|in) slot`)
 	b.press("#search [name=prefix]", "c\r")
 	b.press("#measure-usage", "\r")
-	b.sees("#usage", `cart:\*\s+[\d.]+ MiB\s+≈ (9\d|10\d)[.\d]*K keys`)
+	b.sees("#usage", `cart:\*\s+[\d.]+ MiB\s+≈ (9[7-9]|10[0-3])[.\d]*K keys`)
 	b.picture("move-data")
 	must(b.t, <-moved)
 	b.sees("#keyspaces", `cart:\s+in slot`)

@@ -81,7 +81,7 @@ type Connection struct {
 type Usage struct {
 	// Databases has the root of a tree for each database with such keys.
 	Databases []PrefixUsage `json:"databases"`
-	// Share is the part of all keys that was measured. Below 1, the numbers of keys and bytes are estimates.
+	// Share is the part of the largest database that was measured. Below 1, the numbers of keys and bytes may be estimates.
 	Share          float64         `json:"share"`
 	MissingTablets []MissingTablet `json:"missing_tablets"`
 	// Missing names the members that are not up. Other replicas answer for them, unless tablets are missing too.

@@ -52,9 +52,8 @@ type scan struct {
 	node   fanout.Node
 	fanout fanout.Fanout
 
-	share float64
-	count int64 // of a lane's first call in a slot
-	lanes []*lane
+	shares [record.Databases]float64 // the part of each database's keys that is in the sample
+	lanes  []*lane
 	// seen holds the hashes of the sample. A call may return keys of the next lane, and a move may show a key twice.
 	seen     [record.Databases]map[uint64]bool
 	sampled  int
@@ -71,9 +70,8 @@ func newScan(node fanout.Node, o Options) *scan {
 	return s
 }
 
-// plan counts the keys, chooses the share, and makes lanes for the databases that have keys in a tablet.
-func (s *scan) plan(databases []uint8) {
-	var total int64
+// plan counts the keys of the databases, and makes lanes for those that have keys in a tablet.
+func (s *scan) plan(databases []uint8) (keys [record.Databases]int64) {
 	s.fanout.EachTablet(s.fanout.Tablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
 		for _, r := range ended {
 			reply, problem := fanout.Answer(r)
@@ -87,19 +85,40 @@ func (s *scan) plan(databases []uint8) {
 			}
 			for _, database := range databases {
 				n, _ := counts.Elems[2*database].Int()
-				total += n
+				keys[database] += n
 				s.addLanes(database, slot.Range{First: uint16(r.Tablet), End: r.TabletEnd}, n)
 			}
 		}
 		return true
 	})
-	s.share, s.count = min(float64(s.Sample)/float64(max(total, 1)), 1), maxCount
-	if s.share < 1 {
-		s.count = min(2+int64(s.Sample)/int64(slot.All.End), maxCount)
+	return keys
+}
+
+// sharesOf divides a sample evenly between the databases. A small one is measured whole, and leaves the rest of its part to the others.
+func sharesOf(sample int, keys [record.Databases]int64) (shares [record.Databases]float64) {
+	left, most := float64(sample), 0.0
+	for i, n := range slices.Sorted(slices.Values(keys[:])) {
+		most = left / float64(len(keys)-i)
+		if float64(n) > most {
+			break
+		}
+		left -= float64(n)
 	}
-	for _, l := range s.lanes {
-		l.count = s.count
+	for database, n := range keys {
+		shares[database] = 1
+		if float64(n) > most {
+			shares[database] = most / float64(n)
+		}
 	}
+	return shares
+}
+
+// firstCount returns the number of keys for a lane's first call in a slot: a few more than the sample has of an average slot.
+func (s *scan) firstCount(database uint8) int64 {
+	if s.shares[database] == 1 {
+		return maxCount
+	}
+	return min(2+int64(s.Sample)/int64(slot.All.End), maxCount)
 }
 
 // addLanes divides the slots of a tablet that has some keys. One call covers a tablet with few.
@@ -119,6 +138,9 @@ func malformed(reply []byte) string {
 
 // run reads the sample and its sizes in rounds.
 func (s *scan) run(ctx context.Context) {
+	for _, l := range s.lanes {
+		l.count = s.firstCount(l.database)
+	}
 	for len(s.lanes)+len(s.wanted) > 0 {
 		switch {
 		case ctx.Err() != nil:
@@ -154,18 +176,19 @@ func (s *scan) advance() {
 // scanned takes the reply to a lane's call, and reports whether the lane goes on.
 func (s *scan) scanned(l *lane, tablet slot.Range, reply []byte) (more bool, err error) {
 	next, names, err := command.ParseScanReply(reply)
+	share := s.shares[l.database]
 	for _, name := range names {
-		if record.HashOf(name) <= threshold(s.share) {
-			s.found(l.database, name, 1/s.share)
+		if record.HashOf(name) <= threshold(share) {
+			s.found(l.database, name, 1/share)
 		}
 	}
 	at, hash := command.ParseCursor(next)
 	switch {
 	case next == 0: // the tablet may have been split within the lane
 		at, l.cursor = tablet.End, command.Cursor(tablet.End, 0)
-	case hash > threshold(s.share):
+	case hash > threshold(share):
 		at++
-		l.cursor, l.count = command.Cursor(at, 0), s.count
+		l.cursor, l.count = command.Cursor(at, 0), s.firstCount(l.database)
 	default:
 		l.cursor, l.count = next, min(2*l.count, maxCount)
 	}

@@ -113,14 +113,18 @@ func (m *Meter) Measure(ctx context.Context, o Options) (admin.Usage, error) {
 	if err != nil {
 		return admin.Usage{}, fmt.Errorf("ask for the largest collection: %w", err)
 	}
-	s := newScan(m.node, o)
-	s.plan(databases)
+	s, layout := newScan(m.node, o), m.node.Slots().Layout()
+	s.shares = sharesOf(o.Sample, s.plan(databases))
 	if c := status.LargestCollection; c != nil && slices.Contains(databases, uint8(c.Database)) {
 		s.found(uint8(c.Database), []byte(c.Key), 1)
 	}
 	s.run(ctx)
+	if layout.IsMoving() || layout.Number() != m.node.Slots().Layout().Number() {
+		s.plan(databases) // a key that has moved behind the scan is in its new slot now
+		s.run(ctx)
+	}
 
-	u := admin.Usage{Databases: []admin.PrefixUsage{}, Share: s.share, MissingTablets: []admin.MissingTablet{}, Missing: []admin.MissingNode{}}
+	u := admin.Usage{Databases: []admin.PrefixUsage{}, Share: slices.Min(s.shares[:]), MissingTablets: []admin.MissingTablet{}, Missing: []admin.MissingNode{}}
 	for _, database := range databases {
 		if keys := s.measured[database]; len(keys) > 0 {
 			u.Databases = append(u.Databases, tree(keys, int(database), o.Prefix, o.Depth))

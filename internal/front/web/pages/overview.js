@@ -10,8 +10,11 @@ import { state } from "./stream.js";
 /** @type {(name: string, value: string, remark: Child) => HTMLElement} */
 const figure = (name, value, remark) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, value), html("dd", {}, remark));
 
+/** @param {number} ms since 1970 */
+const since = (ms) => duration(Math.max(state.beat - ms, 1000));
+
 /** @param {Status} status */
-function figures({ nodes, tablets, backups: { latest, failed }, upgrade }) {
+function figures({ nodes, tablets, backups: { latest, failed, archive }, upgrade }) {
   /** @param {"reads" | "writes"} kind */
   const rate = (kind) => rounded(state.tablets.reduce((sum, t) => sum + t[kind], 0));
   const versions = new Set(upgrade.nodes?.map((n) => n.version).filter(Boolean));
@@ -22,8 +25,10 @@ function figures({ nodes, tablets, backups: { latest, failed }, upgrade }) {
     figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data${tablets.unavailable > 0 ? ", in the tablets with a leader" : ""}`),
     state.tablets.length > 0 && figure("Reads / writes", `${rate("reads")} / ${rate("writes")}`, "a second, at the leaders"),
     figure("Version", versions.size === 1 ? [...versions][0] : `${versions.size} versions`, `format ${upgrade.format}`),
-    figure("Latest backup", latest ? `${duration(Math.max(state.beat - latest.time_ms, 1000))} ago` : "None",
+    figure("Latest backup", latest ? `${since(latest.time_ms)} ago` : "None",
       failed ? html("span", { class: "bad" }, "the latest attempt has failed") : latest ? `${plural(latest.keys, "key")}, ${bytes(latest.bytes)}` : "see quord backup"),
+    archive && figure("Continuous backup", archive.time_ms ? `${since(archive.time_ms)} old` : "Starting",
+      archive.gap_ms ? html("span", { class: "warn" }, `a gap ${since(archive.gap_ms)} ago`) : "without a gap"),
   ];
 }
 

@@ -19,7 +19,7 @@ interface Status {
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
   upgrade: { format: number; next_step: string; nodes: { id: string; version: string }[] | null };
-  backups: { latest: Backup | null; failed: Backup | null };
+  backups: { latest: Backup | null; failed: Backup | null; archive?: { time_ms: number; gap_ms: number } | null };
 }
 interface ClusterEvent { time_ms: number; tone: string; text: string; command?: string }
 interface Health {

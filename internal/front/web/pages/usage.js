@@ -2,7 +2,7 @@
 
 import { get, latestOnly } from "./api.js";
 import { byId, code, fieldsOf, fill, html, note, problem } from "./dom.js";
-import { bytes, count, plural, rounded } from "./format.js";
+import { bytes, plural, rounded } from "./format.js";
 import { missingNodes } from "./nodes.js";
 
 const begin = latestOnly();
@@ -11,16 +11,16 @@ const begin = latestOnly();
  * Returns the lines of a prefix and of those below it.
  * @param {Child} name
  * @param {PrefixUsage} usage
- * @param {{bytes: number, exact: boolean}} all describes the whole measurement
+ * @param {number} all the bytes of the whole measurement
  * @param {number} level
  * @returns {HTMLElement}
  */
 function branch(name, usage, all, level) {
   const line = [
-    html("span", { class: "name" }, name), html("progress", { value: usage.bytes, max: Math.max(all.bytes, 1) }),
+    html("span", { class: "name" }, name), html("progress", { value: usage.bytes, max: Math.max(all, 1) }),
     html("span", { class: "number" }, bytes(usage.bytes)),
     html("span", { class: "number quiet", title: `${plural(usage.measured, "key")} measured` },
-      all.exact || usage.is_key ? plural(usage.keys, "key") : `≈ ${rounded(usage.keys)} keys`)];
+      usage.measured === usage.keys ? plural(usage.keys, "key") : `≈ ${rounded(usage.keys)} keys`)];
   const element = usage.children.length === 0 ? html("div", { class: "line" }, ...line) :
     html("details", level < 2 ? { open: "" } : {}, html("summary", { class: "line" }, ...line),
       ...usage.children.map((child) => branch(code(child.prefix + (child.is_key ? "" : "*")), child, all, level + 1)), ...others(usage, all, level + 1));
@@ -31,7 +31,7 @@ function branch(name, usage, all, level) {
 /**
  * Returns the line for the keys that no child of a prefix has, if there are any.
  * @param {PrefixUsage} usage
- * @param {{bytes: number, exact: boolean}} all
+ * @param {number} all
  * @param {number} level
  */
 function others(usage, all, level) {
@@ -42,12 +42,12 @@ function others(usage, all, level) {
 }
 
 /** @param {Usage} usage */
-function describe({ databases, share, missing_tablets: tablets, missing_nodes: nodes }) {
-  const all = { bytes: databases.reduce((sum, root) => sum + root.bytes, 0), exact: share >= 1 };
+function describe({ databases, missing_tablets: tablets, missing_nodes: nodes }) {
+  const all = databases.reduce((sum, root) => sum + root.bytes, 0);
   return [
     tablets.length > 0 && html("p", { class: "warn" }, `Keys of ${plural(tablets.length, "tablet")} are missing: ${tablets[0].why}`),
     ...(tablets.length > 0 ? missingNodes(nodes) : nodes.length > 0 ? [note(`Other replicas have answered for ${nodes.slice(0, 5).map((n) => n.addr).join(", ")}.`)] : []),
-    databases.length === 0 && note("There is no such key that you may read."),
+    databases.length + tablets.length === 0 && note("There is no such key that you may read."),
     ...databases.map((root) => branch(html("span", {}, `Database ${root.database}`, root.prefix && ", ", root.prefix && code(`${root.prefix}*`)), root, all, 0)),
   ];
 }
@@ -61,7 +61,7 @@ byId("measure-usage").addEventListener("click", async () => {
     if (!isLatest()) return;
     const measured = usage.databases.reduce((sum, root) => sum + root.measured, 0);
     fill(byId("usage"), ...describe(usage));
-    fill(byId("usage-state"), usage.share >= 1 ? `${plural(measured, "key")} measured` : `Estimated from ${count(measured)} keys, ${rounded(100 * usage.share)} % of all`);
+    fill(byId("usage-state"), usage.share >= 1 ? `${plural(measured, "key")} measured` : `Estimated from ${plural(measured, "key")}`);
   } catch (error) {
     if (!isLatest()) return;
     fill(byId("usage"), problem(error));
