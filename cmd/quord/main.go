@@ -138,7 +138,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(
 		a.serve(), a.dev(),
 		a.get(), a.put(), a.del(), a.scan(), a.export(), a.importKeys(),
-		a.backup(), a.restore(), a.verifyBackup(),
+		a.backup(), a.restore(), a.changes(), a.verifyBackup(),
 		a.ledger(), a.sign(), a.history(), a.receipt(), a.verify(),
 		a.lookup(), a.ring(), a.status(), a.slowlog(), a.clients(), a.usage(),
 		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.hints(), a.token(), a.users(), a.ca(), a.verifyAudit(), a.set(), a.recover(),

@@ -90,6 +90,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The latest backup of {{ $labels.job }} has failed, or is older than two days"
+      - alert: QuordArchiveOld
+        expr: time() - max by (job) (quord_archive_time_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.job }} lacks the changes of {{ $value | humanizeDuration }}"
+      - alert: QuordArchiveGap
+        expr: time() - max by (job) (quord_archive_gap_time_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.job }} has a gap, whose moments cannot be restored"
       - alert: QuordCertificateExpires
         expr: (quord_tls_certificate_expiry_seconds > 0) - time() < 7 * 86400 and increase(quord_tls_handshakes_total[1d]) > 0
         for: 15m

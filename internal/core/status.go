@@ -191,6 +191,7 @@ func (c *Core) StatusInfo() admin.Status {
 		return out
 	}
 	out.Backups = admin.BackupsOf(c.members.Registry().Parameters())
+	out.Settings = c.members.Registry().NamedSettings()
 	out.CommandMemory = int(c.heavy.Long.Running.Memory.Load()) << 20
 	if err := c.members.WrongCluster(); err != nil {
 		out.Why = append(out.Why, err.Error())

@@ -26,6 +26,10 @@ func (n *Node) healthMetrics(e console.Emitter) {
 		e.Gauge("quord_backup_time_seconds", "Moment of the latest backup, since 1970; missing without a backup.", float64(b.TimeMillis)/1000)
 	}
 	e.Gauge("quord_backup_failed", "1 if the latest attempt of a backup has failed.", gauge(s.Backups.Failed != nil))
+	if a := s.Backups.Archive; a != nil {
+		e.Gauge("quord_archive_time_seconds", "Latest moment that the archive of changes can restore, since 1970; missing without an archive.", float64(a.TimeMillis)/1000)
+		e.Gauge("quord_archive_gap_time_seconds", "Time of the archive's latest gap, since 1970, or 0.", float64(a.GapMillis)/1000)
+	}
 }
 
 // syncBounds are the bucket bounds of quord_fsync_seconds.

@@ -33,7 +33,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	c.must("+OK", "SET", "k", "v")
 	c.must("v", "GET", "k")
 	c.must("-ERR value is not an integer or out of range", "INCR", "k")
-	backup := map[string]string{admin.LatestBackupParameter: `{"name":"b","time_ms":1500}`}
+	backup := map[string]string{admin.LatestBackupParameter: `{"name":"b","time_ms":1500}`, admin.ArchiveParameter: `{"time_ms":2500,"gap_ms":500}`}
 	if err := (&backend{m.node}).SetParameters(t.Context(), backup); err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +44,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 		page = w.Body.String()
 		for _, want := range []string{
 			"quord_cluster_healthy 1", "quord_cluster_tablets_leaderless 0", `quord_cluster_nodes{state="up"} 1`, "quord_backup_time_seconds 1.5",
+			"quord_archive_time_seconds 2.5", "quord_archive_gap_time_seconds 0.5",
 		} {
 			if !strings.Contains(page, "\n"+want+"\n") {
 				return fmt.Errorf("the metrics lack %q", want)

@@ -132,3 +132,43 @@ func TestBackupToS3ByBGSAVE(t *testing.T) {
 		t.Errorf("SAVE with a wrong secret: %v", err)
 	}
 }
+
+// An encrypted archive in S3 survives the death of its follower, and --keep leaves what the backups need. It has a new ledger, too.
+func TestArchiveInS3(t *testing.T) {
+	from, to := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
+	ctx, dir := within(t, 5*time.Minute, "the archive in S3"), t.TempDir()
+	startS3(ctx, t)
+	key, err := age.GenerateX25519Identity()
+	must(t, err)
+	identity, bob := filepath.Join(dir, "key.txt"), filepath.Join(dir, "bob")
+	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
+
+	const dest = "s3://backups/some/prefix"
+	follow := []string{"backup", dest, "--addr", from.Addr, "--to", key.Recipient().String(), "--keep", "1"}
+	expect(ctx, t, from, 0, "", "set", "history", "1h")
+	db, follower := client(t, from), startFollowing(ctx, t, append(follow, "--every", "2s")...)
+	follower.await(ctx, "deleted 1 older backup", 2)
+	follower.interrupt()
+	follower = startFollowing(ctx, t, follow...)
+	fillAllKinds(ctx, t, db)
+	mark(ctx, t, db, dest, "first", "--identity", identity)
+	follower.kill()
+	fillBlobs(ctx, t, db, "fixed:blob:", 10)
+	expect(ctx, t, nil, 0, "", "ledger", "keygen", bob)
+	for _, prefix := range []string{"invoice:", "order:"} {
+		expect(ctx, t, from, 0, "", "ledger", "add", prefix)
+		expect(ctx, t, from, 0, "", "ledger", "allow", prefix, bob+".pub")
+	}
+	expect(ctx, t, from, 0, "leaf 1", "sign", "invoice:7", bob+".pub", "--key", bob+".key")
+	startFollowing(ctx, t, follow...)
+	mark(ctx, t, db, dest, "second", "--identity", identity)
+
+	expect(ctx, t, nil, 0, "the changes are intact", "verify-backup", dest)
+	expect(ctx, t, nil, 1, "is encrypted", "changes", dest)
+	expect(ctx, t, to, 1, "is encrypted", "restore", dest, "--at", "latest")
+	expect(ctx, t, to, 0, "restored 328 keys", "restore", dest, "--at", "latest", "--identity", identity)
+	if got, want := fixedKeys(ctx, t, to), fixedKeys(ctx, t, from); !slices.Equal(got, want) {
+		t.Errorf("the restored cluster has other keys: %d lines instead of %d", len(got), len(want))
+	}
+	expect(ctx, t, to, 0, "PUBLIC KEY", "get", "invoice:7")
+}

@@ -301,3 +301,18 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		}
 	}
 }
+
+// The pod of the archive exists only on request. It must not be among those that get clients.
+func TestChartWithAnArchive(t *testing.T) {
+	if _, exists := render(t, "replicaCount=3")["Deployment quord-archive"]; exists {
+		t.Error("there is an archive without a destination")
+	}
+	const values = "archive.destination=s3://backups/quord,archive.secret=s3,archive.flags={--every=6h}"
+	got := strings.Join(render(t, values)["Deployment quord-archive"].Spec.Template.Spec.Containers[0].Args, " ")
+	if want := "backup s3://backups/quord --follow --keep=7 --addr=quord.data.svc.cluster.local:6379 --every=6h"; got != want {
+		t.Errorf("the pod runs %q, want %q", got, want)
+	}
+	if text, _ := helmTemplate(t, values); strings.Count(text, "app.kubernetes.io/name: quord-archive") != 3 || !strings.Contains(text, `secretRef: {name: "s3"}`) {
+		t.Errorf("the pod lacks its own labels, or its secret:\n%s", text)
+	}
+}

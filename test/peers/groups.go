@@ -31,6 +31,7 @@ var groups = []group{
 	{"tablets", "performance.md", tabletSystems, writeTablets},
 	{"growth", "performance.md", growthSystems, writeGrowth},
 	{"copies", "performance.md", copySystems, writeCopies},
+	{"archive", "performance.md", archiveSystems, writeArchive},
 	{"changes", "performance.md", changeSystems, writeChanges},
 	{"hash", "", hashSystems, writeHash},
 	{"tls", "security.md", tlsSystems, withTLS.write},

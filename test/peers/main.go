@@ -64,9 +64,9 @@ func main() {
 	flag.IntVar(&o.kills, "kills", 3, "how many")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,tls,peers,users", "the groups to measure, with commas; there are also changes, collections, hash and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,archive,tls,peers,users", "the groups to measure, with commas; there are also changes, collections, hash and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
-	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies; its hash has a field for each 300 bytes of that")
+	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies, and the group archive restores; its hash has a field for each 300 bytes of that")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.IntVar(&o.mib, "mib", 1024, "MiB of data when a fourth node joins, in the group changes")
 	flag.IntVar(&o.splits, "splits", 6, "number of splits in the group changes")
@@ -135,7 +135,7 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 	}
 	r = newResults()
 	rounds := o.rounds
-	if slices.Contains([]string{"growth", "syncs", "copies", "changes", "hash"}, g.name) {
+	if slices.Contains([]string{"growth", "syncs", "copies", "archive", "changes", "hash"}, g.name) {
 		rounds = 1
 	}
 	for round := range rounds {

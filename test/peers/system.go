@@ -34,12 +34,13 @@ type measurement struct {
 	operations     int64
 	perSecond      float64
 	p50, p99, p999 time.Duration
-	cpu            float64   // microseconds of processor time of the servers per operation
-	idleCPU        float64   // microseconds of processor time in a second; only of an idle node
-	memory         float64   // MB; only of a node with idle connections
-	grown          grown     // only of the group growth
-	copy           copyTimes // only of the group copies
-	changes        changes   // only of the groups changes and hash
+	cpu            float64       // microseconds of processor time of the servers per operation
+	idleCPU        float64       // microseconds of processor time in a second; only of an idle node
+	memory         float64       // MB; only of a node with idle connections
+	grown          grown         // only of the group growth
+	copy           copyTimes     // only of the group copies
+	verbCPU        time.Duration // of the command; only of the group archive
+	changes        changes       // only of the groups changes and hash
 }
 
 // system is a database that is measured, with one or several processes.

@@ -46,6 +46,8 @@ var troubles = []trouble{
 	{"QuordClientsNearLimit", "quord_clients_connected", "90x9 91x80", 14, 16},
 	{"QuordBackupOld", "quord_backup_failed", "0x9 1x80", 24, 26},
 	{"QuordBackupOld", "quord_backup_time_seconds", "-172200x90", 24, 27},
+	{"QuordArchiveOld", "quord_archive_time_seconds", "-10+60x9 530x80", 14, 16},
+	{"QuordArchiveGap", "quord_archive_gap_time_seconds", "0x9 590x80", 71, 10},
 	{"QuordCertificateExpires", "quord_tls_certificate_expiry_seconds", "605400x90", 24, 27},
 }
 

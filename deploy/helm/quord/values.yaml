@@ -34,6 +34,19 @@ antiAffinity: required
 neededWaitSeconds: 86400
 stopWaitSeconds: 300
 
+# A pod with `quord backup --follow`. It needs `quord set history 1h`.
+archive:
+  # s3://BUCKET/PREFIX. Without it there is no such pod.
+  destination: ""
+  # The name of a Secret with AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  secret: ""
+  # The number of daily backups that are kept.
+  keep: 7
+  # Further flags, such as --to=age1... for encryption, or --cacert=FILE with extraVolumes.
+  flags: []
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+
 clusterDomain: cluster.local
 nodeSelector: {}
 tolerations: []

@@ -138,6 +138,18 @@ type Status struct {
 	Families *FamilyStatus `json:"families,omitempty"`
 	// Move is nil unless keys are moving to other slots.
 	Move *Move `json:"move,omitempty"`
+	// Settings is nil if the node that answers is too old for it.
+	Settings *Settings `json:"settings,omitempty"`
+}
+
+// Settings holds those of `quord set` that CONFIG GET does not show, with the values that it takes.
+type Settings struct {
+	Replicas     string `json:"replicas"`
+	ReplaceAfter string `json:"replace_after"`
+	MultiKey     string `json:"multi_key"`
+	Pipelines    string `json:"pipelines"`
+	Split        string `json:"split"`
+	History      string `json:"history"`
 }
 
 // FamilyStatus describes the prefixes that the cluster keeps together by itself.

@@ -32,6 +32,15 @@ type Backups struct {
 	Failed *Backup `json:"failed"`
 	// Restore is a restore that has not finished, or nil.
 	Restore *Restore `json:"restore"`
+	// Archive is nil unless changes have been written to an archive.
+	Archive *Archive `json:"archive,omitempty"`
+}
+
+// Archive describes the archive of `quord backup --follow`.
+type Archive struct {
+	// TimeMillis is the latest moment that it can restore, since 1970. GapMillis is the time of its latest gap. Each is 0 if there is none.
+	TimeMillis int64 `json:"time_ms"`
+	GapMillis  int64 `json:"gap_ms"`
 }
 
 // Backup describes a backup, or an attempt to make one.
@@ -64,6 +73,7 @@ const (
 	LatestBackupParameter = "backup-latest"
 	FailedBackupParameter = "backup-failed"
 	RestoreParameter      = "backup-restore"
+	ArchiveParameter      = "backup-archive"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
@@ -72,6 +82,7 @@ func BackupsOf(parameters map[string]string) Backups {
 		Latest:  recorded[Backup](parameters[LatestBackupParameter]),
 		Failed:  recorded[Backup](parameters[FailedBackupParameter]),
 		Restore: recorded[Restore](parameters[RestoreParameter]),
+		Archive: recorded[Archive](parameters[ArchiveParameter]),
 	}
 }
 

@@ -21,6 +21,8 @@ const (
 	chunkSize = 4 << 20
 	// maxChunk bounds a chunk and its content. It has room for a last item of the size of the largest request.
 	maxChunk = 128 << 20
+	// maxReads bounds the chunks that are read at a time.
+	maxReads = 4
 )
 
 func chunkFile(i int) string { return fmt.Sprintf("%06d.chunk", i) }
@@ -68,10 +70,14 @@ var (
 	encoder = sync.OnceValues(func() (*zstd.Encoder, error) {
 		return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	})
-	decoder = sync.OnceValues(func() (*zstd.Decoder, error) {
-		return zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxChunk), zstd.WithDecoderConcurrency(1))
-	})
+	chunkDecoder, largeDecoder = decoderOf(maxChunk), decoderOf(MaxSealed)
 )
+
+func decoderOf(limit uint64) func() (*zstd.Decoder, error) {
+	return sync.OnceValues(func() (*zstd.Decoder, error) {
+		return zstd.NewReader(nil, zstd.WithDecoderMaxMemory(limit), zstd.WithDecoderConcurrency(maxReads))
+	})
+}
 
 // seal returns the file for the items of a chunk.
 func seal(items []byte, to Recipients) ([]byte, error) {
@@ -94,7 +100,7 @@ func seal(items []byte, to Recipients) ([]byte, error) {
 }
 
 // unseal reverses seal. keys is empty if the file is not encrypted.
-func unseal(file []byte, keys Identities) ([]byte, error) {
+func unseal(file []byte, keys Identities, decoder func() (*zstd.Decoder, error)) ([]byte, error) {
 	if len(keys) > 0 {
 		r, err := age.Decrypt(bytes.NewReader(file), keys...)
 		if other := new(age.NoIdentityMatchError); errors.As(err, &other) {
@@ -128,7 +134,7 @@ func (b *Backup) readChunk(ctx context.Context, i int) ([]byte, error) {
 	case checksum(file) != want.SHA256:
 		err = errors.New("it is damaged: its checksum is wrong")
 	case !b.Locked():
-		items, err = unseal(file, b.keys)
+		items, err = unseal(file, b.keys, chunkDecoder)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", b.bucket.Path(name), err)
@@ -142,30 +148,27 @@ type chunk struct {
 	err   error
 }
 
-// chunksFrom yields the chunks from an index on. It reads the next one while the caller works.
+// chunksFrom yields the chunks from an index on. It reads the next ones while the caller works.
 func (b *Backup) chunksFrom(ctx context.Context, first int) iter.Seq2[int, chunk] {
 	return func(yield func(int, chunk) bool) {
 		ctx, cancel := context.WithCancel(ctx)
-		read := make(chan chunk)
-		go func() {
-			defer close(read)
-			for i := first; i < len(b.Chunks); i++ {
-				items, err := b.readChunk(ctx, i)
-				read <- chunk{items, err}
-				if err != nil {
-					return
-				}
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		defer cancel()
+		var reads []chan chunk
+		for i := first; i < len(b.Chunks); i++ {
+			for next := i + len(reads); next < min(i+maxReads, len(b.Chunks)); next++ {
+				read := make(chan chunk, 1)
+				reads = append(reads, read)
+				reading.Go(func() {
+					items, err := b.readChunk(ctx, next)
+					read <- chunk{items, err}
+				})
 			}
-		}()
-		i := first
-		for c := range read {
-			if !yield(i, c) {
-				break
+			if c := <-reads[0]; !yield(i, c) || c.err != nil {
+				return
 			}
-			i++
-		}
-		cancel()
-		for range read {
+			reads = reads[1:]
 		}
 	}
 }

@@ -38,7 +38,7 @@ type cluster struct {
 	doubt error
 }
 
-// connect connects to the node of a login, and learns the other members.
+// connect connects to the node of a login.
 func connect(ctx context.Context, l client.Login) (*cluster, error) {
 	l.Protocol, l.Database = 3, 0
 	c := &cluster{login: l, addrs: []string{l.Addr}, patience: patience}
@@ -47,15 +47,10 @@ func connect(ctx context.Context, l client.Login) (*cluster, error) {
 		return nil, err
 	}
 	c.id = ring.Cluster
-	for _, n := range ring.Nodes {
-		if !slices.Contains(c.addrs, n.Addr) {
-			c.addrs = append(c.addrs, n.Addr)
-		}
-	}
 	return c, nil
 }
 
-// dial connects to the first address. That of a member may lead to another cluster from here, for example through a tunnel.
+// dial connects to the first address, and learns those of the members. That of a member may lead to another cluster from here, for example through a tunnel.
 func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 	c.login = c.login.At(c.addrs[0])
 	c.client = client.New(c.login, replyTimeout)
@@ -68,8 +63,14 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 	}
 	if err != nil {
 		c.close()
+		return ring, err
 	}
-	return ring, err
+	for _, n := range ring.Nodes {
+		if !slices.Contains(c.addrs, n.Addr) {
+			c.addrs = append(c.addrs, n.Addr)
+		}
+	}
+	return ring, nil
 }
 
 // begin makes the following commands part of a job.

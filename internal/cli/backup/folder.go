@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +31,11 @@ type Backup struct {
 	bucket bucket.Bucket
 	folder string
 	keys   Identities // empty unless it is encrypted
+	origin string     // the path of the backup from which a Draft is made
 }
 
 // Path returns the path or the URL of the backup's folder.
-func (b *Backup) Path() string { return b.bucket.Path(b.folder) }
+func (b *Backup) Path() string { return cmp.Or(b.origin, b.bucket.Path(b.folder)) }
 
 // Locked reports whether the backup is encrypted, and no key was given.
 func (b *Backup) Locked() bool { return b.Encrypted && len(b.keys) == 0 }
@@ -73,7 +75,7 @@ func opened(m *Manifest, from bucket.Bucket, folder string, keys Identities) *Ba
 	if !m.Encrypted {
 		keys = nil
 	}
-	return &Backup{m, from, folder, keys}
+	return &Backup{Manifest: m, bucket: from, folder: folder, keys: keys}
 }
 
 // clusterOf returns the part of a backup's name that stands for its cluster.

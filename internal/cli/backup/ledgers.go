@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -29,11 +30,11 @@ func (c *Content) addLeaf(item parts.Item) error {
 		return nil
 	}
 	leaf, err := ledger.DecodeLeaf(l.Leaf)
-	last := len(c.ledgers) - 1
-	if err != nil || last < 0 || c.ledgers[last].Ledger != l.Ledger || c.ledgers[last].leaves != leaf.Number {
+	i := slices.IndexFunc(c.ledgers, func(b backedLedger) bool { return b.Ledger == l.Ledger }) // in a Draft, ledgers take turns
+	if err != nil || i < 0 || c.ledgers[i].leaves != leaf.Number {
 		return fmt.Errorf("the ledger %q: a leaf is missing or damaged", l.Ledger.Prefix)
 	}
-	c.ledgers[last].leaves++
+	c.ledgers[i].leaves++
 	if n := max(len(l.Value), len(l.Leaf)); n > c.maxValue {
 		c.maxValue, c.largest = n, fmt.Sprintf("the ledger %q", l.Ledger.Prefix)
 	}
@@ -72,7 +73,8 @@ func (r *restoring) addLedgers(ctx context.Context, c *Content) error {
 // addLeaf adds the command for a leaf. The leaves of a ledger have their own pipelines, because the coordinator takes none.
 func (s *storer) addLeaf(ctx context.Context, item parts.Item, w write) error {
 	l, err := item.Leaf()
-	if err == nil && (len(l.Leaf) == 0 || len(s.batch) > 0 && !s.batch[0].leaf || s.bytes >= batchBytes || len(s.batch) >= batchCommands) {
+	other := len(s.batch) > 0 && (!s.batch[0].leaf || s.batch[0].command[1] != l.Ledger.Prefix)
+	if err == nil && (other || s.bytes >= batchBytes || len(s.batch) >= batchCommands) {
 		err = s.flush(ctx)
 	}
 	if err == nil && len(l.Leaf) > 0 {

@@ -36,6 +36,10 @@ type Manifest struct {
 	Items   int64             `json:"items"`
 	Tablets []admin.CutTablet `json:"tablets"`
 	Chunks  []Chunk           `json:"chunks"`
+	// Settings are those of the cluster by their names. Earlier versions have noted none.
+	Settings map[string]string `json:"settings,omitempty"`
+	// Cursor is the place of the backup in the feed of changes (package history); empty if history was off.
+	Cursor string `json:"cursor,omitempty"`
 }
 
 // Chunk describes a file of a backup.

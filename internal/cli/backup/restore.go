@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
@@ -21,6 +22,10 @@ type RestoreOptions struct {
 	ShiftTTL bool
 	// Users stores the users of the backup in the place of those with the same names.
 	Users bool
+	// Only chooses the keys.
+	Only Selection
+	// DryRun ends the restore after its checks, before the first write.
+	DryRun bool
 	Progress
 }
 
@@ -29,6 +34,8 @@ type Restored struct {
 	*Content
 	// Stored and Expired count the keys of the backup, also those of an earlier run that was interrupted.
 	Stored, Expired int64
+	// Differing holds the settings in which the cluster differs from the backup.
+	Differing []Setting
 }
 
 // Restore verifies the backup, and stores its content in the cluster of a node. It continues a restore of the same backup that has not
@@ -46,7 +53,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
 		return nil, err
 	}
-	content, err := b.Verify(ctx, o.Progress)
+	content, err := b.read(ctx, o.Only, o.meter("verifying", 0, b.Keys), nil)
 	if err == nil {
 		err = r.findStart(ctx)
 	}
@@ -56,8 +63,20 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil {
 		err = r.checkLedgers(ctx, content)
 	}
+	var settings map[string]string
+	if err == nil {
+		settings, err = c.settings(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w\nnothing was written", err)
+	}
+	restored := &Restored{Content: content, Expired: content.dead, Differing: differing(b.Settings, settings)}
+	if o.DryRun {
+		if !o.ShiftTTL {
+			restored.Expired += content.expired
+		}
+		restored.Stored = content.Keys - restored.Expired
+		return restored, nil
 	}
 	c.begin("restore")
 	if err := r.keepTogether(ctx, content.keyspaces); err != nil {
@@ -66,10 +85,10 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err := r.addLedgers(ctx, content); err != nil {
 		return nil, err
 	}
-	if err := r.storeAll(ctx); err != nil {
+	if err := r.storeAll(ctx, content.Keys); err != nil {
 		return nil, err
 	}
-	restored := &Restored{content, r.done.Stored, r.done.Expired}
+	restored.Stored, restored.Expired = r.done.Stored, restored.Expired+r.done.Expired
 	unset := r.setPolicies(ctx, content.keyspaces) // after the keys, because W may need nodes that have not joined yet
 	if err := c.record(ctx, "RESTORE", nil); err != nil {
 		return nil, unfinished(err)
@@ -80,6 +99,24 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 		}
 	}
 	return restored, unset
+}
+
+// CheckTarget returns why the cluster of a node would refuse the restore of a Draft of the backup. named is that of NewDraft.
+func (b *Backup) CheckTarget(ctx context.Context, node client.Login, o RestoreOptions, named bool) error {
+	c, err := connect(ctx, node)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	var s admin.Status
+	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore != nil && strings.HasPrefix(s.Backups.Restore.Name, b.Name+atMoment) {
+		return err // only the draft tells whether it continues that one
+	}
+	like := *b
+	if like.origin = b.Path(); named {
+		like.folder = ""
+	}
+	return (&restoring{RestoreOptions: o, backup: &like, cluster: c}).findStart(ctx)
 }
 
 func unfinished(err error) error {
@@ -129,11 +166,13 @@ func (r *restoring) findStart(ctx context.Context) error {
 		return err
 	}
 	r.memory = s.CommandMemory
-	r.done = admin.Restore{Name: r.backup.Name, Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	r.done = admin.Restore{Name: r.Only.job(r.backup), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	// The keys of an earlier run may have been deleted since.
 	earlier := s.Backups.Restore
-	continues := earlier != nil && earlier.Name == r.backup.Name && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
+	continues := earlier != nil && earlier.Name == r.done.Name && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
+	case earlier != nil && isWhole(earlier.Name) && !r.Only.All(): // its end would make the cluster look complete
+		return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", earlier.Name)
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
 		r.done = *earlier
 	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:
@@ -142,6 +181,8 @@ func (r *restoring) findStart(ctx context.Context) error {
 	case keys == 0 || r.Replace:
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
+	case earlier != nil && earlier.Name != r.done.Name:
+		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one, or --replace", keys, earlier.Name)
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
 	}
@@ -182,7 +223,7 @@ func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	case r.memory > 0 && memoryFor(c.longestPart)<<20 > r.memory:
 		return fmt.Errorf("%s is too large for the %d MiB that a command may take here: give the nodes more memory, or CONFIG SET %s %dmb",
 			c.longestKey, r.memory>>20, eval.MemoryLimit, memoryFor(c.longestPart))
-	case maxMemory > 0 && size > maxMemory && r.backup.Match == "":
+	case maxMemory > 0 && size > maxMemory && r.backup.Match == "" && r.Only.All():
 		return fmt.Errorf("the backup has %d bytes of data, and the cluster's maxmemory is %d: raise it", size, maxMemory)
 	}
 	r.maxValue = maxValue

@@ -50,14 +50,14 @@ func memoryFor(size int) int {
 var errNoPart = errors.New("its earlier parts are gone; does a program use the cluster?")
 
 // storeAll stores the keys, scripts and libraries from r.done on. The cluster records how far it has come.
-func (r *restoring) storeAll(ctx context.Context) (err error) {
+func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 	if r.done.Chunk > 0 || r.done.Item > 0 {
 		fmt.Fprintf(r.Log, "quord: the restore continues after %d keys\n", r.done.Stored+r.done.Expired)
 	}
 	if err := r.cluster.record(ctx, "RESTORE", r.done); err != nil {
 		return err
 	}
-	m := r.meter("restoring", r.done.Stored+r.done.Expired, r.backup.Keys)
+	m := r.meter("restoring", r.done.Stored+r.done.Expired, keys)
 	for restarts := 0; restarts < maxRestarts; restarts++ {
 		before := r.done
 		s := storer{restoring: r, meter: m, recorded: time.Now()}
@@ -86,6 +86,9 @@ type storer struct {
 	time  int64 // of the following keys
 	batch []write
 	bytes int
+
+	flights []*flight // the oldest first
+	idle    []*client.Client
 }
 
 // write is the command for an item.
@@ -100,13 +103,14 @@ type write struct {
 
 // run stores all items from the position of done on.
 func (s *storer) run(ctx context.Context) error {
+	defer s.closeLanes()
 	from := s.done
 	for i, chunk := range s.backup.chunksFrom(ctx, from.Chunk) {
 		items, err := chunk.items, chunk.err
 		for n := 0; len(items) > 0 && err == nil; n++ {
 			var item parts.Item
 			item, items, err = parts.Cut(items)
-			if err == nil && (i > from.Chunk || n >= from.Item || item.Kind == parts.TimeItem) {
+			if err == nil && s.Only.hasKind(item.Kind) && (i > from.Chunk || n >= from.Item || item.Kind == parts.TimeItem) {
 				err = s.add(ctx, item, i, n+1)
 			}
 		}
@@ -122,9 +126,7 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	w := write{head: parts.Head{Last: true}, chunk: chunk, item: next}
 	switch item.Kind {
 	case parts.TimeItem:
-		if s.ShiftTTL {
-			s.time, err = item.Time()
-		}
+		s.time, err = item.Time()
 		return err
 	case parts.ScriptItem:
 		w.command = []any{"SCRIPT", "LOAD", item.Body}
@@ -133,11 +135,16 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	case parts.LeafItem:
 		return s.addLeaf(ctx, item, w)
 	case parts.KeyItem:
-		if w.key, err = item.Key(); err != nil {
+		if w.key, err = item.Key(); err != nil || !s.Only.Has(w.key) {
 			return err
 		}
-		w.head, err = parts.ParseHead(w.key.Part)
-		w.command = []any{"QUORD.STORE", w.key.Name, s.time}
+		if w.head, err = parts.ParseHead(w.key.Part); err != nil || hasExpired(w.head, s.time) {
+			return err
+		}
+		w.command = append(make([]any, 0, 4), "QUORD.STORE", w.key.Name, "0")
+		if s.ShiftTTL {
+			w.command[2] = s.time
+		}
 		for piece := range slices.Chunk(w.key.Part, s.maxValue) {
 			w.command = append(w.command, piece)
 		}
@@ -146,7 +153,7 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	}
 	// A key with several parts has its own pipelines. One with keys of several tablets may go to the coordinator, which sees no
 	// unfinished keys.
-	if err == nil && w.head.Number == 0 && !w.head.Last {
+	if w.head.Number == 0 && !w.head.Last {
 		err = s.flush(ctx)
 	}
 	if err != nil {
@@ -159,14 +166,22 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	}
 	s.batch, s.bytes = append(s.batch, w), s.bytes+len(item.Body)
 	if s.bytes >= batchBytes || len(s.batch) >= batchCommands || w.head.Number > 0 && w.head.Last {
-		return s.flush(ctx)
+		return s.dispatch(ctx)
 	}
 	return nil
 }
 
-// flush executes the batch. After a failure that may pass, it repeats all commands from the failed one on, so that the parts of a key
-// stay in order.
+// hasExpired reports whether a key had expired at a time. A backup has such keys while history is on, because changes may follow.
+func hasExpired(h parts.Head, at int64) bool { return h.ExpireAt != 0 && h.ExpireAt <= at }
+
+// flush executes the batch, after the pipelines under way. After a failure that may pass, it repeats all commands from the failed one
+// on, so that the parts of a key stay in order.
 func (s *storer) flush(ctx context.Context) error {
+	for len(s.flights) > 0 {
+		if err := s.land(ctx); err != nil {
+			return err
+		}
+	}
 	for until := time.Now().Add(s.cluster.patience); len(s.batch) > 0; {
 		n, err := s.send(ctx)
 		if n > 0 {
@@ -194,14 +209,18 @@ func (s *storer) flush(ctx context.Context) error {
 			return errInterrupted
 		}
 	}
-	s.meter.note(s.done.Stored+s.done.Expired, s.bytes)
+	s.note(ctx, s.bytes)
 	s.batch, s.bytes = nil, 0
-	if time.Since(s.recorded) < recordEvery {
-		return nil
-	}
-	s.recorded = time.Now()
-	_ = s.cluster.record(ctx, "RESTORE", s.done) // a later one may succeed
 	return nil
+}
+
+// note tells the user and the cluster of a pipeline that has succeeded.
+func (s *storer) note(ctx context.Context, bytes int) {
+	s.meter.note(s.done.Stored+s.done.Expired, bytes)
+	if time.Since(s.recorded) >= recordEvery {
+		s.recorded = time.Now()
+		_ = s.cluster.record(ctx, "RESTORE", s.done) // a later one may succeed
+	}
 }
 
 func (w *write) describe() string {
@@ -214,17 +233,22 @@ func (w *write) describe() string {
 	return describe(w.key)
 }
 
-// send sends the batch, and returns how many of its first commands have succeeded. The error is that of the next one.
-func (s *storer) send(ctx context.Context) (n int, err error) {
-	commands := make([][]any, 0, len(s.batch)+1)
-	writes := make([]*write, 0, len(s.batch)+1) // nil for SELECT
-	for i := range s.batch {
-		w := &s.batch[i]
-		if i == 0 || w.key.Database != s.batch[i-1].key.Database {
+// pipeline returns the commands of a batch, and the write of each one, which is nil for SELECT.
+func pipeline(batch []write) (commands [][]any, writes []*write) {
+	commands, writes = make([][]any, 0, len(batch)+1), make([]*write, 0, len(batch)+1)
+	for i := range batch {
+		w := &batch[i]
+		if i == 0 || w.key.Database != batch[i-1].key.Database {
 			commands, writes = append(commands, []any{"SELECT", w.key.Database}), append(writes, nil)
 		}
 		commands, writes = append(commands, w.command), append(writes, w)
 	}
+	return commands, writes
+}
+
+// send sends the batch, and returns how many of its first commands have succeeded. The error is that of the next one.
+func (s *storer) send(ctx context.Context) (n int, err error) {
+	commands, writes := pipeline(s.batch)
 	replies, err := s.cluster.exchange(ctx, commands)
 	for i, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {

@@ -29,6 +29,8 @@ type TakeOptions struct {
 	Since time.Time
 	// Version is that of this binary.
 	Version string
+	// AtCut, if not nil, gets the cursor of each cut before the copy begins. Without one, Take then returns ErrNoCursor.
+	AtCut func(cursor string)
 	Progress
 }
 
@@ -45,6 +47,9 @@ const (
 
 // ErrDone means that another backup has what TakeOptions.Since asks for.
 var ErrDone = errors.New("another node has made the backup")
+
+// ErrNoCursor means that some tablets keep no history, or not yet.
+var ErrNoCursor = errors.New("not all tablets keep history")
 
 // errLost is wrapped by the error if no replica of a tablet can give a page of its snapshot.
 var errLost = errors.New("no replica can give its content at the cut")
@@ -70,7 +75,7 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 		}
 		fmt.Fprintf(o.Log, "quord: the backup begins again: %v\n", err)
 	}
-	if o.Match != "" || errors.Is(err, ErrDone) {
+	if o.Match != "" || errors.Is(err, ErrDone) || errors.Is(err, ErrNoCursor) {
 		return b, err
 	}
 	ctx, cancel := afterwards(ctx)
@@ -140,16 +145,26 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	if t.isDone(ctx, to) { // only now no other one is under way
 		return nil, ErrDone
 	}
+	if t.AtCut != nil {
+		if cut.Cursor == "" {
+			return nil, ErrNoCursor
+		}
+		t.AtCut(cut.Cursor)
+	}
 	name := nameOf(now, t.cluster.id)
 	b := &Backup{bucket: to, folder: name, Manifest: &Manifest{
 		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.id, Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,
+		Cursor: cut.Cursor,
 	}}
 	total, _ := b.data()
 	if t.Match != "" {
 		b.Match, total = strconv.Quote(t.Match), 0
 	}
 	t.files, t.meter = &writer{backup: b, to: t.To}, t.Progress.meter("copying", 0, total)
-	err := t.copySettings(ctx)
+	var err error
+	if b.Settings, err = t.cluster.settings(ctx); err == nil {
+		err = t.copySettings(ctx)
+	}
 	if err == nil {
 		err = pause(ctx, retryPause) // followers learn of the cut with the next heartbeat
 	}
@@ -205,9 +220,18 @@ func (t *taking) keepAlive(ctx context.Context) (stop func()) {
 
 // copySettings copies the keyspaces and the users.
 func (t *taking) copySettings(ctx context.Context) error {
-	var all admin.Keyspaces
-	if err := t.cluster.ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+	items, err := t.cluster.policies(ctx)
+	if err != nil {
 		return err
+	}
+	return t.addItems(ctx, items)
+}
+
+// policies returns the keyspaces and the users as encoded items.
+func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
+	var all admin.Keyspaces
+	if err := c.ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+		return nil, err
 	}
 	for _, k := range all.Keyspaces {
 		saved := keyspace{Prefix: k.Prefix, DB: k.DB, Together: k.Together, Read: k.Read, W: k.W, Always: k.Writable == "always" || k.Writable == "starting"}
@@ -215,18 +239,16 @@ func (t *taking) copySettings(ctx context.Context) error {
 			saved.MaxMemory, saved.Eviction = k.Limit.MaxMemory, k.Limit.Policy
 		}
 		b, err := json.Marshal(saved)
-		if err == nil {
-			err = t.files.add(ctx, parts.Item{Kind: parts.KeyspaceItem, Body: b})
-		}
 		if err != nil {
-			return err
+			return nil, err
 		}
+		items = parts.Item{Kind: parts.KeyspaceItem, Body: b}.Append(items)
 	}
-	reply, err := t.cluster.do(ctx, "QUORD.USERS", "DUMP")
+	reply, err := c.do(ctx, "QUORD.USERS", "DUMP")
 	if users, _ := reply.(string); users != "" {
-		return t.files.add(ctx, parts.Item{Kind: parts.UsersItem, Body: []byte(users)})
+		items = parts.Item{Kind: parts.UsersItem, Body: []byte(users)}.Append(items)
 	}
-	return err
+	return items, err
 }
 
 // keyspace is the body of a parts.KeyspaceItem. Its fields are those of admin.Keyspace.

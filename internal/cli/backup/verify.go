@@ -7,14 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
 // Content is the result of a look at all items of a backup.
 type Content struct {
+	// Keys, Scripts and Libraries count the chosen ones, and Examples holds the first keys, without their parts.
 	Keys, Scripts, Libraries int64
+	Examples                 []parts.Key
 
+	only      Selection
+	now       int64
+	expired   int64 // those of Keys that have expired since the backup
+	dead      int64 // those that had expired before
+	allKeys   int64
 	items     int64
 	keyspaces []keyspace
 	users     string
@@ -30,7 +38,10 @@ type Content struct {
 	openHead parts.Head // of its latest part
 	isOpen   bool
 	timed    bool // the chunk has had a time
+	time     int64
 }
+
+const maxExamples = 10
 
 // Users returns the users of the backup as a users.acl.
 func (c *Content) Users() string { return c.users }
@@ -41,7 +52,12 @@ func (c *Content) HasUsers() bool { return c.users != "" }
 // Verify reads all files of the backup, and returns an error that names the first one that is missing or damaged. If the backup is
 // Locked, it only compares the checksums, and the content is empty.
 func (b *Backup) Verify(ctx context.Context, p Progress) (*Content, error) {
-	c, m := new(Content), p.meter("verifying", 0, b.Keys)
+	return b.read(ctx, Selection{}, p.meter("verifying", 0, b.Keys), nil)
+}
+
+// read is Verify for some keys. It calls visit, unless that is nil, for the items of each chunk that it has checked.
+func (b *Backup) read(ctx context.Context, only Selection, m *meter, visit func(parts.Item) error) (*Content, error) {
+	c := &Content{only: only, now: time.Now().UnixMilli()}
 	for i, chunk := range b.chunksFrom(ctx, 0) {
 		if chunk.err != nil {
 			return nil, chunk.err
@@ -49,20 +65,29 @@ func (b *Backup) Verify(ctx context.Context, p Progress) (*Content, error) {
 		if err := c.addChunk(chunk.items); err != nil {
 			return nil, fmt.Errorf("%s: %w", b.bucket.Path(path.Join(b.folder, chunkFile(i))), err)
 		}
-		m.note(c.Keys, int(b.Chunks[i].Size))
+		if visit != nil {
+			if err := eachItem(chunk.items, visit); err != nil {
+				return nil, err
+			}
+		}
+		m.note(c.allKeys, int(b.Chunks[i].Size))
 	}
-	if !b.Locked() && (c.isOpen || c.Keys != b.Keys || c.items != b.Items) {
-		return nil, fmt.Errorf("%s is incomplete: it has %d keys in %d items, and its manifest says %d in %d", b.Path(), c.Keys, c.items, b.Keys, b.Items)
+	if !b.Locked() && (c.isOpen || c.allKeys != b.Keys || c.items != b.Items) {
+		return nil, fmt.Errorf("%s is incomplete: it has %d keys in %d items, and its manifest says %d in %d", b.Path(), c.allKeys, c.items, b.Keys, b.Items)
 	}
 	return c, nil
 }
 
 func (c *Content) addChunk(items []byte) error {
 	c.timed = false
+	return eachItem(items, c.add)
+}
+
+func eachItem(items []byte, visit func(parts.Item) error) error {
 	for len(items) > 0 {
 		item, rest, err := parts.Cut(items)
 		if err == nil {
-			err = c.add(item)
+			err = visit(item)
 		}
 		if err != nil {
 			return err
@@ -74,12 +99,15 @@ func (c *Content) addChunk(items []byte) error {
 
 func (c *Content) add(item parts.Item) (err error) {
 	c.items++
+	if !c.only.hasKind(item.Kind) {
+		return nil
+	}
 	switch item.Kind {
 	case parts.KeyItem:
 		return c.addKey(item)
 	case parts.TimeItem:
 		c.timed = true
-		_, err = item.Time()
+		c.time, err = item.Time()
 	case parts.ScriptItem:
 		c.Scripts++
 		c.needs(len(item.Body), "a script")
@@ -116,17 +144,36 @@ func (c *Content) addKey(item parts.Item) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", describe(k), err)
 	}
+	c.open, c.openHead, c.isOpen = k, p.Head, !p.Last
+	if p.Last {
+		c.allKeys++
+	}
+	if c.only.Has(k) {
+		c.addChosen(k, p.Head)
+	}
+	return nil
+}
+
+// addChosen notes a part that a restore would store.
+func (c *Content) addChosen(k parts.Key, h parts.Head) {
 	if n := maxValueFor(k); n > c.maxValue {
 		c.maxValue, c.largest = n, describe(k)
 	}
 	if n := len(k.Name) + len(k.Part); n > c.longestPart {
 		c.longestPart, c.longestKey = n, describe(k)
 	}
-	c.open, c.openHead, c.isOpen = k, p.Head, !p.Last
-	if p.Last {
-		c.Keys++
+	if !h.Last {
+		return
 	}
-	return nil
+	c.Keys++
+	switch {
+	case hasExpired(h, c.time):
+		c.dead++
+	case hasExpired(h, c.now):
+		c.expired++
+	case len(c.Examples) < maxExamples:
+		c.Examples = append(c.Examples, parts.Key{Database: k.Database, Name: bytes.Clone(k.Name)})
+	}
 }
 
 // needs notes an argument of a command of the restore.

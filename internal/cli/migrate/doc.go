@@ -5,7 +5,7 @@
 // from a running deployment: Run copies the keys that differ, and begins again after a temporary error. Follow also
 // copies the keys that change afterwards, which it learns from the keyspace notifications of each master. At its end it compares
 // only what these do not announce. Package keycopy
-// reads, compares and writes the keys. A Progress counts them.
+// reads, compares and writes the keys. A Mirror does the like for a private server. A Progress counts the keys.
 //
 // If these functions return nil and Progress.Missing does, too, everything is copied.
 //

@@ -21,6 +21,11 @@ func (m *Migration) copyLibraries(ctx context.Context) error {
 	if err != nil || !complete && len(wanted) == 0 {
 		return err
 	}
+	return m.storeLibraries(ctx, wanted, complete)
+}
+
+// storeLibraries is copyLibraries for some that were read. complete tells that the source has no others.
+func (m *Migration) storeLibraries(ctx context.Context, wanted []keycopy.Library, complete bool) error {
 	present, err := m.to.libraries(ctx)
 	if err != nil {
 		return err

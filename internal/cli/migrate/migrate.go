@@ -39,29 +39,38 @@ type size struct {
 // New returns a migration. The keys that earlier ones from the same source have copied are a set in the last database of
 // the target, where programs hardly see it.
 func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration, error) {
+	m, err := toTarget(ctx, from.Name(), to, p)
+	if err != nil {
+		return nil, err
+	}
+	if m.from = from; to.place(from.Database) != from.Database {
+		m.copied.Name += fmt.Sprintf(":into:%d", to.Database)
+	}
+	return m, m.compareClocks(ctx)
+}
+
+// toTarget returns a migration that knows only the name of its source.
+func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Migration, error) {
 	n, err := countDatabases(ctx, to.Deployment)
 	if err != nil {
 		return nil, err
 	}
-	m := &Migration{from: from, to: to, p: p, sizes: map[string]size{}}
+	m := &Migration{to: to, p: p, sizes: map[string]size{}}
 	if m.writer, err = to.writer(ctx, p); err != nil {
 		return nil, err
 	}
 	last := max(n-1, 0)
 	m.copied = &keycopy.Copied{
-		Name:  "quord:imported:" + from.Name(),
+		Name:  "quord:imported:" + source,
 		Read:  to.In(last),
 		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return to.write(ctx, last, commands) },
-	}
-	if to.place(from.Database) != from.Database {
-		m.copied.Name += fmt.Sprintf(":into:%d", to.Database)
 	}
 	m.writer.Before = m.copied.Add
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
 		m.unsure.add(database, name)
 		return errors.Join(p.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
 	}
-	return m, m.compareClocks(ctx)
+	return m, nil
 }
 
 // maxClockOffset is the difference between the clocks of the source and the target above which a migration warns.
@@ -236,8 +245,12 @@ func (m *Migration) add(ctx context.Context, d *keycopy.Differ, k *keycopy.Key) 
 
 // differ returns the comparison of a database.
 func (m *Migration) differ(database int) *keycopy.Differ {
+	return m.differFrom(m.from.In(database), database)
+}
+
+func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
 	return &keycopy.Differ{
-		From:    reader(m.from.In(database), database),
+		From:    reader(from, database),
 		To:      reader(m.to.In(m.to.place(database)), database),
 		Writer:  m.writer,
 		Copied:  m.copied,

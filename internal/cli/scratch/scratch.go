@@ -1,7 +1,7 @@
 // Package scratch is a private Redis server in a temporary directory: one tablet without a log, a network or a clock.
 //
 // The command line uses it to turn the commands of an append-only file into keys, and to make each key and each element
-// occur once in an RDB file. Its memory does not grow with the number of keys.
+// occur once in an RDB file, and to replay a cluster's history. Its memory does not grow with the number of keys.
 //
 // No key expires here, as in a Redis that loads its files: a later command may extend an expiry that has passed by now.
 // For that, the time stands at the beginning of 1970.
@@ -52,17 +52,22 @@ type Server struct {
 	state   statemachine.State
 	applier *statemachine.Applier
 	index   uint64
+
+	queue  []request.Command // of Replay
+	queued int               // their bytes
 }
 
 // Open returns an empty server in the directory for temporary files.
-func Open() (*Server, error) {
+func Open() (*Server, error) { return open(bufferBytes, -1) }
+
+func open(buffer, valueCache int64) (*Server, error) {
 	dir, err := os.MkdirTemp("", "quord-scratch-")
 	if err != nil {
 		return nil, err
 	}
 	all := slot.Range{End: slot.Count}
 	s := &Server{dir: dir, data: statemachine.NewData(all), state: statemachine.NewState(all, epoch)}
-	s.store, err = store.Open(store.Config{Dir: dir, CacheBytes: bufferBytes, CheckpointBytes: bufferBytes, ValueCacheBytes: -1})
+	s.store, err = store.Open(store.Config{Dir: dir, CacheBytes: buffer, CheckpointBytes: buffer, ValueCacheBytes: valueCache})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -84,10 +89,14 @@ func (s *Server) Ask(ctx context.Context, database int, commands [][]any) ([]any
 	for i, command := range commands {
 		var err error
 		if replies[i], err = s.run(database, command); err != nil {
-			return nil, fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir, err)
+			return nil, s.explain(err)
 		}
 	}
 	return replies, nil
+}
+
+func (s *Server) explain(err error) error {
+	return fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir, err)
 }
 
 // bytesOf returns a copy of a word, which the applier may keep.
@@ -129,19 +138,23 @@ func translate(args [][]byte) [][]byte {
 
 // timeOf returns the time at which a command is executed. Only the times of deliveries in streams need a real one.
 func timeOf(c *request.Command) int64 {
-	switch {
-	case c.Spec == nil:
-	case c.Spec.Name == "xclaim":
-		for i := 5; i+1 < len(c.Args); i++ {
-			if at, err := strconv.ParseInt(string(c.Args[i+1]), 10, 64); err == nil && bytes.EqualFold(c.Args[i], []byte("time")) {
-				return at // the stream had not expired by then
-			}
-		}
-		return time.Now().UnixMilli()
-	case c.Spec.Name == "xpending":
+	if at, timed := deliveryTime(c); timed {
+		return at
+	}
+	if c.Spec.Name == "xclaim" || c.Spec.Name == "xpending" {
 		return time.Now().UnixMilli()
 	}
 	return epoch
+}
+
+// deliveryTime returns the TIME of an XCLAIM. The stream had not expired by then.
+func deliveryTime(c *request.Command) (at int64, timed bool) {
+	for i := 5; c.Spec.Name == "xclaim" && i+1 < len(c.Args); i++ {
+		if at, err := strconv.ParseInt(string(c.Args[i+1]), 10, 64); err == nil && bytes.EqualFold(c.Args[i], []byte("time")) {
+			return at, true
+		}
+	}
+	return 0, false
 }
 
 func (s *Server) execute(database int, args [][]byte) (any, error) {
@@ -176,11 +189,16 @@ func (s *Server) execute(database int, args [][]byte) (any, error) {
 }
 
 func (s *Server) write(c request.Command, now int64) ([][]byte, error) {
+	return s.apply([]request.Command{c}, now, 0)
+}
+
+// apply executes writes as one entry. memory is that of a command in bytes, or 0 for the default.
+func (s *Server) apply(commands []request.Command, now int64, memory uint64) ([][]byte, error) {
 	s.index++
 	s.state.Time = now
 	result, err := s.applier.Apply(s.index, &statemachine.Entry{
 		Kind: statemachine.Write, ID: statemachine.RequestID{Boot: 1, Number: s.index, Low: s.index},
-		Time: now, Seed: s.index, MaxValue: maxValue, Commands: []request.Command{c},
+		Time: now, Seed: s.index, MaxValue: maxValue, Memory: memory >> 20, Commands: commands,
 	}, true)
 	if err == nil && (s.applier.PendingChanges() >= maxPendingChanges || s.applier.PendingBytes() >= maxPendingBytes) {
 		err = s.flush()

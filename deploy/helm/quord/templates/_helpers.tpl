@@ -17,6 +17,10 @@ labels: {{ include "quord.selector" . }}
 {{ include "quord.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{- define "quord.image" -}}
+{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString | replace "+" "_") | quote }}
+{{- end -}}
+
 {{- define "quord.secret" -}}
 {{ .Values.existingSecret | default (include "quord.name" .) }}
 {{- end -}}

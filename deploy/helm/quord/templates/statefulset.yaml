@@ -60,7 +60,7 @@ spec:
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       containers:
       - name: quord
-        image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString | replace "+" "_") | quote }}
+        image: {{ include "quord.image" . }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         args:
         - serve

@@ -1,0 +1,344 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/cli/archive"
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/moment"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+const aboutTime = "TIME is 14:02, \"yesterday 14:02:59\", \"2027-01-05 14:02 UTC\", \"10 minutes ago\" or the like; without a zone it is local."
+
+// selectionFlags adds --match and --db to a verb, and returns the function that checks them.
+func selectionFlags(cmd *cobra.Command) func() (backup.Selection, error) {
+	match := cmd.Flags().String("match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	database := cmd.Flags().Int("db", -1, "only the keys of this database, a `number` (-1: all)")
+	return func() (s backup.Selection, err error) {
+		switch {
+		case cmd.Flags().Changed("match") && *match == "" || len(*match) > eval.MaxPattern:
+			return s, usagef("--match: want a pattern of 1 to %d bytes", eval.MaxPattern)
+		case *database < -1 || *database >= record.Databases:
+			return s, usagef("--db %d: want the number of a database, from 0 to %d", *database, record.Databases-1)
+		case *database >= 0:
+			s.Database = new(uint8(*database))
+		}
+		s.Match = []byte(*match)
+		return s, nil
+	}
+}
+
+// parseMoment parses the value of --at.
+func parseMoment(text string, now time.Time) (m archive.Moment, err error) {
+	if strings.EqualFold(strings.TrimSpace(text), "latest") {
+		return m, nil
+	}
+	if p, err := history.ParsePosition(strings.TrimSpace(text)); err == nil {
+		return archive.Moment{Before: &p}, nil
+	}
+	if m.Time, err = moment.Parse(text, now); err != nil {
+		return m, usagef("--at %.100q: %w; or a position of `quord changes`, or latest", text, err)
+	}
+	if m.Time.After(now.Add(24*time.Hour)) || m.Time.Unix() <= 0 { // the cluster's clocks may be ahead of this one
+		return m, usagef("--at %q is %s: want a moment in the past of the cluster", text, moment.Format(m.Time))
+	}
+	return m, nil
+}
+
+// momentText describes a moment for people, in the local zone and in UTC.
+func momentText(t time.Time) string {
+	text := moment.Format(t.Local())
+	if utc := moment.Format(t.UTC()); utc != text {
+		text += " (" + utc + ")"
+	}
+	if age := time.Since(t).Round(time.Second); age >= 0 {
+		text += fmt.Sprintf(", %v ago", age)
+	}
+	return text
+}
+
+// restoring is one run of `quord restore`.
+type restoring struct {
+	*app
+	backup.RestoreOptions
+	from   *source
+	to     *target
+	status *progress
+}
+
+func (a *app) restore() *cobra.Command {
+	r := &restoring{app: a}
+	var at string
+	var abandon, follow bool
+	cmd := &cobra.Command{
+		Use:   "restore SRC",
+		Short: "Store a backup, or any moment since, in a running cluster of any size",
+		Long: "Verify a backup, and then store it in an empty cluster of any size. Start your programs afterwards.\n" +
+			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there with all keys.\n" +
+			"If a restore is interrupted, the same command continues it.\n\n" +
+			"--at and --follow need the changes that `quord backup --follow` writes.\n" + aboutTime + "\n\n" + aboutS3,
+		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users --at latest\n" +
+			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --addr standby:6379",
+		Args: args(cobra.MaximumNArgs(1)),
+	}
+	r.to = a.targetFlags(cmd)
+	open, selection := a.backupSource(cmd), selectionFlags(cmd)
+	cmd.Flags().StringVar(&at, "at", "", "restore this `TIME`, the moment before a position of \"quord changes\", or the latest one")
+	cmd.Flags().BoolVar(&follow, "follow", false, "keep a standby, Quord or Redis, at the latest moment until Ctrl-C or SIGTERM")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; only check the files and the cluster, and count the keys")
+	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite those that the backup has")
+	cmd.Flags().BoolVar(&r.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
+	cmd.Flags().BoolVar(&r.Users, "users", false, "store the users of the backup in the place of those with the same names")
+	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore; its keys stay")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		timed := cmd.Flags().Changed("at")
+		switch r.Only, err = selection(); {
+		case err != nil:
+			return err
+		case abandon == (len(args) == 1):
+			return usagef("want either SRC or --abandon")
+		case abandon && (timed || follow || r.DryRun || !r.Only.All()):
+			return usagef("--abandon: want none of --at, --follow, --dry-run, --match and --db")
+		case abandon:
+			return a.abandonRestore(cmd, r.to)
+		case follow && (timed || r.ShiftTTL || r.Users):
+			return usagef("--follow: want none of --at, --shift-ttl and --users")
+		}
+		var m archive.Moment
+		if timed {
+			if m, err = parseMoment(at, time.Now()); err != nil {
+				return err
+			}
+		}
+		if r.from, err = open(args[0]); err != nil {
+			return err
+		}
+		r.status = newProgress(a.err)
+		defer r.status.show("")
+		r.Progress = backup.Progress{Log: r.status, Show: r.status.show}
+		switch {
+		case follow:
+			return r.standby(cmd.Context())
+		case timed:
+			return r.moment(cmd.Context(), m)
+		}
+		return r.backup(cmd.Context())
+	}
+	return cmd
+}
+
+// backup restores a backup as it is.
+func (r *restoring) backup(ctx context.Context) error {
+	b, err := backup.Choose(ctx, r.from.bucket, r.from.keys, r.err)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(r.err, "quord: the backup is %s: %s\n", b.Path(), backupText(b))
+	if all, _ := archive.All(ctx, r.from.bucket, nil); len(all) > 0 { // the hint is all that a failure costs
+		fmt.Fprintln(r.err, "quord: there is an archive of later changes, which only --at restores, as in --at latest")
+	}
+	return r.store(ctx, b, restoredJSON{backupJSON: describeBackup(b)})
+}
+
+// plan returns the plan for a moment, and tells the user of it.
+func (r *restoring) plan(ctx context.Context, m archive.Moment) (*archive.Plan, error) {
+	changes, err := r.from.archive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p, err := changes.Plan(ctx, m, r.Log)
+	if err != nil {
+		return nil, err
+	}
+	before := ""
+	if m.Before != nil {
+		before = fmt.Sprintf("just before the change %v of ", m.Before)
+	}
+	fmt.Fprintf(r.Log, "quord: the moment is %s%s\n", before, momentText(p.Time))
+	fmt.Fprintf(r.Log, "quord: the backup before it is %s: %s\n", p.Backup().Path(), backupText(p.Backup()))
+	return p, nil
+}
+
+// moment restores a backup with the changes up to a moment.
+func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
+	p, err := r.plan(ctx, m)
+	if err != nil {
+		return err
+	}
+	if err := p.CheckTarget(ctx, r.to.login(3), r.RestoreOptions); err != nil {
+		return err
+	}
+	built, err := p.Build(ctx, r.Only, r.Progress)
+	if err != nil {
+		return fmt.Errorf("%w\nnothing was written", err)
+	}
+	err = r.store(ctx, built.Backup, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: p.Time.UnixMilli(), Changes: built.Changes})
+	return errors.Join(err, built.Remove())
+}
+
+// restoredJSON is the output of a restore with --json.
+type restoredJSON struct {
+	backupJSON
+	Stored    int64            `json:"stored"`
+	Expired   int64            `json:"expired"`
+	Scripts   int64            `json:"scripts"`
+	Libraries int64            `json:"libraries"`
+	DryRun    bool             `json:"dry_run"`
+	AtMillis  int64            `json:"at_ms,omitempty"`
+	Changes   int64            `json:"changes,omitempty"`
+	Settings  []backup.Setting `json:"settings,omitempty"`
+}
+
+// store stores a backup in the cluster, and prints the result.
+func (r *restoring) store(ctx context.Context, b *backup.Backup, result restoredJSON) error {
+	done, err := b.Restore(ctx, r.to.login(3), r.RestoreOptions)
+	if r.status.show(""); done == nil {
+		return err
+	}
+	if done.HasUsers() && !r.Users && r.Only.All() {
+		fmt.Fprintln(r.err, "quord: the backup has users, which only --users restores")
+	}
+	if r.Users {
+		warnOfOpenUsers(r.err, done.Users())
+	}
+	if r.Only.All() {
+		result.Settings = done.Differing
+		r.remind(b, done.Differing)
+	}
+	result.Stored, result.Expired, result.Scripts, result.Libraries = done.Stored, done.Expired, done.Scripts, done.Libraries
+	if r.DryRun && !r.to.asJSON {
+		for _, k := range done.Examples {
+			fmt.Fprintf(r.out, "  %s in database %d\n", shownWord(k.Name), k.Database)
+		}
+		if more := done.Stored - int64(len(done.Examples)); more > 0 && len(done.Examples) > 0 {
+			fmt.Fprintf(r.out, "  and %d more\n", more)
+		}
+	}
+	return errors.Join(err, r.print(result))
+}
+
+var plainValue = regexp.MustCompile(`^[\w.-]+$`)
+
+// remind names the settings that a restore does not bring back.
+func (r *restoring) remind(b *backup.Backup, differing []backup.Setting) {
+	if b.Settings == nil {
+		fmt.Fprintln(r.Log, "quord: a restore brings back no settings of `quord set` and CONFIG SET, such as maxmemory and notify-keyspace-events")
+	}
+	if len(differing) > 0 {
+		fmt.Fprintln(r.Log, "quord: a restore brings back no settings. These commands set those that were different at the backup:")
+	}
+	word := func(value string) string {
+		if plainValue.MatchString(value) {
+			return value
+		}
+		return "'" + strings.ReplaceAll(printableLine(value), "'", `'\''`) + "'"
+	}
+	for _, s := range differing {
+		command := "quord set"
+		if s.Parameter {
+			command = "redis-cli CONFIG SET"
+		}
+		fmt.Fprintf(r.Log, "  %s %s %s  # now %s\n", command, word(s.Name), word(s.Then), word(s.Now))
+	}
+}
+
+// printableLine is like printable, but leaves an empty text empty.
+func printableLine(text string) string {
+	if text == "" {
+		return ""
+	}
+	return printable(text)
+}
+
+func (r *restoring) print(result restoredJSON) error {
+	if result.DryRun = r.DryRun; r.to.asJSON {
+		return printJSON(r.out, result)
+	}
+	what := []string{plural(result.Stored, "key")}
+	if result.Scripts > 0 {
+		what = append(what, plural(result.Scripts, "script"))
+	}
+	if result.Libraries > 0 {
+		what = append(what, strings.Replace(plural(result.Libraries, "library"), "ys", "ies", 1)+" of functions")
+	}
+	line := fmt.Sprintf("restored %s from %s", strings.Join(what, ", "), result.Path)
+	if r.DryRun {
+		line = "would have " + line
+	}
+	if result.AtMillis != 0 {
+		line += " and its later changes, as of " + moment.Format(time.UnixMilli(result.AtMillis))
+	}
+	if result.Expired > 0 {
+		line += fmt.Sprintf("; %s had expired", plural(result.Expired, "key"))
+	}
+	_, err := fmt.Fprintln(r.out, line)
+	return err
+}
+
+// standby keeps the target at the end of the archive.
+func (r *restoring) standby(ctx context.Context) error {
+	p, err := r.plan(ctx, archive.Moment{})
+	if err != nil {
+		return err
+	}
+	if c, err := backup.Connect(ctx, r.to.login(3)); err == nil { // a Redis refuses, and the next step reports other errors
+		own := c.ID() == p.Backup().Cluster
+		if c.Close(); own {
+			return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", r.to.addr)
+		}
+	}
+	to := &migrate.Target{Deployment: deployment.New(r.to.login(2)), Database: migrate.AllDatabases, DryRun: r.DryRun}
+	defer to.Close()
+	mirror := &migrate.Mirror{Match: func(name string) bool { return r.Only.Matches([]byte(name)) }, NoFunctions: !r.Only.All()}
+	for database := range uint8(record.Databases) {
+		if r.Only.HasDatabase(database) {
+			mirror.Databases = append(mirror.Databases, int(database))
+		}
+	}
+	copied := migrate.NewProgress(r.status, r.status.show)
+	keys, err := mirror.Open(ctx, "archive:"+short(p.Backup().Cluster), to, copied)
+	if err != nil {
+		return err
+	}
+	if keys > 0 && !r.Replace {
+		return fmt.Errorf("%s is not empty (keys: %d): want an empty server, or --replace to overwrite the keys that the archive has", r.to.addr, keys)
+	}
+	at, err := p.Standby(ctx, mirror, r.DryRun, r.Progress)
+	if r.status.show(""); at.IsZero() {
+		return err
+	}
+	switch {
+	case r.DryRun:
+		return errors.Join(err, r.copied(r.to, "restored", copied, true))
+	case r.to.asJSON:
+		err = errors.Join(err, printJSON(r.out, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: at.UnixMilli()}))
+	default:
+		fmt.Fprintln(r.Log, "quord: a standby gets no users, keyspaces, scripts and settings")
+		fmt.Fprintf(r.out, "%s has the keys as of %s\n", r.to.addr, momentText(at))
+	}
+	return errors.Join(err, copied.Missing())
+}
+
+func (a *app) abandonRestore(cmd *cobra.Command, t *target) error {
+	r, err := backup.Abandon(cmd.Context(), t.login(3))
+	switch {
+	case err != nil:
+		return err
+	case t.asJSON:
+		return printJSON(a.out, r)
+	}
+	_, err = fmt.Fprintf(a.out, "the restore of %s is given up; the keys that it has stored stay\n", printable(r.Name))
+	return err
+}

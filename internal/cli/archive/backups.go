@@ -1,0 +1,176 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// maxBackupPause bounds the pause after a failed backup, which begins with retryPause and doubles.
+const maxBackupPause = 10 * time.Minute
+
+// backups takes the backups of a follower on a goroutine of its own, because the feed must be read meanwhile.
+type backups struct {
+	FollowOptions
+	archive *Archive
+	watch   *watch
+
+	due    time.Time
+	pause  time.Duration // after the latest failure
+	failed bool
+
+	// These are set while a backup runs. It counts if its cut lies in the present chain.
+	cuts   chan string
+	ended  chan *backup.Backup // nil after a failure
+	counts bool
+}
+
+// tend notes the end of a backup, and begins one that is due. following tells whether there is a chain.
+func (b *backups) tend(ctx context.Context, node client.Login, following bool) {
+	if !following && len(b.cuts) > 0 {
+		return
+	}
+	select {
+	case taken := <-b.ended:
+		b.noteEnd(taken)
+	default:
+	}
+	if b.ended == nil && !time.Now().Before(b.due) {
+		cuts, ended := make(chan string, 1), make(chan *backup.Backup, 1)
+		b.cuts, b.ended, b.counts = cuts, ended, following
+		first := b.pause == 0
+		go func() { ended <- b.take(ctx, node, cuts, first) }()
+	}
+}
+
+func (b *backups) noteEnd(taken *backup.Backup) {
+	b.cuts, b.ended = nil, nil
+	switch {
+	case taken == nil:
+		b.pause = min(max(2*b.pause, retryPause), maxBackupPause)
+		b.due, b.failed = time.Now().Add(b.pause), true
+	case b.counts:
+		b.due, b.pause = taken.Time.Add(b.Every), 0
+		b.watch.setBased(true)
+	}
+}
+
+// noteGap makes a backup due. One that is running ends first: it is of use by itself, and the next one may be just as slow.
+func (b *backups) noteGap() {
+	b.takeCut()
+	b.due, b.counts = time.Time{}, false
+}
+
+// takeCut returns the cursor of a new cut, or "". The caller begins a chain there.
+func (b *backups) takeCut() (cursor string) {
+	select {
+	case cursor = <-b.cuts:
+		b.counts = true
+	default:
+	}
+	return cursor
+}
+
+// takeFailure reports whether a backup has failed since the last call.
+func (b *backups) takeFailure() (failed bool) {
+	failed, b.failed = b.failed, false
+	return failed
+}
+
+// wait waits for the end of a backup whose context has ended.
+func (b *backups) wait() {
+	if b.ended != nil {
+		<-b.ended
+	}
+}
+
+// take takes a backup and deletes what is needless then. It returns nil after a failure. first tells that the one before has not failed.
+func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- string, first bool) *backup.Backup {
+	o := backup.TakeOptions{To: b.To, Version: b.Version, Queue: true, Progress: b.Progress}
+	o.AtCut = func(cursor string) {
+		select {
+		case cuts <- cursor:
+		default: // it has begun again, and the earlier cursor leads there too
+		}
+	}
+	taken, err := backup.Take(ctx, node, b.archive.bucket, o)
+	deleted := 0
+	if taken != nil && b.Keep > 0 {
+		var unpruned error
+		if deleted, unpruned = taken.Prune(ctx, b.Keep, b.Log); unpruned == nil {
+			unpruned = b.archive.prune(ctx)
+		}
+		err = errors.Join(err, unpruned)
+	}
+	switch {
+	case ctx.Err() != nil, errors.Is(err, backup.ErrNoCursor) && first: // history was just switched on
+	case taken == nil:
+		fmt.Fprintf(b.Log, "quord: a backup has failed, and is tried again: %v\n", err)
+	case err != nil:
+		fmt.Fprintf(b.Log, "quord: %v\n", err)
+	}
+	if taken != nil {
+		b.Taken(taken, deleted)
+	}
+	return taken
+}
+
+// prune deletes the files that no backup needs, the earliest first.
+func (a *Archive) prune(ctx context.Context) error {
+	var doubts strings.Builder
+	s, err := a.survey(ctx, &doubts)
+	if err != nil || len(s.bases) == 0 || doubts.Len() > 0 { // a manifest that cannot be read now may need them
+		return err
+	}
+	needed, err := s.firstNeeded(ctx)
+	if err != nil {
+		return err
+	}
+	folders, err := a.folders(ctx, 0)
+	for i := 0; i < len(folders) && err == nil && folders[i] <= folderOf(needed); i++ {
+		err = a.pruneFolder(ctx, folders[i], needed)
+	}
+	return err
+}
+
+// firstNeeded returns the number of the first file that a backup may need. The last file always stays, because the next one continues it.
+func (s *survey) firstNeeded(ctx context.Context) (int64, error) {
+	if len(s.chains) == 0 {
+		return 0, nil
+	}
+	chains := s.needed()
+	if len(chains) == 0 { // the files have not reached the only backup yet
+		return s.chains[0].files[0].number, nil
+	}
+	files := chains[len(chains)-1].files
+	i, err := s.start(ctx, files, &s.bases[len(s.bases)-1])
+	if err != nil && !isLost(err) {
+		return 0, err
+	}
+	return files[max(i, 0)].number, nil
+}
+
+func (a *Archive) pruneFolder(ctx context.Context, folder string, needed int64) error {
+	names, err := a.names(ctx, folder)
+	if err != nil {
+		return err
+	}
+	for _, err := range ahead(ctx, len(names), func(ctx context.Context, i int) (_ struct{}, err error) {
+		if f, ok := parseName(strings.TrimSuffix(names[i], bucket.Unfinished)); ok && f.number < needed {
+			err = a.bucket.Delete(ctx, path.Join(a.folder, folder, names[i]))
+		}
+		return
+	}) {
+		if err != nil {
+			return fmt.Errorf("delete earlier changes in %s: %w", a.Path(), err)
+		}
+	}
+	return nil
+}

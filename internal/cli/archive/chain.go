@@ -1,0 +1,258 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/moment"
+	"github.com/quorddb/quord/internal/redis/history"
+)
+
+// chain holds files that follow each other, as far as their names tell.
+type chain struct {
+	files []file
+	// broken names the damaged or missing file before the first one. It is nil if the chain begins there.
+	broken error
+}
+
+func (c *chain) last() file { return c.files[len(c.files)-1] }
+
+// chains divides sorted files into chains, the latest one first. It leaves out the branches that others have overtaken.
+func (a *Archive) chains(ctx context.Context, files []file) (all []chain, err error) {
+	for len(files) > 0 {
+		var c chain
+		for f, more := files[len(files)-1], true; more; {
+			c.files = append(c.files, f)
+			files = files[:sort.Search(len(files), func(i int) bool { return files[i].number >= f.number })]
+			if f, more, err = a.previous(ctx, f, files); isLost(err) {
+				c.broken = err
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		slices.Reverse(c.files)
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// previous finds the file before f among those with lower numbers. A run changes with each chain, so only its first file has to be read.
+func (a *Archive) previous(ctx context.Context, f file, lower []file) (previous file, found bool, err error) {
+	lower = lower[sort.Search(len(lower), func(i int) bool { return lower[i].number >= f.number-1 }):]
+	if i := slices.IndexFunc(lower, func(p file) bool { return p.run == f.run }); i >= 0 {
+		return lower[i], true, nil
+	}
+	l, err := a.load(ctx, f, onlyHeader)
+	if err != nil || l.Previous == "" {
+		return file{}, false, err
+	}
+	previous, _ = parseName(l.Previous)
+	if !slices.Contains(lower, previous) {
+		return file{}, false, a.problem(previous, bucket.ErrAbsent)
+	}
+	return previous, true, nil
+}
+
+// whole returns the files up to the last one that ends between two transactions.
+func whole(files []file) []file {
+	for len(files) > 0 && files[len(files)-1].more {
+		files = files[:len(files)-1]
+	}
+	return files
+}
+
+// base is a backup at which a replay can begin.
+type base struct {
+	*backup.Backup
+	cursor history.Cursor // zero if history was off
+	// earliest and time are the lowest and the highest time of a tablet at the cut.
+	earliest, time int64
+}
+
+func baseOf(b *backup.Backup) base {
+	cursor, _ := history.ParseCursor(b.Cursor) // without one, it covers nothing
+	s := base{b, cursor, b.Tablets[0].TimeMillis, 0}
+	for _, t := range b.Tablets {
+		s.earliest, s.time = min(s.earliest, t.TimeMillis), max(s.time, t.TimeMillis)
+	}
+	return s
+}
+
+// covers reports whether a cursor is at or behind another one in all tablets.
+func covers(c, other *history.Cursor) bool {
+	return c.History == other.History && other.Whole() && !slices.ContainsFunc(other.Tablets, func(p history.Position) bool { return !c.Has(p) })
+}
+
+// cursor parses a cursor of a file.
+func (a *Archive) cursor(l *loaded, text string) (history.Cursor, error) {
+	c, err := history.ParseCursor(text)
+	if err != nil {
+		return c, a.problem(l.file, err)
+	}
+	return c, nil
+}
+
+// start returns the index of a file before which a backup lacks nothing of a chain, or -1. The feed does not pass exactly through a cut, so the
+// files from there on have some transactions of the backup, too.
+func (a *Archive) start(ctx context.Context, files []file, b *base) (int, error) {
+	i := slices.IndexFunc(files, func(f file) bool { return f.until >= b.earliest })
+	for ; i >= 0; i-- {
+		l, err := a.load(ctx, files[i], onlyHeader)
+		if err != nil {
+			return -1, err
+		}
+		from, err := a.cursor(l, l.From)
+		if err != nil || from.History != b.cursor.History {
+			return -1, err
+		}
+		if covers(&b.cursor, &from) {
+			break
+		}
+	}
+	return i, nil
+}
+
+// survey is a look at the names in an archive, and at its backups.
+type survey struct {
+	*Archive
+	chains []chain // the latest first
+	bases  []base  // the latest first
+}
+
+func (a *Archive) survey(ctx context.Context, log io.Writer) (*survey, error) {
+	backups, err := backup.Whole(ctx, a.bucket, a.keys, log) // first, so that the files reach them
+	if err != nil {
+		return nil, err
+	}
+	s := &survey{Archive: a}
+	for _, b := range backups {
+		if archiveOf(b.Cluster) == a.folder && (a.pinned == "" || a.pinned == b.Name) {
+			s.bases = append(s.bases, baseOf(b))
+		}
+	}
+	files, err := a.list(ctx, 0)
+	if err == nil {
+		s.chains, err = a.chains(ctx, files)
+	}
+	return s, err
+}
+
+// Range holds moments that can be restored, in milliseconds since 1970.
+type Range struct {
+	From  int64 `json:"from_ms"`
+	Until int64 `json:"until_ms"`
+}
+
+func show(millis int64) string { return moment.Format(time.UnixMilli(millis)) }
+
+func (r Range) String() string { return show(r.From) + " to " + show(r.Until) }
+
+// rangeOf returns the moments of a chain. ok is false if no backup belongs to it.
+func (s *survey) rangeOf(ctx context.Context, c *chain) (r Range, ok bool, err error) {
+	files := whole(c.files)
+	for _, b := range slices.Backward(s.bases) {
+		i, err := s.start(ctx, files, &b)
+		if err != nil && !isLost(err) {
+			return r, false, err
+		}
+		if i >= 0 && b.time <= files[len(files)-1].until {
+			return Range{b.time, files[len(files)-1].until}, true, nil
+		}
+	}
+	return r, false, nil
+}
+
+// ranges returns the moments of all chains, the earliest first. It does not know of damage in the files that it has not read.
+func (s *survey) ranges(ctx context.Context) (all []Range, err error) {
+	for _, c := range slices.Backward(s.chains) {
+		r, ok, err := s.rangeOf(ctx, &c)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// needed returns the chains that reach the earliest backup, the latest one first. --keep may be deleting the others.
+func (s *survey) needed() []chain {
+	chains := s.chains
+	for len(chains) > 0 && len(s.bases) > 0 && chains[len(chains)-1].last().until < s.bases[len(s.bases)-1].earliest {
+		chains = chains[:len(chains)-1]
+	}
+	return chains
+}
+
+// holes returns the errors of the lost files between chains that a backup needs, the earliest first.
+func (s *survey) holes(ctx context.Context) (all []error) {
+	chains := s.needed()
+	for i, c := range slices.Backward(chains) {
+		if c.broken == nil {
+			continue
+		}
+		if i == len(chains)-1 && len(s.bases) > 0 {
+			if start, err := s.start(ctx, c.files, &s.bases[len(s.bases)-1]); start >= 0 && err == nil {
+				continue
+			}
+		}
+		all = append(all, c.broken)
+	}
+	return all
+}
+
+// refusal returns the error for a moment that cannot be restored, with those that can.
+func (s *survey) refusal(ctx context.Context, why string) error {
+	ranges, err := s.ranges(ctx)
+	if err != nil {
+		return err
+	}
+	for _, hole := range s.holes(ctx) {
+		why += "\n" + hole.Error()
+	}
+	if len(ranges) == 0 {
+		return fmt.Errorf("%s\nno moment of %s can be restored: no complete backup belongs to its changes", why, s.Path())
+	}
+	why += "\nthese moments can be restored:"
+	for _, r := range ranges {
+		why += "\n  " + r.String()
+	}
+	return fmt.Errorf("%s", why)
+}
+
+// Ranges returns the moments that can be restored, as far as the names of the files tell.
+func (a *Archive) Ranges(ctx context.Context, log io.Writer) ([]Range, error) {
+	s, err := a.survey(ctx, log)
+	if err != nil {
+		return nil, err
+	}
+	return s.ranges(ctx)
+}
+
+// Verify reads the files since the earliest backup, and returns an error that names the first one that is missing or damaged. Without a key it only compares the
+// checksums of encrypted ones.
+func (a *Archive) Verify(ctx context.Context, p backup.Progress) ([]Range, error) {
+	s, err := a.survey(ctx, p.Log)
+	if err != nil {
+		return nil, err
+	}
+	if holes := s.holes(ctx); len(holes) > 0 {
+		return nil, holes[0]
+	}
+	for _, c := range slices.Backward(s.needed()) {
+		for l, err := range a.read(ctx, nil, c.files, ifUnlocked) {
+			if err != nil {
+				return nil, err
+			}
+			p.Show("verifying the changes until " + show(l.until))
+		}
+	}
+	return s.ranges(ctx)
+}

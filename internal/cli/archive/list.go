@@ -1,0 +1,141 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/redis/history"
+)
+
+// Query chooses changes.
+type Query struct {
+	// Since and Until bound their times, unless they are zero.
+	Since, Until time.Time
+	// Only chooses their keys. A flush or a SWAPDB counts as a change of all keys in its databases.
+	Only backup.Selection
+	// Commands are their names; empty means all.
+	Commands []string
+	// Limit is their highest number; 0 means none. With Since the first ones are taken, and otherwise the last ones.
+	Limit int
+}
+
+// Change is a command with the position and the time of its transaction.
+type Change struct {
+	Position history.Position
+	Time     int64
+	history.Command
+}
+
+// slack is how far the time of a transaction may lie from that in the name of its file, in milliseconds, for a listing to find it.
+const slack = 60_000
+
+func (q *Query) hasTime(millis int64) bool {
+	return (q.Since.IsZero() || millis >= q.Since.UnixMilli()) && (q.Until.IsZero() || millis <= q.Until.UnixMilli())
+}
+
+func (q *Query) has(c *history.Command) bool {
+	if len(q.Commands) > 0 && !slices.ContainsFunc(q.Commands, func(name string) bool { return is(c, name) }) {
+		return false
+	}
+	switch {
+	case q.Only.All(), is(c, "FLUSHALL"):
+		return true
+	case is(c, "FLUSHDB"):
+		return q.Only.HasDatabase(c.Database)
+	case is(c, "SWAPDB"):
+		return slices.ContainsFunc(c.Args[1:], func(word []byte) bool {
+			n, _ := strconv.ParseUint(string(word), 10, 8) // the cluster has accepted it
+			return q.Only.HasDatabase(uint8(n))
+		})
+	}
+	return q.Only.HasDatabase(c.Database) && slices.ContainsFunc(keysOf(c), q.Only.Matches)
+}
+
+// of returns the chosen changes of a file.
+func (q *Query) of(l *loaded) (all []Change) {
+	for _, t := range l.transactions {
+		for i := range t.Commands {
+			if q.hasTime(t.Time) && q.has(&t.Commands[i]) {
+				all = append(all, Change{t.Position, t.Time, t.Commands[i]})
+			}
+		}
+	}
+	return all
+}
+
+// files returns the files that may have chosen changes, in ascending order. It tells log of the gaps between them.
+func (q *Query) files(chains []chain, log io.Writer) (all []file) {
+	before := int64(0) // the time of the previous file
+	for n, c := range slices.Backward(chains) {
+		for i, f := range c.files {
+			if (q.Since.IsZero() || f.until >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || before <= q.Until.UnixMilli()+slack) {
+				if all = append(all, f); i == 0 && n < len(chains)-1 {
+					fmt.Fprintf(log, "quord: changes between %s and %s are missing\n", show(before), show(f.until))
+				}
+			}
+			before = f.until
+		}
+	}
+	return all
+}
+
+// Changes calls yield for the chosen changes in their order. cut reports that the limit has ended the search.
+func (a *Archive) Changes(ctx context.Context, q Query, p backup.Progress, yield func(*Change) error) (cut bool, err error) {
+	files, err := a.list(ctx, 0)
+	if err != nil {
+		return false, err
+	}
+	chains, err := a.chains(ctx, files)
+	if err != nil {
+		return false, err
+	}
+	files = q.files(chains, p.Log)
+	fromEnd := q.Since.IsZero() && q.Limit > 0
+	if fromEnd {
+		slices.Reverse(files)
+	}
+	var last []Change // the latest first
+	count := 0
+search:
+	for l, err := range ahead(ctx, len(files), func(ctx context.Context, i int) (*loaded, error) { return a.load(ctx, files[i], allEntries) }) {
+		if err != nil {
+			return false, err
+		}
+		some := q.of(l)
+		if fromEnd {
+			slices.Reverse(some)
+			p.Show("searching the changes until " + show(l.until))
+		}
+		for _, c := range some {
+			if cut = count == q.Limit && q.Limit > 0; cut {
+				break search
+			}
+			if count++; fromEnd {
+				last = append(last, c.clone())
+			} else if err := yield(&c); err != nil {
+				return false, err
+			}
+		}
+	}
+	p.Show("")
+	for _, c := range slices.Backward(last) {
+		if err := yield(&c); err != nil {
+			return false, err
+		}
+	}
+	return cut, nil
+}
+
+// clone returns a change that does not keep its whole file in memory.
+func (c Change) clone() Change {
+	c.Args = slices.Clone(c.Args)
+	for i := range c.Args {
+		c.Args[i] = slices.Clone(c.Args[i])
+	}
+	return c
+}

@@ -1,0 +1,312 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// Mirror is a server that gets the keys of another one, which in returns for each database. Its methods can be repeated after an error.
+type Mirror interface {
+	// Compare copies all that differs, and deletes the copies of keys that are gone.
+	Compare(ctx context.Context, in func(database int) keycopy.Ask) error
+	// Renew does that for some keys.
+	Renew(ctx context.Context, in func(database int) keycopy.Ask, database int, names []string) error
+	// HasRestarted reports whether the server may have lost keys since the latest comparison.
+	HasRestarted(ctx context.Context) (bool, error)
+	// IsTemporary reports whether an error of these may pass.
+	IsTemporary(err error) bool
+}
+
+const (
+	// pollEvery is the interval at which a standby looks for files.
+	pollEvery = 500 * time.Millisecond
+	// maxChanged is the number of changed keys from which a standby compares all keys instead.
+	maxChanged = 1 << 20
+	// overtaken is how far another branch must be ahead, in milliseconds, for a standby to give up its own.
+	overtaken = 30_000
+)
+
+// errCutOff means that the archive goes on, but not after the last file of a standby.
+var errCutOff = errors.New("the archive has a gap")
+
+// standby holds all keys at the end of a file.
+type standby struct {
+	*Archive
+	backup.Progress
+	to Mirror
+
+	store *scratch.Server
+	base  base
+	last  *loaded // without its content; nil if no file follows the backup
+	time  int64   // of the keys in the store
+
+	// changed holds the keys that the mirror lacks, and all tells that any other may differ, too.
+	changed [record.Databases]map[string]struct{}
+	count   int
+	all     bool
+	// broken is why the store cannot go on, or nil. partial tells that it has half of a transaction.
+	broken  error
+	partial bool
+}
+
+// Standby keeps a server at the end of the archive from a plan for that on, until ctx ends. Then it copies the rest, and returns the moment
+// that the server has. With once, it ends after the first copy.
+func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backup.Progress) (_ time.Time, err error) {
+	s := &standby{Archive: p.archive, Progress: progress, to: to}
+	defer func() { err = errors.Join(err, s.close()) }()
+	if err := s.load(ctx, p); err != nil {
+		return time.Time{}, err
+	}
+	if err := s.copy(ctx); err != nil || once {
+		return time.UnixMilli(s.time), err
+	}
+	fmt.Fprintf(s.Log, "quord: all keys as of %s are copied, and the changes are followed: press Ctrl-C before programs use the target\n", show(s.time))
+	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
+	reading, writing := trouble{log: s.Log}, trouble{log: s.Log}
+	for ; ctx.Err() == nil; pause(ctx, pollEvery) {
+		if err := s.advance(ctx); err != nil && ctx.Err() == nil {
+			reading.note(err)
+			pause(ctx, retryPause)
+		} else if err == nil {
+			reading.end("the standby follows the archive again")
+		}
+		switch err := s.copy(rest); {
+		case err == nil:
+			writing.end("the target is written again")
+			s.Show("the standby is at " + show(s.time))
+		case !to.IsTemporary(err):
+			return time.Time{}, err
+		default:
+			s.all = true // the target may have lost keys
+			writing.note(err)
+		}
+	}
+	return s.finish(rest)
+}
+
+// finish copies the rest.
+func (s *standby) finish(ctx context.Context) (time.Time, error) {
+	s.Show("copying the rest")
+	unread := s.advance(ctx)
+	if s.partial {
+		return time.Time{}, fmt.Errorf("%w\nthe target is not one moment: repeat the command", unread)
+	}
+	if err := s.copy(ctx); err != nil {
+		return time.Time{}, fmt.Errorf("%w\nthe target is not one moment: repeat the command", err)
+	}
+	if unread != nil {
+		unread = fmt.Errorf("%w\nthe target has the moment %s, and the archive may have later ones", unread, show(s.time))
+	}
+	return time.UnixMilli(s.time), unread
+}
+
+func (s *standby) close() error {
+	if s.store == nil {
+		return nil
+	}
+	return s.store.Close()
+}
+
+// load replaces the store by one with the moment of a plan. After an error the former one stays.
+func (s *standby) load(ctx context.Context, p *Plan) (err error) {
+	next := &standby{Archive: s.Archive, Progress: s.Progress, to: s.to, base: p.base, all: true}
+	if next.store, err = scratch.OpenForReplay(); err != nil {
+		return err
+	}
+	ledgers := false
+	err = p.Backup().Each(ctx, s.Progress, func(item parts.Item) error {
+		ledgers = ledgers || item.Kind == parts.LeafItem
+		return load(next.store, item)
+	})
+	if err == nil {
+		err = p.each(ctx, next.replay)
+	}
+	if err == nil {
+		err = next.store.EndReplay()
+	}
+	if err != nil {
+		return errors.Join(err, next.close())
+	}
+	if ledgers {
+		fmt.Fprintln(s.Log, "quord: the backup has ledgers, which a standby does not get")
+	}
+	next.time = p.Time.UnixMilli()
+	err = s.close()
+	*s = *next
+	return err
+}
+
+// replay applies the transactions of a file to the store.
+func (s *standby) replay(l *loaded) error {
+	s.Show("replaying the changes until " + show(l.until))
+	for _, t := range l.transactions {
+		for i := range t.Commands {
+			c := &t.Commands[i]
+			if isOfLedger(c) || s.base.cursor.Has(t.Position) {
+				continue
+			}
+			if err := s.store.Replay(c.Database, c.Args); err != nil {
+				return err
+			}
+			s.note(c.Database, keysOf(c))
+		}
+	}
+	s.last, s.partial = &loaded{file: l.file, header: l.header}, l.more
+	if !l.more {
+		s.time = max(l.until, s.base.time)
+	}
+	return nil
+}
+
+// note notes the keys of a change. One without any is a flush, a SWAPDB, or a change of functions.
+func (s *standby) note(database uint8, keys [][]byte) {
+	if s.all = s.all || len(keys) == 0 || s.count >= maxChanged; s.all {
+		return
+	}
+	if s.changed[database] == nil {
+		s.changed[database] = map[string]struct{}{}
+	}
+	s.count -= len(s.changed[database])
+	for _, key := range keys {
+		s.changed[database][string(key)] = struct{}{}
+	}
+	s.count += len(s.changed[database])
+}
+
+// advance brings the store to the end of the archive. If no files lead there, it begins again with a later backup, once there is one.
+func (s *standby) advance(ctx context.Context) error {
+	err := s.broken
+	if err == nil {
+		err = s.readOn(ctx)
+	}
+	if s.broken == nil && !isLost(err) && !errors.Is(err, errCutOff) {
+		return err
+	}
+	p, unplanned := s.Plan(ctx, Moment{}, s.Log)
+	if unplanned != nil || p.base.time <= s.time && s.last != nil || s.last == nil && len(p.files) == 0 && p.base.Name == s.base.Name {
+		return fmt.Errorf("%w\nthe standby waits for the next backup", err)
+	}
+	fmt.Fprintf(s.Log, "quord: %v: the standby begins again with %s\n", err, p.Backup().Path())
+	return s.load(ctx, p)
+}
+
+// readOn replays the files after the last one.
+func (s *standby) readOn(ctx context.Context) error {
+	files, err := s.following(ctx)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	var previous *header
+	if s.last != nil {
+		previous = s.last.header
+	}
+	for l, unread := range s.read(ctx, previous, files, allEntries) {
+		if err = unread; err == nil {
+			s.broken = s.replay(l)
+		}
+		if err != nil || s.broken != nil {
+			break
+		}
+	}
+	if s.broken = errors.Join(s.broken, s.store.EndReplay()); s.broken != nil {
+		s.partial = true
+		return s.broken
+	}
+	return err
+}
+
+// following returns the files that continue the last one, up to the end of a transaction.
+func (s *standby) following(ctx context.Context) (next []file, err error) {
+	if s.last == nil {
+		return s.afterBackup(ctx)
+	}
+	files, err := s.list(ctx, s.last.number+1)
+	if err != nil {
+		return nil, err
+	}
+	at, begins := s.last.file, false
+	for len(files) > 0 && files[0].number == at.number+1 {
+		n := 1
+		for n < len(files) && files[n].number == files[0].number {
+			n++
+		}
+		i := slices.IndexFunc(files[:n], func(f file) bool { return f.run == at.run })
+		for j := 0; j < n && i < 0; j++ {
+			l, err := s.Archive.load(ctx, files[j], onlyHeader)
+			if err != nil {
+				return whole(next), unless(len(whole(next)) > 0, err)
+			}
+			if begins = l.Previous == ""; l.Previous == at.name() {
+				i = j
+			}
+		}
+		if i < 0 {
+			break
+		}
+		at, next, files = files[i], append(next, files[i]), files[n:]
+	}
+	if next = whole(next); len(next) == 0 && len(files) > 0 && (begins || files[0].number > at.number+1 || files[len(files)-1].until > at.until+overtaken) {
+		return nil, fmt.Errorf("%w after %s", errCutOff, show(s.time))
+	}
+	return next, nil
+}
+
+// unless returns an error, or nil if there is work to do before it matters.
+func unless(work bool, err error) error {
+	if work {
+		return nil
+	}
+	return err
+}
+
+// afterBackup is following for a backup that was later than all files.
+func (s *standby) afterBackup(ctx context.Context) ([]file, error) {
+	survey, err := s.survey(ctx, s.Log)
+	if err != nil || len(survey.chains) == 0 || survey.chains[0].last().until < s.base.earliest {
+		return nil, err
+	}
+	files := whole(survey.chains[0].files)
+	i, err := s.start(ctx, files, &s.base)
+	if i < 0 {
+		return nil, errors.Join(err, fmt.Errorf("%w after %s", errCutOff, show(s.time)))
+	}
+	return files[i:], nil
+}
+
+// copy copies the changed keys to the mirror, unless the store has half of a transaction.
+func (s *standby) copy(ctx context.Context) error {
+	if s.partial {
+		return nil
+	}
+	in := func(database int) keycopy.Ask {
+		return func(ctx context.Context, commands [][]any) ([]any, error) { return s.store.Ask(ctx, database, commands) }
+	}
+	restarted, err := s.to.HasRestarted(ctx)
+	if err != nil {
+		return err
+	}
+	if s.all = s.all || restarted; s.all {
+		if err := s.to.Compare(ctx, in); err != nil {
+			return err
+		}
+	}
+	for database, names := range s.changed {
+		if !s.all && len(names) > 0 {
+			if err := s.to.Renew(ctx, in, database, slices.Collect(maps.Keys(names))); err != nil {
+				return err
+			}
+		}
+	}
+	s.all, s.count, s.changed = false, 0, [record.Databases]map[string]struct{}{}
+	return nil
+}

@@ -1,0 +1,83 @@
+package moment
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// now is 15:30 in Berlin, in winter.
+func now(t testing.TB) time.Time {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return time.Date(2027, 1, 5, 15, 30, 0, 0, berlin)
+}
+
+var meanings = map[string][]string{
+	"2027-01-05T13:02:00Z": {
+		"14:02", " 14:02\r\n", `"14:02"`, "14:02:00", "2:02 pm", "2:02PM", "2:02\u202fp.m.", "Today 14:02", "today at 14:02", "14:02 CET", "13:02Z", "13:02 utc",
+		"13:02 GMT", "14:02+01:00", "14:02 +0100", "14:02 UTC+1", "18:32 +05:30", "8:02 -5", "8:02 am America/New_York", "2027-01-05 14:02",
+		"2027-01-05T14:02", "2027-01-05t13:02:00z", "2027/1/5 14:02", "5 Jan 2027 14:02", "January 5, 2027, 2:02 PM", "2027-01-05 14:02:00 +0100 CET",
+		"1799154120", "@1799154120", "1799154120000", "88 minutes ago", "1h28m ago", "1 hour and 28 mins ago", "an hour 28 min AGO", "5280 seconds ago",
+	},
+	"2027-01-05T13:02:59.25Z": {"14:02:59.25", "14:02:59,250", "1799154179.25", "1799154179250", "2027-01-05 13:02:59.250 UTC"},
+	"2027-01-04T14:31:00Z":    {"15:31", "yesterday 15:31", "14:31 UTC", "23h59m ago"},
+	"2027-01-04T23:02:00Z":    {"12:02 am", "0:02"},
+	"2027-01-05T11:02:00Z":    {"12:02 pm"},
+	"2027-01-05T14:30:00Z":    {"now", "15:30", "0s ago"},
+	"2026-12-29T14:30:00Z":    {"a week ago", "7 days ago"},
+	"2026-10-25T00:30:00Z":    {"2026-10-25 02:30 +02:00", "2026-10-25 02:30 CEST"},
+	"2026-10-25T02:00:00Z":    {"2026-10-25 03:00"},
+}
+
+// A restore goes back to the moment that the user has meant.
+func TestParse(t *testing.T) {
+	for want, texts := range meanings {
+		for _, text := range texts {
+			if got, err := Parse(text, now(t)); err != nil || got.UTC().Format(time.RFC3339Nano) != want {
+				t.Errorf("%q is %v, %v; want %s", text, got.UTC(), err, want)
+			}
+		}
+	}
+}
+
+// A text with two meanings, or none, restores nothing.
+func TestNoGuess(t *testing.T) {
+	for want, texts := range map[string][]string{
+		"want a time such as": {"", "1402", "14", "10 minutes", "in 10 minutes", "noon", "114:02", "14:2", "179915412", "14.02"},
+		"a time of day too":   {"2027-01-05", "yesterday"},
+		"want a date":         {"01/05/2027 14:02", "05.01.2027 14:02", "2027-02-30 14:02", "monday 14:02"},
+		"no such time":        {"24:00", "14:60", "14:02:60", "14:02 pm", "0:02 am"},
+		"the zone":            {"14:02 IST", "14:02 EST", "14:02 +15", "14:02 Mars/Olympus", "14:02 yesterday"},
+		"want seconds":        {"10 ago", "2 months ago", "-5m ago", "1 0 minutes ago", "999999 weeks ago", "half an hour ago", "5 as ago"},
+		"add +02:00 for the":  {"2026-10-25 02:30"},
+		"skipped":             {"2026-03-29 02:30"},
+	} {
+		for _, text := range texts {
+			if got, err := Parse(text, now(t)); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q is %v, %v; want %q", text, got, err, want)
+			}
+		}
+	}
+}
+
+// The moment that a command says it has understood can be given to the next one.
+func FuzzParse(f *testing.F) {
+	for _, texts := range meanings {
+		for _, text := range texts {
+			f.Add(text)
+		}
+	}
+	now := now(f)
+	f.Fuzz(func(t *testing.T, text string) {
+		at, err := Parse(text, now)
+		if err != nil || at.Year() < 1980 { // earlier offsets have seconds
+			return
+		}
+		if again, err := Parse(Format(at), now); err != nil || again.UnixMilli() != at.UnixMilli() {
+			t.Errorf("%q is %s, which is %v, %v", text, Format(at), again, err)
+		}
+	})
+}

@@ -1,0 +1,207 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorddb/quord/internal/cli/bench"
+	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/workload"
+)
+
+// The group archive measures a full restore beside Valkey's load of the same keys, the lag of `quord backup --follow`, and the replay of its files.
+
+const (
+	quordRestore = "Quord, 1 node, restore"
+	valkeyLoad   = "Valkey, load"
+	quordArchive = "Quord, 3 nodes, archive"
+	// archiveFor is the shortest time of the writes that are archived.
+	archiveFor = 10 * time.Second
+)
+
+var (
+	loading     = load{"load", 1}
+	highestRate = load{"SET", 16}
+	archiving   = load{"archive", 16}
+	replaying   = load{"replay", 1}
+)
+
+func archiveSystems(o options) []system {
+	q := &quord{resp: resp{name: quordRestore, loads: []load{loading}}, nodes: 1}
+	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{loading}}, work: o.work, valkey: true, flags: []string{"--enable-debug-command", "local"}}
+	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
+	values := copier{dataSet: quietValues}
+	return []system{driven{q, &q.resp, restorer{values, q}}, driven{v, &v.resp, reloader{values}}, driven{three, &three.resp, new(archiver)}}
+}
+
+// verb runs quord. It returns the output, and a measurement of one operation with the processor time of that process.
+func verb(ctx context.Context, args ...string) (out []byte, m measurement, err error) {
+	binary, err := cluster.Binary()
+	if err != nil {
+		return nil, m, err
+	}
+	var errs strings.Builder
+	cmd, begun := exec.CommandContext(ctx, binary, args...), time.Now()
+	cmd.Stderr = &errs
+	if out, err = cmd.Output(); err != nil {
+		return nil, m, fmt.Errorf("quord %s: %w: %s", args[0], err, &errs)
+	}
+	return out, measurement{operations: 1, perSecond: 1 / time.Since(begun).Seconds(), verbCPU: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}, nil
+}
+
+// restorer restores a backup into a new node.
+type restorer struct {
+	copier
+	q *quord
+}
+
+func (r restorer) prepare(ctx context.Context, o options, server *resp, _ load) error {
+	if _, _, err := verb(ctx, "backup", filepath.Join(o.work, "backup"), "--addr", server.addrs[0]); err != nil {
+		return err
+	}
+	if err := r.q.Stop(); err != nil {
+		return err
+	}
+	return r.q.Start(ctx, 0)
+}
+
+func (restorer) run(ctx context.Context, o options, server *resp, _ load) (measurement, error) {
+	_, m, err := verb(ctx, "restore", filepath.Join(o.work, "backup"), "--addr", server.addrs[0])
+	return m, errors.Join(err, os.RemoveAll(filepath.Join(o.work, "backup")))
+}
+
+// reloader makes an empty Valkey load its file.
+type reloader struct{ copier }
+
+func patiently(ctx context.Context, server *resp, command ...any) error {
+	client := redis.NewClient(&redis.Options{Addr: server.addrs[0], ReadTimeout: time.Hour})
+	defer client.Close()
+	return client.Do(ctx, command...).Err()
+}
+
+func (reloader) prepare(ctx context.Context, _ options, server *resp, _ load) error {
+	return errors.Join(patiently(ctx, server, "SAVE"), patiently(ctx, server, "FLUSHDB"), patiently(ctx, server, "MEMORY", "PURGE"))
+}
+
+func (reloader) run(ctx context.Context, _ options, server *resp, _ load) (measurement, error) {
+	begun := time.Now()
+	err := patiently(ctx, server, "DEBUG", "RELOAD", "NOSAVE")
+	return measurement{operations: 1, perSecond: 1 / time.Since(begun).Seconds()}, err
+}
+
+// archiver finds the highest rate of writes with history, archives half of it, and replays that.
+type archiver struct{ highest float64 }
+
+func (*archiver) fill(ctx context.Context, o options, server *resp) error {
+	return errors.Join(server.Fill(ctx, o), patiently(ctx, server, "QUORD.SETTING", "history", "1h"))
+}
+
+func (*archiver) prepare(context.Context, options, *resp, load) error { return nil }
+
+func (a *archiver) run(ctx context.Context, o options, server *resp, l load) (m measurement, err error) {
+	dest := filepath.Join(o.work, "archive")
+	switch l {
+	case highestRate:
+		m, err = server.Run(ctx, o, l)
+		a.highest = m.perSecond
+		return m, err
+	case archiving:
+		return a.archive(ctx, o, server, dest)
+	}
+	out, m, err := verb(ctx, "restore", dest, "--at", "latest", "--dry-run", "--replace", "--json", "--addr", server.addrs[0])
+	if err != nil {
+		return m, err
+	}
+	var result struct{ Changes int64 }
+	err = json.Unmarshal(out, &result)
+	m.operations, m.perSecond = result.Changes, m.perSecond*float64(result.Changes)
+	return m, err
+}
+
+// archive measures the writes beside a follower. Its p99 is the highest lag.
+func (a *archiver) archive(ctx context.Context, o options, server *resp, dest string) (m measurement, err error) {
+	binary, err := cluster.Binary()
+	if err != nil {
+		return m, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.duration+10*time.Minute)
+	defer cancel()
+	follower := exec.CommandContext(ctx, binary, "backup", dest, "--follow", "--addr", server.addrs[0])
+	follower.Stderr = os.Stderr
+	taken, err := follower.StdoutPipe()
+	if err == nil {
+		err = follower.Start()
+	}
+	if err != nil {
+		return m, err
+	}
+	defer func() {
+		err = errors.Join(err, follower.Process.Signal(os.Interrupt), follower.Wait())
+		m.verbCPU = follower.ProcessState.UserTime() + follower.ProcessState.SystemTime()
+	}()
+	if _, err := taken.Read(make([]byte, 1024)); err != nil { // the line about its first backup
+		return m, fmt.Errorf("the follower has taken no backup: %w", err)
+	}
+	lag, begun := make(chan time.Duration), time.Now()
+	writing, stop := context.WithCancel(ctx)
+	go func() {
+		var highest time.Duration
+		for workload.Sleep(writing, 20*time.Millisecond) == nil {
+			highest = max(highest, min(time.Since(begun), time.Since(archivedUntil(dest))))
+		}
+		lag <- highest
+	}()
+	report, err := server.run(ctx, bench.Config{
+		Addrs: server.addrs, Clients: o.connections, Pipeline: archiving.pipeline, Duration: max(o.duration, archiveFor), Rate: a.highest / 2,
+		MinSize: o.size, MaxSize: o.size, Keys: uint64(o.keys), Sets: 1,
+	})
+	stop()
+	return measurement{operations: report.Operations, perSecond: report.PerSecond, p99: <-lag}, err
+}
+
+// archivedUntil returns the time in the name of an archive's last file.
+func archivedUntil(dest string) time.Time {
+	files, _ := filepath.Glob(filepath.Join(dest, "changes-*", "*", "*.changes")) // the pattern is valid
+	if len(files) == 0 {
+		return time.Time{}
+	}
+	millis, _ := strconv.ParseInt(strings.Split(filepath.Base(files[len(files)-1]), "-")[1], 10, 64) // 0 shows as a lag
+	return time.UnixMilli(millis)
+}
+
+func writeArchive(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s. The files are in a directory. The writes are SETs of %d B to %d keys.\n\n", machine(), o.size, o.keys)
+	fmt.Fprint(out, "| subject | result | CPU time | wanted | |\n|---|--:|--:|--:|---|\n")
+	seconds := func(m measurement) float64 { return m.cpu * float64(m.operations) / 1e6 }
+	theirs, compared := r.median(valkeyLoad, loading)
+	if compared {
+		fmt.Fprintf(out, "| Valkey loads %d values of 1,000 B | %.1f s | %.1f s | | |\n", quietValues.count(o), 1/theirs.perSecond, seconds(theirs))
+	}
+	if m, ok := r.median(quordRestore, loading); ok {
+		multiple, judged := "", ""
+		if compared {
+			multiple, judged = fmt.Sprintf(", %.1f times", theirs.perSecond/m.perSecond), verdict(theirs.perSecond <= 4*m.perSecond)
+		}
+		fmt.Fprintf(out, "| `quord restore` of them into one node | %.1f s%s | node %.1f s, command %.1f s | 4 times | %s |\n",
+			1/m.perSecond, multiple, seconds(m), m.verbCPU.Seconds(), judged)
+	}
+	if m, ok := r.median(quordArchive, archiving); ok {
+		fmt.Fprintf(out, "| the archive's highest lag at %.0f writes a second, half of what three nodes take | %.1f s | command %.1f us a change | 2 s | %s |\n",
+			m.perSecond, m.p99.Seconds(), float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.p99 <= 2*time.Second))
+	}
+	if m, ok := r.median(quordArchive, replaying); ok {
+		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change | 100000 | %s |\n",
+			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.perSecond >= 100_000))
+	}
+}
