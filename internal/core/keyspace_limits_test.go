@@ -350,3 +350,51 @@ func TestDocumentsAndFiltersAreEvictedLikeHashes(t *testing.T) {
 		})
 	}
 }
+
+// While evictions cannot keep up, the keyspace stops growing, and the keys beside it do not wait.
+func TestOnlyTheWritesOfAKeyspaceWaitForItsEvictions(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 9, Tablets: 4, Replicas: 1, ReplaceAfter: time.Hour}, 3)
+	n := w.Leader(0)
+	w.load(cacheKeys.Prefix, 200)
+	w.ration(cacheKeys, 1<<20, "allkeys-lru")
+	w.use(cacheKeys)
+	var absent *sim.Machine // it has keys that nobody else can evict
+	for tab := range n.Core().Slots().Tablets() {
+		if l := w.Leader(tab); l != n {
+			absent = l
+		}
+	}
+	absent.Kill()
+	w.nodes = []*sim.Machine{n}
+	w.run(3 * time.Second)
+	w.ration(cacheKeys, 8<<10, "allkeys-lru")
+	tag := "{" + key(0) + "}"
+	waiting := []*sim.Call{
+		n.Ask("SET", "cache:"+tag, "v"), n.Ask("EVAL", "return redis.call('SET', KEYS[1], 'v')", "1", "cache:"+tag), n.Coordinate(line("MSET", "cache:"+tag, "v", tag, "v")),
+	}
+	for range 20 {
+		calls := []*sim.Call{n.Ask("SET", "job"+tag, "v"), n.Coordinate(line("MSET", "job"+tag, "v", tag, "v"))}
+		w.answered(time.Second, calls...)
+		for _, c := range calls {
+			if c.Reply() != "+OK\r\n" || c.Took > 50*time.Millisecond {
+				t.Fatalf("a write beside the cache replies %q after %v", c.Reply(), c.Took)
+			}
+		}
+		w.run(10 * time.Millisecond)
+	}
+	if got := w.must(n, "EVAL", "return redis.call('SET', 'cache:' .. KEYS[1], 'v')", "1", tag); !strings.HasPrefix(got, cacheIsFull) {
+		t.Errorf("a script that does not name its key replies %q", got)
+	}
+	for i, c := range waiting {
+		if c.Over() {
+			t.Errorf("write %d to the cache does not wait: %q", i, c.Reply())
+		}
+	}
+	absent.Start()
+	w.answered(10*time.Second, waiting...)
+	for i, c := range waiting {
+		if c.Reply() != "+OK\r\n" {
+			t.Errorf("when the keys can be evicted, write %d replies %q", i, c.Reply())
+		}
+	}
+}

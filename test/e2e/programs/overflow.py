@@ -37,7 +37,10 @@ quord.execute_command("QUORD.KEYSPACE", "SET", "PREFIX", "cache:", "MAXMEMORY", 
 
 def use():
     """Returns what Quord lists for the cache."""
-    return next(k["limit"] for k in json.loads(quord.execute_command("QUORD.KEYSPACE", "LIST"))["keyspaces"] if k["prefix"] == "cache:")
+    def fields(pairs):
+        return dict(zip((name.decode() for name in pairs[::2]), pairs[1::2]))
+    keyspaces = map(fields, fields(quord.execute_command("QUORD.KEYSPACE", "LIST"))["keyspaces"])
+    return next(fields(k["limit"]) for k in keyspaces if k["prefix"] == b"cache:")
 
 
 def read(cache, wanted):
