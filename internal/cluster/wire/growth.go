@@ -37,9 +37,6 @@ func (g *Growth) append(b []byte) []byte {
 }
 
 func decodeGrowth(r *codec.Reader) (g Growth) {
-	if len(r.Rest()) == 0 {
-		return g
-	}
 	g = Growth{DiskUsed: r.Byte(), Need: r.Byte(), Veto: r.Byte(), Tablet: r.Uvarint32()}
 	for range r.Count(4) {
 		g.Families = append(g.Families, Family{Prefix: string(r.Blob()), Rate: r.Uvarint(), All: r.Uvarint(), Tied: r.Byte() != 0})

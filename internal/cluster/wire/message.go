@@ -196,7 +196,7 @@ type NodeStatus struct {
 
 	// Nodes of format 2 do not send these fields.
 	Growth Growth
-	// Limits is the node's report of package limits. It is empty, and not sent, while there are none.
+	// Limits is the node's report of package limits. It is empty while there are none.
 	Limits []byte
 }
 
@@ -408,10 +408,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
-	if len(m.Limits) > 0 {
-		b = codec.AppendBlob(b, m.Limits)
-	}
-	return b
+	return codec.AppendBlob(b, m.Limits)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -602,10 +599,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if len(r.Rest()) > 0 {
 			p.Transactions.Independent = r.Uvarint()
-			p.Growth = decodeGrowth(&r)
-		}
-		if len(r.Rest()) > 0 {
-			p.Limits = append([]byte(nil), r.Blob()...)
+			if len(r.Rest()) > 0 {
+				p.Growth, p.Limits = decodeGrowth(&r), append([]byte(nil), r.Blob()...)
+			}
 		}
 		m = p
 	case KindRegistryRequest:
