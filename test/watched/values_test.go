@@ -83,7 +83,21 @@ func TestConsoleShowsValuesAndPrefixes(t *testing.T) {
 	b.await(`document.querySelectorAll("main img, main script").length`, "^0$")
 
 	watchFamilies(ctx, b, client)
+	watchLimit(ctx, b, client)
 	watchMove(ctx, b, client)
+}
+
+// watchLimit lets a cache overflow its keyspace.
+func watchLimit(ctx context.Context, b *browser, client *redis.Client) {
+	must(b.t, client.Do(ctx, "QUORD.KEYSPACE", "SET", "PREFIX", "views:", "MAXMEMORY", "1mb", "MAXMEMORY-POLICY", "allkeys-lru").Err())
+	b.sees("#keyspaces", `(?s)views:.*0 B\s+of 1 MiB`)
+	for i := range 300 {
+		key := fmt.Sprint("views:", i)
+		client.Get(ctx, key)
+		eventually(ctx, b.t, func() error { return client.Set(ctx, key, strings.Repeat("v", 10_000), 0).Err() })
+		client.Get(ctx, key)
+	}
+	b.sees("#keyspaces", `(?s)views:.*[KM]iB\s+of 1 MiB\s+[1-9]\d*\s+[1-9]\d*\s+[1-9]\d*\s+[1-9]`)
 }
 
 // watchFamilies uses the keys of a queue together, until the cluster proposes their prefix, and then learns it.
@@ -126,11 +140,11 @@ func watchMove(ctx context.Context, b *browser, client *redis.Client) {
 	b.picture("move")
 	b.open("data")
 	b.sees("#keyspaces", `cart:\s+(moving into|in) slot`)
-	b.press("#search [name=prefix]", "c\r")
-	b.press("#measure-usage", "\r")
-	b.sees("#usage", `cart:\*\s+[\d.]+ MiB\s+≈ (9[7-9]|10[0-3])[.\d]*K keys`)
 	b.picture("move-data")
 	must(b.t, <-moved)
 	b.sees("#keyspaces", `cart:\s+in slot`)
+	b.press("#search [name=prefix]", "\b\r")
+	b.press("#measure-usage", "\r")
+	b.sees("#usage", `cart:\*\s+[\d.]+ MiB\s+≈ (9[7-9]|10[0-3])[.\d]*K keys`)
 	b.inEveryLook("prefixes")
 }

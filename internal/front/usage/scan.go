@@ -23,6 +23,8 @@ const (
 	// A round has at most roundLanes calls of SCAN, and each looks at up to maxCount keys. A request has at most perRequest commands.
 	// So the clients of a tablet wait for little work.
 	roundLanes, maxCount, perRequest = 64, 64, 256
+	// Sizes are measured when so many keys are wanted. One request to the coordinator takes them all, because it waits for the move.
+	gathered = 1024
 	// patience is how long a request waits for its tablet.
 	patience = 3 * time.Second
 	// maxRetries bounds the repetitions after splits and moves.
@@ -144,10 +146,10 @@ func (s *scan) run(ctx context.Context) {
 	for len(s.lanes)+len(s.wanted) > 0 {
 		switch {
 		case ctx.Err() != nil:
-			s.giveUp("the time for the measurement is over: ask for a smaller sample")
+			s.giveUp("the time for the measurement is over")
 		case s.sampled > 2*s.Sample+roundLanes*maxCount:
 			s.giveUp("the cluster has far more keys than at the beginning of the measurement")
-		case len(s.wanted) > 0:
+		case len(s.wanted) >= gathered || len(s.lanes) == 0:
 			s.measure()
 		default:
 			s.advance()
@@ -281,7 +283,7 @@ func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []b
 		}
 		switch at, exists := positions[to]; {
 		case s.failed[to.tablet] != "":
-		case exists && len(asked[at]) < perRequest:
+		case exists && (len(asked[at]) < perRequest || to.coordinated && len(asked[at]) < gathered):
 			reqs[at].Commands, asked[at] = append(reqs[at].Commands, t.command()), append(asked[at], t)
 		case exists, len(reqs) == fanout.InFlight:
 			left = append(left, t)
