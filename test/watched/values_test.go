@@ -148,3 +148,16 @@ func watchMove(ctx context.Context, b *browser, client *redis.Client) {
 	b.sees("#usage", `cart:\*\s+[\d.]+ MiB\s+≈ (9[7-9]|10[0-3])[.\d]*K keys`)
 	b.inEveryLook("prefixes")
 }
+
+// An operator sees at a glance how much a restore would lose.
+func TestConsoleShowsTheAgeOfTheArchive(t *testing.T) {
+	ctx, c := newCluster(t, cluster.Config{Nodes: 1, Replicas: 1, Tablets: 1})
+	client := redis.NewClient(&redis.Options{Addr: c.Nodes[0].Addr, ReadTimeout: stepTimeout})
+	defer client.Close()
+	ago := func(d time.Duration) int64 { return time.Now().Add(-d).UnixMilli() }
+	must(t, client.Do(ctx, "QUORD.BACKUP", "ARCHIVED", fmt.Sprintf(`{"time_ms":%d,"gap_ms":%d}`, ago(10*time.Minute), ago(5*time.Hour))).Err())
+	b := newBrowser(ctx, t)
+	b.do(chromedp.Navigate("http://" + c.Nodes[0].HTTPAddr + "/"))
+	b.sees("#figures", `Continuous backup\s+1\d min old\s+a gap 5 h ago`)
+	b.inEveryLook("archive")
+}
