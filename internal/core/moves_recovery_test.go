@@ -135,7 +135,7 @@ func newTwoDisks(t *testing.T) *twoDisks {
 	if d.apart, d.together = d.nodes[0], d.nodes[1]; d.apart.Core().HasReplica(jobsTablet) {
 		d.apart, d.together = d.together, d.apart
 	}
-	d.keys = slices.DeleteFunc(jobKeys(40), func(key string) bool { return !d.apart.Core().HasReplica(oldTablet(key)) })[:4]
+	d.keys = slices.DeleteFunc(jobKeys(40)[10:], func(key string) bool { return !d.apart.Core().HasReplica(oldTablet(key)) })[:4]
 	for _, key := range d.keys {
 		d.client(d.apart, "SET", key, "older")
 	}
@@ -196,7 +196,7 @@ func TestTheNewerCopyWinsDuringAMoveBack(t *testing.T) {
 }
 
 // The prefix has moved there, back and there again. The stranded copies are newer than those in the slot of the prefix, but not than a
-// write after the recovery.
+// write after the recovery. A further move is no write.
 func TestANewerStrandedCopyWins(t *testing.T) {
 	d := newTwoDisks(t)
 	d.move(jobsTogether)
@@ -212,6 +212,9 @@ func TestANewerStrandedCopyWins(t *testing.T) {
 	d.change(d.apart, registry.Command{AdoptLayout: newest}) // as if a third node had it
 	d.until(10*time.Second, "the layout", func() bool { return d.together.Core().Slots().Layout().Number() == newest.Version })
 	d.storeOwnNames(d.together, d.keys[:1])
+	d.beginMove(d.together, registry.BeginMove{Together: []slot.Keyspace{{Prefix: d.keys[1][:len("job:1")]}}})
+	d.run(time.Second)
+	d.want("the move of an older copy", d.coordinated(d.together, "_move", d.keys[1]), ":1\r\n")
 	d.endOfSearch()
 	d.mustHaveOnce(d.apart, d.keys)
 }
