@@ -8,7 +8,8 @@ type pace struct {
 }
 
 const (
-	// clientsShare is the pause after a step of a copy while clients use the node, as a multiple of the step's time.
+	// clientsShare is the pause after a step of a copy while clients use the node, as a multiple of the step's time. A longer one
+	// prolongs the copy in proportion, and hardly lowers the p99: more than one request in a hundred still meets a step.
 	clientsShare = 1
 	// paceCredit is how much of a pause that was too long is made up for. The worker may sleep until its next tick.
 	paceCredit = 10 * time.Millisecond

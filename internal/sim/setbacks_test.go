@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
 // setbacks is a world whose keys move there and back, and whose disks are restored from copies of different ages. Each tablet has one
-// replica. Each write has a higher number than all before it, so the disks tell which value of a key has survived.
+// replica. Each write of a key has a higher number than all before it, so the disks tell which value of a key has survived.
 type setbacks struct {
 	*run
 	chance  *rand.Rand
@@ -41,51 +42,64 @@ func numberIn(text string) (n int) {
 
 func isHash(key string) bool { return key[len(key)-1] == 'h' }
 
-// ask returns the first reply to commands, or "".
-func (s *setbacks) ask(commands ...[]string) string {
-	m := s.w.serving(s.chance)
-	if m == nil {
-		return ""
+// ask returns the replies to commands, or as many empty ones.
+func (s *setbacks) ask(commands ...[]string) []string {
+	if m := s.w.serving(s.chance); m != nil && len(commands) > 0 {
+		q := m.Plan(commands)
+		q.Send()
+		if s.w.Until(time.Minute, q.Over); q.Replies != nil {
+			return q.Replies
+		}
 	}
-	q := m.Plan(commands)
-	q.Send()
-	if s.w.Until(time.Minute, q.Over); len(q.Replies) == 0 {
-		return ""
-	}
-	return q.Replies[0]
+	return make([]string, len(commands))
 }
 
-// write writes a key. A hash gets a field that expires, whose removal stores its record again and is no newer write.
+// write writes some keys. A hash gets a field that expires, whose removal stores its record again and is no newer write.
 func (s *setbacks) write() {
-	key := s.keys[s.chance.IntN(len(s.keys))]
 	s.written++
-	value := fmt.Sprintf("<%d>", s.written)
-	commands := [][]string{{"SET", key, value}}
-	if isHash(key) {
-		commands = [][]string{{"HSET", key, "value", value}, {"HSETEX", key, "PX", strconv.Itoa(1 + s.chance.IntN(8000)), "FIELDS", "1", "brief", ""}}
+	var commands [][]string
+	for _, key := range s.keys {
+		switch value := fmt.Sprintf("<%d>", s.written); {
+		case s.chance.IntN(3) == 0:
+		case isHash(key):
+			commands = append(commands, []string{"HSET", key, "value", value}, []string{"HSETEX", key, "PX", strconv.Itoa(1 + s.chance.IntN(8000)), "FIELDS", "1", "brief", ""})
+		default:
+			commands = append(commands, []string{"SET", key, value})
+		}
 	}
-	if reply := s.ask(commands...); reply != "" && reply[0] != '-' {
-		s.least[key] = s.written
+	for i, reply := range s.ask(commands...) {
+		if reply != "" && reply[0] != '-' && commands[i][0] != "HSETEX" {
+			s.least[commands[i][1]] = s.written
+		}
 	}
 }
 
-// step takes one step of the clients, the operator or the time.
+// step writes, copies the disks, and begins a move there or back. Mostly the move ends. Otherwise the next step meets it, or it turns.
 func (s *setbacks) step() {
-	w, m := s.w, s.w.serving(s.chance)
-	switch n := s.chance.IntN(20); {
-	case n < 7:
-		s.write()
-	case n < 11 && m != nil:
-		m.Do(func(c *core.Core) {
-			begin := drawMove(s.chance, c.Membership().Registry().Layout(), []string{"job:", "job:", "job:1"}[s.chance.IntN(3)])
-			c.Change(registry.Command{BeginMove: &begin}, func(err error) { w.logf("the move %+v begins: %v", begin, orYes(err)) })
-		})
-	case n < 12:
-		turn(w, s.chance)
-	case n < 15 && m != nil:
+	w := s.w
+	s.write()
+	w.Run(between(s.chance, 0, 100*ms))
+	for _, m := range w.machines {
 		s.copies[m] = append(s.copies[m], m.Backup())
+	}
+	m := w.serving(s.chance)
+	if m == nil {
+		return
+	}
+	l, k := m.Core().Membership().Registry().Layout(), slot.Keyspace{Prefix: []string{"job:", "job:", "job:", "job:1"}[s.chance.IntN(4)]}
+	begin := registry.BeginMove{Version: l.Number(), Together: []slot.Keyspace{k}}
+	if slices.Contains(l.AllKept(), k) {
+		begin.Together, begin.Apart = nil, begin.Together
+	}
+	m.Do(func(c *core.Core) {
+		c.Change(registry.Command{BeginMove: &begin}, func(err error) { w.logf("the move %+v begins: %v", begin, orYes(err)) })
+	})
+	switch w.Run(between(s.chance, 0, 200*ms)); s.chance.IntN(6) {
+	case 0:
+		turn(w, s.chance)
+	case 1:
 	default:
-		w.Run(between(s.chance, 0, between(s.chance, 0, 1500*ms)))
+		w.Until(5*sec, func() bool { return !m.Core().Membership().Registry().Layout().IsMoving() })
 	}
 }
 
@@ -128,7 +142,7 @@ func (s *setbacks) setBack() {
 // stored returns the numbers in all records of each key, in any slot on any disk.
 func (s *setbacks) stored() map[string][]int {
 	all := map[string][]int{}
-	lower, upper := record.Range(record.Head, 0, 0, 1<<14-1)
+	lower, upper := record.Range(record.Head, 0, 0, slot.Count-1)
 	for _, m := range s.w.machines {
 		err := m.Disk().Scan(lower, upper, func(stored, value []byte) bool {
 			_, _, key, _ := record.ParseKey(stored)
@@ -159,11 +173,14 @@ func (s *setbacks) check() {
 	w.Run(2 * sec)
 	stored := s.stored()
 	for _, key := range s.keys {
+		if s.broken() { // the world stands still
+			return
+		}
 		read := []string{"GET", key}
 		if isHash(key) {
 			read = []string{"HGET", key, "value"}
 		}
-		switch got, numbers := numberIn(s.ask(read)), stored[key]; {
+		switch got, numbers := numberIn(s.ask(read)[0]), stored[key]; {
 		case len(numbers) > 1:
 			w.violate("the key %s is doubled: its records have the writes %d", key, numbers)
 		case len(numbers) == 1 && got != numbers[0]:
@@ -189,14 +206,14 @@ func TestWorldsThatAreSetBackAmongMoves(t *testing.T) {
 			t.Fatal(err)
 		}
 		for round := 0; round < 3 && !s.broken(); round++ {
-			for range 80 {
+			for range 6 {
 				s.step()
 			}
 			s.setBack()
-			for range s.chance.IntN(8) {
+			if s.chance.IntN(3) == 0 {
 				s.step()
 			}
-			if round == 2 || s.chance.IntN(2) == 0 { // otherwise the next copies may be from the midst of the search
+			if round == 2 || s.chance.IntN(3) > 0 { // otherwise the next copies may be from the midst of the search
 				s.check()
 			}
 		}
