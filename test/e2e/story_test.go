@@ -107,7 +107,7 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 }
 
 // Each program starts on 16 tablets, with its default names. The cluster finds its keys and moves them together, without an error. Then a
-// job costs at most 1.2 times the log entries that it does on one tablet. Without any setting, it does so after a minute.
+// job costs at most 1.2 times the log entries that it does on one tablet.
 func TestJobQueuesOnManyTablets(t *testing.T) {
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
 	t.Setenv("AHEAD", "1") // see story.js
@@ -138,23 +138,34 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 			if cost[16] > 1.2*cost[1] {
 				t.Errorf("a job takes %.1f log entries on 16 tablets, and %.1f on one: want at most 1.2 times as many", cost[16], cost[1])
 			}
-			if late := p.costAfterAMinute(t); late > 1.2*cost[1] {
-				t.Errorf("after a minute on 16 tablets a job takes %.1f log entries, and %.1f on one: want at most 1.2 times as many", late, cost[1])
-			}
 		})
 	}
 }
 
-// costAfterAMinute returns the log entries for a job, a minute after the program has started on 16 tablets.
-func (p *jobProgram) costAfterAMinute(t *testing.T) float64 {
-	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 16})
-	ctx := within(t, 5*time.Minute, "the jobs")
-	q := p.start(ctx, t, c.Nodes[0])
-	for begun := time.Now(); time.Since(begun) < time.Minute; {
-		q.work(t, "in the first minute")
+// Without any setting, a job on 16 tablets costs at most 1.2 times its log entries on one, a minute after the program has started. The
+// cluster learns a family only from ten commands a second, so the machine must not be overloaded.
+func TestJobQueuesAfterAMinute(t *testing.T) {
+	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
+	t.Setenv("AHEAD", "1") // see story.js
+	for _, p := range jobPrograms {
+		t.Run(p.name, func(t *testing.T) {
+			cost := func(tablets int, after time.Duration) float64 {
+				c := newCluster(t, cluster.Config{Nodes: 3, Tablets: tablets})
+				defer c.Stop()
+				ctx := within(t, 5*time.Minute, "the jobs")
+				q := p.start(ctx, t, c.Nodes[0])
+				for begun := time.Now(); time.Since(begun) < after; {
+					q.work(t, "in the first minute")
+				}
+				entries := entriesPerJob(ctx, t, c, fmt.Sprintf("with --tablets %d", tablets), q)
+				q.finish(t)
+				return entries
+			}
+			if one, many := cost(1, 0), cost(16, time.Minute); many > 1.2*one {
+				t.Errorf("after a minute a job takes %.1f log entries on 16 tablets, and %.1f on one: want at most 1.2 times as many", many, one)
+			}
+		})
 	}
-	defer q.finish(t)
-	return entriesPerJob(ctx, t, c, "after a minute on 16 tablets", q)
 }
 
 // jobProgram is one of the programs story.*, with the prefixes of the keys that it uses together, the busiest one first.
