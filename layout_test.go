@@ -180,11 +180,12 @@ var layout = map[string]struct {
 	},
 
 	"internal/sim/carts":  {pure, ""},
+	"internal/sim/mirror": {pure, "format history kv parts request resp slot statemachine store/memstore"},
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
 		`admin carts collection command core eval eventlog eviction format hot ident kv membership mover pipeline placement policy pubsub record
-		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
+		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire cut feed history mirror`,
 	},
 
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},

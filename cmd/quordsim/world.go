@@ -66,6 +66,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.IntVar(&v.opts.Pipeliners, "pipelines", 1, "clients that send pipelines with scripts, and with commands over several tablets")
 	f.IntVar(&v.opts.Transactors, "transactions", 2, "clients that share keys of several tablets in transactions and scripts")
 	f.IntVar(&v.opts.Shoppers, "carts", 0, "clients of an always-writable keyspace; not with --upgrade")
+	f.BoolVar(&v.opts.Feed, "feed", false, "history is on, and a reader replays all changes; not with --upgrade")
 	f.BoolVar(&v.opts.Upgrade, "upgrade", false, "the cluster begins in format 1, and an operator raises it among the faults")
 	f.IntVar(&v.opts.Attackers, "attackers", 0, "clients that send the most expensive commands there are")
 	f.IntVar(&v.opts.Subscribers, "subscribers", 0, "clients that subscribe to channels; half as many publish messages")
@@ -153,6 +154,7 @@ func (v *worldVerb) check() (err error) {
 		{"pipelines", v.opts.Pipeliners < 1 || v.opts.Pipeliners > 100, "1 to 100"},
 		{"transactions", v.opts.Transactors < 0 || v.opts.Transactors > 16, "0 to 16"},
 		{"carts", v.opts.Shoppers < 0 || v.opts.Shoppers > 1000 || v.opts.Shoppers > 0 && v.opts.Upgrade, "0 to 1000, and 0 with --upgrade"},
+		{"feed", v.opts.Feed && v.opts.Upgrade, "false with --upgrade"},
 		{"attackers", v.opts.Attackers < 0 || v.opts.Attackers > 100, "0 to 100"},
 		{"subscribers", v.opts.Subscribers < 0 || v.opts.Subscribers > 1000, "0 to 1000"},
 		{"value-bytes", v.opts.ValueBytes < 1 || v.opts.ValueBytes > sim.MaxValue, fmt.Sprintf("1 to %d", sim.MaxValue)},

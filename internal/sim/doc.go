@@ -27,6 +27,7 @@
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
 //   - carts: clients of an always-writable keyspace, checked by package carts
 //   - limits: limits of keyspaces, and a client that overflows them
+//   - follower: a reader of the feed, whose replay (package mirror) must give the keys of the cluster
 //   - wanted_copies: writes that clients want on all replicas; popular: reads of hot keys, which copies answer
 //   - messages, audience: the publishing between nodes; clients that subscribe and publish, and check what they receive
 //   - plan and faults: which faults happen when, and their effects; membership: changes of members; zones:

@@ -45,6 +45,8 @@ type Options struct {
 	Transactors int
 	// Shoppers is the number of clients of an always-writable keyspace. It needs format 2 from the start. Default 0.
 	Shoppers int
+	// Feed switches history on, and adds a reader that replays all changes. It needs format 3 from the start.
+	Feed bool
 	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
 	Upgrade bool
 	// Attackers is the number of clients that send the most expensive commands. Default 0.
@@ -97,6 +99,8 @@ type Result struct {
 	Pipelines Pipelines
 	// Transactions counts the operations of the Transactors that had a reply.
 	Transactions int
+	// Followed counts the transactions that the reader of the feed has replayed.
+	Followed int
 	// Hints counts the writes of the Shoppers that became hints.
 	Hints      int
 	Faults     map[string]int
@@ -124,6 +128,7 @@ type run struct {
 	transactions *Transactions // nil without Transactors
 	carts        *Carts        // nil without Shoppers
 	hoard        *hoard        // nil until a limit is set
+	follower     *follower     // nil without Feed
 	began        time.Duration // start of the faults
 	faults       map[string]int
 	happened     int
@@ -186,6 +191,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	if r.carts != nil {
 		res.Hints = r.carts.Hinted
 	}
+	if r.follower != nil {
+		res.Followed = r.follower.transactions
+	}
 	if w.levels != nil {
 		res.Direct += w.levels.Direct
 	}
@@ -203,6 +211,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	w := r.w
 	if err := r.createCluster(ctx); err != nil || r.broken() {
 		return err
+	}
+	if r.opts.Feed {
+		r.follower = r.follow()
 	}
 	if r.opts.Shoppers > 0 {
 		r.carts = w.Carts(r.opts.Shoppers, r.opts.Think)
@@ -479,6 +490,9 @@ func (r *run) judge(ctx context.Context) error {
 	if r.carts != nil {
 		r.carts.Check()
 		l.unjudged += len(r.carts.History.Audits())
+	}
+	if r.follower != nil {
+		r.follower.check()
 	}
 	if w.residents != nil {
 		w.residents.check()

@@ -37,6 +37,7 @@ var groups = []group{
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "performance.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},
+	{"history", "history.md", historySystems, withHistory.write},
 	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writeCollections},
 }
 

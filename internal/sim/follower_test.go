@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"testing"
+	"time"
+)
+
+// A reader of the feed gets every change once and in order, and only whole states, while nodes fail, tablets split and keys move.
+func TestTheFeedGivesEveryChangeOnce(t *testing.T) {
+	for i, faults := range []string{"kill,divide,isolate,wipe", "relocate,relocate,clocks,power"} {
+		t.Run(faults, func(t *testing.T) {
+			res := newRun(t, Options{
+				Config: Config{Seed: *firstSeed + uint64(i), Tablets: 4, Quiet: true}, Nodes: 4, Clients: 2, Collections: true, Transactors: 2, Shoppers: 2 * (1 - i),
+				Feed: true, Mix: newMix(t, faults), Length: 20 * time.Second,
+			})
+			for _, v := range res.Violations {
+				t.Error(v)
+			}
+			if res.Followed < 500 {
+				t.Errorf("only %d transactions were replayed", res.Followed)
+			}
+		})
+	}
+}
