@@ -23,6 +23,7 @@ var mayNameFormats = []string{
 	"internal/replica/tablet/format.go",          // a tablet of the newest format need not check commands
 	"internal/redis/eval/format.go",              // the front end parses every option, to refuse the later ones
 	"internal/cli/scratch/scratch.go",            // no replica: a tool's own store
+	"internal/sim/mirror/mirror.go",              // no replica: the simulator replays the feed into it
 	"internal/redis/command/memview/memview.go",  // no replica: the view of tests
 	"internal/replica/statemachine/data.go",      // reads outside the log, which no replica compares
 	"internal/replica/statemachine/read_view.go", // the same

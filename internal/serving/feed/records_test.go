@@ -117,6 +117,7 @@ var rare = []string{
 	"xautoclaim s g e 0 0", "xack s g 99999999999999-1", "xgroup setid s g 0", "xreadgroup group g c streams s >", "xackdel s g ids 1 99999999999999-1",
 	`json.set j $ {"a":[1,2,3],"b":true,"c":"x","d":2}`, "json.toggle j $.b", `json.strappend j $.c "y"`, "json.arrinsert j $.a 0 7", "json.arrtrim j $.a 0 2",
 	"json.arrpop j $.a", "json.numpowby j $.d 2", "json.nummultby j $.d 2", "json.forget j $.b", "copy j k",
+	"xadd s 99999999999999-2 f v", "xdel s 99999999999999-2", "xgroup destroy s g", "zadd z 1 a 2 b", "zremrangebyrank z 0 0",
 	"geoadd p 13 38 m", "georadiusbymember p m 1 km store q", "georadius p 13 38 1 km store q", "_function flush",
 }
 
