@@ -14,7 +14,7 @@ func TestTheFeedGivesEveryChangeOnce(t *testing.T) {
 				Feed: true, Mix: newMix(t, faults), Length: 20 * time.Second,
 			})
 			for _, v := range res.Violations {
-				t.Error(v)
+				t.Errorf("with a reader of the feed: %v", v)
 			}
 			if res.Followed < 500 {
 				t.Errorf("only %d transactions were replayed", res.Followed)
