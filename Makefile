@@ -176,7 +176,7 @@ chaos: ## faults in real processes, judged (make chaos ARGS='--duration 10m --se
 
 .PHONY: aging
 aging: ## queues, sliding windows and expiring sessions: CPU time, memory and disk stay flat (make aging AGING_TIME=2m)
-	go -C test run ./aging --duration $(AGING_TIME)
+	go -C test run ./peers aging --duration $(AGING_TIME)
 
 .PHONY: upgrade
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
@@ -303,7 +303,7 @@ profile: packages ## renews the profile that guides the compiler, before a relea
 
 .PHONY: idle
 idle: ## what a ring of three costs that nobody uses, with 1, 1024 and 16384 tablets; takes minutes
-	go -C test run ./idle $(ARGS)
+	go -C test run ./peers idle $(ARGS)
 
 .PHONY: scale
 scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc/scale.md; takes about ten minutes and 4 GB
@@ -311,11 +311,11 @@ scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc
 
 .PHONY: many
 many: ## what 30 real processes cost: idle, at a join and at a death; takes minutes
-	go -C test run ./many $(ARGS)
+	go -C test run ./peers many $(ARGS)
 
 .PHONY: writable
 writable: packages ## what an always-writable keyspace costs, and how fast hints are merged
-	go -C test run ./writable $(ARGS)
+	go -C test run ./peers writable $(ARGS)
 
 .PHONY: growth
 growth: ## what clients notice when tablets are split and when a node joins 1 GiB of data; takes minutes
@@ -323,11 +323,11 @@ growth: ## what clients notice when tablets are split and when a node joins 1 Gi
 
 .PHONY: steady
 steady: ## service levels for each of ten minutes in which a node is killed, one joins and one leaves
-	go -C test run ./steady $(ARGS)
+	go -C test run ./peers steady $(ARGS)
 
 .PHONY: delay
 delay: ## how long the most expensive commands of one client delay others; takes minutes
-	go -C test run ./delay $(ARGS)
+	go -C test run ./peers delay $(ARGS)
 
 .PHONY: clean
 clean: ## removes what was built

@@ -6,6 +6,8 @@
 // client, with the same number of connections. Server CPU is the processor time of the servers' processes, so it does
 // not depend on the load generator. Throughput does, because generator and servers share the machine.
 //
+// Further groups measure Quord alone (alone.go).
+//
 // It owns the processes that it starts and the directory bench-results, and prints a table in Markdown.
 package main
 
@@ -104,10 +106,13 @@ func run(ctx context.Context, o options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
+	workload.Quiet()
+	if flag.NArg() > 0 {
+		return runSolo(ctx, o, root, flag.Args())
+	}
 	if o.work, err = os.MkdirTemp("", "quord-peers-"); err != nil {
 		return err
 	}
-	workload.Quiet()
 	var failures []error
 	for _, g := range chosen {
 		o.collections = g.name == "collections"
@@ -160,12 +165,8 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 func report(o options, root string, g group, r *results) error {
 	var figures strings.Builder
 	g.write(&figures, o, r)
-	path := filepath.Join(o.out, g.name+".md")
-	fmt.Printf("\n%s\nwritten to %s\n", figures.String(), path)
-	errs := []error{os.WriteFile(path, []byte(figures.String()), 0o644)}
-	if o.doc && g.page != "" {
-		errs = append(errs, update(filepath.Join(root, "doc", g.page), g.name, withoutGoals(figures.String())))
-	}
+	fmt.Printf("\n%s", figures.String())
+	errs := []error{store(o, root, g.name, g.page, figures.String())}
 	for name, picture := range map[string][]byte{"valkey.svg": valkeyPicture(r), "growth.svg": growthPicture(r)} {
 		if picture == nil {
 			continue
@@ -176,6 +177,17 @@ func report(o options, root string, g group, r *results) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// store writes the figures of a group to its file, and with -doc to its page of the manual.
+func store(o options, root, name, page, figures string) error {
+	path := filepath.Join(o.out, name+".md")
+	fmt.Printf("\nwritten to %s\n", path)
+	err := os.WriteFile(path, []byte(figures), 0o644)
+	if o.doc && page != "" {
+		err = errors.Join(err, update(filepath.Join(root, "doc", page), name, withoutGoals(figures)))
+	}
+	return err
 }
 
 // turn starts a system with empty directories, fills it, measures every case and stops it.

@@ -1,22 +1,20 @@
-// Command writable measures an always-writable keyspace on three nodes: what writes through the leader cost beside those of other keys,
+// Package writable measures an always-writable keyspace on three nodes: what writes through the leader cost beside those of other keys,
 // and how fast hints are taken and merged.
 //
-// It owns the processes that it starts and their directories, and prints a table in Markdown. It needs redis-benchmark.
-package main
+// It owns the processes that it starts and their directories, and writes a table in Markdown. It needs redis-benchmark.
+package writable
 
 import (
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
-	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -24,22 +22,18 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-var (
-	writes = flag.Int("writes", 100_000, "writes of each measurement")
-	rounds = flag.Int("rounds", 3, "alternating rounds; the table has the medians")
-)
+// run is the options of a measurement.
+type run struct{ writes, rounds int }
 
-func main() {
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := errors.Join(run(ctx), cluster.Cleanup()); err != nil {
-		fmt.Fprintln(os.Stderr, "writable:", err)
-		os.Exit(1)
-	}
+// Bind defines the flags of the measurement, and returns it.
+func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
+	r := new(run)
+	flags.IntVar(&r.writes, "writes", 100_000, "writes of each measurement")
+	flags.IntVar(&r.rounds, "rounds", 3, "alternating rounds; the table has the medians")
+	return r.all
 }
 
-func run(ctx context.Context) (err error) {
+func (r *run) all(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
 	var clusters [2]*cluster.Cluster // the second one has the keyspace
@@ -53,21 +47,23 @@ func run(ctx context.Context) (err error) {
 	if _, problem, code, err := c.Quord(ctx, c.Nodes[0], "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("keyspace set: %s", problem), err)
 	}
-	fmt.Print("| command | no such keyspace | beside it | in it | rate in it, of that beside it |\n|---|--:|--:|--:|--:|\n")
+	fmt.Fprintf(out, "%d writes to one of three nodes with one tablet, from 50 connections with 16 in a pipeline; median of %d. Processor time is that of all nodes.\n\n",
+		r.writes, r.rounds)
+	fmt.Fprint(out, "| command | no such keyspace | beside it | in it | rate in it, of that beside it |\n|---|--:|--:|--:|--:|\n")
 	for _, command := range []string{"SET %sv__rand_int__ " + strings.Repeat("v", 100), "HINCRBY %sh__rand_int__ f 1"} {
 		var plain, beside, inside []cost
-		for range *rounds {
-			a, errA := measure(ctx, clusters[0], fmt.Sprintf(command, "else:"))
-			b, errB := measure(ctx, c, fmt.Sprintf(command, "else:"))
-			d, errD := measure(ctx, c, fmt.Sprintf(command, "cart:"))
+		for range r.rounds {
+			a, errA := r.measure(ctx, clusters[0], fmt.Sprintf(command, "else:"))
+			b, errB := r.measure(ctx, c, fmt.Sprintf(command, "else:"))
+			d, errD := r.measure(ctx, c, fmt.Sprintf(command, "cart:"))
 			if err := errors.Join(errA, errB, errD); err != nil {
 				return err
 			}
 			plain, beside, inside = append(plain, a), append(beside, b), append(inside, d)
 		}
-		fmt.Printf("| %s | %s | %s | %s | %.2f |\n", strings.Fields(command)[0], median(plain), median(beside), median(inside), median(inside).rate/median(beside).rate)
+		fmt.Fprintf(out, "| %s | %s | %s | %s | %.2f |\n", strings.Fields(command)[0], median(plain), median(beside), median(inside), median(inside).rate/median(beside).rate)
 	}
-	return measureHints(ctx, c)
+	return r.measureHints(ctx, out, c)
 }
 
 // cost describes a series of writes.
@@ -90,9 +86,9 @@ func median(all []cost) cost {
 }
 
 // measure sends a command to the first node, from 50 connections with 16 in a pipeline.
-func measure(ctx context.Context, c *cluster.Cluster, command string) (cost, error) {
+func (r *run) measure(ctx context.Context, c *cluster.Cluster, command string) (cost, error) {
 	host, port, _ := net.SplitHostPort(c.Nodes[0].Addr) // the harness has built it
-	args := append([]string{"-h", host, "-p", port, "-q", "-P", "16", "-r", "100000", "-n", strconv.Itoa(*writes)}, strings.Fields(command)...)
+	args := append([]string{"-h", host, "-p", port, "-q", "-P", "16", "-r", "100000", "-n", strconv.Itoa(r.writes)}, strings.Fields(command)...)
 	before, err := cpuOf(c)
 	begun := time.Now()
 	if out, err := exec.CommandContext(ctx, "redis-benchmark", args...).CombinedOutput(); err != nil {
@@ -100,7 +96,7 @@ func measure(ctx context.Context, c *cluster.Cluster, command string) (cost, err
 	}
 	took := time.Since(begun)
 	after, err2 := cpuOf(c)
-	return cost{float64(*writes) / took.Seconds(), (after - before) / time.Duration(*writes)}, errors.Join(err, err2)
+	return cost{float64(r.writes) / took.Seconds(), (after - before) / time.Duration(r.writes)}, errors.Join(err, err2)
 }
 
 func cpuOf(c *cluster.Cluster) (sum time.Duration, _ error) {
@@ -115,7 +111,7 @@ func cpuOf(c *cluster.Cluster) (sum time.Duration, _ error) {
 }
 
 // measureHints kills two nodes, lets the third one take hints, and starts the two again.
-func measureHints(ctx context.Context, c *cluster.Cluster) error {
+func (r *run) measureHints(ctx context.Context, out io.Writer, c *cluster.Cluster) error {
 	origin := c.Nodes[0]
 	if err := errors.Join(c.Nodes[1].Kill(), c.Nodes[2].Kill()); err != nil {
 		return err
@@ -123,7 +119,7 @@ func measureHints(ctx context.Context, c *cluster.Cluster) error {
 	if _, err := c.WaitStatus(ctx, origin, func(s admin.Status) bool { return s.Nodes.Up == 1 }); err != nil {
 		return err
 	}
-	taken, err := measure(ctx, c, "HINCRBY cart:h__rand_int__ f 1")
+	taken, err := r.measure(ctx, c, "HINCRBY cart:h__rand_int__ f 1")
 	if err = errors.Join(err, c.Nodes[1].Start(), c.Nodes[2].Start()); err != nil {
 		return err
 	}
@@ -136,7 +132,7 @@ func measureHints(ctx context.Context, c *cluster.Cluster) error {
 		case s.WaitingHints >= all:
 			all, begun = s.WaitingHints, time.Now()
 		case s.WaitingHints == 0:
-			fmt.Printf("\n%d hints: taken at %s; merged at %.0f/s\n", all, taken, float64(all)/time.Since(begun).Seconds())
+			fmt.Fprintf(out, "\n%d hints: taken at %s; merged at %.0f/s\n", all, taken, float64(all)/time.Since(begun).Seconds())
 			return nil
 		}
 		if err := workload.Sleep(ctx, 100*time.Millisecond); err != nil {

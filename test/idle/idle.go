@@ -1,20 +1,18 @@
-// Command idle measures the cost of an idle cluster of three nodes: the processor time of each node, the wake-ups of
+// Package idle measures the cost of an idle cluster of three nodes: the processor time of each node, the wake-ups of
 // its threads, and its memory. It also measures the time until the cluster is healthy.
 //
-// It owns the processes that it starts and their directories, and prints a table in Markdown.
-package main
+// It owns the processes that it starts and their directories, and writes a table in Markdown.
+package idle
 
 import (
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/signal"
+	"io"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -26,28 +24,28 @@ import (
 // cluster becomes healthy.
 const settle = 20 * time.Second
 
-func main() {
-	tablets := flag.String("tablets", "1,1024,16384", "numbers of tablets; each one starts a cluster")
-	duration := flag.Duration("duration", time.Minute, "length of each measurement")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	fmt.Printf("| tablets | healthy after | CPU for that | node | CPU, idle | wake-ups/s | memory |\n|--:|--:|--:|---|--:|--:|--:|\n")
-	var err error
-	for _, s := range strings.Split(*tablets, ",") {
-		n, bad := strconv.Atoi(s)
-		if err = errors.Join(bad, err); err == nil {
-			err = measure(ctx, n, *duration)
+// Bind defines the flags of the measurement, and returns it.
+func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
+	tablets := flags.String("tablets", "1,1024,16384", "numbers of tablets; each one starts a cluster")
+	duration := flags.Duration("duration", time.Minute, "length of each measurement")
+	return func(ctx context.Context, out io.Writer) error {
+		fmt.Fprintf(out, "Three nodes are left alone for %s, and then measured for %s.\n\n", settle, *duration)
+		fmt.Fprint(out, "| tablets | healthy after | CPU for that | node | CPU, idle | wake-ups/s | memory |\n|--:|--:|--:|---|--:|--:|--:|\n")
+		for s := range strings.SplitSeq(*tablets, ",") {
+			n, err := strconv.Atoi(s)
+			if err == nil {
+				err = measure(ctx, out, n, *duration)
+			}
+			if err != nil {
+				return err
+			}
 		}
-	}
-	if err = errors.Join(err, cluster.Cleanup()); err != nil {
-		fmt.Fprintln(os.Stderr, "idle:", err)
-		os.Exit(1)
+		return nil
 	}
 }
 
-// measure starts a cluster with the given number of tablets and prints a row for each node.
-func measure(ctx context.Context, tablets int, duration time.Duration) (err error) {
+// measure starts a cluster with the given number of tablets and writes a row for each node.
+func measure(ctx context.Context, out io.Writer, tablets int, duration time.Duration) (err error) {
 	start, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
 	c, err := cluster.New(cluster.Config{Nodes: 3, Tablets: tablets})
@@ -89,7 +87,7 @@ func measure(ctx context.Context, tablets int, duration time.Duration) (err erro
 		return err
 	}
 	for i, n := range c.Nodes {
-		fmt.Printf("| %d | %.1f s | %.1f s | %s | %.2f %% | %.0f | %d MB |\n", tablets, took.Seconds(), used.Seconds(), n.Name,
+		fmt.Fprintf(out, "| %d | %.1f s | %.1f s | %s | %.2f %% | %.0f | %d MB |\n", tablets, took.Seconds(), used.Seconds(), n.Name,
 			100*(after[i].cpu-before[i].cpu).Seconds()/span.Seconds(), float64(after[i].wakes-before[i].wakes)/span.Seconds(),
 			after[i].memory>>20)
 	}

@@ -1,42 +1,33 @@
-// Command aging checks that a node is as fast after a long time as at first. Clients use queues, sliding windows and sessions that
+// Package aging checks that a node is as fast after a long time as at first. Clients use queues, sliding windows and sessions that
 // expire, at a constant rate and with a constant amount of live data. The CPU time for each command, the memory and the disk must
 // stay flat.
 //
-// It owns the process that it starts and its directory, and prints a table with a row for each twentieth of the run.
-package main
+// It owns the process that it starts and its directory, and writes a table with a row for each twentieth of the run.
+package aging
 
 import (
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
-	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/test/cluster"
-	"github.com/quorddb/quord/test/workload"
 )
 
 // rows is the number of samples.
 const rows = 20
 
-func main() {
-	duration := flag.Duration("duration", 20*time.Minute, "length of the run")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	workload.Quiet()
-	if err := errors.Join(run(ctx, *duration), cluster.Cleanup()); err != nil {
-		fmt.Fprintln(os.Stderr, "aging:", err)
-		os.Exit(1)
-	}
+// Bind defines the flags of the measurement, and returns it.
+func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
+	duration := flags.Duration("duration", 20*time.Minute, "length of the run")
+	return func(ctx context.Context, out io.Writer) error { return run(ctx, out, *duration) }
 }
 
-func run(ctx context.Context, duration time.Duration) (err error) {
+func run(ctx context.Context, out io.Writer, duration time.Duration) (err error) {
 	if duration < rows*time.Second {
 		return fmt.Errorf("the duration must be at least %d seconds", rows)
 	}
@@ -53,14 +44,14 @@ func run(ctx context.Context, duration time.Duration) (err error) {
 	if err := l.prepare(ctx); err != nil {
 		return err
 	}
-	fmt.Print("| time | commands | CPU us/command | memory MiB | disk MiB |\n|--:|--:|--:|--:|--:|\n")
+	fmt.Fprint(out, "One node.\n\n| time | commands | CPU us/command | memory MiB | disk MiB |\n|--:|--:|--:|--:|--:|\n")
 	var samples []sample
 	for row := range rows {
 		s, err := measure(ctx, node, l, duration/rows)
 		if err != nil {
 			return err
 		}
-		fmt.Printf("| %v | %d | %.1f | %d | %d |\n", duration/rows*time.Duration(row+1), s.commands, s.cpu, s.memory>>20, s.disk>>20)
+		fmt.Fprintf(out, "| %v | %d | %.1f | %d | %d |\n", duration/rows*time.Duration(row+1), s.commands, s.cpu, s.memory>>20, s.disk>>20)
 		samples = append(samples, s)
 	}
 	return judge(samples)

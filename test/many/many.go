@@ -1,8 +1,8 @@
-// Command many runs a cluster of many real processes on loopback, for a comparison with `lab scale`. It measures the mean idle
+// Package many runs a cluster of many real processes on loopback, for a comparison with `lab scale`. It measures the mean idle
 // node, a join, and the silent death of a node.
 //
-// It owns the processes that it starts and their directories, and prints a table in Markdown. It needs Linux.
-package main
+// It owns the processes that it starts and their directories, and writes a table in Markdown. It needs Linux.
+package many
 
 import (
 	"bufio"
@@ -10,13 +10,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/bits"
 	"net"
-	"os"
-	"os/signal"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -27,26 +25,19 @@ import (
 // settle is the pause before the idle nodes are measured: the ring rests after ten seconds without a change.
 const settle = 20 * time.Second
 
-func main() {
-	nodes := flag.Int("nodes", 30, "number of processes, 4 to 100")
-	duration := flag.Duration("duration", 20*time.Second, "length of the idle measurement")
-	flag.Parse()
-	if *nodes < 4 || *nodes > 100 || *duration <= 0 || flag.NArg() > 0 {
-		flag.Usage()
-		os.Exit(2)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	ctx, cancel := context.WithTimeout(ctx, *duration+8*time.Minute)
-	err := errors.Join(measure(ctx, *nodes, *duration), cluster.Cleanup())
-	cancel()
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "many:", err)
-		os.Exit(1)
-	}
+// Bind defines the flags of the measurement, and returns it.
+func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
+	nodes := flags.Int("nodes", 30, "number of processes, 4 to 100")
+	duration := flags.Duration("duration", 20*time.Second, "length of the idle measurement")
+	return func(ctx context.Context, out io.Writer) error { return measure(ctx, out, *nodes, *duration) }
 }
 
-func measure(ctx context.Context, nodes int, duration time.Duration) (err error) {
+func measure(ctx context.Context, out io.Writer, nodes int, duration time.Duration) (err error) {
+	if nodes < 4 || nodes > 100 || duration <= 0 {
+		return errors.New("-nodes must be 4 to 100, and -duration positive")
+	}
+	ctx, cancel := context.WithTimeout(ctx, duration+8*time.Minute)
+	defer cancel()
 	c, err := cluster.New(cluster.Config{Nodes: nodes, Tablets: 1 << bits.Len(uint(2*nodes-1))})
 	if err != nil {
 		return err
@@ -66,15 +57,15 @@ func measure(ctx context.Context, nodes int, duration time.Duration) (err error)
 	if err := awaitAll(ctx, c); err != nil {
 		return err
 	}
-	fmt.Printf("| %d processes | measured |\n|---|--:|\n", nodes)
-	idleRate, err := idle(ctx, c, duration)
+	fmt.Fprintf(out, "All nodes on loopback.\n\n| %d processes | measured |\n|---|--:|\n", nodes)
+	idleRate, err := idle(ctx, out, c, duration)
 	if err != nil {
 		return err
 	}
-	if err := join(ctx, c, idleRate); err != nil {
+	if err := join(ctx, out, c, idleRate); err != nil {
 		return err
 	}
-	return death(ctx, c)
+	return death(ctx, out, c)
 }
 
 // awaitAll waits until the cluster is healthy with all its nodes.
@@ -84,7 +75,7 @@ func awaitAll(ctx context.Context, c *cluster.Cluster) error {
 }
 
 // idle measures the mean idle node, and returns the bytes that all nodes send in a second.
-func idle(ctx context.Context, c *cluster.Cluster, duration time.Duration) (rate float64, err error) {
+func idle(ctx context.Context, out io.Writer, c *cluster.Cluster, duration time.Duration) (rate float64, err error) {
 	// These pauses are part of the measurement. They do not wait for an event.
 	if err := workload.Sleep(ctx, settle); err != nil {
 		return 0, err
@@ -103,14 +94,14 @@ func idle(ctx context.Context, c *cluster.Cluster, duration time.Duration) (rate
 	nodes, seconds := float64(len(c.Nodes)), after.at.Sub(before.at).Seconds()
 	rate = (sent.sum - sentBefore.sum) / sent.at.Sub(sentBefore.at).Seconds()
 	writes, cpu := float64(after.writes-before.writes), after.cpu-before.cpu
-	fmt.Printf("| connections of a node | %.1f |\n| its write calls a second | %.0f |\n| its kB sent a second | %.1f |\n",
+	fmt.Fprintf(out, "| connections of a node | %.1f |\n| its write calls a second | %.0f |\n| its kB sent a second | %.1f |\n",
 		connections.sum/nodes, writes/nodes/seconds, rate/nodes/1e3)
-	fmt.Printf("| its share of a core | %.2f %% |\n| µs of CPU for each write call | %.0f |\n| its resident memory | %.0f MB |\n",
+	fmt.Fprintf(out, "| its share of a core | %.2f %% |\n| µs of CPU for each write call | %.0f |\n| its resident memory | %.0f MB |\n",
 		100*cpu.Seconds()/nodes/seconds, float64(cpu.Microseconds())/writes, float64(after.memory)/nodes/1e6)
 	return rate, nil
 }
 
-func join(ctx context.Context, c *cluster.Cluster, idleRate float64) error {
+func join(ctx context.Context, out io.Writer, c *cluster.Cluster, idleRate float64) error {
 	before, err := metric(ctx, c, sentBytes)
 	if err != nil {
 		return err
@@ -136,12 +127,12 @@ func join(ctx context.Context, c *cluster.Cluster, idleRate float64) error {
 		return err
 	}
 	extra := after.sum - before.sum - idleRate*after.at.Sub(before.at).Seconds()
-	fmt.Printf("| a join, until ready | %.1f s |\n| its bytes beyond those of idle nodes | %.1f MB |\n", took.Seconds(), extra/1e6)
+	fmt.Fprintf(out, "| a join, until ready | %.1f s |\n| its bytes beyond those of idle nodes | %.1f MB |\n", took.Seconds(), extra/1e6)
 	return nil
 }
 
 // death stops the leader of a key by a signal, so that the others notice only its silence.
-func death(ctx context.Context, c *cluster.Cluster) error {
+func death(ctx context.Context, out io.Writer, c *cluster.Cluster) error {
 	const key = "many"
 	found, err := c.Lookup(ctx, c.Nodes[0], key)
 	if err != nil {
@@ -165,11 +156,11 @@ func death(ctx context.Context, c *cluster.Cluster) error {
 	if err := set(ctx, via, key); err != nil {
 		return err
 	}
-	fmt.Printf("| a silent leader, until a write succeeds | %.1f s |\n", time.Since(begun).Seconds())
+	fmt.Fprintf(out, "| a silent leader, until a write succeeds | %.1f s |\n", time.Since(begun).Seconds())
 	if _, err := c.WaitStatus(ctx, via, func(s admin.Status) bool { return s.Nodes.Down == 1 }); err != nil {
 		return err
 	}
-	fmt.Printf("| until it is marked down | %.1f s |\n", time.Since(begun).Seconds())
+	fmt.Fprintf(out, "| until it is marked down | %.1f s |\n", time.Since(begun).Seconds())
 	return leader.Kill()
 }
 

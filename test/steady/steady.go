@@ -1,21 +1,18 @@
-// Command steady measures the service levels of ten ordinary minutes of a cluster: one node is killed and starts again, one joins, and one
+// Package steady measures the service levels of ten ordinary minutes of a cluster: one node is killed and starts again, one joins, and one
 // leaves. Clients send 500 requests a second, half of them session reads and half writes, whether earlier ones have been answered or not.
 // If a node does not answer, the client uses another one. The time of a request counts from the moment at which it was due.
 //
-// It owns the processes that it starts and their directories, and prints a table with a row for each minute.
-package main
+// It owns the processes that it starts and their directories, and writes a table with a row for each minute.
+package steady
 
 import (
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/signal"
-	"runtime"
+	"io"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/test/cluster"
@@ -34,19 +31,13 @@ const (
 	readsWithin, writesWithin = 50 * time.Millisecond, 300 * time.Millisecond
 )
 
-func main() {
-	minutes := flag.Int("minutes", 10, "length of the measurement")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	workload.Quiet()
-	if err := errors.Join(measure(ctx, *minutes), cluster.Cleanup()); err != nil {
-		fmt.Fprintln(os.Stderr, "steady:", err)
-		os.Exit(1)
-	}
+// Bind defines the flags of the measurement, and returns it.
+func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
+	minutes := flags.Int("minutes", 10, "length of the measurement")
+	return func(ctx context.Context, out io.Writer) error { return measure(ctx, out, *minutes) }
 }
 
-func measure(ctx context.Context, minutes int) (err error) {
+func measure(ctx context.Context, out io.Writer, minutes int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(minutes+4)*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3})
@@ -59,8 +50,8 @@ func measure(ctx context.Context, minutes int) (err error) {
 	if err := l.fill(ctx); err != nil {
 		return err
 	}
-	fmt.Printf("%d cores, 3 nodes, %d requests a second\n\n| minute | event | session reads p50 | p99 | p99.9 | longest | writes p50 | p99 | p99.9 | longest | |\n|--:|---|--:|--:|--:|--:|--:|--:|--:|--:|---|\n",
-		runtime.NumCPU(), time.Second/every)
+	fmt.Fprintf(out, "Three nodes, %d requests a second.\n\n| minute | event | session reads p50 | p99 | p99.9 | longest | writes p50 | p99 | p99.9 | longest | wanted |\n|--:|---|--:|--:|--:|--:|--:|--:|--:|--:|---|\n",
+		time.Second/every)
 	events := map[int]event{
 		minutes * 3 / 10: {"kill -9 of the leader, and start", killAndStart},
 		minutes * 5 / 10: {"a node joins", join},
@@ -84,7 +75,7 @@ func measure(ctx context.Context, minutes int) (err error) {
 		if at(reads, 999) > readsWithin || at(writes, 1000) > writesWithin {
 			verdict = "missed"
 		}
-		fmt.Printf("| %d | %s | %s | %s | %s |\n", minute+1, e.name, row(reads), row(writes), verdict)
+		fmt.Fprintf(out, "| %d | %s | %s | %s | %s |\n", minute+1, e.name, row(reads), row(writes), verdict)
 	}
 	return nil
 }

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/test/aging"
+	"github.com/quorddb/quord/test/delay"
+	"github.com/quorddb/quord/test/idle"
+	"github.com/quorddb/quord/test/many"
+	"github.com/quorddb/quord/test/steady"
+	"github.com/quorddb/quord/test/writable"
+)
+
+// soloGroup is a group that compares no systems. It starts what it needs, and has its own flags: `peers idle -tablets 1024`.
+type soloGroup struct {
+	name string
+	page string // like group.page
+	// bind defines the flags, and returns the measurement.
+	bind func(*flag.FlagSet) func(ctx context.Context, out io.Writer) error
+}
+
+var soloGroups = []soloGroup{
+	{"aging", "", aging.Bind},
+	{"delay", "benchmarks.md", delay.Bind},
+	{"idle", "benchmarks.md", idle.Bind},
+	{"many", "scale.md", many.Bind},
+	{"steady", "benchmarks.md", steady.Bind},
+	{"writable", "benchmarks.md", writable.Bind},
+}
+
+// runSolo measures the group that the first word names, with the flags in the others. It shows the rows as they come.
+func runSolo(ctx context.Context, o options, root string, words []string) error {
+	i := slices.IndexFunc(soloGroups, func(g soloGroup) bool { return g.name == words[0] })
+	if i < 0 {
+		var names []string
+		for _, g := range soloGroups {
+			names = append(names, g.name)
+		}
+		return fmt.Errorf("%q is none of %s; choose other groups with -groups", words[0], strings.Join(names, ", "))
+	}
+	g, flags := soloGroups[i], flag.NewFlagSet(words[0], flag.ExitOnError)
+	flags.BoolVar(&o.doc, "doc", o.doc, "put the figures into the manual too")
+	measure := g.bind(flags)
+	if err := flags.Parse(words[1:]); err != nil || flags.NArg() > 0 {
+		return fmt.Errorf("%s takes only flags, not %q", g.name, flags.Args())
+	}
+	var figures strings.Builder
+	out := io.MultiWriter(os.Stdout, &figures)
+	fmt.Fprintf(out, "%s. ", machine())
+	if err := measure(ctx, out); err != nil {
+		return err
+	}
+	return store(o, root, g.name, g.page, figures.String())
+}
