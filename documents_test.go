@@ -13,17 +13,20 @@ import (
 	"testing"
 )
 
-// reference matches a method in ARCHITECTURE.md's table of events, with its package and its file if they follow.
-var reference = regexp.MustCompile("`(\\w+\\.\\w+)`(?: \\((?:`(internal/[\\w/]+)`, )?(\\w+\\.go)\\))?")
+// reference matches a method in an index of events, with its package and its file if they follow.
+var reference = regexp.MustCompile(`(\w+\.\w+)(?: \((?:([\w/]+), )?(\w+\.go)\))?`)
 
-// A newcomer finds the function that handles an event in ARCHITECTURE.md. Every method there must be in its place.
-func TestEventsAreHandledWhereArchitectureSays(t *testing.T) {
-	page, err := os.ReadFile("ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
+// A newcomer finds the function that handles an event in the comment of a package. Every method there must be in its place.
+func TestEventsAreHandledWhereTheCommentsSay(t *testing.T) {
+	var table string
+	for _, dir := range []string{"front/server", "core", "replica/tablet", "cluster/membership"} {
+		comment, err := os.ReadFile("internal/" + dir + "/doc.go")
+		_, index, ok := strings.Cut(string(comment), "// # Where an event is handled\n")
+		if err != nil || !ok {
+			t.Fatalf("%s has no index of events: %v", dir, err)
+		}
+		table += strings.ReplaceAll(index, "\n//     ", " ")
 	}
-	_, table, _ := strings.Cut(string(page), "\n## Where an event is handled\n")
-	table, _, _ = strings.Cut(table, "\n## ")
 	files := map[string][]string{} // by method
 	for _, pkg := range packages(t, "internal") {
 		for file, parsed := range pkg.files {
@@ -34,17 +37,16 @@ func TestEventsAreHandledWhereArchitectureSays(t *testing.T) {
 			}
 		}
 	}
-	found := reference.FindAllStringSubmatch(table, -1)
-	if len(found) == 0 {
-		t.Error("ARCHITECTURE.md has no table of events")
-	}
-	for _, r := range found {
+	for _, r := range reference.FindAllStringSubmatch(table, -1) {
+		if strings.HasSuffix(r[1], ".go") || strings.HasPrefix(r[1], "QUORD.") { // a file, or a command
+			continue
+		}
 		there := false
 		for _, file := range files[r[1]] {
-			there = there || (r[2] == "" || r[2] == path.Dir(file)) && (r[3] == "" || r[3] == path.Base(file))
+			there = there || (r[2] == "" || "internal/"+r[2] == path.Dir(file)) && (r[3] == "" || r[3] == path.Base(file))
 		}
 		if !there {
-			t.Errorf("ARCHITECTURE.md names %s, but the method is in %v", r[0], files[r[1]])
+			t.Errorf("an index of events names %s, but the method is in %v", r[0], files[r[1]])
 		}
 	}
 }

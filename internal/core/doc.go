@@ -69,4 +69,55 @@
 // exactly once. Every queue and map has a bound, which is stated where entries are added.
 //
 // Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies, Replicas and Hints may be called from any goroutine.
+//
+// # Where an event is handled
+//
+//   - a write at the leader: Core.serve (serve.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
+//     committed.
+//   - a follower's acknowledgement, for a write that wants more replicas than a majority: Core.handleRaft (receive.go). Then Writes.Release
+//     (serving/copies, copies.go) sends the replies that have waited for it.
+//   - a request for several tablets: Coordinator.Take (serving/coordinator, coordinator.go). Then batch.fetch (serving/coordinator, batch.go),
+//     batch.prepare (serving/coordinator, commit.go); Applier.prepare (prepared.go) locks the keys.
+//   - a write or a read of a locked key: Participant.Admit (serving/participant, writes.go), Group.awaitUnlock (locks.go). Then it goes on after
+//     Applier.finish (prepared.go); Participant.decide (serving/participant, decision.go) ends old locks.
+//   - a write that finds no leader, in an always-writable keyspace: job.advance (serving/hints, request.go). Then Hints.take (serving/hints,
+//     stream.go) stores it; Hints.sendMerge (serving/hints, merge.go) sends it when the leader is back.
+//   - a lease read: Reader.TryRead (serving/localread, reader.go), on the session's goroutine. Then Tablet.Publish (serving/localread, lease.go)
+//     permits it as long as Group.Lease (lease.go) does; Group.Read (reads.go) renews the lease.
+//   - a read of a hot key at the level stale: Keys.Read (serving/hot, keys.go), on the session's goroutine. Then Keys.fetch (serving/hot, fetch.go)
+//     asks the leader for the next copy.
+//   - a read at the level quorum: Reads.Start (serving/quorum, reads.go). Then Read.Decide (serving/quorum, read.go) chooses the replica that gives
+//     the replies, or asks more replicas.
+//   - a request from another node: Core.handleRequest (serve.go). Then Router.Redirect (serving/router, forward.go) forwards or refuses it, if this
+//     node does not lead the tablet.
+//   - a read of a large collection, from another node or without a lease: Core.read (serve.go); Group.Read (reads.go) confirms the leader. Then
+//     Reads.startLongReads (serving/longread, longread.go) gives it to another goroutine; LongRead.End (replica/tablet, long_read.go) answers it.
+//   - a long script: Core.AnnounceBusy (long_scripts.go). Then Group.NodeBusy (busy_leader.go) lets the followers wait.
+//   - the response to a request: Router.HandleResponse (serving/router, request.go). Then Router.attemptFailed (request.go) decides where the request
+//     is tried again.
+//   - a snapshot chunk: Core.handleSnapshotChunk (incoming.go). Then IncomingSnapshot.Receive (snapshot.go) stores it, or bulks.write (bulk.go) if
+//     the snapshot is large. Core.readChunk (transfer.go) reads and sends it.
+//   - the data or a keyspace exceeds its maxmemory: Keeper.Evict (serving/limits, evictor.go). Then Pool.Take (redis/eviction, pool.go) chooses the
+//     keys; Room.Evict (replica/tablet, eviction.go) proposes their deletion; Marks.Refusal (redis/quota, marks.go) refuses the writes of a full
+//     keyspace.
+//   - new targets of a tablet: Core.reconcile (balance.go). Then Group.Plan (plan.go) takes the next step of the membership change.
+//   - a tablet becomes too large or too busy, or a node joins: Core.tickGrowth (growth.go). Then Limits.Decide (cluster/growth, decision.go) weighs
+//     needs and vetoes; Core.startSplit (splits.go) splits the tablet.
+//   - a split of a tablet: Core.stepSplit (splits.go) counts the keys of the upper half; Group.Split (split.go) proposes the entry. Then
+//     Applier.Split (replica/statemachine, split.go) divides the state; Core.openSplit (splits.go) puts the new replica into service.
+//   - a keyspace is to be kept together: Core.learnLayout (layout.go) learns of it from the registry; Group.SetLayout (layout.go) proposes it to a
+//     tablet. Then Mover.Tick (serving/mover, mover.go) has the coordinator move the keys, and ends the change; draftView.use (replica/statemachine,
+//     draft.go) finds a key meanwhile.
+//   - commands keep using several keys of one prefix: Detector.Note (serving/family, detector.go) samples them. Then learner.tick (families.go)
+//     reports the prefix, and at the leader of the system group begins its move.
+//   - a request for keys that have left their tablet: Router.attemptFailed (serving/router, request.go) ends it with the outcome Moved. Then
+//     Plan.replan (serving/pipeline, moved.go) groups the rest of the pipeline by the new tablets.
+//   - a policy of a keyspace: Registry.changePolicy (cluster/registry, policies.go). Then Core.adoptPolicies (policies.go); session.readLevel
+//     (front/server, level.go) uses it.
+//   - a backup: Node.Serve (serving/cut, leader.go) takes each step of the cut. Then Group.ProposeCut (cut.go) holds the tablet; Node.Read
+//     (serving/cut, read.go) reads its snapshot.
+//   - a call of QUORD.CHANGES: Read.Requests (serving/feed, read.go) asks the tablets. Then Applier.keepHistory (applier.go) has stored what
+//     Recorder.Record (redis/recorder, recorder.go) made of each write.
+//   - the loss of the master that Sentinels name: Tracker.Update (cluster/failover, failover.go) chooses another one. Then Server.Update
+//     (front/sentinel, server.go) tells the subscribers.
 package core

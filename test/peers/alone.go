@@ -29,7 +29,7 @@ var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
 	{"delay", "benchmarks.md", delay.Bind},
 	{"idle", "benchmarks.md", idle.Bind},
-	{"many", "scale.md", many.Bind},
+	{"many", "", many.Bind},
 	{"steady", "benchmarks.md", steady.Bind},
 	{"writable", "benchmarks.md", writable.Bind},
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/xml"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -42,7 +43,11 @@ func TestTheRateOfRedisBenchmark(t *testing.T) {
 }
 
 func TestEveryGroupHasAPlaceInTheManual(t *testing.T) {
-	for _, g := range groups {
+	all := slices.Clone(groups)
+	for _, g := range soloGroups {
+		all = append(all, group{name: g.name, page: g.page})
+	}
+	for _, g := range all {
 		if g.page == "" {
 			continue
 		}

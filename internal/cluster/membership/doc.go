@@ -31,4 +31,19 @@
 // registry has listed once, and no longer lists, stops. The answers of the ring are only hints.
 //
 // Concurrency: one goroutine uses a Membership; any number may use a View.
+//
+// # Where an event is handled
+//
+//   - a node's death: Membership.PeerDown (peers.go). Then Group.NodeLost (election.go) starts elections; Membership.detectFailures
+//     (failure_detector.go) marks the node down; Core.updatePlacement (balance.go) gives its tablets to other nodes after --replace-after.
+//   - pongs that are overdue, in a large cluster: Membership.PeerLate (distant.go) tells all members. Then Membership.handleSuspicion (distant.go);
+//     Transport.Suspect (cluster/peer, keepalive.go) probes the node.
+//   - a heartbeat of another node: Membership.handleStatus (peers.go). Then Membership.FetchNewer (gossip.go), if that node has a newer registry.
+//   - a change of the registry: registryMachine.Apply (system.go) at the system group's replicas, Membership.handleChanges (gossip.go) or
+//     Membership.handleRegistry (gossip.go) elsewhere. Then Membership.Adopt (gossip.go).
+//   - a connection of another node: Transport.handshake (cluster/peer, handshake.go). Then Membership.CheckContact (trust.go) accepts members and
+//     join tokens; Membership.PeerUp (peers.go).
+//   - a new node: Membership.admit (join.go) on that node. Then the system group admits it; Membership.enterRing (ring.go) joins its tokens to the
+//     ring.
+//   - a vote for the node that creates the cluster: Membership.handleBootstrap (bootstrap.go). Then Voter.Step (cluster/bootstrap, voter.go).
 package membership

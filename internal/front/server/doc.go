@@ -80,4 +80,22 @@
 // keyCountCache.mu or readers.mu, Server.mu, session.mu; and monitors.mu or topic.mu, outbox.mu or couriers.mu. topicShard.mu, Budget.mu,
 // Throttle.mu, slowlog.mu and spikes.mu are leaves: no other lock is taken under them. No lock is
 // held during a call of Backend, except for topologyCache.mu.
+//
+// # Where an event is handled
+//
+//   - a client's command: session.serve (session.go). Then Core.Submit (serve.go); Router.Submit (serving/router, router.go) sends it to the leader.
+//   - a change of a user: Directory.Set (front/users, change.go). Then Server.AdoptUsers (users.go) on every node; rights.check (rights.go) uses it
+//     for each command.
+//   - a client's first byte: greet (tls.go). Then Gate.Handshake (front/secure, gate.go), with the certificate of Keeper.Certificate
+//     (front/authority, keeper.go).
+//   - a request of the console's page: Console.query (front/web, web.go). Then Visitor.Connect (visitor.go) gives it a session with its user's
+//     rights.
+//   - a message that the client has not requested: session.push (outbox.go). Then the session sends it between two replies, or session.startDelivery
+//     while the session waits.
+//   - a published message: batch.publish (publish.go). Then Hub.Publish (cluster/pubsub, publish.go) sends it to other nodes; Server.Deliver
+//     (publish.go) gives it to the subscribers on a node.
+//   - a new subscription: Hub.Subscribe (cluster/pubsub, hub.go). Then topics.subscribe (topics.go), when the other nodes know it.
+//   - messages of a transaction or a script: batch.publishAll (exec.go), or batch.Effect (scripts.go). Then the session publishes them after the
+//     commit.
+//   - a client comes from another node with a token: session.quordSession (level.go). Then Core.AdoptSession (session_token.go).
 package server

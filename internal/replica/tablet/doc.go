@@ -71,4 +71,19 @@
 // their rank. Groups have no randomised election timers.
 //
 // Concurrency: one goroutine uses the groups of a node and their Turn.
+//
+// # Where an event is handled
+//
+//   - an event of a key, for subscribers of keyspace notifications: writeView.Notify (replica/statemachine, write_view.go) collects it. Then
+//     Core.publishEvents (events.go), when the entry is applied.
+//   - a retried write: dedupTable.admit (replica/statemachine, dedup.go). Then the first result is returned again; Applier.recall (parked.go) fetches
+//     it if many other nodes have written since.
+//   - a read without a lease: Group.Read (reads.go). Then Group.serveRead (reads.go), after a majority has confirmed the leader.
+//   - a read that exceeds the work of its class: view.checkWork (replica/statemachine, read_class.go). Then localRead.readSlowly (serving/localread,
+//     reader.go) or Reads.endLongRead (serving/longread, longread.go) repeats it in the next class.
+//   - a vote request: Group.Step (step.go). Then election.ignoresVote (election.go) refuses it during a lease; otherwise the Raft library decides.
+//   - an election timeout: Group.Tick (election.go). Then the Raft library campaigns.
+//   - an expired key: Group.Sweep (sweep.go), or Group.serveRead (reads.go) if a read finds it first. Then Group.Expire (write.go) proposes the
+//     deletion; Data.Expire (data.go) deletes it.
+//   - a damaged record: Group.NoteCorruption (repair.go). Then Core.startRepair (repair.go) requests a snapshot.
 package tablet
