@@ -169,14 +169,14 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 	},
 	"json": func(r *rand.Rand, step, size int) []string {
 		if step == 0 {
-			return []string{fmt.Sprintf(`json.set k $ {"a":[],"o":{"e%d":0},"s":"","n":1,"t":true}`, history)}
+			return []string{fmt.Sprintf(`json.set k $ {"a":[],"o":{"e%d":0},"s":"","n":1,"t":true}`, earlierWrites)}
 		}
 		var popped []string // from anywhere in the array
 		for range leaving("", step, size+1) {
-			popped = append(popped, fmt.Sprint("json.arrpop k $.a ", r.IntN(max(history-step, size))))
+			popped = append(popped, fmt.Sprint("json.arrpop k $.a ", r.IntN(max(earlierWrites-step, size))))
 		}
 		return append([]string{
-			fmt.Sprintf(`json.set k $.o.e%d "%030d"`, history-step, step), fmt.Sprintf(`json.arrinsert k $.a %d "%030d"`, r.IntN(min(step, size)), step),
+			fmt.Sprintf(`json.set k $.o.e%d "%030d"`, earlierWrites-step, step), fmt.Sprintf(`json.arrinsert k $.a %d "%030d"`, r.IntN(min(step, size)), step),
 			`json.strappend k $.s "xx"`,
 		}, slices.Concat(leaving("json.del k $.o.e%d", step, size), popped)...)
 	},
