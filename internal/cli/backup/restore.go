@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -253,6 +254,7 @@ func (r *restoring) keepTogether(ctx context.Context, all []keyspace) error {
 
 // setPolicies sets the policies for reads and writes, and returns the errors of those that the cluster refuses.
 func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset error) {
+	unset = r.setLimits(ctx, all)
 	for _, k := range all {
 		var policies []any
 		if k.Read != "" {
@@ -260,12 +262,6 @@ func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset erro
 		}
 		if k.W > 0 {
 			policies = append(policies, "W", k.W)
-		}
-		if k.MaxMemory > 0 {
-			policies = append(policies, "MAXMEMORY", k.MaxMemory)
-		}
-		if k.Eviction != "" {
-			policies = append(policies, "MAXMEMORY-POLICY", k.Eviction)
 		}
 		if k.Always {
 			policies = append(policies, "WRITABLE", "ALWAYS")
@@ -275,6 +271,31 @@ func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset erro
 		}
 		if err := r.changeLayout(ctx, k.set(policies...)...); err != nil {
 			unset = errors.Join(unset, fmt.Errorf("the policies %v of the keyspace %v are not restored: %w", policies, k.set()[2:], err))
+		}
+	}
+	return unset
+}
+
+// setLimits sets the limits, each with a command that no other policy can make fail. The most specific keyspace comes first. Without its
+// limit, its keys would be evicted for that of a keyspace around it, so none is set after a failure.
+func (r *restoring) setLimits(ctx context.Context, all []keyspace) (unset error) {
+	for _, k := range slices.SortedStableFunc(slices.Values(all), func(a, b keyspace) int { return len(b.Prefix) - len(a.Prefix) }) {
+		var limit []any
+		if k.MaxMemory > 0 {
+			limit = append(limit, "MAXMEMORY", k.MaxMemory)
+		}
+		if k.Eviction != "" {
+			limit = append(limit, "MAXMEMORY-POLICY", k.Eviction)
+		}
+		if limit == nil {
+			continue
+		}
+		err := errors.New("it might cover the keys of a keyspace above: set those limits first")
+		if unset == nil {
+			err = r.changeLayout(ctx, k.set(limit...)...)
+		}
+		if err != nil {
+			unset = errors.Join(unset, fmt.Errorf("the limit %v of the keyspace %v is not restored: %w", limit, k.set()[2:], err))
 		}
 	}
 	return unset

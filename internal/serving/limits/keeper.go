@@ -136,7 +136,8 @@ func (k *Keeper) Adopt(s Settings, wall int64) (changed bool) {
 	return changed
 }
 
-// rename replaces the keyspaces. Those that stay keep their totals until all nodes report on the new ones.
+// rename replaces the keyspaces. Those that stay keep their totals until all nodes report on the new ones, unless a new one takes
+// keys from them: the total would include these, and others would be evicted in their place.
 func (k *Keeper) rename(names []slot.Keyspace) {
 	before, prefixes := k.keyspaces, slices.DeleteFunc(slices.Clone(names), func(n slot.Keyspace) bool { return n.Prefix == "" })
 	k.keyspaces, k.names, k.namesHash, k.counting.prefixes = nil, names, xxh3.Hash(slot.AppendKept(nil, names)), prefixes
@@ -146,7 +147,11 @@ func (k *Keeper) rename(names []slot.Keyspace) {
 		if at := slices.IndexFunc(before, func(o *keyspace) bool { return o.name == name }); at >= 0 {
 			ks = before[at]
 		}
-		ks.inner, ks.own, ks.others = innerPrefixes(name, prefixes), holding{}, holding{}
+		inner := innerPrefixes(name, prefixes)
+		if slices.ContainsFunc(inner, func(p slot.Keyspace) bool { return !slices.Contains(ks.inner, p) }) {
+			ks.total, ks.known = quota.Size{}, false
+		}
+		ks.inner, ks.own, ks.others = inner, holding{}, holding{}
 		ks.evictor.keyspace, ks.evictor.position, ks.evictor.within = ks, i, quota.Mark(names, 1<<i)
 		ks.evictor.forget(k.now)
 		k.keyspaces = append(k.keyspaces, ks)

@@ -1,0 +1,55 @@
+package limits
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/policy"
+	"github.com/quorddb/quord/internal/redis/eviction"
+	"github.com/quorddb/quord/internal/redis/quota"
+)
+
+// newKeeper returns a Keeper that leads no tablet.
+func newKeeper() *Keeper {
+	return New(Config{
+		Accesses: new(eviction.Tracker), ReportWithin: func(time.Duration) {},
+		Stored: func() (quota.Size, bool) { return quota.Size{}, true },
+	})
+}
+
+func limited(prefix string, bytes int64, evicts string) policy.Policy {
+	return policy.Policy{Keyspace: slot.Keyspace{Prefix: prefix}, Limit: policy.Limit{MaxMemory: bytes, Eviction: evicts}}
+}
+
+// A keyspace has 10,000 bytes, of which a new one takes 9,000. While these are counted, it is not beyond its limit of 2,000.
+func TestATotalEndsWhenANewKeyspaceTakesKeysFromIt(t *testing.T) {
+	lower, _ := slot.All.Halves()
+	for _, prefix := range []string{"", "app:"} {
+		k, outer, jobs := newKeeper(), limited(prefix, 2000, "allkeys-lru"), limited("app:jobs:", 0, "noeviction")
+		adopt := func(all ...policy.Policy) { k.Adopt(Settings{Keyspaces: all, Members: 2}, 0) }
+		hear := func(all ...holding) {
+			r := report{names: k.namesHash}
+			for _, h := range all {
+				r.keyspaces = append(r.keyspaces, part{holding: h})
+			}
+			k.Hear([16]byte{1}, r.append(nil))
+		}
+		want := func(when string, bytes int64, counted int) {
+			t.Helper()
+			if use := k.Describe(outer.Keyspace); use.Bytes != bytes || use.Counted != counted || k.Behind() != nil {
+				t.Errorf("%s, %s has %+v, want %d bytes of %d %%; writes wait: %v", when, outer.Keyspace, use, bytes, counted, k.Behind() != nil)
+			}
+		}
+		adopt(limited(prefix, 0, "noeviction"))
+		hear(holds(10_000, slot.All))
+		adopt(jobs, outer)
+		want("before the count", 0, 0)
+		hear(holds(4500, lower), holds(500, lower))
+		want("during the count", 500, 50)
+		hear(holds(9000, slot.All), holds(1000, slot.All))
+		want("after the count", 1000, 100)
+		adopt(limited("app:jobs:done:", 0, "noeviction"), jobs, outer)
+		want("with a keyspace that takes none of its keys", 1000, 100)
+	}
+}
