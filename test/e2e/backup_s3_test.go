@@ -134,7 +134,7 @@ func TestBackupToS3ByBGSAVE(t *testing.T) {
 }
 
 // An encrypted archive in S3 survives the death of its follower, and --keep leaves what the backups need. It has a new ledger, too.
-func TestArchiveInS3(t *testing.T) {
+func TestBackupToS3WithAnArchive(t *testing.T) {
 	from, to := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
 	ctx, dir := within(t, 5*time.Minute, "the archive in S3"), t.TempDir()
 	startS3(ctx, t)
