@@ -1,0 +1,79 @@
+package archive
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/redis/history"
+)
+
+// hide moves away the files and backups after a time, until the result is called.
+func (c *fakeCluster) hide(filesAfter, backupsAfter int64) (show func()) {
+	var paths []string
+	for _, f := range c.files() {
+		if f.until > filesAfter {
+			paths = append(paths, c.dest.Path(f.in(c.archive().folder)))
+		}
+	}
+	backups, err := backup.Whole(c.t.Context(), c.dest, nil, io.Discard)
+	must(c.t, err)
+	for _, b := range backups {
+		if b.Time.UnixMilli() > backupsAfter {
+			paths = append(paths, b.Path())
+		}
+	}
+	for _, path := range paths {
+		must(c.t, os.Rename(path, path+".hidden"))
+	}
+	return func() {
+		for _, path := range paths {
+			must(c.t, os.Rename(path+".hidden", path))
+		}
+	}
+}
+
+// A standby gets each change once, whatever lies between its last file and the end of the archive.
+func TestAStandbyGoesOn(t *testing.T) {
+	for _, name := range []string{"a restart", "a backup that is later than all files", "a damaged file", "a missing file", "a gap"} {
+		var all []history.Transaction
+		c := inCluster(t, func(c *fakeCluster) {
+			stop := c.follow(FollowOptions{Every: 6 * time.Second})
+			all = c.count(24)
+			stop()
+			if all = append(all, c.count(2)...); name == "a gap" {
+				c.locked(func() { c.trimmed = len(c.feed) })
+			}
+			defer c.follow(FollowOptions{Every: 6 * time.Second})()
+			all = append(all, c.count(4)...)
+		})
+		backupsAfter, again := all[3].Time, name != "a restart"
+		switch name {
+		case "a backup that is later than all files":
+			backupsAfter, again = all[23].Time, false
+		case "a damaged file":
+			must(t, os.Truncate(c.fileOf(all[10]), 10))
+		case "a missing file":
+			must(t, os.Remove(c.fileOf(all[10])))
+		}
+		show := c.hide(all[3].Time, backupsAfter)
+		p, err := c.archive().Plan(t.Context(), Moment{}, io.Discard)
+		must(t, err)
+		var log strings.Builder
+		s := &standby{Archive: p.archive, Progress: backup.Progress{Log: &log, Show: quiet.Show}}
+		must(t, s.load(t.Context(), p))
+		must(t, s.advance(t.Context()))
+		show()
+		must(t, s.advance(t.Context()))
+		must(t, s.advance(t.Context()))
+		got, err := s.store.Ask(t.Context(), 0, [][]any{{"GET", "n"}})
+		if err != nil || got[0] != fmt.Sprint(len(all)) || strings.Contains(log.String(), "begins again") != again {
+			t.Errorf("after %s, n is %v, %v; want %d. The log has: %s", name, got, err, len(all), &log)
+		}
+		must(t, s.close())
+	}
+}
