@@ -91,7 +91,7 @@ func awaitChange(ctx context.Context, t *testing.T, dest string, flags ...string
 func mark(ctx context.Context, t *testing.T, db *redis.Client, dest, key string, flags ...string) archived {
 	t.Helper()
 	until(ctx, t, func() bool { return db.Set(ctx, key, "v", 0).Err() == nil }, func() string { return "the cluster takes no write" })
-	return awaitChange(ctx, t, dest, append(flags, "--match", key, "--command", "set")...)
+	return awaitChange(ctx, t, dest, append(flags, "--match", strings.ReplaceAll(key, "[", `\[`), "--command", "set")...)
 }
 
 // checkBusyKeys checks the keys of keepBusy. b was acknowledged before their moment.
