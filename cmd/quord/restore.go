@@ -185,6 +185,9 @@ func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 		return fmt.Errorf("%w\nnothing was written", err)
 	}
 	err = r.store(ctx, built.Backup, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: p.Time.UnixMilli(), Changes: built.Changes})
+	if err != nil && m.Before == nil && strings.Contains(err.Error(), "the same command continues it") { // its TIME may mean another moment by then
+		err = fmt.Errorf("%w\ngive it the same moment: --at %q", err, moment.Format(p.Time))
+	}
 	return errors.Join(err, built.Remove())
 }
 

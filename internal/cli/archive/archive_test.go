@@ -231,6 +231,30 @@ func TestALateFile(t *testing.T) {
 	c.expect(Moment{}, "0:n=18")
 }
 
+// The latest moment is that of the follower which has come furthest, whatever its numbers are.
+func TestTwoFollowers(t *testing.T) {
+	c := inCluster(t, func(c *fakeCluster) {
+		stop := c.follow(FollowOptions{})
+		c.count(40)
+		stop()
+		show := c.hide(c.files()[2].until, time.Now().UnixMilli())
+		c.count(2)
+		c.follow(FollowOptions{})()
+		show()
+	})
+	c.expect(Moment{}, "0:n=42")
+}
+
+// A file with the time of a wrong clock does not stand for all moments before that.
+func TestReaching(t *testing.T) {
+	files := []file{{until: 10}, {until: 9000}, {until: 20}, {until: 30, more: true}, {until: 30}}
+	for at, want := range map[int64]int{5: 0, 25: 4, 31: -1} {
+		if got := reaching(files, at, true); got != want {
+			t.Errorf("the time %d is reached by the file %d, want %d", at, got, want)
+		}
+	}
+}
+
 // failing is a bucket that can refuse writes.
 type failing struct {
 	bucket.Bucket

@@ -126,8 +126,13 @@ func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- strin
 func (a *Archive) prune(ctx context.Context) error {
 	var doubts strings.Builder
 	s, err := a.survey(ctx, &doubts)
-	if err != nil || len(s.bases) == 0 || doubts.Len() > 0 { // a manifest that cannot be read now may need them
+	if err != nil || len(s.bases) == 0 {
 		return err
+	}
+	for doubt := range strings.Lines(doubts.String()) {
+		if strings.Contains(doubt, "Z"+strings.TrimPrefix(a.folder, "changes")) { // a backup of this cluster, which may need them
+			return fmt.Errorf("earlier changes are not deleted, because %s", strings.TrimSpace(strings.TrimPrefix(doubt, "quord:")))
+		}
 	}
 	needed, err := s.firstNeeded(ctx)
 	if err != nil {
@@ -135,7 +140,7 @@ func (a *Archive) prune(ctx context.Context) error {
 	}
 	folders, err := a.folders(ctx, 0)
 	for i := 0; i < len(folders) && err == nil && folders[i] <= folderOf(needed); i++ {
-		err = a.pruneFolder(ctx, folders[i], needed)
+		err = a.pruneFolder(ctx, folders[i], file{number: needed, until: s.bases[len(s.bases)-1].earliest})
 	}
 	return err
 }
@@ -157,13 +162,14 @@ func (s *survey) firstNeeded(ctx context.Context) (int64, error) {
 	return files[max(i, 0)].number, nil
 }
 
-func (a *Archive) pruneFolder(ctx context.Context, folder string, needed int64) error {
+// pruneFolder deletes the files before a number and a time. Those of another follower may have low numbers and late times.
+func (a *Archive) pruneFolder(ctx context.Context, folder string, needed file) error {
 	names, err := a.names(ctx, folder)
 	if err != nil {
 		return err
 	}
 	for _, err := range ahead(ctx, len(names), func(ctx context.Context, i int) (_ struct{}, err error) {
-		if f, ok := parseName(strings.TrimSuffix(names[i], bucket.Unfinished)); ok && f.number < needed {
+		if f, ok := parseName(strings.TrimSuffix(names[i], bucket.Unfinished)); ok && f.number < needed.number && f.until < needed.until {
 			err = a.bucket.Delete(ctx, path.Join(a.folder, folder, names[i]))
 		}
 		return

@@ -24,7 +24,27 @@ type chain struct {
 func (c *chain) last() file { return c.files[len(c.files)-1] }
 
 // chains divides sorted files into chains, the latest one first. It leaves out the branches that others have overtaken.
-func (a *Archive) chains(ctx context.Context, files []file) (all []chain, err error) {
+func (a *Archive) chains(ctx context.Context, files []file) ([]chain, error) {
+	all, err := a.chainsUpTo(ctx, files)
+	if err != nil || len(all) == 0 {
+		return all, err
+	}
+	// Each follower counts for itself, so a branch with lower numbers may reach further.
+	head := all[0].last()
+	for _, f := range files {
+		isIn := func(c chain) bool { _, found := slices.BinarySearchFunc(c.files, f, compareFiles); return found }
+		if f.until > head.until && !slices.ContainsFunc(all, isIn) {
+			head = f
+		}
+	}
+	if head == all[0].last() {
+		return all, nil
+	}
+	return a.chainsUpTo(ctx, files[:slices.Index(files, head)+1])
+}
+
+// chainsUpTo is chains for the branch that ends with the last file.
+func (a *Archive) chainsUpTo(ctx context.Context, files []file) (all []chain, err error) {
 	for len(files) > 0 {
 		var c chain
 		for f, more := files[len(files)-1], true; more; {
@@ -67,6 +87,17 @@ func whole(files []file) []file {
 	return files
 }
 
+// reaching returns the index of the first file that has reached a time for good, or -1. An earlier one may have the time of a wrong clock.
+func reaching(files []file, at int64, isWhole bool) (first int) {
+	first = -1
+	for i := len(files) - 1; i >= 0 && files[i].until >= at; i-- {
+		if !isWhole || !files[i].more {
+			first = i
+		}
+	}
+	return first
+}
+
 // base is a backup at which a replay can begin.
 type base struct {
 	*backup.Backup
@@ -101,7 +132,7 @@ func (a *Archive) cursor(l *loaded, text string) (history.Cursor, error) {
 // start returns the index of a file before which a backup lacks nothing of a chain, or -1. The feed does not pass exactly through a cut, so the
 // files from there on have some transactions of the backup, too.
 func (a *Archive) start(ctx context.Context, files []file, b *base) (int, error) {
-	i := slices.IndexFunc(files, func(f file) bool { return f.until >= b.earliest })
+	i := reaching(files, b.earliest, false)
 	for ; i >= 0; i-- {
 		l, err := a.load(ctx, files[i], onlyHeader)
 		if err != nil {

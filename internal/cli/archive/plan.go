@@ -84,11 +84,14 @@ func (s *survey) begin(ctx context.Context, files []file, fits func(*base) bool)
 func (s *survey) planAt(ctx context.Context, at int64) (*Plan, error) {
 	why := "it lies after the end of the archive; --at latest restores that"
 	for _, c := range s.chains {
-		end := slices.IndexFunc(c.files, func(f file) bool { return f.until >= at && !f.more })
+		end := reaching(c.files, at, true)
 		if end < 0 {
 			continue
 		}
 		p, err := s.begin(ctx, c.files[:end+1], func(b *base) bool { return b.time <= at })
+		if p != nil && slices.ContainsFunc(p.files, func(f file) bool { return f.until > c.files[end].until+setBack }) {
+			return nil, fmt.Errorf("%s cannot be found, because the clocks were set back since the backup: want a position of `quord changes`, or latest", show(at))
+		}
 		if p != nil {
 			p.Time, p.limit = time.UnixMilli(at), at
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -47,8 +48,9 @@ type standby struct {
 
 	store *scratch.Server
 	base  base
-	last  *loaded // without its content; nil if no file follows the backup
-	time  int64   // of the keys in the store
+	last  *loaded   // without its content; nil if no file follows the backup
+	time  int64     // of the keys in the store
+	heard time.Time // of the last file, or of the last look for another branch
 
 	// changed holds the keys that the mirror lacks, and all tells that any other may differ, too.
 	changed [record.Databases]map[string]struct{}
@@ -67,8 +69,11 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 	if err := s.load(ctx, p); err != nil {
 		return time.Time{}, err
 	}
-	if err := s.copy(ctx); err != nil || once {
-		return time.UnixMilli(s.time), err
+	if err := s.copy(ctx); err != nil {
+		return time.Time{}, fmt.Errorf("%w\nthe target may have some of the keys: repeat the command with --replace", err)
+	}
+	if once {
+		return time.UnixMilli(s.time), nil
 	}
 	fmt.Fprintf(s.Log, "quord: all keys as of %s are copied, and the changes are followed: press Ctrl-C before programs use the target\n", show(s.time))
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
@@ -161,7 +166,7 @@ func (s *standby) replay(l *loaded) error {
 			s.note(c.Database, keysOf(c))
 		}
 	}
-	s.last, s.partial = &loaded{file: l.file, header: l.header}, l.more
+	s.last, s.partial, s.heard = &loaded{file: l.file, header: l.header}, l.more, time.Now()
 	if !l.more {
 		s.time = max(l.until, s.base.time)
 	}
@@ -189,11 +194,18 @@ func (s *standby) advance(ctx context.Context) error {
 	if err == nil {
 		err = s.readOn(ctx)
 	}
+	if err == nil && time.Since(s.heard) > overtaken*time.Millisecond { // a branch with lower numbers may go on
+		s.heard = time.Now()
+		if p, err := s.Plan(ctx, Moment{}, io.Discard); err == nil && p.Time.UnixMilli() > s.time+overtaken {
+			return s.load(ctx, p)
+		}
+	}
 	if s.broken == nil && !isLost(err) && !errors.Is(err, errCutOff) {
 		return err
 	}
 	p, unplanned := s.Plan(ctx, Moment{}, s.Log)
-	if unplanned != nil || p.base.time <= s.time && s.last != nil || s.last == nil && len(p.files) == 0 && p.base.Name == s.base.Name {
+	// Another branch leads past a gap, but only a later backup past a file that cannot be replayed.
+	if unplanned != nil || p.Time.UnixMilli() <= s.time || p.base.time <= s.time && !errors.Is(err, errCutOff) {
 		return fmt.Errorf("%w\nthe standby waits for the next backup", err)
 	}
 	fmt.Fprintf(s.Log, "quord: %v: the standby begins again with %s\n", err, p.Backup().Path())
@@ -289,7 +301,9 @@ func (s *standby) copy(ctx context.Context) error {
 		return nil
 	}
 	in := func(database int) keycopy.Ask {
-		return func(ctx context.Context, commands [][]any) ([]any, error) { return s.store.Ask(ctx, database, commands) }
+		return func(ctx context.Context, commands [][]any) ([]any, error) {
+			return s.store.Ask(ctx, database, commands)
+		}
 	}
 	restarted, err := s.to.HasRestarted(ctx)
 	if err != nil {

@@ -37,6 +37,34 @@ func (c *fakeCluster) hide(filesAfter, backupsAfter int64) (show func()) {
 	}
 }
 
+// A standby leaves a branch that has ended, also for one with lower numbers and without a later backup.
+func TestAStandbyChangesTheBranch(t *testing.T) {
+	var first int64
+	c := inCluster(t, func(c *fakeCluster) {
+		stop := c.follow(FollowOptions{})
+		c.count(40)
+		stop()
+		first = time.Now().UnixMilli()
+		show := c.hide(c.files()[2].until, first)
+		time.Sleep(time.Minute)
+		c.count(2)
+		c.follow(FollowOptions{})()
+		show()
+	})
+	show := c.hide(first, first)
+	p, err := c.archive().Plan(t.Context(), Moment{}, io.Discard)
+	must(t, err)
+	s := &standby{Archive: p.archive, Progress: quiet}
+	must(t, s.load(t.Context(), p))
+	show()
+	s.heard = time.Time{}
+	must(t, s.advance(t.Context()))
+	if got, err := s.store.Ask(t.Context(), 0, [][]any{{"GET", "n"}}); err != nil || got[0] != "42" {
+		t.Errorf("n is %v, %v", got, err)
+	}
+	must(t, s.close())
+}
+
 // A standby gets each change once, whatever lies between its last file and the end of the archive.
 func TestAStandbyGoesOn(t *testing.T) {
 	for _, name := range []string{"a restart", "a backup that is later than all files", "a damaged file", "a missing file", "a gap"} {

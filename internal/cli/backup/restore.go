@@ -183,7 +183,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
 	case earlier != nil && earlier.Name != r.done.Name:
-		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one, or --replace", keys, earlier.Name)
+		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
 	}

@@ -34,7 +34,7 @@ var (
 	unixTime = regexp.MustCompile(`^@?(\d{10}(?:\.\d{1,9})?|\d{13})$`)
 	// dayAndTime has the day, hour, minute, second, fraction, half of the day, and zone.
 	dayAndTime = regexp.MustCompile(`(?i)^(?:(.*?)(?:,? at |,? |T|_))??(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(?:([ap])\.?m\b\.?)? ?([a-z+-].*)?$`)
-	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?(?: [a-z]+)?$`)
+	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?(?: (?-i:[A-Z]{3,5}))?$`)
 	word       = regexp.MustCompile(`[a-z]+`)
 )
 
@@ -116,7 +116,7 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 	name := strings.ToLower(m[1])
 	if name == "" {
 		name = "today"
-		if _, ahead := now.Zone(); dayOf(now).Add(clock - time.Duration(ahead)*time.Second).After(now) {
+		if wall := dayOf(now).Add(clock); isFuture(wall, now) {
 			name = "yesterday"
 		}
 	}
@@ -128,7 +128,9 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 }
 
 // dayOf returns the date of a time as midnight in UTC.
-func dayOf(t time.Time) time.Time { return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC) }
+func dayOf(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
+}
 
 // parseDay returns a date as midnight in UTC.
 func parseDay(text string, now time.Time) (time.Time, error) {
@@ -171,7 +173,27 @@ func parseZone(name string, now time.Time) (*time.Location, error) {
 
 // inZone returns the only moment at which the clocks of a zone show what wall shows in UTC.
 func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
-	var found []time.Time
+	switch found := moments(wall, zone); len(found) {
+	case 0:
+		return time.Time{}, errors.New("the clocks have skipped this time when they were changed")
+	case 2:
+		return time.Time{}, fmt.Errorf("the clocks have shown this time twice: add %s for the first one, or %s", found[0].Format("-07:00"), found[1].Format("-07:00"))
+	default:
+		return found[0], nil
+	}
+}
+
+// isFuture reports whether the clocks of now's zone have not yet shown what wall shows in UTC.
+func isFuture(wall, now time.Time) bool {
+	if found := moments(wall, now.Location()); len(found) > 0 {
+		return found[0].After(now)
+	}
+	_, ahead := now.Zone()
+	return wall.Add(-time.Duration(ahead) * time.Second).After(now)
+}
+
+// moments returns the moments at which the clocks of a zone show what wall shows in UTC, the earlier one first.
+func moments(wall time.Time, zone *time.Location) (found []time.Time) {
 	for _, days := range []int{-1, 1} {
 		_, ahead := wall.AddDate(0, 0, days).In(zone).Zone()
 		t := wall.Add(-time.Duration(ahead) * time.Second).In(zone)
@@ -179,13 +201,7 @@ func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
 			found = append(found, t)
 		}
 	}
-	switch len(found) {
-	case 0:
-		return time.Time{}, errors.New("the clocks have skipped this time when they were changed")
-	case 2:
-		return time.Time{}, fmt.Errorf("the clocks have shown this time twice: add %s for the first one, or %s", found[0].Format("-07:00"), found[1].Format("-07:00"))
-	}
-	return found[0], nil
+	return found
 }
 
 // Format returns a text for people, which Parse reads back to the millisecond.

@@ -50,7 +50,7 @@ func TestNoGuess(t *testing.T) {
 		"a time of day too":   {"2027-01-05", "yesterday"},
 		"want a date":         {"01/05/2027 14:02", "05.01.2027 14:02", "2027-02-30 14:02", "monday 14:02"},
 		"no such time":        {"24:00", "14:60", "14:02:60", "14:02 pm", "0:02 am"},
-		"the zone":            {"14:02 IST", "14:02 EST", "14:02 +15", "14:02 Mars/Olympus", "14:02 yesterday"},
+		"the zone":            {"14:02 IST", "14:02 EST", "14:02 +15", "14:02 Mars/Olympus", "14:02 yesterday", "14:02 +01:00 yesterday", "2:02 UTC+1 pm"},
 		"want seconds":        {"10 ago", "2 months ago", "-5m ago", "1 0 minutes ago", "999999 weeks ago", "half an hour ago", "5 as ago"},
 		"add +02:00 for the":  {"2026-10-25 02:30"},
 		"skipped":             {"2026-03-29 02:30"},
@@ -60,6 +60,14 @@ func TestNoGuess(t *testing.T) {
 				t.Errorf("%q is %v, %v; want %q", text, got, err, want)
 			}
 		}
+	}
+}
+
+// In the hour that autumn repeats, a time of its first pass does not become yesterday's.
+func TestTheRepeatedHour(t *testing.T) {
+	secondPass := time.Date(2026, 10, 25, 1, 10, 0, 0, time.UTC).In(now(t).Location())
+	if got, err := Parse("02:50", secondPass); err == nil || !strings.Contains(err.Error(), "twice") {
+		t.Errorf("got %v, %v", got, err)
 	}
 }
 
