@@ -42,7 +42,7 @@ func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 	if limit := v.r.Class.maxWork(); limit > 0 {
 		v.maxWork = v.work + limit
 	}
-	v.touches.last = 0
+	v.touches.last, v.scoped.spec = 0, c.Spec
 	defer func() {
 		if v.maxWork > 0 && v.work > v.maxWork && v.err == nil {
 			v.err = errSlow
@@ -89,7 +89,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
 	if v.scoped.on {
-		v.enterScope(v.touches.table.ScopeOf(v.selected, key))
+		v.enterScope(v.countingScope(key))
 	}
 	v.lookedUp++
 	if l := v.data.layout.LedgerOf(key); l != nil {

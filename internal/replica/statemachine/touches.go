@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
@@ -50,8 +51,18 @@ func (v *readView) Use(key []byte) (eviction.Use, eviction.Order) {
 // scopedLookups counts the lookups of a read by keyspace. Those in a row mostly belong to one, and are added to its shared counts together.
 type scopedLookups struct {
 	on               bool
+	spec             *eval.Spec      // of the command
 	scope            *eviction.Scope // of the latest lookup, or nil
 	lookedUp, missed uint64          // those of the view before the row
+}
+
+// countingScope returns the scope in which a lookup counts, or nil. Commands that only describe a key, such as TYPE and MEMORY USAGE,
+// count in none: tools send them for many keys. Programs ask a cache with EXISTS, and with scripts.
+func (v *readView) countingScope(key []byte) *eviction.Scope {
+	if spec := v.scoped.spec; v.touches.off && spec != nil && spec.Name != "exists" && !spec.IsScript() {
+		return nil
+	}
+	return v.touches.table.ScopeOf(v.selected, key)
 }
 
 // enterScope is called before a lookup with the scope of its key, and with nil after the last one.
