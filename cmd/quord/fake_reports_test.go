@@ -24,6 +24,9 @@ func fakeReport(args []string) []byte {
 	u := admin.Usage{Share: 0.05, Missing: []admin.MissingNode{dead}, Databases: []admin.PrefixUsage{
 		{Keys: 1000, Bytes: 4 << 20, Measured: 50, Children: []admin.PrefixUsage{{Prefix: "a\n:", Keys: 600, Bytes: 3 << 20, Measured: 30}}},
 	}}
+	if slices.Contains(args, "rare:") {
+		u.Databases = nil
+	}
 	if slices.Contains(args, "DB") {
 		u.MissingTablets = []admin.MissingTablet{{Tablet: 7, Why: "CLUSTERDOWN no leader"}}
 	}

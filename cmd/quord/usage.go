@@ -67,6 +67,10 @@ func printUsage(w io.Writer, u admin.Usage) error {
 	if len(u.Databases) == 0 && len(u.MissingTablets) > 0 {
 		return nil
 	}
+	if len(u.Databases) == 0 && u.Share < 1 {
+		_, err := fmt.Fprintf(w, "the sample has no such key that the user may read; there may be up to about %.0f. Try a larger --sample\n", 3/u.Share)
+		return err
+	}
 	if len(u.Databases) == 0 {
 		_, err := fmt.Fprintln(w, "found no such key that the user may read")
 		return err

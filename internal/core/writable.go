@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -95,7 +94,8 @@ func (w *writableKeyspaces) removeStamps(c *Core) {
 	}
 }
 
-// explainWritable adds warnings about rejected hints, and about keyspaces that have not reached the end of a change.
+// explainWritable adds warnings about rejected hints, and about keyspaces that have not reached the end of a change. It names no
+// prefix, because all users get the same warnings.
 func explainWritable(out *admin.Status, l *slot.Layout) {
 	if out.RejectedHints > 0 {
 		out.Warnings = append(out.Warnings, plural(int(out.RejectedHints), "hint was", "hints were")+
@@ -105,13 +105,16 @@ func explainWritable(out *admin.Status, l *slot.Layout) {
 		out.Warnings = append(out.Warnings, plural(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
 			" lost, because a tablet had no room for more")
 	}
+	inPhase := map[slot.Phase]int{}
 	for _, w := range l.AllWritable() {
-		switch w.Phase {
-		case slot.Starting:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s is not always writable yet: some tablets have not confirmed the setting", w.Keyspace))
-		case slot.Draining:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s takes no new hints, and waits until every member has reported that it holds none", w.Keyspace))
-		case slot.Open:
-		}
+		inPhase[w.Phase]++
+	}
+	if n := inPhase[slot.Starting]; n > 0 {
+		out.Warnings = append(out.Warnings, plural(n, "keyspace is", "keyspaces are")+
+			" not always writable yet, because some tablets have not confirmed the setting: see `quord keyspace list`")
+	}
+	if n := inPhase[slot.Draining]; n > 0 {
+		out.Warnings = append(out.Warnings, plural(n, "keyspace takes", "keyspaces take")+
+			" no new hints, and not every member has reported yet that it holds none: see `quord keyspace list`")
 	}
 }

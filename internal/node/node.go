@@ -379,6 +379,7 @@ func (n *Node) serve(l listeners) error {
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
+		MaxSampled: int64(n.cfg.Memory) / 8,
 	}, &backend{node: n})
 	if err != nil {
 		return err
@@ -395,6 +396,7 @@ func (n *Node) serve(l listeners) error {
 	})
 	n.server.Store(s)
 	n.spawn(func() { n.saver.Run(n.ctx) })
+	n.spawn(func() { s.Reports().Changes.CatchUp(n.ctx) })
 	err = n.accept(l.client, s.Serve)
 	if err == nil && l.cluster != nil {
 		err = n.accept(l.cluster, s.ServeCluster)

@@ -3,6 +3,7 @@ package node
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -17,9 +18,17 @@ import (
 func TestReportsCoverOtherNodes(t *testing.T) {
 	t.Parallel()
 	first, v := startConsole(t, "--tablets", "1")
+	first.client().must("+OK", "SWAPDB", "1", "2")
 	second := newMachine(t)
 	second.start("--join", first.peer)
 	first.healthy(2)
+	eventually(t, "a node without an open page has the change from before its start", func() error {
+		s := second.node.server.Load()
+		if s == nil || len(s.Reports().Changes.List(s.Visit(nil).Viewer())) != 1 {
+			return errors.New("it has none")
+		}
+		return nil
+	})
 	c := second.client()
 	c.must("+OK", "CLIENT", "SETNAME", "<worker>")
 	c.must("+OK", "CONFIG", "SET", "slowlog-log-slower-than", "0")
@@ -128,8 +137,44 @@ func TestUsageByPrefix(t *testing.T) {
 		strings.Contains(page, "queue") || strings.Contains(page, "backlog") {
 		t.Errorf("a user with the right to app:* sees %s: %v", page, err)
 	}
-	c.must("+OK", "ACL", "SETUSER", "app", "-scan")
+	c.must("+OK", "ACL", "SETUSER", "app", "-quord.usage")
+	v.login("app", "pw", 200)
+	v.get("/console/usage", 403, "quord.usage")
+	c.must("+OK", "ACL", "SETUSER", "app", "+quord.usage", "-scan")
 	c.must("+OK", "AUTH", "app", "pw")
 	c.must("-NOPERM User app has no permissions to run the 'scan' command", "QUORD.USAGE")
 	c.must(`-ERR DEPTH "0": want 1 to 6`, "QUORD.USAGE", "DEPTH", "0")
+}
+
+// An operator who looks at a cache must change neither its hit ratio nor what it evicts.
+func TestLookingAtKeysIsNoUse(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t, "--tablets", "1")
+	c := m.client()
+	awaitCounts := func(want string) (page string) {
+		eventually(t, want, func() error {
+			if page = v.get("/console/keyspaces", 200); !strings.Contains(page, want) {
+				return errors.New(page)
+			}
+			return nil
+		})
+		return page
+	}
+	c.must("+OK", "MSET", "cache:1", "v", "cache:2", "v")
+	if reply, err := m.client().do("QUORD.KEYSPACE", "SET", "PREFIX", "cache:", "MAXMEMORY", "1mb", "MAXMEMORY-POLICY", "allkeys-lfu"); err != nil || reply[0] == '-' {
+		t.Fatal(reply, err)
+	}
+	awaitCounts(`"counted_percent":100`)
+	c.must("+OK", "SET", "cache:3", "v")
+	before, _ := c.do("OBJECT", "FREQ", "cache:3")
+	v.get("/console/usage", 200, `"keys":3`)
+	v.get("/console/keys", 200, "cache:3")
+	if after, err := c.do("OBJECT", "FREQ", "cache:3"); err != nil || after[0] != ':' || after > before { // it decays with time
+		t.Errorf("the frequency of a key went from %s to %s: %v", before, after, err)
+	}
+	c.must(":1", "STRLEN", "cache:1")
+	c.must(":1", "EXISTS", "cache:2", "cache:none")
+	if page := awaitCounts(`"misses":1,`); !strings.Contains(page, `"hits":2,`) {
+		t.Errorf("after two hits the keyspaces are %s", page)
+	}
 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"net"
@@ -16,6 +17,8 @@ const (
 	maxChanges, maxChangeArgs = 50, 512
 	// spreadPause is the least time between two messages about this node's changes.
 	spreadPause = time.Second
+	// The pauses of CatchUp double from firstPause to lastPause.
+	firstPause, lastPause = time.Second / 4, time.Minute
 )
 
 // changing maps the commands that count as changes to the command whose right shows their arguments. That command tells the same.
@@ -149,8 +152,20 @@ func (cs *Changes) spread() {
 	}
 }
 
-// Fetch asks all nodes for the changes that this one has missed, because it was down or cut off.
-func (cs *Changes) Fetch() {
+// CatchUp fetches the changes after a start, so that they outlive a rolling restart. It returns when a node has answered, after about
+// a minute without one, or when ctx ends.
+func (cs *Changes) CatchUp(ctx context.Context) {
+	for pause := firstPause; !cs.Fetch() && pause <= lastPause; pause *= 2 {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Fetch asks all nodes for the changes that this one has missed, because it was down or cut off. It reports whether any has answered.
+func (cs *Changes) Fetch() (answered bool) {
 	e := exchange{Known: map[string]int{}}
 	cs.mu.Lock()
 	for _, c := range cs.list {
@@ -161,8 +176,10 @@ func (cs *Changes) Fetch() {
 		var a answer
 		if json.Unmarshal(text, &a) == nil { // a node of an older version has none
 			cs.answer(&exchange{Given: a.Changes})
+			answered = true
 		}
 	}
+	return answered
 }
 
 func (cs *Changes) answer(e *exchange) (lacking []Change) {

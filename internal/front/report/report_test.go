@@ -149,6 +149,40 @@ func TestReportsNeedTheRightsOfOneNode(t *testing.T) {
 	}
 }
 
+// SLOWLOG GET shows all arguments, so a user must get the report without it.
+func TestSlowlogNeedsNoRightThatShowsEverything(t *testing.T) {
+	a := new(network).add(t, "a", []Slow{{Args: words("SET b:secret v")}}, nil)
+	for rules, allowed := range map[string]bool{"+quord.slowlog +slowlog|len": true, "+slowlog|get": true, "+slowlog|len": false, "+quord.slowlog": false} {
+		log, err := a.Slowlog(t.Context(), viewer(t, "~a:* +@read "+rules), SlowlogOptions{Count: 1})
+		if allowed != (err == nil) || allowed && !log.Commands[0].Hidden {
+			t.Errorf("a user with %s gets %+v, %v", rules, log, err)
+		}
+	}
+}
+
+// A node that restarts must get the changes back, also if nobody answers at first. Otherwise a rolling restart loses them.
+func TestARestartedNodeCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := network{others: map[string][]byte{"joining": []byte("*0\r\n")}}
+		n.add(t, "a", nil, nil).Changes.CatchUp(t.Context()) // ends although it is alone
+		old := new(network).add(t, "b", nil, nil)
+		old.Changes.Note(Change{Command: "flushall"})
+		a, tries := n.nodes["a"], 0
+		ask := a.cfg.Ask
+		a.cfg.Ask = func(question []byte, within time.Duration) map[string][]byte {
+			if tries++; tries == 3 {
+				n.nodes["b"] = old
+			}
+			return ask(question, within)
+		}
+		a.Changes.CatchUp(t.Context())
+		if list := a.Changes.List(viewer(t, "+@all")); len(list) != 1 || tries != 3 {
+			t.Errorf("after %d questions the node has %+v", tries, list)
+		}
+		time.Sleep(2 * spreadPause) // virtual time, in which spread ends
+	})
+}
+
 // A program's pool is spread over the nodes, and shows as one row.
 func TestClientsAreGroupedAcrossNodes(t *testing.T) {
 	var n network

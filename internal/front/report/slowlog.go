@@ -54,9 +54,18 @@ func ownSlowlog(all []Slow, o SlowlogOptions) answer {
 	return a
 }
 
-// Slowlog returns entries of the slow logs of all nodes. The viewer needs the right to SLOWLOG GET.
+// requireSlowlog returns Denied unless the viewer may run SLOWLOG GET, or both QUORD.SLOWLOG and SLOWLOG LEN. SLOWLOG GET hides
+// nothing, so the report must be possible without it. LEN makes the rule -slowlog cover the report.
+func (v Viewer) requireSlowlog() error {
+	if v.Require(0, "SLOWLOG", "GET") == nil {
+		return nil
+	}
+	return cmp.Or(v.Require(0, "SLOWLOG", "LEN"), v.Require(0, "QUORD.SLOWLOG"))
+}
+
+// Slowlog returns entries of the slow logs of all nodes, with the arguments that the viewer may read.
 func (r *Reports) Slowlog(ctx context.Context, v Viewer, o SlowlogOptions) (admin.Slowlog, error) {
-	if err := v.Require(0, "SLOWLOG", "GET"); err != nil {
+	if err := v.requireSlowlog(); err != nil {
 		return admin.Slowlog{}, err
 	}
 	answers, missing, err := r.gather(ctx, o.Count, func(rows int) question { return question{Slowlog: &SlowlogOptions{rows, o.Slowest}} })

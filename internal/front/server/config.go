@@ -65,6 +65,8 @@ type Config struct {
 	MaxCached int64
 	// MaxCopies bounds the memory for copies of hot values, in bytes; default 64 MiB.
 	MaxCopies int64
+	// MaxSampled bounds the memory of a measurement of QUORD.USAGE. The default sample is always allowed.
+	MaxSampled int64
 	// CommandTimeout is the maximum pause within a command; default 30 s.
 	CommandTimeout time.Duration
 	// WriteTimeout is the maximum time in which a client receives nothing of its replies. 0 means no limit, as in

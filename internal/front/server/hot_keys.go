@@ -72,6 +72,15 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 		if largest := status.LargestCollection; largest != nil && hides(largest.Database, largest.Key) {
 			status.LargestCollection = nil
 		}
+		if status.LargestSlot != nil {
+			shown := *status.LargestSlot
+			shown.Keyspaces = slices.DeleteFunc(slices.Clone(shown.Keyspaces), func(k admin.KeyspaceName) bool {
+				return k.Prefix != "" && hidesPrefix(admin.Prefix{Prefix: k.Prefix})
+			})
+			if status.LargestSlot = &shown; len(shown.Keyspaces) == 0 && !c.rights.now().Rights.All() {
+				status.LargestSlot = nil
+			}
+		}
 		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), func(p admin.Prefix) bool {
 			return !strings.HasSuffix(p.Prefix, ":") && hidesPrefix(p) // it is a whole key
 		})

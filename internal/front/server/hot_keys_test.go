@@ -137,3 +137,22 @@ func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {
 		t.Errorf("a user with all rights sees %s", got)
 	}
 }
+
+func TestTheLargestSlotNamesOnlyPrefixesThatTheUserMayRead(t *testing.T) {
+	t.Parallel()
+	node := newFakeNode(t, 1)
+	node.status.LargestSlot = &admin.KeptSlot{Keys: 4711, Keyspaces: []admin.KeyspaceName{{Prefix: "secret:", DB: -1}, {Prefix: "public:", DB: -1}}}
+	s := newTestServer(t, Config{}, node)
+	c := s.dial()
+	c.set("guest", "on nopass ~public:* +@all")
+	c.set("stranger", "on nopass ~other:* +@all")
+	if got := s.as("guest").do("QUORD.STATUS"); strings.Contains(got, "secret") || !strings.Contains(got, "public:") {
+		t.Errorf("a user with the right to public:* sees %s", got)
+	}
+	if got := s.as("stranger").do("QUORD.STATUS"); strings.Contains(got, "secret") || strings.Contains(got, "4711") {
+		t.Errorf("a user with the right to neither prefix sees %s", got)
+	}
+	if got := c.do("QUORD.STATUS"); !strings.Contains(got, "secret:") || !strings.Contains(got, "public:") {
+		t.Errorf("a user with all rights sees %s", got)
+	}
+}

@@ -129,7 +129,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		Node: backend, Fanout: s.fanout, NodeID: func() string { return backend.Identity().NodeID },
 		Timeout: cfg.AdminTimeout, Stopping: s.stopping,
 	})
-	s.reports, s.usage = newReports(s), usage.New(backend)
+	s.reports, s.usage = newReports(s), usage.New(backend, cfg.MaxSampled)
 	return s, nil
 }
 

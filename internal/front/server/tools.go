@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -125,9 +126,11 @@ func quordUsage(c *session, args [][]byte, out []byte) []byte {
 	return appendReport(c, out, result, err)
 }
 
-// measureUsage measures the keys that a user may list and read.
+// measureUsage measures the keys that a user may list and read. The console needs the right to QUORD.USAGE too.
 func measureUsage(ctx context.Context, s *Server, v report.Viewer, o usage.Options) (admin.Usage, error) {
-	o.Lists = func(database uint8) error { return v.Require(database, "SCAN", "0") }
+	o.Lists = func(database uint8) error {
+		return cmp.Or(v.Require(database, "QUORD.USAGE"), v.Require(database, "SCAN", "0"))
+	}
 	o.Reads = func(database uint8, key []byte) bool { return v.Rights.All() || mayRead(v.Rights, database, key) }
 	return s.usage.Measure(ctx, o)
 }

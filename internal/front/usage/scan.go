@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -57,24 +59,26 @@ type scan struct {
 	shares [record.Databases]float64 // the part of each database's keys that is in the sample
 	lanes  []*lane
 	// seen holds the hashes of the sample. A call may return keys of the next lane, and a move may show a key twice.
-	seen     [record.Databases]map[uint64]bool
-	sampled  int
-	wanted   []*wanted
-	measured [record.Databases][]key
-	failed   map[uint32]string // the reason for each tablet
+	seen       [record.Databases]map[uint64]bool
+	sampled    int
+	wanted     []*wanted
+	measured   [record.Databases][]key
+	failed     map[uint32]string // the reason for each tablet that has failed
+	unfinished map[uint32]string // and for each that the scan has given up
 }
 
 func newScan(node fanout.Node, o Options) *scan {
-	s := &scan{Options: o, node: node, fanout: fanout.New(node), failed: map[uint32]string{}}
+	s := &scan{Options: o, node: node, fanout: fanout.New(node), failed: map[uint32]string{}, unfinished: map[uint32]string{}}
 	for database := range s.seen {
 		s.seen[database] = map[uint64]bool{}
 	}
 	return s
 }
 
-// plan counts the keys of the databases, and makes lanes for those that have keys in a tablet.
+// plan counts the keys of the databases, and makes lanes for those that have keys in a tablet. It asks no tablet that has failed.
 func (s *scan) plan(databases []uint8) (keys [record.Databases]int64) {
-	s.fanout.EachTablet(s.fanout.Tablets(), false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
+	tablets := slices.DeleteFunc(s.fanout.Tablets(), func(t slot.Range) bool { return s.failed[t.Tablet()] != "" })
+	s.fanout.EachTablet(tablets, false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
 		for _, r := range ended {
 			reply, problem := fanout.Answer(r)
 			counts, _, _ := resp.Parse(reply) // has no elements after an error
@@ -138,15 +142,15 @@ func malformed(reply []byte) string {
 	return fmt.Sprintf("ERR internal error: a tablet answered %.64q", reply)
 }
 
-// run reads the sample and its sizes in rounds.
-func (s *scan) run(ctx context.Context) {
+// run reads the sample and its sizes in rounds. late is the reason for the tablets that are unfinished when ctx ends.
+func (s *scan) run(ctx context.Context, late string) {
 	for _, l := range s.lanes {
 		l.count = s.firstCount(l.database)
 	}
 	for len(s.lanes)+len(s.wanted) > 0 {
 		switch {
 		case ctx.Err() != nil:
-			s.giveUp("the time for the measurement is over")
+			s.giveUp(late)
 		case s.sampled > 2*s.Sample+roundLanes*maxCount:
 			s.giveUp("the cluster has far more keys than at the beginning of the measurement")
 		case len(s.wanted) >= gathered || len(s.lanes) == 0:
@@ -157,14 +161,34 @@ func (s *scan) run(ctx context.Context) {
 	}
 }
 
+// runAgain finds the keys that have moved behind the scan, in their new slots. It does nothing if the scan has given up.
+func (s *scan) runAgain(ctx context.Context, databases []uint8) {
+	if len(s.unfinished) == 0 {
+		s.plan(databases)
+		s.run(ctx, "keys were moving, and there was no time to look for those that the measurement may have missed")
+	}
+}
+
+// missing returns the tablets that have failed, and then the unfinished ones, which may only have waited for them.
+func (s *scan) missing() []admin.MissingTablet {
+	list := []admin.MissingTablet{}
+	maps.DeleteFunc(s.unfinished, func(tablet uint32, _ string) bool { return s.failed[tablet] != "" })
+	for _, reasons := range []map[uint32]string{s.failed, s.unfinished} {
+		for _, tablet := range slices.Sorted(maps.Keys(reasons)) {
+			list = append(list, admin.MissingTablet{Tablet: int(tablet), Why: reasons[tablet]})
+		}
+	}
+	return list
+}
+
 // giveUp names the tablets with unfinished work, and ends the scan.
 func (s *scan) giveUp(why string) {
 	slots := s.node.Slots()
 	for _, l := range s.lanes {
-		s.failed[l.tablet(slots)] = why
+		s.unfinished[l.tablet(slots)] = why
 	}
 	for _, w := range s.wanted {
-		s.failed[w.tablet(slots)] = why
+		s.unfinished[w.tablet(slots)] = why
 	}
 	s.lanes, s.wanted = nil, nil
 }

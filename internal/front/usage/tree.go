@@ -61,7 +61,7 @@ func tree(keys []key, database int, prefix string, depth int) admin.PrefixUsage 
 			}
 			return !matters(&part) || crowded && part.Bytes*maxChildren < b.Bytes // such as one user of many
 		}
-		shown := slices.DeleteFunc(slices.Clone(parts), isNoise)
+		shown := slices.DeleteFunc(parts, isNoise)
 		slices.SortStableFunc(shown, func(a, b branch) int { return cmp.Compare(b.Bytes, a.Bytes) })
 		for _, part := range shown[:min(len(shown), maxChildren)] {
 			grow(&part, level+1)

@@ -14,7 +14,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -87,11 +86,17 @@ type Node interface {
 // Meter makes measurements.
 type Meter struct {
 	node Node
+	most int           // keys in a sample
 	turn chan struct{} // has an element during a measurement
 }
 
-// New returns the Meter of a node.
-func New(node Node) *Meter { return &Meter{node: node, turn: make(chan struct{}, 1)} }
+// bytesPerKey is about the most memory that a key of the sample needs: its name, its hash and its branch, in lists that grow.
+const bytesPerKey = 512
+
+// New returns the Meter of a node. It reduces a sample that needs more than memory bytes, but not below DefaultSample.
+func New(node Node, memory int64) *Meter {
+	return &Meter{node: node, most: int(min(max(memory/bytesPerKey, DefaultSample), MaxSample)), turn: make(chan struct{}, 1)}
+}
 
 // Measure returns the usage. It names the tablets that fail, and those that it has not finished when ctx ends.
 func (m *Meter) Measure(ctx context.Context, o Options) (admin.Usage, error) {
@@ -113,25 +118,22 @@ func (m *Meter) Measure(ctx context.Context, o Options) (admin.Usage, error) {
 	if err != nil {
 		return admin.Usage{}, fmt.Errorf("ask for the largest collection: %w", err)
 	}
+	o.Sample = min(o.Sample, m.most)
 	s, layout := newScan(m.node, o), m.node.Slots().Layout()
 	s.shares = sharesOf(o.Sample, s.plan(databases))
 	if c := status.LargestCollection; c != nil && slices.Contains(databases, uint8(c.Database)) {
 		s.found(uint8(c.Database), []byte(c.Key), 1)
 	}
-	s.run(ctx)
+	s.run(ctx, "the time for the measurement is over")
 	if layout.IsMoving() || layout.Number() != m.node.Slots().Layout().Number() {
-		s.plan(databases) // a key that has moved behind the scan is in its new slot now
-		s.run(ctx)
+		s.runAgain(ctx, databases)
 	}
 
-	u := admin.Usage{Databases: []admin.PrefixUsage{}, Share: slices.Min(s.shares[:]), MissingTablets: []admin.MissingTablet{}, Missing: []admin.MissingNode{}}
+	u := admin.Usage{Databases: []admin.PrefixUsage{}, Share: slices.Min(s.shares[:]), MissingTablets: s.missing(), Missing: []admin.MissingNode{}}
 	for _, database := range databases {
 		if keys := s.measured[database]; len(keys) > 0 {
 			u.Databases = append(u.Databases, tree(keys, int(database), o.Prefix, o.Depth))
 		}
-	}
-	for _, tablet := range slices.Sorted(maps.Keys(s.failed)) {
-		u.MissingTablets = append(u.MissingTablets, admin.MissingTablet{Tablet: int(tablet), Why: s.failed[tablet]})
 	}
 	for _, n := range ring.Nodes {
 		if why := map[string]string{"suspect": admin.Silent, "down": admin.Down}[n.State]; why != "" {

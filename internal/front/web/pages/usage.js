@@ -42,12 +42,13 @@ function others(usage, all, level) {
 }
 
 /** @param {Usage} usage */
-function describe({ databases, missing_tablets: tablets, missing_nodes: nodes }) {
+function describe({ databases, share, missing_tablets: tablets, missing_nodes: nodes }) {
   const all = databases.reduce((sum, root) => sum + root.bytes, 0);
   return [
     tablets.length > 0 && html("p", { class: "warn" }, `Keys of ${plural(tablets.length, "tablet")} are missing: ${tablets[0].why}`),
     ...(tablets.length > 0 ? missingNodes(nodes) : nodes.length > 0 ? [note(`Other replicas have answered for ${nodes.slice(0, 5).map((n) => n.addr).join(", ")}.`)] : []),
-    databases.length + tablets.length === 0 && note("There is no such key that you may read."),
+    databases.length + tablets.length === 0 && note(share >= 1 ? "There is no such key that you may read." :
+      `The sample has no such key that you may read. There may be up to about ${rounded(3 / share)}: try quord usage with a larger --sample.`),
     ...databases.map((root) => branch(html("span", {}, `Database ${root.database}`, root.prefix && ", ", root.prefix && code(`${root.prefix}*`)), root, all, 0)),
   ];
 }

@@ -1,0 +1,73 @@
+package usage
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// twoTablets has a million keys in database 0 of its first tablet. The second one fails. It answers only the question for the counts.
+type twoTablets struct{ asked [2]int }
+
+func (*twoTablets) Submit([]*request.Request)                    { panic("TryRead answers everything") }
+func (*twoTablets) Now() time.Duration                           { return 0 }
+func (*twoTablets) Slots() *slot.Map                             { return slot.Uniform(2) }
+func (*twoTablets) Status(context.Context) (admin.Status, error) { return admin.Status{}, nil }
+func (*twoTablets) Ring(context.Context) (admin.Ring, error)     { return admin.Ring{}, nil }
+
+func (n *twoTablets) TryRead(_ time.Duration, r *request.Request) bool {
+	n.asked[min(r.Tablet, 1)]++
+	reply := []byte("-CLUSTERDOWN no majority\r\n")
+	if r.Tablet == 0 {
+		reply = append(resp.AppendInt(resp.AppendArray(nil, 2*record.Databases), 1_000_000), strings.Repeat(":0\r\n", 2*record.Databases-1)...)
+	}
+	r.Replies = [][]byte{reply}
+	return true
+}
+
+// The second pass must neither wait for a failed tablet again, nor hide its reason, nor begin after the first one has run out of time.
+func TestTheSecondPassKeepsToTheDeadline(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for firstIsComplete, why := range map[bool]string{true: "keys were moving", false: "too late"} {
+		node, want := new(twoTablets), [2]int{1, 1}
+		s := newScan(node, Options{Sample: 1})
+		s.plan([]uint8{0})
+		if firstIsComplete {
+			s.lanes, want = nil, [2]int{2, 1}
+		}
+		s.run(ended, "too late")
+		s.runAgain(ended, []uint8{0})
+		if m := s.missing(); node.asked != want || len(m) != 2 || m[0].Why != "CLUSTERDOWN no majority" || !strings.HasPrefix(m[1].Why, why) {
+			t.Errorf("the tablets were asked %v times, want %v; missing are %+v", node.asked, want, m)
+		}
+	}
+}
+
+// endsAtThePlan ends a measurement when it has chosen its sample.
+type endsAtThePlan struct {
+	twoTablets
+	cancel func()
+}
+
+func (n *endsAtThePlan) TryRead(at time.Duration, r *request.Request) bool {
+	n.cancel()
+	return n.twoTablets.TryRead(at, r)
+}
+
+func TestMemoryBoundsTheSample(t *testing.T) {
+	for memory, share := range map[int64]float64{0: 0.05, 100_000 * bytesPerKey: 0.1, 1 << 40: 1} {
+		ctx, cancel := context.WithCancel(t.Context())
+		u, err := New(&endsAtThePlan{cancel: cancel}, memory).Measure(ctx, Options{Sample: MaxSample, Lists: func(uint8) error { return nil }})
+		if err != nil || u.Share != share {
+			t.Errorf("with %d bytes the share is %v, want %v: %v", memory, u.Share, share, err)
+		}
+	}
+}
