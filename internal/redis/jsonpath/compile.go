@@ -119,6 +119,7 @@ func (c *compiler) expect(token string) {
 	}
 }
 
+func isSpace(b byte) bool  { return b == ' ' }
 func isDigit(b byte) bool  { return b-'0' < 10 }
 func isLetter(b byte) bool { return (b|0x20)-'a' < 26 }
 
@@ -141,7 +142,7 @@ func (c *compiler) segments(list []segment) []segment {
 }
 
 func (c *compiler) afterDot() (list []selector) {
-	c.span(func(b byte) bool { return b == ' ' })
+	c.span(isSpace)
 	switch {
 	case strings.IndexByte(whiteSpace, c.next()) >= 0: // is no name
 	case c.accept("*"):
@@ -282,25 +283,17 @@ func (c *compiler) simpleTest() test {
 	defer c.leave()
 	switch {
 	case c.accept("!"):
-		c.skipSpace()
-		enclosed, t := c.next() == '(', test(nil)
-		if c.next() != '!' {
-			t = c.simpleTest()
-		}
-		if !enclosed && !isAtom(t) {
-			c.fail("'!' wants a path, match(), search() or parentheses")
-		}
-		return negation{t}
+		return negation{c.simpleTest()}
 	case c.accept("("):
 		t := c.test()
 		c.expect(")")
 		return t
 	case c.accept("match"):
-		both := c.arguments(2, isSingle)
-		return call{comparison{both[0], both[1], match}}
+		both := c.arguments(2)
+		return comparison{both[0], both[1], match}
 	case c.accept("search"):
-		both := c.arguments(2, isSingle)
-		return call{comparison{both[0], both[1], search}}
+		both := c.arguments(2)
+		return comparison{both[0], both[1], search}
 	}
 	left := c.operand()
 	if c.accept("!=") {
@@ -311,39 +304,14 @@ func (c *compiler) simpleTest() test {
 			return comparison{left, c.operand(), op.relation}
 		}
 	}
-	if _, constant := left.(literal); !constant && !isQuery(left) {
-		c.fail("the result of length(), count() or value() must be compared")
-	}
 	return existence{left}
 }
 
-// call is the test of match() or search().
-type call struct{ comparison }
-
-// isAtom reports whether a test may be negated without parentheses.
-func isAtom(t test) bool {
-	e, exists := t.(existence)
-	_, called := t.(call)
-	return called || exists && isQuery(e.operand)
-}
-
-func isQuery(o operand) bool {
-	_, ok := o.(query)
-	return ok
-}
-
-// isSingle reports whether an operand has at most one value in any document.
-func isSingle(o operand) bool {
-	q, _ := o.(query)
-	_, _, static := Path{segments: q.segments}.Parent()
-	return static || len(q.segments) == 0
-}
-
-// arguments parses the n arguments of a function, each of which must fit.
-func (c *compiler) arguments(n int, fits func(operand) bool) []operand {
+// arguments parses the n arguments of a function.
+func (c *compiler) arguments(n int) []operand {
 	c.enter()
 	defer c.leave()
-	if c.next() != '(' {
+	if c.span(isSpace); c.next() != '(' {
 		c.fail("expected '('")
 	}
 	c.expect("(")
@@ -351,9 +319,6 @@ func (c *compiler) arguments(n int, fits func(operand) bool) []operand {
 	for len(list) < n {
 		c.expect(",")
 		list = append(list, c.operand())
-	}
-	if slices.ContainsFunc(list, func(o operand) bool { return !fits(o) }) {
-		c.fail("count() and value() want a path, and other functions single values")
 	}
 	c.expect(")")
 	return list
@@ -368,11 +333,11 @@ func (c *compiler) operand() operand {
 	case c.next() == '"' || c.next() == '\'':
 		return literal(c.string())
 	case c.accept("length"):
-		return lengthOf{c.arguments(1, isSingle)[0]}
+		return lengthOf{c.arguments(1)[0]}
 	case c.accept("count"):
-		return countOf{c.arguments(1, isQuery)[0]}
+		return countOf{c.arguments(1)[0]}
 	case c.accept("value"):
-		return valueOf{c.arguments(1, isQuery)[0]}
+		return valueOf{c.arguments(1)[0]}
 	}
 	word := c.span(func(b byte) bool { return isLetter(b) || isDigit(b) || slices.Contains([]byte("+-."), b) })
 	return literal(c.canonical([]byte(word), "expected '@', '$', a string, a number, true, false or null"))

@@ -10,8 +10,8 @@
 //	OP         ==  !=  <  <=  >  >=  =~
 //	operand    @ segments   $ segments   a string, a number, true, false, null   length(operand)  count(operand)  value(operand)
 //
-// This is the union of the paths of Redis 8.8 and of RFC 9535. A part that both refuse is refused, such as a function with the wrong
-// kind of argument. Where they differ, Redis decides:
+// This is the union of the paths of Redis 8.8 and of RFC 9535. As in the grammar of RedisJSON, ! takes any test, also a comparison, and a
+// function takes any operand and may be a test by itself. Where results differ, Redis decides:
 //
 //   - A name after a dot may begin with a digit, and may have the characters - ` ~ + # % $ ^ / and :.
 //   - A negative index before the beginning of an array selects its first element.

@@ -71,11 +71,10 @@ func TestSyntax(t *testing.T) {
 		"$.a\n":               "Error occurred at position 4, expected '.' or '['",
 		"$[-0::-1]":           "Error occurred at position 8, a slice whose step is not positive wants integers below 2^53, and no -0",
 		`$["a\'"]`:            "Error occurred at position 4, only the quote of its string may be escaped",
-		"$[?!@.a == 1]":       "Error occurred at position 12, '!' wants a path, match(), search() or parentheses",
-		"$[?count(@.*)]":      "Error occurred at position 13, the result of length(), count() or value() must be compared",
-		"$[?count(7) > 0]":    "Error occurred at position 10, count() and value() want a path, and other functions single values",
-		"$[?length(@.*) > 0]": "Error occurred at position 13, count() and value() want a path, and other functions single values",
-		"$[?length (@) > 0]":  "Error occurred at position 9, expected '('",
+		"$[?length\t(@) > 0]": "Error occurred at position 9, expected '('",
+
+		"$.a[?!@ == 1]": "2.0 3", "$.a[?!@ == 1 && @ < 3]": "2.0", "$.1[?!!@.k].n": `"ash"`, "$.1[?length(@.k)].n": `"ash"`, "$.a[?count(7) == 1]": "1 2.0 3",
+		"$.1[?length(@.*) == 3].n": `"Oak" "ash"`, "$.1[?length (@.k) == 2].n": `"ash"`, `$.1[?match(@.*, "a.h")].n`: `"ash"`, "$.1[?!value(@.k)].n": `"Oak"`,
 
 		"$[?" + strings.Repeat("(", 1000):              "Error occurred at position 35, a filter may be nested 32 deep",
 		"$." + strings.Repeat("a", jsonpath.MaxLength): "Error occurred at position 65536, a path may take at most 65536 bytes",
