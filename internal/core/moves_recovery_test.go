@@ -233,6 +233,48 @@ func TestARecoveredRegistryHasTheNewestLayout(t *testing.T) {
 	}
 }
 
+// The same if the remaining replica has the layout only in its log.
+func TestARecoveryFindsALayoutInALog(t *testing.T) {
+	w := newRing(t, 15, 3)
+	leader, n := w.Leader(jobsTablet), w.Follower(jobsTablet)
+	l, _ := n.Core().Membership().Registry().Plan(&jobsTogether)
+	w.holdMovers(true)
+	w.run(time.Second)
+	replica := n.Core().Replica(jobsTablet)
+	last := replica.Log().Last
+	leader.Do(func(c *core.Core) { c.Replica(jobsTablet).SetLayout(leader.Now().Mono, l) })
+	w.until(time.Second, "the entry", func() bool { return replica.Log().Last > last })
+	for _, other := range w.nodes {
+		if other != n {
+			other.Kill()
+		}
+	}
+	if w.run(100 * time.Millisecond); replica.Layout().Number() == l.Version {
+		t.Fatal("the entry is applied")
+	}
+	n.Kill()
+	if got := w.recover(9, n).Registry.Layout(); got.Number() != l.Version {
+		t.Errorf("the recovered registry has the layout %+v", got)
+	}
+}
+
+// A newer copy that has expired is like a deleted one: the key is as the tablet that was set back has it, as it would be without a move.
+func TestAnExpiredCopyCountsAsDeleted(t *testing.T) {
+	d := newTwoDisks(t)
+	before := d.copyDisk(d.apart)
+	d.move(jobsTogether)
+	d.client(d.apart, "SET", d.keys[0], "newer", "PX", "1200")
+	d.client(d.apart, "SET", d.keys[1], "newer", "EX", "9000")
+	d.client(d.apart, "DEL", d.keys[2])
+	d.recoverFrom(before)
+	d.settled(time.Minute)
+	d.run(time.Second)
+	d.endOfSearch()
+	d.want("the expired key", d.client(d.apart, "GET", d.keys[0]), bulk("older"))
+	d.want("the live key", d.client(d.apart, "GET", d.keys[1]), bulk("newer"))
+	d.want("the deleted key", d.client(d.apart, "GET", d.keys[2]), bulk("older"))
+}
+
 // A restore has begun to replace a stranded key. It goes on after the search.
 func TestTheSearchLeavesARestoreAlone(t *testing.T) {
 	d := newTwoDisks(t)

@@ -20,15 +20,24 @@ func LayoutCommands(l *slot.Layout) []request.Command {
 	return []request.Command{request.NewCommand(l.Append(nil))}
 }
 
-// setLayout applies a SetLayout. It has no effect if the tablet has a newer layout, or locks.
-func (a *Applier) setLayout(e *Entry) error {
-	if len(e.Commands) != 1 || len(e.Commands[0].Args) != 1 {
-		return ErrEntry
+// LayoutOf returns the layout in the commands of a SetLayout.
+func LayoutOf(commands []request.Command) (*slot.Layout, error) {
+	if len(commands) != 1 || len(commands[0].Args) != 1 {
+		return nil, ErrEntry
 	}
-	r := codec.NewReader(e.Commands[0].Args[0])
+	r := codec.NewReader(commands[0].Args[0])
 	l := slot.DecodeLayout(&r)
 	if !r.Done() {
-		return ErrEntry
+		return nil, ErrEntry
+	}
+	return l, nil
+}
+
+// setLayout applies a SetLayout. It has no effect if the tablet has a newer layout, or locks.
+func (a *Applier) setLayout(e *Entry) error {
+	l, err := LayoutOf(e.Commands)
+	if err != nil {
+		return err
 	}
 	if len(l.AllWritable()) > 0 && !a.state.Format().Has(format.AlwaysWritable) || l.MovesBegun() > 0 && !a.state.Format().Has(format.MovedKeys) {
 		return nil // the leader proposes it again, after the format

@@ -27,7 +27,7 @@ type Copy struct {
 	// Descriptor and Slots are those in the state. Entries after Applied may change them.
 	Descriptor Descriptor
 	Slots      slot.Range
-	// Layout is that of the state, too. It is nil if its families cannot be read.
+	// Layout is the newest one in the state or the log. That of the state does not count if its families cannot be read.
 	Layout *slot.Layout
 	// CorruptTail is set if entries after Last are damaged.
 	CorruptTail bool
@@ -63,8 +63,13 @@ func Inspect(store kv.Store, log kv.Group) (Copy, bool, error) {
 		}
 		if d, err := statemachine.DecodeEntry(e.Data, new(statemachine.CommandBuffer)); err == nil {
 			c.Time = max(c.Time, d.Time)
-			if d.Kind == statemachine.SetTime {
+			switch d.Kind {
+			case statemachine.SetTime:
 				c.Time = d.Time
+			case statemachine.SetLayout: // a registry has recorded it, even if this entry is not committed
+				if l, err := statemachine.LayoutOf(d.Commands); err == nil && l.Number() > c.Layout.Number() {
+					c.Layout = l
+				}
 			}
 		}
 		return nil

@@ -23,7 +23,8 @@
 // or older.
 //
 // A recovery may leave copies of a key in any of the places that it has had. Each record tells when a client has written it (record.Moment),
-// and keeps that on its way, so the newest copy wins in whatever order they meet.
+// and keeps that on its way, so the newest copy wins in whatever order they meet. A deletion leaves no record, and an expired record counts as
+// deleted, because its tablet may sweep it at any time. So neither keeps an older copy from coming back.
 //
 // # Invariants
 //
