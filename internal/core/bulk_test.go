@@ -235,15 +235,15 @@ func TestACopyLeavesTimeToClients(t *testing.T) {
 // A change of the replicas would write all withheld changes within a turn. So it waits for the end of a checkpoint, but not for ever.
 func TestAChangeOfReplicasWaitsForACheckpoint(t *testing.T) {
 	for _, ends := range []bool{true, false} {
-		withheld, asked := int64(0), 0
+		withheld, ended, asked := int64(0), uint64(0), 0
 		w := newWorld(t, sim.Config{Seed: 1323, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
 			cfg.MovesSoon = func() { asked++ }
-			cfg.Withheld = func(group uint32) int64 {
+			cfg.Withheld = func(group uint32) (int64, uint64) {
 				if group == core.System || withheld == 0 {
-					return 0
+					return 0, ended
 				}
 				withheld++ // clients write
-				return withheld
+				return withheld, ended
 			}
 		}})
 		first := w.nodes[0].Core().Replica(0)
@@ -257,9 +257,45 @@ func TestAChangeOfReplicasWaitsForACheckpoint(t *testing.T) {
 		}
 		limit := 20 * time.Second
 		if ends {
-			withheld, limit = 1<<20, 200*time.Millisecond
+			ended, limit = 1, 200*time.Millisecond
 		}
 		w.until(limit, "the change", changed)
 		w.settled(2 * time.Minute)
 	}
+}
+
+// The followers write their withheld changes at the promotion, too. If they had many, the majority would stall.
+func TestFollowersTakeCheckpointsBeforeAPromotion(t *testing.T) {
+	withheld, asked := int64(0), map[*sim.Machine]int{}
+	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Replicas: 5, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		cfg.MovesSoon = func() { asked[m]++ }
+		cfg.Withheld = func(group uint32) (int64, uint64) {
+			if group == core.System {
+				return 0, 0
+			}
+			return withheld, 0
+		}
+	}}, 3)
+	check := func(when string, bytes int64, least, most int) {
+		withheld = bytes
+		clear(asked)
+		for range 50 {
+			w.client(w.nodes[0], "INCR", "key")
+			w.run(100 * time.Millisecond)
+		}
+		withheld = 0
+		for _, n := range w.nodes[:3] {
+			if asked[n] < least || asked[n] > most {
+				t.Errorf("%s, %s has asked for %d checkpoints in five seconds: %+v", when, n.Name(), asked[n], n.Core().Replica(0).Descriptor())
+			}
+		}
+	}
+	check("without a learner", 1<<20, 0, 0)
+	w.join()
+	leader := w.Leader(0).Core().Replica(0)
+	w.until(time.Minute, "the learner", func() bool { return len(leader.Descriptor().Replicas) > 3 })
+	resume := w.nodes[3].Pause()
+	check("with a learner", 1<<20, 2, 6)
+	check("with few changes", 1<<10, 0, 0)
+	resume()
 }

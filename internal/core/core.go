@@ -80,7 +80,7 @@ type Config struct {
 	// MovesSoon is called when a member has come or gone, so that replicas will move after Settle. It must not wait, and may be nil.
 	MovesSoon func()
 	// Withheld is that of tablet.Config. It may be nil, and needs MovesSoon, which begins the checkpoint.
-	Withheld func(group uint32) int64
+	Withheld func(group uint32) (bytes int64, checkpoints uint64)
 	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.
 	AccessBytes int
 	// PageBytes is the size of the cache for the pages of collections that change often; 0 means a small one.

@@ -36,9 +36,9 @@ type Config struct {
 	Events *statemachine.EventFilter
 	// Readers reports whether clients of this node read at followers; it may be nil. See notices.
 	Readers func() bool
-	// Withheld returns the size of a group's changes that the store withholds (kv.Derived), and CheckpointSoon has it write them in the
-	// background. Both may be nil together.
-	Withheld       func(group uint32) int64
+	// Withheld returns the size of a group's changes that the store withholds (kv.Derived), and the number of checkpoints that have ended.
+	// CheckpointSoon has it write them in the background. Both may be nil together.
+	Withheld       func(group uint32) (bytes int64, checkpoints uint64)
 	CheckpointSoon func()
 	Timing         Timing
 }

@@ -98,6 +98,7 @@ const campaignTransfer = "CampaignTransfer"
 // succession among the replicas on live nodes.
 func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) (next time.Duration) {
 	e, t := &g.elect, &g.cfg.Timing
+	g.plan.checkpoint.prepare(&g.cfg, &g.head.descriptor, now)
 	if g.leading {
 		if g.quiesce.on {
 			return Never

@@ -140,6 +140,7 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 	if len(missing) > 0 {
 		return Waiting, "the budget of transfers is used up"
 	}
+	g.plan.checkpoint.waiting = false // no change is wanted any more
 	return g.handOverToTarget(now, targets, able)
 }
 

@@ -1,9 +1,13 @@
 package tablet
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A change of the members is no derived entry. So the store first writes all changes that it withholds for the tablet to the journal, and
-// all clients of the node wait for that: up to seconds. A checkpoint writes them in the background, so the leader waits for one.
+// all clients of the node wait for that: up to seconds. A checkpoint writes them in the background, so the leader waits for one. It cannot
+// wait for those of the others, so all replicas take them often while a learner is to be promoted.
 
 const (
 	// fewWithheld is the size in bytes up to which withheld changes delay clients about as much as a sync.
@@ -12,30 +16,44 @@ const (
 	checkpointPatience = 30 * time.Second
 	// afterCheckpoint is how long the steps of a change go on without another one.
 	afterCheckpoint = time.Second
+	// learnerCheckpoints is the least time between the checkpoints that a replica asks for while its tablet has a learner.
+	learnerCheckpoints = time.Second
 )
 
-// checkpointWait is a leader's wait for a checkpoint.
+// checkpointWait is a replica's part in the checkpoints before a change of the members.
 type checkpointWait struct {
-	withheld    int64 // at the latest look during the wait; 0 if there is none
-	since, seen time.Duration
-	clearUntil  time.Duration
+	// waiting is set from the leader's request for a checkpoint until the change, however rarely that can be tried. since is the time of
+	// the request, and before the number of checkpoints that had ended by then.
+	waiting bool
+	since   time.Duration
+	before  uint64
+
+	clearUntil, prepareAt time.Duration
 }
 
-// holds reports whether a change of the members has to wait. While clients write, the withheld changes never vanish. But only the end of a
-// checkpoint makes them fewer.
+// holds reports whether a change of the members has to wait.
 func (w *checkpointWait) holds(cfg *Config, now time.Duration) bool {
 	if cfg.Withheld == nil || now < w.clearUntil {
 		return false
 	}
-	withheld, waiting := cfg.Withheld(cfg.Tablet), w.withheld > 0 && now < w.seen+checkpointPatience
+	withheld, ended := cfg.Withheld(cfg.Tablet)
 	switch {
-	case withheld <= fewWithheld, waiting && (withheld < w.withheld || now >= w.since+checkpointPatience):
-		*w = checkpointWait{clearUntil: now + afterCheckpoint}
-		return false
-	case !waiting:
-		w.since = now
+	case withheld <= fewWithheld, w.waiting && (ended > w.before || now >= w.since+checkpointPatience):
+		w.waiting, w.clearUntil = false, now+afterCheckpoint
+	case !w.waiting:
+		w.waiting, w.since, w.before = true, now, ended
 		cfg.CheckpointSoon()
 	}
-	w.withheld, w.seen = withheld, now
-	return true
+	return w.waiting
+}
+
+// prepare keeps the withheld changes few while the tablet has a learner.
+func (w *checkpointWait) prepare(cfg *Config, d *Descriptor, now time.Duration) {
+	if cfg.Withheld == nil || now < w.prepareAt || !slices.ContainsFunc(d.Replicas, func(r Replica) bool { return r.Role == Learner }) {
+		return
+	}
+	if withheld, _ := cfg.Withheld(cfg.Tablet); withheld > fewWithheld {
+		w.prepareAt = now + learnerCheckpoints
+		cfg.CheckpointSoon()
+	}
 }

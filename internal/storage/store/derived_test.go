@@ -104,11 +104,12 @@ func TestCheckpointSoon(t *testing.T) {
 	h := newHarness(t, store.Config{})
 	defer h.Close()
 	h.derive(t, "key", []byte("1"))
-	if own, other := h.store.Withheld(1), h.store.Withheld(2); own != int64(len("key1headkey")) || other != 0 {
+	own, before := h.store.Withheld(1)
+	if other, _ := h.store.Withheld(2); own != int64(len("key1headkey")) || other != 0 {
 		t.Errorf("the store withholds %d bytes of the group, and %d of another one", own, other)
 	}
 	h.store.CheckpointSoon()
-	for h.store.Backlog() > 0 || h.store.Withheld(1) > 0 { // the limit of the test run ends this
+	for after := before; h.store.Backlog() > 0 || own > 0 || after == before; own, after = h.store.Withheld(1) { // the limit of the test run ends this
 		runtime.Gosched()
 	}
 	if h.Crash(t); !h.has(t, "key") {

@@ -5,7 +5,8 @@ package store
 func (s *Store) CheckpointSoon() { s.Evaluated(maxEffort) }
 
 // Withheld returns about how many bytes the next change of a group's members would write. A key counts as often as it was changed.
-func (s *Store) Withheld(group uint32) (bytes int64) {
+// checkpoints is the number of those that have ended since the store was opened.
+func (s *Store) Withheld(group uint32) (bytes int64, checkpoints uint64) {
 	s.applyMu.Lock()
 	defer s.applyMu.Unlock()
 	for _, note := range []*changedKeys{s.derived.captured.Of(group), s.derived.recent.Of(group)} {
@@ -13,7 +14,7 @@ func (s *Store) Withheld(group uint32) (bytes int64) {
 			bytes += note.changed
 		}
 	}
-	return bytes
+	return bytes, s.derived.released
 }
 
 // Behind reports whether checkpoints are falling behind the writes. If they fall further behind, all writes wait, so

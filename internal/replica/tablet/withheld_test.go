@@ -1,0 +1,26 @@
+package tablet
+
+import (
+	"testing"
+	"time"
+)
+
+// A learner catches up only now and then, so its promotion is tried rarely. Meanwhile the withheld changes grow.
+func TestRareTriesEndTheWaitForACheckpoint(t *testing.T) {
+	for _, c := range []struct {
+		pause       time.Duration
+		checkpoints uint64 // during the pause
+		holds       bool
+	}{{2 * time.Second, 0, true}, {2 * time.Second, 1, false}, {checkpointPatience, 0, false}, {time.Hour, 0, false}} {
+		withheld, ended, asked := int64(200<<10), uint64(7), 0
+		cfg := Config{Withheld: func(uint32) (int64, uint64) { return withheld, ended }, CheckpointSoon: func() { asked++ }}
+		var w checkpointWait
+		if !w.holds(&cfg, time.Minute) {
+			t.Fatal("the first try does not wait")
+		}
+		withheld, ended = 500<<10, ended+c.checkpoints
+		if holds := w.holds(&cfg, time.Minute+c.pause); holds != c.holds || asked != 1 {
+			t.Errorf("after %v and %d checkpoints, the change waits: %v; %d were asked for", c.pause, c.checkpoints, holds, asked)
+		}
+	}
+}
