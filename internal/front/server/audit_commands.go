@@ -29,11 +29,11 @@ var (
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
 		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
-		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt quord.changes quord.slowlog quord.clients
+		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt quord.slowlog quord.clients
 		quord.backup|archived`)
 	// withoutSecrets have only arguments that the log may show.
 	withoutSecrets = nameSet(`acl|deluser swapdb function|delete client|kill client|pause client|unblock quord.remove quord.replace
-		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer`)
+		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer quord.changes`)
 )
 
 // mayAdminister reports whether a command is administrative with some arguments.
@@ -48,6 +48,8 @@ func administrative(spec *eval.Spec, args [][]byte) bool {
 		return false
 	case spec.Name == "quord.ca":
 		return len(args) > 1
+	case spec.Name == "quord.changes": // a reader begins with this or with a backup, and then calls many times a second
+		return len(args) > 1 && string(args[1]) == "$"
 	case spec.Name == "quord.leaf": // the versions have the signatures of their writers
 		return writerIn(args[2]) != nil
 	case spec.FullName() == "acl|log":

@@ -207,3 +207,12 @@ func TestTheListsOfTheAuditLogNameCommands(t *testing.T) {
 		}
 	}
 }
+
+// A reader of the feed sees all values, also deleted ones. Its calls with a cursor would flood the log.
+func TestTheBeginningOfAFeedIsRecorded(t *testing.T) {
+	s, d := withAudit(t, newFakeNode(t, 1))
+	s.dial().pipeline("QUORD.CHANGES cursor BLOCK", "QUORD.CHANGES $ BLOCK")
+	if got, want := d.events(t), `admin default 0 quord.changes ["$" "BLOCK"] BEGUN`; !strings.HasPrefix(got, want) {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}

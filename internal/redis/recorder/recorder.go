@@ -52,6 +52,12 @@ func (r *Recorder) Release() {
 // Commands returns the stored commands (history.ReadCommand). They are incomplete if lost is set.
 func (r *Recorder) Commands() (commands []byte, lost bool) { return r.commands, r.lost }
 
+// fullBytes is the size of the commands from which a log entry takes no further write. It is part of the log format.
+const fullBytes = 8 << 20
+
+// Full reports whether further writes belong into another log entry, so that they do not exceed MaxBytes together. r may be nil.
+func (r *Recorder) Full() bool { return r != nil && len(r.commands) > fullBytes }
+
 // Mark is a state of a Recorder.
 type Mark struct {
 	commands, changes int

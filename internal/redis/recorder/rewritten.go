@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -30,8 +31,24 @@ func (c *call) expiry() {
 	}
 }
 
-// renamed records a RENAME, because a large value takes no time to get another key.
-func (c *call) renamed() { c.add("RENAME", c.args[1], c.args[2]) }
+// maxRenamed is the size of the largest value that is recorded anew under its new name.
+const maxRenamed = 1 << 20
+
+// renamed records RENAME as DEL and the new value, because a reader with a pattern may not have the old key. It stays a RENAME if the
+// value is large, which takes no time to get another key, or if the commands might exceed MaxBytes. The payload of a Bloom filter may be
+// much larger than what is stored.
+func (c *call) renamed() {
+	small := false
+	c.inspect(c.database, func(v eval.View) {
+		r, found := v.Get(c.args[2])
+		small = !found || sizeOf(&r) <= maxRenamed && command.TypeOf(r.Kind).Part != parts.Bloom
+	})
+	if small && len(c.commands) < MaxBytes/2 {
+		c.newValues()
+	} else {
+		c.add("RENAME", c.args[1], c.args[2])
+	}
+}
 
 // parsedReply returns the reply of the write.
 func (c *call) parsedReply() resp.Value {

@@ -47,11 +47,7 @@ func (c *call) wholeValue(v eval.View, key []byte) {
 	if r.Kind != record.String || !found {
 		c.emit(database, "DEL", key)
 	}
-	size := collection.ElementBytes(&r)
-	if r.Kind == record.String {
-		size = int64(longstring.Len(&r))
-	}
-	c.lost = c.lost || size > int64(MaxBytes-len(c.commands))
+	c.lost = c.lost || sizeOf(&r) > int64(MaxBytes-len(c.commands))
 	if !found || c.lost {
 		return
 	}
@@ -76,6 +72,14 @@ func (c *call) wholeValue(v eval.View, key []byte) {
 	if r.ExpireAt != 0 && r.Kind != record.String {
 		c.emit(database, "PEXPIREAT", key, number(r.ExpireAt))
 	}
+}
+
+// sizeOf returns the length of a string, or the size of the elements that a collection keeps outside its record.
+func sizeOf(r *record.Record) int64 {
+	if r.Kind == record.String {
+		return int64(longstring.Len(r))
+	}
+	return collection.ElementBytes(r)
 }
 
 // partCommands has the functions that record a part of a value.

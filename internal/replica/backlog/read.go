@@ -19,14 +19,30 @@ type Query struct {
 	Piece   uint32
 	// Bytes is the size from which the page takes no further piece. It is at most MaxPage.
 	Bytes uint32
+	// Whole asks for the commands of the first piece, however large they are.
+	Whole bool
 }
+
+// largePiece is the size of commands up to which a piece comes whole also in a smaller page. A page ends with the head of a larger one.
+const largePiece = 64 << 10
+
+// The ways in which a page ends.
+const (
+	endsTablet = iota
+	endsWhole
+	endsWithHead
+)
 
 // MaxPage bounds Query.Bytes.
 const MaxPage = 1 << 20
 
 // Command returns the read.
 func (q Query) Command() request.Command {
-	return request.NewCommand([]byte("_changes"), appendNumbers(nil, uint64(q.Tablet), uint64(q.History), q.Index, uint64(q.Piece), uint64(q.Bytes)))
+	whole := uint64(0)
+	if q.Whole {
+		whole = 1
+	}
+	return request.NewCommand([]byte("_changes"), appendNumbers(nil, uint64(q.Tablet), uint64(q.History), q.Index, uint64(q.Piece), uint64(q.Bytes), whole))
 }
 
 // Page answers a Query. In the reply it is one string, in which each record is its stored key and its value, with their lengths.
@@ -34,7 +50,9 @@ type Page struct {
 	// Time is a tablet time before which no write was acknowledged whose record is still to be written.
 	Time int64
 	// More is set if the tablet has further records.
-	More    bool
+	More bool
+	// Head is set if the last piece is large, and lacks its commands. It implies More, and shares its byte.
+	Head    bool
 	Records []Record
 }
 
@@ -49,7 +67,7 @@ const (
 // Answer appends the reply to an encoded Query in the tablet with a first slot. time is Page.Time. The error is that of the store.
 func Answer(store kv.Reader, first uint16, time int64, query, out []byte) ([]byte, error) {
 	d := codec.NewReader(query)
-	q := Query{d.Uvarint32(), history.ID(d.Uvarint()), d.Uvarint(), d.Uvarint32(), d.Uvarint32()}
+	q := Query{d.Uvarint32(), history.ID(d.Uvarint()), d.Uvarint(), d.Uvarint32(), d.Uvarint32(), d.Uvarint() != 0}
 	switch {
 	case !d.Done():
 		return resp.AppendError(out, "ERR the query for changes is damaged"), nil
@@ -65,18 +83,23 @@ func Answer(store kv.Reader, first uint16, time int64, query, out []byte) ([]byt
 	case q.Index <= floor:
 		return resp.AppendError(out, errTrimmed), nil
 	}
-	page := append(appendNumbers(nil, uint64(time)), 0)
-	more := len(page) - 1
+	page := append(appendNumbers(nil, uint64(time)), endsTablet)
+	end, size := len(page)-1, max(int(min(q.Bytes, MaxPage)), 1)
 	var damage error
 	err = store.Scan(key(first, q.Index, q.Piece), key(first, math.MaxUint64, 0), func(k, sealed []byte) bool {
-		if len(page)-more > max(int(min(q.Bytes, MaxPage)), 1) {
-			page[more] = 1
+		if len(page)-end > size {
+			page[end] = endsWhole
 			return false
 		}
 		var value []byte
 		value, damage = kv.Unseal(k, sealed)
-		page = codec.AppendBlob(codec.AppendBlob(page, k), value)
-		return damage == nil
+		if most := max(size, largePiece); len(value) > most && !q.Whole {
+			if r, ok := decodeRecord(k, value); ok && len(r.Commands) > most {
+				page[end], value = endsWithHead, value[:len(value)-len(r.Commands)]
+			}
+		}
+		page, q.Whole = codec.AppendBlob(codec.AppendBlob(page, k), value), false
+		return damage == nil && page[end] == endsTablet
 	})
 	return resp.AppendBulk(out, page), errors.Join(err, damage)
 }
@@ -102,7 +125,8 @@ var ErrPage = errors.New("ERR internal error: a tablet has answered with damaged
 func ParsePage(reply []byte) (Page, error) {
 	b, _, err := resp.BulkAt(reply)
 	d := codec.NewReader(b)
-	p := Page{Time: int64(d.Uvarint()), More: d.Byte() != 0}
+	time, end := int64(d.Uvarint()), d.Byte()
+	p := Page{Time: time, More: end != endsTablet, Head: end == endsWithHead}
 	for len(d.Rest()) > 0 {
 		r, ok := decodeRecord(d.Blob(), d.Blob())
 		if !ok {

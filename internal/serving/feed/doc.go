@@ -1,7 +1,8 @@
 // Package feed merges the records of all tablets (package backlog) into one sequence of transactions.
 //
 // A Read is one call of QUORD.CHANGES, at any node. It begins with nothing but a cursor, and asks the leaders of the tablets in rounds.
-// Nothing outlives it, so a reader costs the cluster nothing while it is away.
+// Nothing outlives it, so a reader costs the cluster nothing while it is away. Of a large piece it gets only the head, and
+// fetches the commands when it is their turn. So it does not hold a large value for each tablet.
 //
 // # The order
 //

@@ -24,15 +24,24 @@ func (r *Read) merge() {
 				}
 				return
 			}
+			if r.tablets[at].needsCommands() {
+				return
+			}
 			r.deliver(r.tablets[at], r.inside.Time)
 			continue
 		}
 		s, time := r.earliest()
-		if s == nil || r.passed >= replyBytes {
+		if s == nil || r.passed >= replyBytes || s.needsCommands() {
 			return
 		}
 		r.begin(s, time)
 	}
+}
+
+// needsCommands reports whether only the head of the next piece has arrived. The next round then fetches all of it.
+func (s *source) needsCommands() bool {
+	s.fetches = s.records[0].head
+	return s.fetches
 }
 
 // earliest returns the tablet whose next record follows, and the time of its transaction. It returns nil if that is not certain yet.
@@ -127,6 +136,7 @@ func (r *Read) begin(s *source, time int64) {
 	case backlog.Split:
 		if at, found := r.find(p.Tablets[0]); !found {
 			r.tablets = slices.Insert(r.tablets, at, r.newSource(history.Position{Tablet: p.Tablets[0], Index: p.Index}, int(s.next.Bytes)))
+			r.tablets[at].time = min(p.Time, s.time) // it has acknowledged nothing before
 		}
 	case backlog.Carrier:
 		for _, tablet := range p.Tablets {

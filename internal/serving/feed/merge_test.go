@@ -3,6 +3,7 @@ package feed_test
 import (
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/replica/backlog"
@@ -24,6 +25,10 @@ type cluster struct {
 	cursor history.Cursor
 	// afterRound is called once, after the next round of requests.
 	afterRound func()
+	// down has the tablets without a majority.
+	down map[uint32]bool
+	// rounds and fetched count the rounds of the latest call, and the bytes of their answers.
+	rounds, fetched int
 }
 
 func (k *cluster) change(op kv.Op) {
@@ -61,13 +66,24 @@ func (k *cluster) add(tablet uint32, time int64, layout uint64, kind backlog.Kin
 	k.states[tablet].Add(k.entry(tablet, time, layout), r)
 }
 
+// addLarge adds a record whose command has an argument of some size.
+func (k *cluster) addLarge(tablet uint32, time int64, name string, size int) {
+	commands := codec.AppendBlob(history.BeginCommand(nil, 0, name, 1), make([]byte, size))
+	k.states[tablet].Add(k.entry(tablet, time, 0), backlog.Record{Kind: backlog.Changes, Commands: commands})
+}
+
 func (k *cluster) read() (history.Reply, error) {
 	r := feed.New(k.cursor, nil)
+	k.rounds, k.fetched = 0, 0
 	for reads := r.Requests(slot.Uniform(4)); len(reads) > 0; reads = r.Requests(slot.Uniform(4)) {
+		k.rounds++
 		for _, q := range reads {
 			reply, err := backlog.Answer(k.Store, uint16(q.Tablet), 1000, q.Commands[0].Args[1], nil)
 			must(k.t, err)
-			q.Replies = [][]byte{reply}
+			if k.down[q.Tablet] {
+				reply = []byte("-CLUSTERDOWN no majority\r\n")
+			}
+			q.Replies, k.fetched = [][]byte{reply}, k.fetched+len(reply)
 		}
 		if fn := k.afterRound; fn != nil {
 			k.afterRound = nil
@@ -150,6 +166,55 @@ func TestAGapComesAfterTheChangesBeforeIt(t *testing.T) {
 	k.want("BEFORE")
 	if _, err := k.read(); err == nil || !history.IsGap(err.Error()) {
 		t.Errorf("the feed passes a gap: %v", err)
+	}
+}
+
+// A reader that is behind in many tablets must not bring a large value of each to its node, in each call.
+func TestLargeRecordsAreFetchedInTheirTurn(t *testing.T) {
+	const size = 2 << 20
+	k := newCluster(t)
+	k.add(a, 9, 0, backlog.Changes, "small")
+	k.addLarge(b, 10, "first", size)
+	k.addLarge(a, 11, "second", size)
+	k.addLarge(c, 12, "third", size)
+	k.addLarge(c, 13, "fourth", size)
+	for _, want := range []string{"FIRST", "SECOND", "THIRD", "FOURTH"} {
+		reply, err := k.read()
+		if err != nil || len(reply.Transactions) == 0 {
+			t.Fatalf("%s is missing: %v", want, err)
+		}
+		args := reply.Transactions[len(reply.Transactions)-1].Commands[0].Args
+		if string(args[0]) != want || len(args[1]) != size || k.fetched > size+1000 {
+			t.Fatalf("the reply ends with %s of %d bytes, want %s; the call has fetched %d", args[0], len(args[1]), want, k.fetched)
+		}
+	}
+	k.want("")
+}
+
+// Each round is a linearizable read in every tablet, and BLOCK repeats the call. A reader that only lags still gets full replies.
+func TestAWaitingBatchEndsTheCall(t *testing.T) {
+	const records, size = 300, 10 << 10
+	k := newCluster(t)
+	k.add(a, 10, 0, backlog.Carrier, "batch", b)
+	for range records {
+		k.addLarge(a, 11, "after", size)
+	}
+	if k.want(""); k.rounds > 2 {
+		t.Errorf("the call has asked the tablets %d times", k.rounds)
+	}
+	k.add(b, 10, 0, backlog.Part, "", a)
+	if reply, err := k.read(); err != nil || len(reply.Transactions) < 2<<20/(size+100) {
+		t.Errorf("the reply has only %d transactions: %v", len(reply.Transactions), err)
+	}
+}
+
+// A call may end before the new tablet of a split has answered.
+func TestUntilSurvivesASplit(t *testing.T) {
+	k := newCluster(t)
+	k.states[c].Split(k.entry(c, 21, 0), d)
+	k.down = map[uint32]bool{d: true}
+	if reply, err := k.read(); err != nil || reply.Until != 21 || len(k.cursor.Tablets) != 4 {
+		t.Errorf("the reply is %+v, %v", reply, err)
 	}
 }
 

@@ -34,7 +34,10 @@ func (o *output) add(at history.Position, time int64, p *backlog.Record) bool {
 			o.words = make([][]byte, 0, wordChunk)
 		}
 		c, words := history.ReadCommand(&r, o.words)
-		if !r.Failed() && o.matches(c.Args) {
+		if r.Failed() {
+			break
+		}
+		if c.Args = o.filter(c.Args); c.Args != nil {
 			t.Commands, o.words = append(t.Commands, c), words[len(words):]
 		}
 	}
@@ -44,11 +47,20 @@ func (o *output) add(at history.Position, time int64, p *backlog.Record) bool {
 	return !r.Failed()
 }
 
-// matches reports whether a command has a key that matches the pattern, or concerns all keys.
-func (o *output) matches(args [][]byte) bool {
+// filter returns what a command does to the keys that match the pattern, or nil if that is nothing.
+func (o *output) filter(args [][]byte) [][]byte {
 	if o.pattern == nil {
-		return true
+		return args
 	}
-	s := command.Resolve(args)
-	return s == nil || s.First == 0 || slices.ContainsFunc(s.Keys(args), func(key []byte) bool { return eval.Match(o.pattern, key) })
+	switch s := command.Resolve(args); {
+	case s == nil || s.First == 0:
+		return args
+	case !slices.ContainsFunc(s.Keys(args), o.matches):
+		return nil
+	case s.Name == "rename" && len(args) == 3 && !o.matches(args[2]):
+		return [][]byte{[]byte("DEL"), args[1]}
+	}
+	return args
 }
+
+func (o *output) matches(key []byte) bool { return eval.Match(o.pattern, key) }

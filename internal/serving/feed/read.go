@@ -42,6 +42,8 @@ type source struct {
 	// records have not been passed yet. next asks for those after them.
 	records []piece
 	next    backlog.Query
+	// fetches is set if records has only the head of a piece, whose turn it is.
+	fetches bool
 	// endedIn is the round in which the tablet had no further records, or 0 if it had some when it was asked last.
 	endedIn int
 	// layout is that of the next record, see oldestLayout.
@@ -54,6 +56,8 @@ type source struct {
 type piece struct {
 	backlog.Record
 	round int
+	// head is set while it lacks its commands. It is then the last one that has arrived.
+	head bool
 }
 
 // New returns the Read after a cursor. With a pattern, it leaves out the commands whose keys do not match.
@@ -89,9 +93,10 @@ func (r *Read) Requests(slots *slot.Map) (reads []*request.Request) {
 	r.round++
 	r.asked = r.asked[:0]
 	for _, s := range r.tablets {
-		if r.inside.Pieces > 0 && s.Tablet != r.inside.Tablet || len(s.records) > 0 && s.endedIn == 0 {
+		if r.inside.Pieces > 0 && s.Tablet != r.inside.Tablet || len(s.records) > 0 && s.endedIn == 0 && !s.fetches {
 			continue
 		}
+		s.next.Whole = s.fetches || r.inside.Pieces > 0
 		// A tablet that the node does not know yet is asked through the one that it came from, whose refusal tells the node.
 		known := slots.Range(slots.Tablet(uint16(s.Tablet)))
 		r.asked = append(r.asked, s)
@@ -118,14 +123,19 @@ func (r *Read) Ended(reads []*request.Request) {
 	if r.err == nil {
 		r.merge()
 	}
-	idle := again == nil && !slices.ContainsFunc(r.tablets, func(s *source) bool { return s.endedIn == 0 })
+	idle := again == nil && !slices.ContainsFunc(r.tablets, func(s *source) bool { return s.goesOn(r.round) })
 	whole := r.inside.Pieces == 0
-	// Once every tablet has ended, one more round has confirmed their records. What is left has just been written, or waits for a batch.
+	// Once every tablet has ended or waits, one more round has confirmed their records. What is left has just been written, or waits for a batch.
 	idle = idle && (r.round > 1 && r.passed > 0 || !slices.ContainsFunc(r.tablets, func(s *source) bool { return s.awaitsRound(r.round) }))
 	r.done = r.err != nil || r.round == maxRounds || r.passed >= MaxReplyBytes || whole && (idle || r.passed >= replyBytes)
 	if r.done && r.err == nil {
 		r.err = again
 	}
+}
+
+// goesOn reports whether the tablet has further records, and another round may bring it on. One that waits for a batch does not.
+func (s *source) goesOn(round int) bool {
+	return s.endedIn == 0 && (len(s.records) == 0 || s.fetches || s.awaitsRound(round))
 }
 
 // awaitsRound reports whether the next record has arrived in this round.
@@ -147,11 +157,20 @@ func (s *source) take(q *request.Request, round int) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range page.Records {
-		s.records, s.time = append(s.records, piece{p, round}), min(p.Time, page.Time)
-		s.next.Index, s.next.Piece = p.Index+1, 0
-		if p.More {
+	arrived := round
+	if s.fetches { // the piece has been known since its head arrived
+		arrived, s.records, s.fetches = s.records[0].round, nil, false
+	}
+	for i, p := range page.Records {
+		head := page.Head && i == len(page.Records)-1
+		s.records, s.time, arrived = append(s.records, piece{p, arrived, head}), min(p.Time, page.Time), round
+		switch {
+		case head:
+			s.next.Index, s.next.Piece = p.Index, p.Piece
+		case p.More:
 			s.next.Index, s.next.Piece = p.Index, p.Piece+1
+		default:
+			s.next.Index, s.next.Piece = p.Index+1, 0
 		}
 	}
 	if page.More {

@@ -377,9 +377,90 @@ func TestLargeTransactionsAndPatterns(t *testing.T) {
 	s.do("rename b:1 a:2")
 	s.do("_clearall")
 	reply, err = s.read([]byte("a:*"))
-	if got := names(reply); err != nil || got != "SET a:1 x; RENAME b:1 a:2; FLUSHALL" {
+	if got := names(reply); err != nil || got != "SET a:1 x; SET a:2 y; FLUSHALL" {
 		t.Errorf("the pattern matches %q, %v", got, err)
 	}
+}
+
+// A replay has no clock, so it still knows a message that the source has forgotten when its name comes again.
+func TestAProducerUsesANameAgain(t *testing.T) {
+	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
+	s.do("xadd s idmp p m * f 1")
+	s.now += 200_000
+	second := s.apply(statemachine.Write, line("xadd s idmp p m * f 1"))[0]
+	s.replay(replayed)
+	if r, err := replayed.Apply(statemachine.Write, s.now, line("xadd s idmp p m * f 1")); err != nil || !bytes.Equal(r.Replies[0], second) {
+		t.Errorf("a retry after the replay gets %q, want %q; %v", r.Replies, second, err)
+	}
+	if got := s.apply(statemachine.Write, line(fmt.Sprintf("xidmprecord s p m %d-0", start)))[0]; !bytes.HasPrefix(got, []byte("-ERR IID")) {
+		t.Errorf("a tablet with a clock replaces a message that it knows: %q", got)
+	}
+}
+
+// A reader with a pattern has no other keys, and must get none.
+func TestKeysAreRenamedAcrossThePattern(t *testing.T) {
+	s := newSource(t, slot.All)
+	s.do("hset tmp f 1")
+	s.do("pexpire tmp 5")
+	s.do("setrange large 1100000 x")
+	s.replay(mirror.New(slot.All))
+	for _, c := range [][2]string{
+		{"rename tmp user:1", "DEL user:1; HSET user:1 f 1; PEXPIREAT user:1 1800000000005"},
+		{"renamenx user:1 old", "DEL user:1"},
+		{"rename large user:2", "RENAME large user:2"},
+		{"rename user:2 user:3", "RENAME user:2 user:3"},
+		{"rename user:3 large", "DEL user:3"},
+		{"rename large other", ""},
+	} {
+		s.do(c[0])
+		if reply, err := s.read([]byte("user:*")); err != nil || names(reply) != c[1] {
+			t.Errorf("%s appears as %.200q, want %q; %v", c[0], names(reply), c[1], err)
+		}
+	}
+}
+
+// The last part of a restored key is small, and its record is not. Several of them must not add up to a gap.
+func TestLargeRecordsEndTheirEntry(t *testing.T) {
+	s := newSource(t, slot.All)
+	store := func(n uint64, size int, last bool) request.Command {
+		var b parts.Builder
+		b.Begin(parts.List, n, 0)
+		b.Text(make([]byte, size))
+		return request.NewCommand([]byte("quord.store"), []byte("l"), []byte("0"), b.End(last))
+	}
+	for n := range uint64(9) {
+		s.apply(statemachine.Write, store(n, 1<<20, false))
+	}
+	if replies := s.apply(statemachine.Write, store(9, 1, true), line("set k v")); len(replies) != 1 || replies[0][0] == '-' {
+		t.Errorf("the entry has the replies %q", replies)
+	}
+}
+
+// A change that is too large for a record succeeds, and no reader passes it unawares.
+func TestTooLargeChangesAreGaps(t *testing.T) {
+	wantGap := func(s *source, c request.Command) {
+		t.Helper()
+		s.cursor.Tablets[0].Index = s.Index
+		if reply := s.apply(statemachine.Write, c)[0]; bytes.Contains(reply, []byte("-ERR")) {
+			t.Fatalf("%s fails: %q", c.Args[0], reply)
+		}
+		if _, err := s.read(nil); err == nil || !history.IsGap(err.Error()) || !strings.Contains(err.Error(), "too large") {
+			t.Errorf("a reader passes %s: %v", c.Args[0], err)
+		}
+	}
+	s := newSource(t, slot.All)
+	s.do("setrange big 27000000 x")
+	copies := eval.Transaction{Commands: slices.Repeat([]eval.Command{line("copy big copied replace")}, 5)}
+	wantGap(s, request.NewCommand(copies.Encode(true)...))
+
+	s = newSource(t, slot.Range{End: slot.Count / 2})
+	s.keep(backlog.Settings{})
+	value := make([]byte, 16<<10)
+	for i := range recorder.MaxBytes / len(value) {
+		s.apply(statemachine.Write, request.NewCommand([]byte("set"), fmt.Appendf(nil, "{b}%d", i), value))
+	}
+	s.keep(backlog.Settings{ID: 7, Millis: 1 << 50, Bytes: backlog.MaxBytes})
+	wantGap(s, line("_clearall"))
 }
 
 func names(r history.Reply) string {

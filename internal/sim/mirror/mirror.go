@@ -80,8 +80,7 @@ func (t *Tablet) Replay(tx *history.Transaction) error {
 		cmd := request.NewCommand(args...)
 		cmd.Database = c.Database
 		r, err := t.Apply(statemachine.Write, time, cmd)
-		// Without a clock, a stream still knows the messages of producers that it had forgotten.
-		if err != nil || len(r.Replies) != 1 || r.Replies[0][0] == '-' && name != "XIDMPRECORD" {
+		if err != nil || len(r.Replies) != 1 || r.Replies[0][0] == '-' {
 			return fmt.Errorf("%.60q at %v has the replies %q: %w", c.Args, tx.Position, r.Replies, errors.Join(err, errReplay))
 		}
 	}

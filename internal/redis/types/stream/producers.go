@@ -152,6 +152,10 @@ func evalXIdmpRecord(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
+// replayTime is where the clock of a replay stands. No message expires there, so a name that comes again shows that the source had
+// forgotten it.
+const replayTime = 1
+
 func recordMessage(v eval.View, key, producer, name, entry []byte) (problem string) {
 	id, _, ok := collection.ParseStreamID(entry, 0)
 	switch {
@@ -170,10 +174,10 @@ func recordMessage(v eval.View, key, producer, name, entry []byte) (problem stri
 		return "ERR No such message in stream"
 	}
 	switch earlier, known := x.Recall(producer, name); {
-	case known && earlier != id:
-		return "ERR IID already exists for this producer with a different stream ID"
-	case known:
+	case known && earlier == id:
 		return ""
+	case known && v.Now() > replayTime:
+		return "ERR IID already exists for this producer with a different stream ID"
 	}
 	x.ForgetExpired()
 	x.Remember(collection.Message{Producer: producer, Name: name, ID: id})
