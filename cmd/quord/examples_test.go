@@ -11,7 +11,7 @@ import (
 var (
 	// afterExample matches what follows the command in a line of examples: a remark, or more for the shell.
 	afterExample = regexp.MustCompile(`  .*| [<>|&].*|\)$`)
-	exampleWord  = regexp.MustCompile(`'[^']*'|\S+`)
+	exampleWord  = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 )
 
 // The help of each verb has an example, and the verb accepts its flags and arguments.

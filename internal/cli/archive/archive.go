@@ -168,7 +168,9 @@ func (e *fileError) Unwrap() error { return e.err }
 // isLost reports whether an error is that of a file which is damaged or missing. Other errors may pass.
 func isLost(err error) bool { return errors.Is(err, errDamaged) || errors.Is(err, bucket.ErrAbsent) }
 
-func (a *Archive) problem(f file, err error) error { return &fileError{a.bucket.Path(f.in(a.folder)), err} }
+func (a *Archive) problem(f file, err error) error {
+	return &fileError{a.bucket.Path(f.in(a.folder)), err}
+}
 
 // The choices of load: how much of a file it decodes.
 type depth int

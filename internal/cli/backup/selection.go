@@ -24,7 +24,9 @@ func (s Selection) All() bool { return len(s.Match) == 0 && s.Database == nil }
 func (s Selection) Matches(name []byte) bool { return len(s.Match) == 0 || eval.Match(s.Match, name) }
 
 // HasDatabase reports whether some keys of a database are chosen.
-func (s Selection) HasDatabase(database uint8) bool { return s.Database == nil || *s.Database == database }
+func (s Selection) HasDatabase(database uint8) bool {
+	return s.Database == nil || *s.Database == database
+}
 
 // Has reports whether a key is chosen.
 func (s Selection) Has(k parts.Key) bool { return s.HasDatabase(k.Database) && s.Matches(k.Name) }

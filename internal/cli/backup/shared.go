@@ -43,10 +43,14 @@ func (c *Cluster) Next() { c.c.next() }
 func (c *Cluster) Close() { c.c.close() }
 
 // Do executes a command that may be repeated.
-func (c *Cluster) Do(ctx context.Context, command ...any) (any, error) { return c.c.do(ctx, command...) }
+func (c *Cluster) Do(ctx context.Context, command ...any) (any, error) {
+	return c.c.do(ctx, command...)
+}
 
 // Ask is like Do for a command whose reply is a map.
-func (c *Cluster) Ask(ctx context.Context, into any, command ...any) error { return c.c.ask(ctx, into, command...) }
+func (c *Cluster) Ask(ctx context.Context, into any, command ...any) error {
+	return c.c.ask(ctx, into, command...)
+}
 
 // Policies returns the keyspaces and the users as encoded items.
 func (c *Cluster) Policies(ctx context.Context) ([]byte, error) { return c.c.policies(ctx) }

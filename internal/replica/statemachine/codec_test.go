@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"pgregory.net/rapid"
 )
@@ -73,7 +74,7 @@ func someState() *State {
 }
 
 func diffStates(a, b *State) string {
-	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, hintState{}, dedupTable{}, session{}, result{}, upperCount{}, batchState{}, txn.Locks{}))
+	return cmp.Diff(a, b, cmp.AllowUnexported(State{}, hintState{}, dedupTable{}, session{}, result{}, upperCount{}, batchState{}, txn.Locks{}, backlog.State{}))
 }
 
 func decodeState(b []byte) (*State, error) {

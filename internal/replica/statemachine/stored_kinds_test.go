@@ -19,7 +19,7 @@ func TestEveryKindOfStateIsDeclaredForSplits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prefixes := len(record.Areas)
+	prefixes := len(record.Areas) + 1 // backlog.Prefix
 	for _, name := range names {
 		f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {

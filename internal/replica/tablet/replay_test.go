@@ -2,11 +2,13 @@ package tablet
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -55,11 +57,16 @@ func TestReplayRestoresTheState(t *testing.T) {
 // Only the known kinds of ordinary writes are left to the log, and only from format 2 on.
 func TestWhichEntriesAreDerived(t *testing.T) {
 	g := &Group{head: &head{state: statemachine.NewState(statemachine.SlotsOf(born(t, 1, 1).machine()), worldStart)}}
+	ordinary := []statemachine.Kind{statemachine.Write, statemachine.Expiry, statemachine.Eviction, statemachine.SetHistory}
 	for _, f := range []format.Number{format.Oldest, format.Number(2)} {
 		g.head.state.RaiseFormat(f)
-		for kind := range statemachine.Kind(32) {
-			want := f == format.Number(2) && (kind == statemachine.Write || kind == statemachine.Expiry || kind == statemachine.Eviction)
-			for _, e := range []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}, {Kind: kind, Memory: 7}} {
+		for kind := range statemachine.Kind(31) { // 31 begins an entry with Keyspaces
+			want := f == format.Number(2) && slices.Contains(ordinary, kind)
+			entries := []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}, {Kind: kind, Memory: 7}}
+			if kind == statemachine.Write || kind == statemachine.Eviction {
+				entries = append(entries, statemachine.Entry{Kind: kind, Keyspaces: &quota.Marks{}})
+			}
+			for _, e := range entries {
 				data := e.Encode()
 				if g.derives(newEntry(1, 1, pb.EntryNormal, data)) != want || g.derives(newEntry(1, 1, pb.EntryConfChangeV2, data)) {
 					t.Errorf("format %d, kind %d: want derived = %v", f, kind, want)

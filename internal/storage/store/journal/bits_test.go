@@ -1,0 +1,118 @@
+//go:build !race
+
+// These tests open a journal once for each of its bytes, on one goroutine. The race detector would take ten minutes and find nothing,
+// so `make purego` runs them.
+
+package journal_test
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/store/journal"
+)
+
+// With any flipped bit, either all durable records are replayed or Open reports the damage. The last sync is the
+// exception that the package comment describes.
+func TestFlippedBits(t *testing.T) {
+	mem := vfs.NewMem()
+	j, err := fresh(mem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const durable = 60
+	for range durable {
+		if err := j.Sync(add(j)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := j.Sync(add(j)); err != nil { // proves that the others were durable
+		t.Fatal(err)
+	}
+	if err := j.Close(); err != nil {
+		t.Fatal(err)
+	}
+	names, err := mem.List("journal")
+	if err != nil || len(names) < 5 {
+		t.Fatalf("%v, %v: too few files for this test", names, err)
+	}
+	refused := 0
+	for _, name := range names {
+		path := "journal/" + name
+		whole := content(t, mem, path)
+		for at := range whole {
+			damaged := bytes.Clone(whole)
+			damaged[at] ^= 1 << (at % 8)
+			store(t, mem, path, damaged)
+			again, last, err := read(mem, 0)
+			switch {
+			case errors.Is(err, journal.ErrDamaged):
+				refused++
+				if !strings.Contains(err.Error(), "journal") {
+					t.Fatalf("%v does not contain the place", err)
+				}
+			case err != nil:
+				t.Fatalf("%s, byte %d: %v", name, at, err)
+			case last < durable:
+				t.Fatalf("%s, byte %d: the journal ends at %d without a word", name, at, last)
+			default:
+				if err := again.Close(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		store(t, mem, path, whole)
+	}
+	if refused == 0 {
+		t.Fatal("no damage was noticed at all")
+	}
+}
+
+// Damage in a file whose records are all released does not prevent the replay of later records.
+func TestDamageInWhatWasReleased(t *testing.T) {
+	mem := vfs.NewMem()
+	j, err := fresh(mem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 60 {
+		if err := j.Sync(add(j)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := j.Close(); err != nil {
+		t.Fatal(err)
+	}
+	const after = 40
+	names := files(t, mem)
+	opened := 0
+	for _, name := range names {
+		path := "journal/" + name
+		whole := content(t, mem, path)
+		for at := range whole {
+			damaged := bytes.Clone(whole)
+			damaged[at] ^= 1 << (at % 8)
+			store(t, mem, path, damaged)
+			again, last, err := read(mem, after)
+			if err == nil && last < 59 {
+				t.Fatalf("%s, byte %d: the journal ends at %d without a word", name, at, last)
+			}
+			if err != nil && name == names[0] {
+				t.Fatalf("%s, byte %d: %v", name, at, err)
+			}
+			if err == nil {
+				opened++
+				if err := again.Close(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		store(t, mem, path, whole)
+	}
+	if opened == 0 {
+		t.Fatal("it was never opened")
+	}
+}
