@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -26,6 +27,11 @@ func TestReportsInAMixedCluster(t *testing.T) {
 	for i := range 100 {
 		must(t, client.Set(step(t, "filling"), fmt.Sprint("user:", i), "v", 0).Err())
 	}
+	must(t, client.ACLSetUser(step(t, "adding a user"), "ops", "on", ">secret", "~*", "+get", "+quord.slowlog", "-quord.usage", "(~* +quord.clients)").Err())
+	eventually(t, "a user whose rules name the reports, at a node that lacks them", func() error {
+		conn := connect(t, old, 0).Conn()
+		return errors.Join(conn.AuthACL(t.Context(), "ops", "secret").Err(), conn.Get(t.Context(), "user:1").Err(), conn.Close())
+	})
 	must(t, dead.Kill())
 
 	expect := func(n *cluster.Node, verb string, code int, patterns ...string) {
