@@ -120,6 +120,7 @@ func quordUsage(c *session, args [][]byte, out []byte) []byte {
 	if err != nil {
 		return appendReport(c, out, nil, err)
 	}
+	o.Abandoned = c.abandoned
 	ctx, cancel := context.WithTimeout(c.srv.stopping, usage.Timeout)
 	defer cancel()
 	result, err := measureUsage(ctx, c.srv, viewerOf(c.rights.account.Load()), o)

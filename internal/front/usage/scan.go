@@ -151,6 +151,8 @@ func (s *scan) run(ctx context.Context, late string) {
 		switch {
 		case ctx.Err() != nil:
 			s.giveUp(late)
+		case s.Abandoned != nil && s.Abandoned():
+			s.giveUp("the connection is closing")
 		case s.sampled > 2*s.Sample+roundLanes*maxCount:
 			s.giveUp("the cluster has far more keys than at the beginning of the measurement")
 		case len(s.wanted) >= gathered || len(s.lanes) == 0:

@@ -46,6 +46,8 @@ type Options struct {
 	// Lists reports whether the user may list the keys of a database, and Reads whether it may know a key.
 	Lists func(database uint8) error
 	Reads func(database uint8, key []byte) bool
+	// Abandoned reports whether the client has gone, so that the next one need not wait. It may be nil.
+	Abandoned func() bool
 }
 
 // Parse returns the options in QUORD.USAGE [PREFIX prefix] [DB database] [DEPTH levels] [SAMPLE keys].
