@@ -227,8 +227,9 @@ func New(cfg Config, now Now) (*Core, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout}, c.members, routerView{c}, c.out)
-	c.waits, c.limit.keeper = waits.New(host{c}), newKeeper(c)
+	c.limit.keeper = newKeeper(c)
+	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout, Delays: c.limit.keeper.Delays}, c.members, routerView{c}, c.out)
+	c.waits = waits.New(host{c})
 	c.txn, c.witness = newTransactions(c), newWitness(c)
 	c.layouts.mover = mover.New(moverHost{c})
 	c.copies = copies.New(c.members, cfg.RequestTimeout)

@@ -68,6 +68,20 @@ func (w *world) existing(prefix string, n int) (found int64) {
 	return found
 }
 
+// storedBytes returns the sum of MEMORY USAGE for the n keys of load.
+func (w *world) storedBytes(prefix string, n int) (sum int64) {
+	w.t.Helper()
+	for i := range n {
+		var bytes int64
+		reply := w.must(w.nodes[0], "MEMORY", "USAGE", fmt.Sprint(prefix, i))
+		if _, err := fmt.Sscanf(reply, ":%d", &bytes); err != nil {
+			w.t.Fatalf("%s%d has the size %q", prefix, i, reply)
+		}
+		sum += bytes
+	}
+	return sum
+}
+
 // A cache takes all writes, and the jobs beside it stay, although they are colder. So do the keys of a keyspace within it.
 func TestAKeyspaceEvictsOnlyItsOwnKeys(t *testing.T) {
 	const limit = 64 << 10
@@ -101,6 +115,21 @@ func TestAKeyspaceEvictsOnlyItsOwnKeys(t *testing.T) {
 		t.Errorf("the locks have %+v", use)
 	}
 	w.mustNotHaveDiverged()
+}
+
+// Other policies give a keyspace no figures. Its keys count for the one around it, until it has a policy of eviction.
+func TestOnlyAKeyspaceWithALimitOrItsPolicyIsCounted(t *testing.T) {
+	w, pages := newCluster(t, sim.Config{Seed: 1, Tablets: 2}, 3), slot.Keyspace{Prefix: "cache:page:"}
+	w.load(pages.Prefix, 10)
+	w.change(w.nodes[0], registry.Command{ChangePolicy: &policy.Change{Policy: policy.Policy{Keyspace: pages, Copies: 3}}})
+	w.ration(cacheKeys, 1<<20, "allkeys-lru")
+	if uses := w.nodes[0].Core().Metrics().Keyspaces; len(uses) != 1 || w.use(cacheKeys).Keys != 10 {
+		t.Errorf("with W alone for the pages, the figures are %+v", uses)
+	}
+	w.ration(pages, 0, "noeviction")
+	if inner, outer := w.use(pages), w.use(cacheKeys); inner.Keys != 10 || outer.Keys != 0 {
+		t.Errorf("with noeviction, the pages have %+v, and the cache %+v", inner, outer)
+	}
 }
 
 // A database has the keys that no prefix with a limit has, also after SWAPDB.
@@ -209,8 +238,15 @@ func TestTheSizeOfAKeyspaceLasts(t *testing.T) {
 	w.join()
 	watch("a restart and a join", 4*time.Second)
 	w.settled(time.Minute)
+	if got, stored := w.use(cacheKeys), w.storedBytes(cacheKeys.Prefix, 100); got != want || stored != want.Bytes {
+		t.Fatalf("before the move, %d stored bytes count as %+v, want %+v", stored, got, want)
+	}
 	w.beginMove(w.nodes[0], registry.BeginMove{Together: []slot.Keyspace{cacheKeys}})
 	w.endOfMove()
+	want.Bytes += 2 * want.Keys // a record that has moved keeps its record.Moment: no moves before, and a position below 128
+	if stored := w.storedBytes(cacheKeys.Prefix, 100); stored != want.Bytes {
+		t.Fatalf("after the move, %d bytes are stored, want %d", stored, want.Bytes)
+	}
 	for _, n := range w.nodes {
 		n.Cut()
 	}
@@ -371,6 +407,9 @@ func TestOnlyTheWritesOfAKeyspaceWaitForItsEvictions(t *testing.T) {
 	tag := "{" + key(0) + "}"
 	waiting := []*sim.Call{
 		n.Ask("SET", "cache:"+tag, "v"), n.Ask("EVAL", "return redis.call('SET', KEYS[1], 'v')", "1", "cache:"+tag), n.Coordinate(line("MSET", "cache:"+tag, "v", tag, "v")),
+	}
+	for range 1000 { // more than a node has under way to one tablet
+		waiting = append(waiting, n.Ask("SET", "cache:"+tag, "v"))
 	}
 	for range 20 {
 		calls := []*sim.Call{n.Ask("SET", "job"+tag, "v"), n.Coordinate(line("MSET", "job"+tag, "v", tag, "v"))}

@@ -35,6 +35,9 @@ func (b *backend) checkPolicy(ctx context.Context, change operator.KeyspaceChang
 		if err == nil {
 			layout, err = plannedLayout(r, next, change)
 		}
+		if err == nil {
+			err = next.CheckLedgers(r.Layout())
+		}
 		switch {
 		case err != nil || next.Equal(r.Policies()):
 			done("", err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
@@ -63,4 +64,16 @@ func (p Policies) Limits() (limits Policies) {
 		}
 	}
 	return limits
+}
+
+// CheckLedgers returns an error if a keyspace with a Limit lies within a ledger of the layout, which may be nil.
+func (p Policies) CheckLedgers(l *slot.Layout) error {
+	for i := 0; l != nil && i < len(p); i++ {
+		for _, ledger := range l.NextLedgers() {
+			if p[i].Limited() && strings.HasPrefix(p[i].Keyspace.Prefix, ledger.Prefix) {
+				return fmt.Errorf("the limit of %s would lie within the ledger %q, whose keys are neither counted nor evicted", p[i].Keyspace, ledger.Prefix)
+			}
+		}
+	}
+	return nil
 }

@@ -62,7 +62,7 @@ func (r *Registry) beginLayout(c *BeginLayout) *Error {
 	if r.settings.Has(format.MovedKeys) {
 		next.Next = orNil(next.Next)
 	}
-	if err := errors.Join(next.CheckLedgers(), next.CheckWritable(), l.CheckTogether(c.Kept)); err != nil {
+	if err := errors.Join(next.CheckLedgers(), next.CheckWritable(), l.CheckTogether(c.Kept), r.policies.CheckLedgers(next)); err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}
 	r.revision++

@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"errors"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/policy"
 )
@@ -14,7 +16,7 @@ func (r *Registry) changePolicy(c *policy.Change) *Error {
 	}
 	next, err := r.policies.Changed(*c, r.settings.Replicas)
 	if err == nil {
-		err = next.CheckWritable(r.layout)
+		err = errors.Join(next.CheckWritable(r.layout), next.CheckLedgers(r.layout))
 	}
 	if err != nil {
 		return refuse(ErrInvalid, "%v", err)

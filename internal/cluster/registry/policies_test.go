@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -44,4 +45,25 @@ func TestPoliciesAndReplicas(t *testing.T) {
 	}
 	must(t, r, change(0))
 	must(t, r, replicas(1))
+}
+
+// The keys of a ledger do not count, so a limit within it would promise what nothing keeps.
+func TestALedgerHasNoLimit(t *testing.T) {
+	limit := func(prefix string) Command {
+		return Command{ChangePolicy: &policy.Change{Policy: policy.Policy{Keyspace: slot.Keyspace{Prefix: prefix}, Limit: policy.Limit{MaxMemory: 1}}}}
+	}
+	for _, prefix := range []string{"log:", "log:a"} {
+		for first := range 2 {
+			r := newTestRegistry(t, 1)
+			r.settings.Format = uint32(format.KeyspaceLimits.Since)
+			ledger := &BeginLayout{Version: r.Layout().Number(), Kept: []slot.Keyspace{{Prefix: "log:"}}, Ledger: &slot.Ledger{Prefix: "log:"}}
+			both := []Command{limit(prefix), {BeginLayout: ledger}}
+			must(t, r, both[first])
+			if err := r.Apply(both[1-first], 1).Err(); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), `within the ledger "log:"`) {
+				t.Errorf("a limit of %s and a ledger, in order %d: %v", prefix, first, err)
+			}
+			must(t, r, limit("lo"))
+			must(t, r, limit(""))
+		}
+	}
 }

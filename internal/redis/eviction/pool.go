@@ -41,6 +41,9 @@ type Candidate struct {
 	id      Key
 	rank    Rank
 	sampled int64 // the time of its tablet
+	// due is the time by which the order Soonest has ranked it. In the index of expiries, that may be the time of a field.
+	due    int64
+	length int // of its record, once that is read
 }
 
 // Search tells how keys are ranked.
@@ -60,8 +63,8 @@ type Source struct {
 	Stored, Own int64
 	// Covers reports whether the limit covers a key; nil stands for all keys.
 	Covers func(db record.Database, key []byte) bool
-	// Soonest visits about n keys that expire first. If it is not nil, they stand in for the sample of the order Soonest.
-	Soonest func(n int, visit func(db record.Database, slot uint16, key []byte)) error
+	// Soonest visits about n keys or size bytes that expire first. If it is not nil, they stand in for the sample of the order Soonest.
+	Soonest func(n, size int, visit func(db record.Database, slot uint16, key []byte)) error
 	// Now is the time of the tablet.
 	Now int64
 	// Failed is told when its store cannot be read.
@@ -111,7 +114,7 @@ func (p *Pool) Fill(s *Search, sources []Source, wanted int) (complete bool) {
 	if int64(len(p.next)) < min(fewest, own) && p.passed < stored {
 		return false
 	}
-	slices.SortFunc(p.next, func(a, b Candidate) int { return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.id, b.id)) })
+	slices.SortFunc(p.next, coldestFirst)
 	p.candidates, p.size, p.used, p.ranks = p.next, len(p.next), 0, nil
 	p.next, p.seen, p.passed = nil, nil, 0
 	for i, n := 0, min(p.size, MaxRanks); i < n && s.Order != Random; i++ {
@@ -131,11 +134,11 @@ func (s *Search) each() int {
 // sample adds those to the next sample that the limit covers, of about n keys or size bytes of a tablet.
 func (p *Pool) sample(s *Search, from *Source, n, size int) error {
 	var bad error
-	visit := func(db record.Database, slot uint16, key []byte) {
+	visit := func(db record.Database, slot uint16, key []byte, due int64) {
 		if from.Covers != nil && !from.Covers(db, key) {
 			return
 		}
-		c := Candidate{Tablet: from.Tablet, Database: db, Slot: slot, Key: key, id: KeyOf(db, key), sampled: from.Now}
+		c := Candidate{Tablet: from.Tablet, Database: db, Slot: slot, Key: key, id: KeyOf(db, key), sampled: from.Now, due: due}
 		if p.seen[c.id] {
 			return
 		}
@@ -147,7 +150,8 @@ func (p *Pool) sample(s *Search, from *Source, n, size int) error {
 	}
 	first := len(p.next)
 	if s.Order == Soonest && from.Soonest != nil {
-		bad, p.passed = from.Soonest(n, visit), p.passed+from.Stored
+		bad = from.Soonest(n, size/2, func(db record.Database, slot uint16, key []byte) { visit(db, slot, key, 0) }) // rank reads them again
+		p.passed += from.Stored
 	} else {
 		if p.samplers[from.Tablet] == nil {
 			p.samplers[from.Tablet] = new(Sampler)
@@ -157,9 +161,9 @@ func (p *Pool) sample(s *Search, from *Source, n, size int) error {
 			keys.Area = record.Expiry
 		}
 		err := p.samplers[from.Tablet].Sample(keys, n, size, s.Random, func(stored []byte) {
-			db, key, err := parse(stored)
+			db, key, due, err := parse(stored)
 			if p.passed, bad = p.passed+1, cmp.Or(bad, err); err == nil {
-				visit(db, record.SlotOf(stored), key)
+				visit(db, record.SlotOf(stored), key, due)
 			}
 		})
 		bad = cmp.Or(err, bad)
@@ -179,13 +183,21 @@ func (s *Search) rank(from *Source, c *Candidate) (Rank, error) {
 	case LeastRecent, LeastFrequent:
 		return s.Accesses.rank(c.id, s.Order, from.Now), nil
 	case Soonest:
-		expireAt, _, err := c.read(from.Keys.Store)
-		if expireAt == 0 && c.Damage == nil { // only fields expire
-			return 0, err
+		var err error
+		if c.due == 0 {
+			if c.due, _, err = c.read(from.Keys.Store); c.due == 0 && c.Damage == nil { // it is gone, or has lost its expiry
+				return 0, err
+			}
 		}
-		return Rank(math.MaxInt64 - max(expireAt-from.Now, 0)), err
+		return c.rankByDue(), err
 	}
 	return c.rank, nil
+}
+
+func (c *Candidate) rankByDue() Rank { return Rank(math.MaxInt64 - max(c.due-c.sampled, 0)) }
+
+func coldestFirst(a, b Candidate) int {
+	return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.id, b.id))
 }
 
 // Ranks returns those of the sample's Profile. A random choice has none.
@@ -197,10 +209,10 @@ func (p *Pool) Spent(s *Search, part float64) bool {
 	return len(p.candidates) == 0 || float64(p.used) >= float64(p.size)*min(part, 1/float64(s.each()))
 }
 
-// Take offers the coldest candidates that may still be evicted, until accept returns false or the pool is Spent. source returns the
-// tablet with a number as it is now, or nil if it has no keys to evict any more.
+// Take offers the coldest candidates that may still be evicted, until accept returns false, the pool is Spent, or it has read
+// maxPassedBytes of keys that stay. source returns the tablet with a number as it is now, or nil if it has no keys to evict any more.
 func (p *Pool) Take(s *Search, part float64, source func(tablet uint32) *Source, accept func(Candidate) (more bool)) {
-	for more := true; more && !p.Spent(s, part); {
+	for more, passed := true, 0; more && passed < maxPassedBytes && !p.Spent(s, part); {
 		c := p.candidates[0]
 		p.candidates, p.used = p.candidates[1:], p.used+1
 		from := source(c.Tablet)
@@ -215,7 +227,12 @@ func (p *Pool) Take(s *Search, part float64, source func(tablet uint32) *Source,
 			from.Failed(err)
 		case !found:
 		case s.Volatile && expireAt == 0 && c.Damage == nil: // it has lost its expiry, or is a hash of which only fields expire
-			p.used-- // or many of these would keep all others from their turn
+			p.used, passed = p.used-1, passed+c.length // or many of these would keep all others from their turn
+		case s.Order == Soonest && expireAt > c.due: // it was ranked by a field, or has got more time
+			c.due = expireAt
+			c.rank = c.rankByDue()
+			at, _ := slices.BinarySearchFunc(p.candidates, c, coldestFirst)
+			p.candidates, p.used, passed = slices.Insert(p.candidates, at, c), p.used-1, passed+c.length
 		default:
 			more = accept(c)
 		}
@@ -233,7 +250,7 @@ func (c *Candidate) read(store kv.Reader) (expireAt int64, found bool, err error
 	if err == nil {
 		r, err = record.Decode(stored, b)
 	}
-	c.Bytes, c.Damage = int64(len(stored)+len(b)), nil
+	c.Bytes, c.length, c.Damage = int64(len(stored)+len(b)), len(b), nil
 	switch {
 	case errors.Is(err, kv.ErrNotFound):
 		return 0, false, nil
@@ -247,13 +264,13 @@ func (c *Candidate) read(store kv.Reader) (expireAt int64, found bool, err error
 	return r.ExpireAt, true, nil
 }
 
-// parse returns the database and the name in a stored key, which it aliases.
-func parse(stored []byte) (db record.Database, key []byte, err error) {
+// parse returns the database and the name in a stored key, which it aliases, and the time in that of an expiry.
+func parse(stored []byte) (db record.Database, key []byte, due int64, err error) {
 	area, db, _ := record.AreaOf(stored)
 	if area == record.Expiry {
-		_, key, err = record.ParseExpiry(stored)
+		due, key, err = record.ParseExpiry(stored)
 	} else {
 		_, _, key, err = record.ParseKey(stored)
 	}
-	return db, key, err
+	return db, key, due, err
 }

@@ -158,3 +158,40 @@ func TestEveryKeyOfATabletCanGoAndNoOther(t *testing.T) {
 		t.Errorf("%d keys are left, want the %d of other tablets", len(c.keys), len(others))
 	}
 }
+
+// expiringKeys is a store with an index of expiries. It counts the records that are read.
+type expiringKeys struct {
+	sortedKeys
+	expireAt map[string]int64 // by stored key
+	reads    int
+}
+
+func (s *expiringKeys) Get(key []byte) ([]byte, error) {
+	s.reads++
+	r := record.Record{Kind: record.String, ExpireAt: s.expireAt[string(key)]}
+	return r.Append(nil, key), nil
+}
+
+// Values may be large. Only the record tells that the index has the time of a field, or that the key has got more time.
+func TestASampleByExpiryReadsNoValues(t *testing.T) {
+	c, store := newCache("volatile-ttl", 1), &expiringKeys{expireAt: map[string]int64{}}
+	for i := range int64(30) {
+		key := fmt.Append(nil, i)
+		store.keys = append(store.keys, string(record.AppendExpiry(nil, 0, slot.Of(key), start+100+i, key)))
+		store.expireAt[stored(0, string(key))] = start + 100 + i
+	}
+	slices.Sort(store.keys)
+	store.expireAt[stored(0, "0")], store.expireAt[stored(0, "1")] = 0, start+1000
+	c.source.Keys.Store, c.source.Stored, c.source.Own = store, 30, 30
+	if complete := c.pool.Fill(&c.search, []Source{c.source}, 2); !complete || store.reads > 0 {
+		t.Fatalf("the sample has read %d records; complete: %v", store.reads, complete)
+	}
+	var keys []string
+	c.pool.Take(&c.search, 1, func(uint32) *Source { return &c.source }, func(victim Candidate) bool {
+		keys = append(keys, string(victim.Key))
+		return len(keys) < 2
+	})
+	if !slices.Equal(keys, []string{"2", "3"}) || store.reads != 4 {
+		t.Errorf("%q are offered after %d reads, want 2 and 3 after 4", keys, store.reads)
+	}
+}

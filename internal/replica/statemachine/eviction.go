@@ -26,11 +26,11 @@ func EvictionCommands(keys KeyList, chosen uint64) []request.Command {
 	return append([]request.Command{request.NewCommand(binary.BigEndian.AppendUint64(nil, chosen))}, keys...)
 }
 
-// FindSoonest returns at most limit keys that expire first. It may find none although there are some; another call then continues the
-// search.
-func (a *Applier) FindSoonest(r *ReadContext, limit int) (KeyList, error) {
+// FindSoonest returns at most limit keys that expire first, and reads about size bytes of records at most. It may find none although there
+// are some; another call then continues the search.
+func (a *Applier) FindSoonest(r *ReadContext, limit, size int) (KeyList, error) {
 	if d, ok := a.machine.(*Data); ok {
-		return d.findSoonest(r, &a.expiries, rand.New(rand.NewPCG(r.Seed, 0)), limit)
+		return d.findSoonest(r, &a.expiries, rand.New(rand.NewPCG(r.Seed, 0)), limit, size)
 	}
 	return nil, nil
 }
@@ -87,7 +87,7 @@ func (v *writeView) evict(key []byte, chosen uint64) bool {
 }
 
 // findSoonest returns the keys that expire soonest.
-func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand, limit int) (KeyList, error) {
+func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand, limit, size int) (KeyList, error) {
 	next := slotQueue{at: slices.Clone(s.times)}
 	for i, at := range s.times {
 		if at != unknownExpiry && at != noExpiry {
@@ -96,7 +96,7 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand,
 	}
 	heap.Init(&next)
 	f := d.newExpirySearch(r, s, limit)
-	f.whole = true
+	f.whole, f.readable = true, size
 	f.budget += 4 * limit // after the last eviction, the bounds of its slots are too low
 	for f.found < limit && f.budget > 0 && len(next.slots) > 0 {
 		i := next.slots[0]
@@ -114,7 +114,7 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand,
 	}
 	if f.found == 0 && len(next.slots) > 0 {
 		// The keys read so far are all hashes with fields that expire. The next call would read them again.
-		f.until = noExpiry - 1
+		f.until, f.limit, f.readable = noExpiry-1, limit, size
 		if _, err := f.visit(next.slots[random.IntN(len(next.slots))]); err != nil {
 			return nil, err
 		}

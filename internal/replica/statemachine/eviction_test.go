@@ -35,7 +35,7 @@ func (p *part) find(soonest bool, limit int) KeyList {
 	if !soonest {
 		return p.sample(&r, "allkeys-random", limit)
 	}
-	keys, err := p.applier.FindSoonest(&r, limit)
+	keys, err := p.applier.FindSoonest(&r, limit, 1<<30)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -156,4 +156,22 @@ func TestAKeyThatWasWrittenSinceStays(t *testing.T) {
 	if keys.Len() != 2 || n != 1 || p.state.Keys.Total() != 1 || p.state.Expiring.Total() != 0 {
 		t.Errorf("%d of %d keys went, %d are left", n, keys.Len(), p.state.Keys.Total())
 	}
+}
+
+// The worker waits for the search, which reads the record of each key.
+func TestTheSearchForTheSoonestKeysEndsAtItsSize(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		p := newPart(t)
+		for i := range 20 {
+			p.fill(0, fmt.Sprint(i), 100+i)
+		}
+		p.sweep(t, someTime) // the leader learns when keys expire
+		all := p.find(true, 20)
+		r := ReadContext{State: p.store, Time: someTime, Databases: p.state.Databases, Sizes: &p.state.Sizes}
+		size := rapid.IntRange(1, 50).Draw(t, "size")
+		keys, err := p.applier.FindSoonest(&r, 20, size)
+		if n := keys.Len(); err != nil || n == 0 || n > size/len("value")+1 || all.Len() <= n {
+			t.Fatalf("within %d bytes it finds %d of %d keys: %v", size, n, all.Len(), err)
+		}
+	})
 }

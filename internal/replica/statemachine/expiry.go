@@ -129,11 +129,13 @@ type expirySearch struct {
 	// until is the latest expiry of the wanted keys. whole excludes hashes of which only fields expire.
 	until int64
 	whole bool
+	// readable is how many more bytes of records it may read.
+	readable int
 }
 
 // newExpirySearch returns a search for at most limit expired keys.
 func (d *Data) newExpirySearch(r *ReadContext, s *ExpirySchedule, limit int) expirySearch {
-	f := expirySearch{data: d, r: r, s: s, limit: limit, budget: scanBudget, until: r.Time}
+	f := expirySearch{data: d, r: r, s: s, limit: limit, budget: scanBudget, until: r.Time, readable: math.MaxInt}
 	for db, n := range r.Sizes.Keys {
 		if n > 0 {
 			f.databases = append(f.databases, record.Database(db))
@@ -187,7 +189,7 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 				return false
 			}
 			var valid, parts bool
-			valid, parts, bad = validExpiry(f.r, db, record.SlotOf(stored), key, at)
+			valid, parts, bad = f.validExpiry(db, record.SlotOf(stored), key, at)
 			if valid {
 				next = min(next, at) // until the key is deleted
 			}
@@ -197,6 +199,9 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 				if f.bytes += len(key); f.bytes >= maxListedBytes {
 					f.limit, f.budget = f.found, 0
 				}
+			}
+			if f.readable <= 0 {
+				f.limit, f.budget = f.found, 0
 			}
 			return bad == nil
 		})
@@ -209,10 +214,11 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 }
 
 // validExpiry reports whether an entry of the expiry index is valid, and whether only parts of the key expire at that time.
-// An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in r.
-func validExpiry(r *ReadContext, db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
-	stored := record.AppendKey(nil, db, s, key)
+// An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in f.r.
+func (f *expirySearch) validExpiry(db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
+	r, stored := f.r, record.AppendKey(nil, db, s, key)
 	b, err := r.State.Get(stored)
+	f.readable -= len(b)
 	if errors.Is(err, kv.ErrNotFound) {
 		return false, false, nil
 	}

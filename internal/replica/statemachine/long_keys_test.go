@@ -23,7 +23,7 @@ func TestAnEntryListsBoundedBytesOfKeys(t *testing.T) {
 	}
 	for name, find := range map[string]func() (KeyList, error){
 		"expired": func() (KeyList, error) { return f.applier.FindExpired(&r, keys) },
-		"soonest": func() (KeyList, error) { return f.applier.FindSoonest(&r, keys) },
+		"soonest": func() (KeyList, error) { return f.applier.FindSoonest(&r, keys, 1<<30) },
 	} {
 		found, err := find()
 		if size := found.Len() * keySize; err != nil || size < maxListedBytes/2 || size > maxListedBytes+16*keySize {

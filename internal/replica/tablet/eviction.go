@@ -24,10 +24,10 @@ func (r Room) Tally() *quota.Tally { return r.g.head.state.Tally() }
 // Freed returns how many bytes evictions have freed in this replica since it was opened.
 func (r Room) Freed() int64 { return r.g.freed }
 
-// Soonest returns at most limit keys that expire first. It may find none although there are some.
-func (r Room) Soonest(now time.Duration, limit int) (statemachine.KeyList, error) {
+// Soonest returns at most limit keys that expire first, with about size bytes at most. It may find none although there are some.
+func (r Room) Soonest(now time.Duration, limit, size int) (statemachine.KeyList, error) {
 	c := r.g.readContext(now)
-	return r.g.applier.FindSoonest(&c, limit)
+	return r.g.applier.FindSoonest(&c, limit, size)
 }
 
 // MayDrop reports whether a damaged key may be evicted. If another replica may have it, the damage must be repaired first.

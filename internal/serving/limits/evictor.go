@@ -102,14 +102,22 @@ func (e *evictor) eligible(s quota.Size) int64 {
 	return s.Keys
 }
 
+// eachEvictor calls fn for each limit that evicts. The worker waits for their samples, so only one of them may take one. It comes last the
+// next time.
 func (k *Keeper) eachEvictor(fn func(*evictor)) {
-	for _, ks := range k.keyspaces {
-		if ks.evictor.limit > 0 {
-			fn(&ks.evictor)
+	k.hasSampled = false
+	first, n := k.firstEvictor, len(k.keyspaces)+1
+	for i := range n {
+		at, e, before := (first+i)%n, &k.cluster, k.hasSampled
+		if at < len(k.keyspaces) {
+			e = &k.keyspaces[at].evictor
 		}
-	}
-	if k.cluster.limit > 0 {
-		fn(&k.cluster)
+		if e.limit > 0 {
+			fn(e)
+		}
+		if k.hasSampled != before {
+			k.firstEvictor = at + 1
+		}
 	}
 }
 
@@ -147,6 +155,10 @@ func (k *Keeper) evict(e *evictor) {
 	if stale || wanted > 0 && e.pool.Spent(&e.search, e.part) {
 		if !stale && e.flights > 0 && k.now < e.sampledAt+flightLasts {
 			k.due = min(k.due, e.sampledAt+flightLasts)
+			return
+		}
+		if k.hasSampled {
+			k.due = k.now
 			return
 		}
 		if !k.sample(e, int(min(wanted*float64(own.Keys)/float64(max(own.Bytes, 1)), 2*maxKeys))) {
@@ -213,7 +225,7 @@ func (k *Keeper) divide(e *evictor, over int64) {
 
 // sample samples the keys for about wanted evictions, and reports whether the sample is complete.
 func (k *Keeper) sample(e *evictor, wanted int) bool {
-	e.search.Accesses, e.search.Random = k.cfg.Accesses.Accesses(), k.cfg.Random
+	k.hasSampled, e.search.Accesses, e.search.Random = true, k.cfg.Accesses.Accesses(), k.cfg.Random
 	var sources []eviction.Source
 	for _, t := range k.tablets {
 		if s := k.source(e, t); s != nil {
@@ -237,10 +249,12 @@ func (k *Keeper) source(e *evictor, t *led) *eviction.Source {
 	s := &eviction.Source{Tablet: t.id, Keys: eviction.Keys{Store: k.cfg.Store, Slots: g.Slots()}, Now: g.Time(k.now), Failed: func(err error) { k.failed(t, err) }}
 	var own quota.Sizes
 	if e.keyspace != nil {
-		own, _, _, _ = e.keyspace.sizesIn(g)
+		own, _, _ = e.keyspace.sizesIn(g)
 		s.Covers = e.keyspace.covers(g)
 	} else {
-		s.Soonest = func(n int, visit func(record.Database, uint16, []byte)) error { return k.soonest(t, n, visit) }
+		s.Soonest = func(n, size int, visit func(record.Database, uint16, []byte)) error {
+			return k.soonest(t, n, size, visit)
+		}
 	}
 	for db := range record.Database(record.Databases) {
 		stored := e.eligible(quota.Size{Keys: g.Sizes().Keys[db], Expiring: g.Sizes().Expiring[db]})
@@ -259,9 +273,9 @@ func (k *Keeper) source(e *evictor, t *led) *eviction.Source {
 }
 
 // soonest implements eviction.Source.Soonest.
-func (k *Keeper) soonest(t *led, n int, visit func(record.Database, uint16, []byte)) error {
+func (k *Keeper) soonest(t *led, n, size int, visit func(record.Database, uint16, []byte)) error {
 	g, clients := t.group, clientDatabases(t.group)
-	keys, err := g.Room().Soonest(k.now, n)
+	keys, err := g.Room().Soonest(k.now, n, size)
 	for _, c := range keys {
 		db := record.Database(c.Database)
 		for _, key := range c.Args {
@@ -342,18 +356,28 @@ func (k *Keeper) land(t *led) {
 	t.flights = slices.Delete(t.flights, 0, n)
 }
 
-// reportRanks returns the ranks for a report, which has all that was freed so far. It takes a sample if there is none, or if the old one
-// may mislead the other nodes soon.
+// hasRanks reports whether a report tells how cold the keys of a limit that evicts are.
+func (k *Keeper) hasRanks(e *evictor) bool {
+	_, _, own := k.sizesOf(e)
+	return e.eligible(own) > 0 && e.search.Order != eviction.Random
+}
+
+// sampleForReport takes a sample if there is none, or if the old one may mislead the other nodes soon.
+func (k *Keeper) sampleForReport(e *evictor) {
+	total, _, _ := k.sizesOf(e)
+	wanted := !e.sampled || k.isStale(e) && total.Bytes != e.sampledOf && total.Bytes > e.limit-e.limit/tolerated
+	if wanted && !k.hasSampled && k.hasRanks(e) {
+		k.sample(e, 0)
+	}
+}
+
+// reportRanks returns the ranks for a report, which has all that was freed so far.
 func (k *Keeper) reportRanks(e *evictor) []eviction.Rank {
-	total, _, own := k.sizesOf(e)
 	if e.credit == 0 || k.now >= e.creditAt+creditLasts {
 		e.credit, e.creditAt = 0, k.now
 	}
-	if e.credit, e.freed = e.credit+e.freed, 0; e.limit == 0 || e.eligible(own) == 0 || e.search.Order == eviction.Random {
+	if e.credit, e.freed = e.credit+e.freed, 0; e.limit == 0 || !k.hasRanks(e) {
 		return nil
-	}
-	if !e.sampled || k.isStale(e) && total.Bytes != e.sampledOf && total.Bytes > e.limit-e.limit/tolerated {
-		k.sample(e, 0)
 	}
 	ranks := slices.Clone(e.pool.Ranks())
 	for i, r := range ranks {

@@ -61,6 +61,10 @@ type Keeper struct {
 	names       []slot.Keyspace
 	namesHash   uint64
 
+	// See eachEvictor.
+	firstEvictor int
+	hasSampled   bool
+
 	fullSet, behindSet quota.Set
 	full, behind       *quota.Marks
 
@@ -275,6 +279,7 @@ func (k *Keeper) Report() []byte {
 	if !k.active() {
 		return nil
 	}
+	k.eachEvictor(k.sampleForReport)
 	r := report{names: k.namesHash, cluster: part{holding: holding{size: k.clusterSize}, ranks: k.reportRanks(&k.cluster)}}
 	for _, ks := range k.keyspaces {
 		ks.reported = ks.own.size.Bytes

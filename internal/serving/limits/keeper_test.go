@@ -53,3 +53,42 @@ func TestATotalEndsWhenANewKeyspaceTakesKeysFromIt(t *testing.T) {
 		want("with a keyspace that takes none of its keys", 1000, 100)
 	}
 }
+
+// However many limits want a sample, a call takes one, and each gets its turn.
+func TestLimitsTakeTurnsToSample(t *testing.T) {
+	for name, call := range map[string]func(*Keeper){"a report": func(k *Keeper) { k.Report() }, "a tick": (*Keeper).Tick} {
+		k, by := newKeeper(), eviction.SettingsOf(nil)
+		k.Adopt(Settings{Eviction: by, Members: 1, Keyspaces: policy.Policies{
+			limited("a", 100, "allkeys-lru"), limited("b", 100, "allkeys-lru"), limited("c", 100, "volatile-ttl"),
+		}}, 0)
+		all := holds(110, slot.All)
+		all.size.Keys, all.size.Expiring = 1, 1
+		for _, ks := range k.keyspaces {
+			ks.changeOwn(holding{}, all, quota.Size{})
+		}
+		for turn := range 6 {
+			now := time.Duration(turn+1) * sampleLasts
+			k.At(now)
+			call(k)
+			for i, ks := range k.keyspaces {
+				if sampled := ks.evictor.sampledAt == now; sampled != (i == turn%3) {
+					t.Errorf("in turn %d, has %s sampled %s? %v", turn, name, ks.name, sampled)
+				}
+				ks.total.Bytes++
+			}
+		}
+	}
+}
+
+// Until a tablet has counted a keyspace, the writes to it stand for its size. They must not include those to another one.
+func TestWritesToAnInnerPrefixAreNoLowerBound(t *testing.T) {
+	both := []slot.Keyspace{{Prefix: "app:jobs:"}, {Prefix: "app:"}}
+	k := keyspace{name: both[1], inner: both[:1]}
+	with := func(tally *quota.Tally, index uint64, prefixes []slot.Keyspace) *quota.Tally {
+		return tally.With(&quota.Order{Prefixes: prefixes}, index, false)
+	}
+	together, lacking, later := with(nil, 5, both), with(nil, 5, both[1:]), with(with(nil, 5, both[1:]), 9, both)
+	if !k.bounded(together) || k.bounded(lacking) || k.bounded(later) {
+		t.Errorf("with the inner prefix from the start: %v, without it: %v, with it later: %v", k.bounded(together), k.bounded(lacking), k.bounded(later))
+	}
+}

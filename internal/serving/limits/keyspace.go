@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
@@ -47,8 +48,8 @@ type measurement struct {
 }
 
 // sizesIn returns what a tablet holds of the keyspace. Unless complete is set, some of the numbers that it follows from are only changes
-// since their count began. They are a lower bound if bounded is set. basis changes when the numbers do for another reason than a write.
-func (k *keyspace) sizesIn(g *tablet.Group) (sizes quota.Sizes, complete, bounded bool, basis uint64) {
+// since their count began. basis changes when the numbers do for another reason than a write.
+func (k *keyspace) sizesIn(g *tablet.Group) (sizes quota.Sizes, complete bool, basis uint64) {
 	tally := g.Room().Tally()
 	add := func(prefix slot.Keyspace, factor int64) (complete bool) {
 		s, since, complete := tally.Of(prefix)
@@ -61,7 +62,6 @@ func (k *keyspace) sizesIn(g *tablet.Group) (sizes quota.Sizes, complete, bounde
 		return complete
 	}
 	complete = k.name.Prefix == "" || add(k.name, 1)
-	bounded = !complete
 	for _, p := range k.inner {
 		complete = add(p, -1) && complete
 	}
@@ -71,18 +71,28 @@ func (k *keyspace) sizesIn(g *tablet.Group) (sizes quota.Sizes, complete, bounde
 		sizes = quota.Sizes{}
 		sizes[db] = own
 	}
-	return sizes, complete, bounded, basis
+	return sizes, complete, basis
+}
+
+// bounded reports whether sizes that are not complete are a lower bound. They are not if they may include writes to an inner prefix,
+// because its count has begun at another time.
+func (k *keyspace) bounded(tally *quota.Tally) bool {
+	own, since, complete := tally.Of(k.name)
+	return own != nil && !complete && !slices.ContainsFunc(k.inner, func(p slot.Keyspace) bool {
+		_, began, complete := tally.Of(p)
+		return !complete && began != since
+	})
 }
 
 // measure returns the size of the keyspace in a tablet.
 func (k *keyspace) measure(g *tablet.Group) measurement {
-	sizes, complete, bounded, basis := k.sizesIn(g)
+	sizes, complete, basis := k.sizesIn(g)
 	slots := g.Slots()
 	m := measurement{running: sizes.Total(), basis: basis + fingerprintOf(slots)}
 	switch {
 	case complete:
 		m.holding = holding{m.running.Floor(), int64(slots.End - slots.First), fingerprintOf(slots)}
-	case bounded:
+	case k.bounded(g.Room().Tally()):
 		m.size = m.running.Floor()
 	}
 	return m

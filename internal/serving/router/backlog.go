@@ -51,7 +51,7 @@ func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 		return
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
-	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, size: size, alone: !mergeable(req, size)})
+	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, size: size, alone: !mergeable(req, size) || r.delays(req)})
 	r.noteQueued(t)
 }
 

@@ -45,6 +45,7 @@ type pendingRequest struct {
 	patience time.Duration // how much longer an answer may take
 	state    state
 	admission
+	aside bool // it has neither a number nor weight now; see aside.go
 
 	// The current attempt, in state remote.
 	asked         ident.NodeID
@@ -96,6 +97,10 @@ func checkSize(size int) *request.Failure {
 // try starts an attempt: at this node if it leads the tablet, otherwise at the most likely leader.
 func (r *Router) try(q *pendingRequest) {
 	q.state, q.forward = choosing, false
+	if q.aside && !q.stepBack() {
+		r.retryLater(q)
+		return
+	}
 	replica := r.tablets.Replica(q.route.tablet)
 	q.quorum = r.withoutLeader(q, &replica)
 	if q.quorum {
@@ -323,8 +328,7 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 		r.patients--
 	}
 	if q.req.Write {
-		q.route.sequence.done(q.number)
-		q.route.backlog.bytes -= q.weight
+		q.leave()
 		if f == nil {
 			q.route.backlog.progressAt = r.now
 		}

@@ -74,6 +74,8 @@ type Config struct {
 	Boot uint64
 	// Timeout is how long a request is repeated before it fails.
 	Timeout time.Duration
+	// Delays reports whether leaders refuse a write until they have evicted keys of its keyspace. It may be nil.
+	Delays func([]request.Command) bool
 }
 
 // MaxPending bounds the requests of this node's clients that are under way.

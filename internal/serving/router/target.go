@@ -22,6 +22,7 @@ func (r *Router) refused(q *pendingRequest, m *wire.Response) {
 		return
 	}
 	if m.Outcome == request.Busy {
+		r.stepAside(q)
 		r.retryLater(q)
 		return
 	}
