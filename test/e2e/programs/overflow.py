@@ -2,8 +2,9 @@
 
 Usage: overflow.py QUORD REDIS CACHED OVERFLOWS RATE SEED
 
-Quord's keyspace "cache:" has room for CACHED keys, and this program keeps Redis's maxmemory at as many. It ends when Quord's cache has been
-written OVERFLOWS times over. It prints "half" in the middle, and at the end the results as JSON.
+Quord's keyspace "cache:" has room for CACHED keys, and holds a few more while it is written. This program keeps Redis's maxmemory at
+as many keys as Quord holds. It ends when Quord's cache has been written OVERFLOWS times over.
+It prints "half" in the middle, and at the end the results as JSON.
 """
 import collections
 import itertools
@@ -82,7 +83,7 @@ for batches in itertools.count():
     if batches % 10 == 0:
         keys, listed = redis.dbsize(), use()
         if redis_limit or keys >= cached:  # Redis also counts its buffers
-            redis_limit = (redis_limit or redis.info("memory")["used_memory"]) + (cached - keys) * each // 4
+            redis_limit = (redis_limit or redis.info("memory")["used_memory"]) + (listed["keys"] - keys) * each // 4
             redis.config_set("maxmemory", redis_limit)
         most = max(most, listed["keys"])
         if warm:
