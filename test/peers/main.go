@@ -200,12 +200,9 @@ func turn(ctx context.Context, o options, s system, round int, results *results)
 		return fmt.Errorf("fill: %w", err)
 	}
 	for _, c := range s.Cases() {
-		if err := errors.Join(s.Prepare(ctx, o, c), awaitIdle(ctx, o.idle)); err != nil {
-			return fmt.Errorf("prepare %s: %w", c, err)
-		}
-		m, err := measure(ctx, o, s, c)
+		m, err := measurePasses(ctx, o, s, c)
 		if err != nil {
-			return fmt.Errorf("%s: %w", c, err)
+			return err
 		}
 		results.add(s.Name(), c, m)
 		fmt.Printf(" %-12s %9.0f/s %6.1f us CPU/op", c, m.perSecond, m.cpu)
@@ -215,6 +212,27 @@ func turn(ctx context.Context, o options, s system, round int, results *results)
 		fmt.Println()
 	}
 	return nil
+}
+
+// measurePasses prepares and measures a case as often as it asks for. All passes have the same number of operations.
+func measurePasses(ctx context.Context, o options, s system, c load) (m measurement, err error) {
+	var secondsEach, cpu float64
+	for pass := 1; ; pass++ {
+		if err := errors.Join(s.Prepare(ctx, o, c), awaitIdle(ctx, o.idle)); err != nil {
+			return m, fmt.Errorf("prepare %s: %w", c, err)
+		}
+		if m, err = measure(ctx, o, s, c); err != nil {
+			return m, fmt.Errorf("%s: %w", c, err)
+		}
+		if m.passes <= 1 {
+			return m, nil
+		}
+		secondsEach, cpu = secondsEach+1/m.perSecond, cpu+m.cpu
+		if pass == m.passes {
+			m.operations, m.perSecond, m.cpu = m.operations*int64(pass), float64(pass)/secondsEach, cpu/float64(pass)
+			return m, nil
+		}
+	}
 }
 
 // awaitIdle waits until the machine has finished the work that earlier loads have left, such as checkpoints and rewrites of an append-only

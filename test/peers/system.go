@@ -37,6 +37,7 @@ type measurement struct {
 	cpu            float64       // microseconds of processor time of the servers per operation
 	idleCPU        float64       // microseconds of processor time in a second; only of an idle node
 	memory         float64       // MB; only of a node with idle connections
+	passes         int           // how many such runs make up the measurement, if more than one
 	grown          grown         // only of the group growth
 	copy           copyTimes     // only of the group copies
 	verbCPU        time.Duration // of the command; only of the group archive

@@ -59,45 +59,60 @@ type redisBenchmark struct{}
 
 func (redisBenchmark) fill(context.Context, options, *resp) error { return nil }
 
+// memberAdded holds the loads that empty a collection of all possible members, with the command that adds members to it. Removing nothing
+// would cost nothing.
+var memberAdded = map[string][]any{"SPOP": {"SADD", "myset"}, "ZPOPMIN": {"ZADD", "myzset"}}
+
 func (redisBenchmark) prepare(ctx context.Context, o options, server *resp, l load) error {
-	if l != lrange100 {
+	if l == lrange100 {
+		return server.fill(ctx, o, "LPUSH mylist"+strings.Repeat(" __data__", 100), 1, 1, 1)
+	}
+	add, empties := memberAdded[l.verb]
+	if !empties {
 		return nil
 	}
-	return server.fill(ctx, o, "LPUSH mylist"+strings.Repeat(" __data__", 100), 1, 1, 1)
+	client := workload.NewClient(server.addrs[0], 1)
+	defer client.Close()
+	const together = 1000
+	for first := 0; first < o.keys; first += together {
+		words := slices.Clone(add)
+		for i := first; i < min(first+together, o.keys); i++ {
+			if l.verb == "ZPOPMIN" {
+				words = append(words, i*7919%o.keys) // scores in another order than the members
+			}
+			words = append(words, fmt.Sprintf("element:%012d", i)) // as redis-benchmark names them
+		}
+		if err := client.Do(ctx, words...).Err(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// sizeOfRemoved holds the commands that tell how many elements a test can remove. Removing nothing would cost nothing.
-var sizeOfRemoved = map[string][]any{"RPOP": {"LLEN", "mylist"}, "SPOP": {"SCARD", "myset"}, "ZPOPMIN": {"ZCARD", "myzset"}}
-
-// requests returns the number of requests for a load. redis-benchmark takes no duration, and all systems must do the same work, so the
-// number is that for a usual rate.
-func (redisBenchmark) requests(ctx context.Context, o options, addr string, l load) (int64, error) {
-	perSecond := 40_000.0
+// requests returns the number of requests for a load, and the number of passes that they need, with a new collection for each.
+// redis-benchmark takes no duration, and all systems must do the same work, so the number is that for a high rate.
+func requests(o options, l load) (n int64, passes int) {
+	perSecond := 60_000.0
 	switch {
 	case l == oneClient:
-		perSecond = 5000
+		perSecond = 6000
 	case l.pipeline > 1:
-		perSecond = 200_000
+		perSecond = 400_000
+	}
+	if l.verb == "GET" {
+		perSecond *= 2
 	}
 	batch := int64(l.pipeline)
-	n := max(int64(perSecond*o.duration.Seconds()), 4*batch*int64(o.connections))
-	if size, removes := sizeOfRemoved[l.verb]; removes {
-		client := workload.NewClient(addr, 1)
-		defer client.Close()
-		elements, err := client.Do(ctx, size...).Int64()
-		if err != nil {
-			return 0, err
-		}
-		n = min(n, elements)
+	n, passes = max(int64(perSecond*o.duration.Seconds()), 4*batch*int64(o.connections)), 1
+	if _, empties := memberAdded[l.verb]; empties {
+		passes = int((n-1)/int64(o.keys) + 1)
+		n /= int64(passes)
 	}
-	return max(n/batch, 1) * batch, nil
+	return max(n/batch, 1) * batch, passes
 }
 
-func (b redisBenchmark) run(ctx context.Context, o options, server *resp, l load) (measurement, error) {
-	n, err := b.requests(ctx, o, server.addrs[0], l)
-	if err != nil {
-		return measurement{}, err
-	}
+func (redisBenchmark) run(ctx context.Context, o options, server *resp, l load) (measurement, error) {
+	n, passes := requests(o, l)
 	if l == oneClient {
 		l.verb, o.connections = "SET", 1
 	}
@@ -116,7 +131,7 @@ func (b redisBenchmark) run(ctx context.Context, o options, server *resp, l load
 		return measurement{}, fmt.Errorf("redis-benchmark: %w: %s", err, &stderr)
 	}
 	rate, err := benchmarkRate(out)
-	return measurement{operations: n, perSecond: rate}, err
+	return measurement{operations: n, perSecond: rate, passes: passes}, err
 }
 
 // benchmarkRate returns the requests a second in the output of redis-benchmark --csv for one test.

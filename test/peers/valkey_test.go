@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestSharesOfValkey(t *testing.T) {
@@ -54,6 +55,21 @@ func TestEveryGroupHasAPlaceInTheManual(t *testing.T) {
 		page, err := os.ReadFile("../../doc/" + g.page)
 		if err != nil || !strings.Contains(string(page), "<!-- "+g.name+": written by") {
 			t.Errorf("%s has no place for the group %s: %v", g.page, g.name, err)
+		}
+	}
+}
+
+func TestNoRequestFindsAnEmptyCollection(t *testing.T) {
+	o := options{duration: time.Second, keys: 100_000, connections: 50}
+	for _, pipeline := range []int{1, 16} {
+		pushed, _ := requests(o, load{"LPUSH", pipeline})
+		if popped, passes := requests(o, load{"RPOP", pipeline}); popped != pushed || passes != 1 {
+			t.Errorf("P%d: %d times %d pops follow %d pushes", pipeline, passes, popped, pushed)
+		}
+		for verb := range memberAdded {
+			if n, passes := requests(o, load{verb, pipeline}); n > int64(o.keys) || n*int64(passes) != pushed {
+				t.Errorf("%s P%d has %d passes of %d requests", verb, pipeline, passes, n)
+			}
 		}
 	}
 }
