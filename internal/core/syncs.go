@@ -49,8 +49,8 @@ func (s *Syncs) Begin() {
 
 // Anticipate lets the next call of Core.Apply evaluate entries that only the fsync since Begin has to commit, and reports whether there are
 // any. That fsync must cover the current turn. After that call of Apply, the caller waits for the fsync as it would for the store: before
-// it writes the changes, and without input. So nobody sees the entries earlier than otherwise.
-// It may ask for figures meanwhile, which are those of the latest status.
+// it writes the changes, and without input. So nobody sees the entries earlier than otherwise. Meanwhile it may call Core.ExpireRequests and
+// Core.AnnounceStall, which use no replica, and ask for figures. Those of data and logs are from before; only counts of work, such as lookups, go on.
 func (s *Syncs) Anticipate() bool {
 	s.ahead = s.running && !s.needed && s.core.groups.Anticipate()
 	return s.ahead

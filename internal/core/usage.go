@@ -89,6 +89,9 @@ func (c *Core) measureUsage() {
 // countEntries returns the number of log entries that tablets have applied while this node led them. Those around a change of the leader
 // may count at both nodes, or at none.
 func countEntries(c *Core) uint64 {
+	if c.syncs.ahead { // some applied entries are not on disk
+		return c.logEntries
+	}
 	for _, p := range c.tablets {
 		before := p.usage.counted
 		if p.usage.counted = 0; p.group != nil {

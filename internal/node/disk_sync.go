@@ -106,6 +106,12 @@ func (w *worker) syncBeside() {
 // longEvaluation is the average time of evaluations from which it pays to wake another thread for their sync.
 const longEvaluation = 150 * time.Microsecond
 
+// evaluated notes how long a turn has evaluated its entries. One long evaluation counts as a short one: it must not make the reads of the
+// next turns wait for a slow disk.
+func (g *groupCommit) evaluated(took time.Duration) {
+	g.evaluation += (min(took, 2*g.evaluation+longEvaluation) - g.evaluation) / 8
+}
+
 // anticipates reports whether a node without others evaluates writes during their own sync. The worker takes no input until its end, so the
 // sync has to be quick, or not much longer than the evaluation.
 func (g *groupCommit) anticipates() bool {

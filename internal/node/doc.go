@@ -4,7 +4,8 @@
 // One task of a loop (package loop), the worker, owns the core. It repeats these steps: it takes all input (client requests, frames,
 // connected and disconnected peers, function calls), runs one turn of the core, writes the result in one batch with one
 // sync, sends messages, and applies committed entries. In a cluster with slow disks, further turns go on during the sync (ADR 63).
-// Then it sleeps until there is more input or the next tick.
+// A node without others may evaluate entries during their own sync; their changes and replies wait for its end (ADR 61).
+// Then the worker sleeps until there is more input or the next tick.
 // The readers of package peer receive frames, and the sessions of package server receive requests.
 // Both only append to the worker's inbox. The inbox is bounded by backpressure: a reader waits while the inbox is full,
 // and each session has only one batch in flight.

@@ -10,8 +10,9 @@ import (
 // the worker began each sync with the writes that arrived during the last one, the clients would take turns, half of them in each sync. So
 // it replies to the last writes first, and waits a moment for the next ones of these clients. All clients then share one sync.
 //
-// That pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to write a batch
-// while the previous one is executed. After a pause in vain, the worker pauses less often.
+// That pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to execute a
+// batch during its own sync, if that is short (anticipates), or during that of the next batch (alternates). After a pause in vain, the
+// worker pauses less often.
 //
 // In a cluster, a node does not know whom to expect. Clients return through other nodes, and the entries of a transaction come from several
 // leaders at almost the same time. Each one that just misses a sync waits for two. So if a write has lately come just after a sync was due, the

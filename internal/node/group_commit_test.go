@@ -160,3 +160,17 @@ func TestWritesAreEvaluatedDuringAShortSync(t *testing.T) {
 		}
 	}
 }
+
+// One long script must not make later reads wait for a slow disk. Evaluations that stay long are soon noticed.
+func TestOneLongEvaluationChangesNoOrder(t *testing.T) {
+	g := groupCommit{syncTime: 2 * time.Millisecond, evaluation: 100 * time.Microsecond}
+	if g.evaluated(time.Second); g.anticipates() {
+		t.Errorf("after one long evaluation, the worker expects %v", g.evaluation)
+	}
+	for range 20 {
+		g.evaluated(2 * time.Millisecond)
+	}
+	if !g.anticipates() {
+		t.Errorf("after 20 evaluations of 2 ms, the worker expects %v", g.evaluation)
+	}
+}

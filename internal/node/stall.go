@@ -30,14 +30,14 @@ var (
 	slowDiskFailure = &request.Failure{Outcome: request.Busy, Message: "this node has waited for its disk beyond --request-timeout; nothing was applied"}
 )
 
-// diskWait is the worker's wait inside the store, as other goroutines see it.
+// diskWait is a wait for the disk in which the worker takes no input, as other goroutines see it.
 type diskWait struct {
 	number  waitNumber
 	stalled atomic.Bool
 
 	mu   sync.Mutex
-	lent bool // guarded by mu: the worker is inside the store, so the holder of mu may use the core
-	// ahead is guarded by mu, too. It is set if the worker waits for the sync of entries that it has evaluated.
+	lent bool // guarded by mu: the worker is inside the store or in awaitOwnSync, so the holder of mu may use the core
+	// ahead is guarded by mu, too. It is set in awaitOwnSync: the worker waits for the sync of entries that it has evaluated.
 	ahead bool
 }
 
@@ -96,7 +96,8 @@ func (w *worker) lookAhead(fn func(*core.Core)) bool {
 	return w.disk.ahead
 }
 
-// visit runs fn while the worker waits for the disk: at once if the worker is inside the store, and otherwise as its next input.
+// visit runs fn while the worker waits for the disk: at once if the worker takes no input, and otherwise as its next input.
+// The core may be ahead of the disk, so fn must not use its replicas.
 func (w *worker) visit(fn func(*core.Core)) {
 	run := func(c *core.Core) {
 		if c != nil {
@@ -199,8 +200,8 @@ func (in *inbox) takeRequests() []*request.Request {
 	return reqs
 }
 
-// doUnlessStuck is like do for a function that only looks at the core. It gives up if the node is stalled and the worker is inside the store.
-// It returns nil if fn ran.
+// doUnlessStuck is like do for a function that only looks at the core. During a long awaitOwnSync, fn runs on the caller's goroutine.
+// It gives up if the node is stalled and the worker is inside the store. It returns nil if fn ran.
 func (w *worker) doUnlessStuck(ctx context.Context, fn func(*core.Core)) error {
 	return w.await(ctx, fn, true)
 }

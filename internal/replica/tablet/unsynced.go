@@ -60,7 +60,7 @@ func (t *Turn) BeginSync() {
 
 // Anticipate lets the next Apply evaluate the entries on the fast path that this turn has written, and reports whether there are any. If so,
 // the caller must wait for their fsync after that Apply. Until then it must neither write State nor use the groups, which are ahead of the
-// disk. Anticipate does nothing if the turn has other entries to apply or reads to answer, because these would wait too.
+// disk; requests may time out. Anticipate does nothing if the turn has other entries to apply or reads to answer, because these would wait too.
 func (t *Turn) Anticipate() (some bool) {
 	for _, g := range t.Groups {
 		if len(g.work.applying) > 0 || len(g.fastPath.durable) > 0 || g.reads.due(g.head.applied.Index) {
