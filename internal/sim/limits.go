@@ -113,7 +113,15 @@ func (h *hoard) write() {
 	case 1:
 		send(nil, "SET", key(), value, "PX", itoa(1+chance.IntN(20_000)))
 	case 2:
-		send(nil, "HSET", key(), itoa(chance.IntN(10)), value)
+		k := key()
+		send(nil, "HSET", k, itoa(chance.IntN(10)), value)
+		h.names++
+		field := "once" + itoa(h.names)
+		send(func(c *Call) { // a write that waits for evictions changes its number
+			if c.OK() && c.Reply() == ":2\r\n" {
+				w.violate("HINCRBY %s %s was executed twice", k, field)
+			}
+		}, "HINCRBY", k, field, "1")
 	case 3:
 		send(nil, "GET", key())
 	case 4:

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"time"
+
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -16,19 +18,23 @@ func (r *Router) delays(req *request.Request) bool {
 	return r.cfg.Delays != nil && r.cfg.Delays(req.Commands)
 }
 
-// stepAside lets others pass a refused write that waits for evictions. It keeps its number if an attempt may have been executed, or if
-// that is its name.
+// asideRetry is the pause between the attempts of a write whose keyspace is still behind, as far as this node knows. Each attempt costs a
+// number and a copy of the write.
+const asideRetry = time.Second
+
+// stepAside lets others pass a refused write that waits for evictions. It keeps its number if an attempt may have been executed.
 func (r *Router) stepAside(q *pendingRequest) {
-	if q.req.Write && !q.maybeExecuted && !q.req.Named && r.delays(q.req) && !statemachine.IsStep(q.req.Commands) {
+	if q.req.Write && !q.maybeExecuted && r.delays(q.req) && !statemachine.IsStep(q.req.Commands) {
 		q.leave()
-		q.aside = true
+		q.aside, q.asideAt, q.encoded = true, r.now, nil
 	}
 }
 
-// stepBack gives a write that stood aside a new number and its weight. It reports false if its tablet has no room.
+// stepBack gives a write that stood aside a new number and its weight. It reports false if it would be refused again, or if its tablet has
+// no room.
 func (q *pendingRequest) stepBack() bool {
-	t := q.route
-	if len(t.sequence.inFlight) >= maxWithAside || t.backlog.bytes >= maxBytesWithAside {
+	r, t := q.router, q.route
+	if len(t.sequence.inFlight) >= maxWithAside || t.backlog.bytes >= maxBytesWithAside || r.now < q.asideAt+asideRetry && r.delays(q.req) {
 		return false
 	}
 	q.aside, t.backlog.bytes = false, t.backlog.bytes+q.weight

@@ -3,6 +3,7 @@ package router
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -37,6 +38,7 @@ func TestOthersPassWritesThatWaitForEvictions(t *testing.T) {
 			t.Fatalf("beside %d waiting writes, the requests are %q", writes, keys)
 		}
 		n.reply(jobs[0], "J", "K")
+		n.cfg.Delays = nil
 		n.pass(lastBackoff)
 		again, _ := n.admitted()
 		for _, m := range again {
@@ -62,9 +64,37 @@ func TestAWaitingWriteKeepsItsNumberIfItMayHaveBeenExecuted(t *testing.T) {
 	first, _ := n.admitted()
 	for _, o := range []request.Outcome{request.Unknown, request.Busy} {
 		n.HandleResponse(a, &wire.Response{ID: first[0].ID, Outcome: o})
+		delays := n.cfg.Delays
+		n.cfg.Delays = nil // the evictions have caught up
 		n.pass(lastBackoff)
+		n.cfg.Delays = delays
 		if m := n.asks(a); m.Number != first[0].Number {
 			t.Errorf("after %v, the number %d has become %d", o, first[0].Number, m.Number)
+		}
+	}
+}
+
+// While the keyspace is behind, attempts would use up the numbers, and burden the leader that should evict.
+func TestAWaitingWriteIsTriedOnceASecond(t *testing.T) {
+	for _, named := range []bool{false, true} {
+		n := newDelaying(t)
+		c := n.enqueue(func(r *request.Request) { r.Named = named }, "c")
+		attempts := 0
+		for end := n.now + n.cfg.Timeout + lastBackoff; n.now < end; n.pass(10 * time.Millisecond) {
+			sent, _ := n.admitted()
+			for _, m := range sent {
+				attempts++
+				n.HandleResponse(a, &wire.Response{ID: m.ID, Outcome: request.Busy})
+				if n.pending[m.ID].encoded != nil || len(n.routes[0].sequence.inFlight) != 0 {
+					t.Fatalf("named: %v; a waiting write keeps its copy or its number", named)
+				}
+			}
+		}
+		if want := int(n.cfg.Timeout / asideRetry); attempts != want {
+			t.Errorf("named: %v; %d attempts, want %d", named, attempts, want)
+		}
+		if c.Failure == nil || c.Failure.Outcome != request.Busy || !strings.Contains(c.Failure.Message, "being evicted") {
+			t.Errorf("named: %v; it ends with %v", named, c.Failure)
 		}
 	}
 }

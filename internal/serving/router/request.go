@@ -45,7 +45,8 @@ type pendingRequest struct {
 	patience time.Duration // how much longer an answer may take
 	state    state
 	admission
-	aside bool // it has neither a number nor weight now; see aside.go
+	aside   bool          // it has neither a number nor weight now; see aside.go
+	asideAt time.Duration // since when
 
 	// The current attempt, in state remote.
 	asked         ident.NodeID
@@ -301,6 +302,9 @@ func (r *Router) notApplied(t *route, req *request.Request, refusal request.Outc
 	case refusal == request.NoMajority || r.LacksMajority(t.tablet):
 		f.Outcome, f.Message = request.NoMajority, fmt.Sprintf(
 			"a majority of the replicas of %s is out of reach; nothing was applied within %v. `quord status` names the nodes to start, or how to go on without them", name, after)
+	case refusal == request.Busy && req.Write && r.delays(req):
+		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
+			"the keyspace is far beyond its maxmemory, and its keys are being evicted (`quord keyspace list`); nothing was applied within %v", after)
 	case refusal == request.Busy && req.Coordinated:
 		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
 			"the keys are in several tablets, and one of them does not answer, or the coordinator has too much to do; nothing was applied within %v", after)
