@@ -72,9 +72,9 @@ func TestEventsAgreeWithRedis8(t *testing.T) {
 
 // A search in a polygon finds the places that Valkey finds, at the same distances from its centre.
 func TestPolygonsAgreeWithValkey(t *testing.T) {
-	server := newTestValkey(t)
+	server, polygons := newTestValkey(t), []string{"geoadd", "geosearch", "geosearchstore"}
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
-		compare(t, server, gen.Config{Seed: s, Group: "geo", Keys: 2, Format3: true, Only: []string{"geoadd", "geosearch", "zrem"}, Without: []string{"geoadd", "geosearch"}}, 3)
+		compare(t, server, gen.Config{Seed: s, Group: "geo", Keys: 2, Format3: true, Only: append(polygons, "zrem"), Without: polygons}, 3)
 	}
 }
 

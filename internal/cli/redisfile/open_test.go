@@ -70,6 +70,10 @@ func TestFiles(t *testing.T) {
 			"REDIS0009\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x03[1]\x00" + noChecksum + commands("JSON.ARRAPPEND j $ 2"),
 			"0 j 0 [" + string(jsondump.Append(nil, []byte("[1,2]"))) + "] <nil>",
 		},
+		"document in CBOR": { // the encoding of Redis 8.8
+			"REDIS0014\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05\x03\x82\x01\xf5\x00" + noChecksum + commands("JSON.ARRAPPEND j $ 2"),
+			"0 j 0 [" + string(jsondump.Append(nil, []byte("[1,true,2]"))) + "] <nil>",
+		},
 		"preamble":            {oneString + commands("SELECT 0", "INCR a"), "0 a 0 [2] <nil>"},
 		"bytes after the end": {oneString + "0123abc", "0 a 0 [1] <nil>"},
 		"relative expiry":     {commands("SET a 1 EX 5000"), "0 a later [1] <nil>"},

@@ -190,3 +190,26 @@ func TestStoredRulesMayNameUnknownCommandsOfAType(t *testing.T) {
 		}
 	}
 }
+
+// The category of a module has all its commands, and no others.
+func TestCategoriesOfModules(t *testing.T) {
+	for category, prefix := range map[string]string{"json": "json.", "bloom": "bf."} {
+		r, members := rightsOf(t, "~* +@"+category), 0
+		for _, s := range command.List() {
+			if !strings.HasPrefix(s.Name, prefix) {
+				if s.ACL()&eval.CategoryOf([]byte(category)) != 0 {
+					t.Errorf("%s is in @%s", s.Name, category)
+				}
+				continue
+			}
+			members++
+			args := words(s.Name + " memory k k") // the categories of JSON.DEBUG are those of its subcommands
+			if command.Resolve(args).CheckRights(r, 0, args).Reason != acl.Allowed {
+				t.Errorf("+@%s forbids %s", category, s.Name)
+			}
+		}
+		if members == 0 {
+			t.Errorf("@%s is empty", category)
+		}
+	}
+}
