@@ -37,7 +37,7 @@ var chosen = []struct {
 		xack xackdel xdel xdelex xnack xsetid xcfgset xidmprecord
 		xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid
 		json.set json.merge json.del json.forget json.clear json.toggle json.strappend json.numincrby json.nummultby json.numpowby
-		json.arrappend json.arrinsert json.arrpop json.arrtrim bf.add bf.madd bf.insert bf.reserve bf.loadchunk`},
+		json.arrappend json.arrinsert json.arrtrim bf.add bf.madd bf.insert bf.reserve bf.loadchunk`},
 	{form{after: (*call).expiry}, `expire pexpire expireat pexpireat persist getex`},
 	{form{after: (*call).renamed}, `rename renamenx`},
 	{form{after: (*call).oneField}, `hsetnx hincrby hincrbyfloat`},
@@ -54,6 +54,7 @@ var chosen = []struct {
 	{form{after: (*call).membersPopped}, `spop`},
 	{form{after: (*call).memberMoved}, `smove`},
 	{form{after: (*call).documentsSet}, `json.mset`},
+	{form{after: (*call).arrayPopped}, `json.arrpop`},
 	{form{before: (*call).countEntries, after: (*call).entryAdded}, `xadd`},
 	{form{after: (*call).trimmed}, `xtrim`},
 	{form{before: (*call).beforeRead, after: (*call).entriesRead}, `xreadgroup`},

@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// asSent records the write itself.
+// asSent records the write itself. A record has no protocol and no user, so the write must have the same effect for every client.
 func (c *call) asSent() {
 	s := c.spec
 	if s.Container != nil {
@@ -128,6 +128,19 @@ func (c *call) documentsSet() {
 	for triple := range slices.Chunk(c.args[1:], 3) {
 		c.add("JSON.SET", triple...)
 	}
+}
+
+// arrayPopped records JSON.ARRPOP without FORMAT, which only shapes the reply, and is an error in RESP2.
+func (c *call) arrayPopped() {
+	hasFormat := func(words [][]byte) bool { return len(words) > 1 && eval.EqualFold(words[0], "format") }
+	words := c.args[2:]
+	if hasFormat(words) {
+		words = slices.Clone(words[2:])
+	}
+	if hasFormat(words) { // a legacy path, which its dot keeps from being taken for the option
+		words[0] = slices.Concat(word("."), words[0])
+	}
+	c.add("JSON.ARRPOP", slices.Concat(c.args[1:2], words)...)
 }
 
 // countLeaves notes the size of the ledger with the key of the write.

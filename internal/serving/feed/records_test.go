@@ -121,6 +121,28 @@ var rare = []string{
 	"geoadd p 13 38 m", "georadiusbymember p m 1 km store q", "georadius p 13 38 1 km store q", "_function flush",
 }
 
+// A reader replays in RESP2 what only RESP3 accepts.
+func TestRecordsNeedNoProtocol(t *testing.T) {
+	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
+	for _, c := range []struct{ document, write, want string }{
+		{`[1,2]`, "json.arrpop d FORMAT EXPAND $", "JSON.ARRPOP d $"},
+		{`[1,2]`, "json.arrpop d format EXPAND1 $ 0", "JSON.ARRPOP d $ 0"},
+		{`[1,2]`, "json.arrpop d FORMAT STRINGS", "JSON.ARRPOP d"},
+		{`{"format":[1,2]}`, "json.arrpop d format", "JSON.ARRPOP d format"},
+		{`{"Format":[1,2]}`, "json.arrpop d FORMAT STRINGS Format 0", "JSON.ARRPOP d .Format 0"},
+		{`{"a":1,"b":"x"}`, "json.numincrby d .* 1", "JSON.NUMINCRBY d .* 1"},
+	} {
+		s.do("json.set d $ " + c.document)
+		s.replay(replayed)
+		write := line(c.write)
+		write.RESP3 = true
+		s.apply(statemachine.Write, write)
+		if got, d := s.replay(replayed), s.difference(replayed); !slices.Equal(got, []string{c.want}) || d != "" {
+			t.Errorf("%s is recorded as %q, want %q. %s", c.write, got, c.want, d)
+		}
+	}
+}
+
 // A reader gets the keys of the cluster from its changes, whenever it replays them. History changes no reply, and stores nothing while it
 // is off. A new write needs a form, and a generated or rare command that checks it.
 func TestReplayedCommandsGiveEqualKeys(t *testing.T) {

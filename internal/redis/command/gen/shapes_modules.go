@@ -49,6 +49,7 @@ var documentShapes = []shape{
 	{"json.arrindex", 2, []part{key, path, jsonNumber, maybe(arrayIndex)}},
 	{"json.arrlen", 1, []part{key, maybe(path)}},
 	{"json.arrpop", 4, []part{key, path, maybe(arrayIndex)}},
+	{"json.arrpop", 2, []part{key, after("format", oneOf("STRINGS", "EXPAND1", "EXPAND")), path, maybe(arrayIndex)}},
 	{"json.arrtrim", 2, []part{key, path, arrayIndex, arrayIndex}},
 }
 
