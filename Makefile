@@ -184,8 +184,9 @@ upgrade: packages ## earlier releases, built from the history: mixed clusters, r
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
 
 .PHONY: portable
-portable: ## the tests of the journal and of tasks, chaos, the upgrade and the main job on nodes without a loop, as on macOS
+portable: ## the tests of the journal, of tasks and of hung syncs, chaos, the upgrade and the main job on nodes without a loop, as on macOS
 	$(GOTEST) -count 1 -tags portable ./internal/storage/store/journal ./internal/base/loop
+	$(GOTEST) -count 1 -tags portable ./internal/node -run 'Hidden|OnlyDiskHangs'
 	@QUORD_BINARY= QUORD_TAGS=portable $(MAKE) --no-print-directory --keep-going chaos upgrade job
 
 .PHONY: s3

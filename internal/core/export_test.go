@@ -82,3 +82,6 @@ func Coordinate(c *Core, id statemachine.RequestID, commands []request.Command, 
 
 // TakePosition does what the router does with a position in the coordinator's reply.
 func TakePosition(c *Core, p txn.Position) { routerView{c}.Prepared(nil, p) }
+
+// Ahead reports whether the node has evaluated entries whose sync has not ended.
+func Ahead(c *Core) bool { return c.syncs.ahead }

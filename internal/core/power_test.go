@@ -67,7 +67,8 @@ func (d realDisk) Tear(func(int) (whole, logs int)) sim.Disk {
 func newRealCluster(t *testing.T, seed uint64, nodes int) *world {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 3))
-	w := newCluster(t, sim.Config{Seed: seed, NewDisk: func() sim.Disk { return openReal(t, vfs.NewCrashableMem(), rng) }}, nodes)
+	newDisk := func() sim.Disk { return openReal(t, vfs.NewCrashableMem(), rng) }
+	w := newCluster(t, sim.Config{Seed: seed, NewDisk: newDisk, Anticipate: nodes == 1}, nodes)
 	t.Cleanup(func() {
 		for _, n := range w.nodes {
 			if err := n.Disk().Close(); err != nil {
@@ -91,6 +92,7 @@ const maxPowerTablets = 48
 func powerLoss(t *testing.T, nodes, limit int) {
 	w := newRealCluster(t, *powerSeed, nodes)
 	load := w.Load()
+	ahead := 0 // cuts between the evaluation of entries and their sync
 	for cuts, round := 0, 0; cuts < limit; round++ {
 		// With long values the store keeps writing tables. With short ones, many changes are only in the logs.
 		load.ValueBytes = []int{30_000, 100}[round/4%2]
@@ -109,9 +111,12 @@ func powerLoss(t *testing.T, nodes, limit int) {
 			}
 		} else {
 			n := w.nodes[w.rng.IntN(nodes)]
+			c := n.Core()
 			n.CutAt(1 + w.rng.IntN(8))
 			w.until(5*time.Second, "the power cut", func() bool { return !n.Running() })
-			cuts++
+			if cuts++; core.Ahead(c) {
+				ahead++
+			}
 		}
 		w.run(time.Duration(w.rng.IntN(200)) * time.Millisecond)
 		for _, n := range w.nodes {
@@ -123,7 +128,10 @@ func powerLoss(t *testing.T, nodes, limit int) {
 	w.settled(time.Minute)
 	load.Stop()
 	load.Check()
-	t.Logf("%d commands had a reply, %d writes are uncertain", load.OK, load.Uncertain)
+	t.Logf("%d commands had a reply, %d writes are uncertain, %d cuts have hit evaluated entries", load.OK, load.Uncertain, ahead)
+	if nodes == 1 && ahead == 0 {
+		t.Error("no power cut came between an evaluation and its sync: the test checks too little")
+	}
 }
 
 // Damaged table blocks are found and repaired from other nodes while clients continue, whether bits have flipped or a

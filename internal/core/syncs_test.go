@@ -6,8 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -102,7 +105,7 @@ func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
 	var acknowledged, ahead, lost int
 	for round := range 24 {
 		w.run(aWhile)
-		before, told := n.Core().Replica(0).Applied(), published
+		before, told, entries := n.Core().Replica(0).Applied(), published, n.Core().Metrics().LogEntries
 		release := n.HoldSyncs()
 		write := n.Ask("INCR", "n")
 		if w.run(aWhile); write.Over() || published > told {
@@ -111,11 +114,17 @@ func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
 		if n.Core().Replica(0).Applied() > before {
 			ahead++
 		}
+		if got := n.Core().Metrics().LogEntries; got != entries {
+			t.Fatalf("the metrics count %d entries before their sync", got-entries)
+		}
 		if round%2 == 0 {
 			release()
 			w.run(aWhile)
 			if acknowledged++; !strings.Contains(write.Reply(), fmt.Sprint(acknowledged)) {
 				t.Fatalf("INCR answers %q, want %d", write.Reply(), acknowledged)
+			}
+			if published == told {
+				t.Fatal("the write is not published after its sync")
 			}
 			continue
 		}
@@ -134,6 +143,86 @@ func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
 	}
 	if ahead < 12 || lost == 0 {
 		t.Errorf("%d writes were evaluated during their sync, and power cuts have lost %d: the test checks too little", ahead, lost)
+	}
+}
+
+// Entries are evaluated early only during the sync that covers them, and only if no committed ones would have to wait for it.
+func TestOnlyItsOwnSyncIsAnticipated(t *testing.T) {
+	// The test takes the turns. w is a turn with a write to the next tablet, b begins a sync, a applies entries, and p ends the sync.
+	for _, c := range []struct {
+		when, steps string
+		want        bool
+	}{
+		{"during its own sync", "wb", true},
+		{"before its sync", "w", false},
+		{"during the sync of an earlier turn", "wbaw", false},
+		{"beside a committed one", "wbapwb", false},
+	} {
+		w := newWorld(t, sim.Config{Seed: 1})
+		n := w.nodes[0]
+		w.run(15 * time.Second) // until the fast path is on
+		w.until(time.Second, "the end of a sync", func() bool { return !n.Syncing() })
+		node, tablet := n.Core(), uint32(0)
+		for _, step := range c.steps {
+			switch step {
+			case 'w':
+				tablet += tabletSlots
+				node.Submit([]*request.Request{{
+					Tablet: tablet, TabletEnd: slots.Range(tablet).End, Layout: node.Slots().Layout().Number(), Write: true,
+					Commands: []request.Command{line("SET", key(tablet), "v")}, Owner: new(endedRequest),
+				}})
+				w.write(n, &node.Turn().Write)
+			case 'b':
+				node.Syncs().Begin()
+			case 'a':
+				for changes := node.Apply(); changes != nil; changes = node.Apply() {
+					w.write(n, changes)
+				}
+				node.Applied()
+			case 'p':
+				node.Syncs().Persisted(func(ident.NodeID, []byte) {})
+			}
+		}
+		if got := node.Syncs().Anticipate(); got != c.want {
+			t.Errorf("an entry is evaluated %s: %t", c.when, got)
+		}
+	}
+}
+
+// Requests time out while the only node waits for the sync of entries that it has evaluated, also those of its coordinator. Whichever sync
+// of a transaction over two tablets hangs, the transaction is applied whole or not at all, and leaves no locks.
+func TestATransactionTimesOutAheadOfTheDisk(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Anticipate: true})
+	n := w.nodes[0]
+	w.run(15 * time.Second) // until the fast path is on
+	a, b := key(tabletSlots), key(2*tabletSlots)
+	both := func() *sim.Call { return n.Coordinate(multi(nil, "INCR "+a, "INCR "+b)) }
+	expired := 0
+	for round := range 12 {
+		release := n.HoldSyncs()
+		call := both()
+		w.run(aWhile)
+		for range round % 4 {
+			n.EndSync()
+			w.run(aWhile)
+		}
+		if c := n.Core(); core.Ahead(c) && !call.Over() {
+			w.run(10 * time.Second)
+			c.At(n.Now())
+			if c.ExpireRequests(); !call.Over() || call.OK() {
+				t.Fatalf("round %d: at its deadline, the transaction has got %q", round, call.Reply())
+			}
+			expired++
+		}
+		release()
+		w.run(time.Second)
+		if got := strings.Fields(w.reply(both())); len(got) != 3 || got[0] != "*2" || got[1] != got[2] {
+			t.Fatalf("round %d: the next transaction answers %q, want two equal numbers", round, got)
+		}
+		w.run(aWhile)
+	}
+	if expired < 3 {
+		t.Errorf("%d transactions have timed out ahead of the disk: the test checks too little", expired)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -159,49 +161,135 @@ func TestALeaderGoesOnDuringItsSync(t *testing.T) {
 	})
 }
 
+// texts reads a reply, and returns all that it has except the headers of lists.
+func (c *client) texts() ([]string, error) {
+	head, err := c.reply()
+	if err != nil || !strings.HasPrefix(head, "*") {
+		return []string{head}, err
+	}
+	var all []string
+	for n, _ := strconv.Atoi(head[1:]); n > 0 && err == nil; n-- {
+		var more []string
+		more, err = c.texts()
+		all = append(all, more...)
+	}
+	return all, err
+}
+
+// hears returns a channel that is closed when the client gets a reply or message with the word. Before each one it sends the command that
+// ask returns for the previous one, unless ask is nil.
+func (c *client) hears(word string, ask func(previous []string) string) <-chan struct{} {
+	heard := make(chan struct{})
+	go func() { // ends with the connection
+		var got []string
+		for err := error(nil); err == nil; got, err = c.texts() {
+			if slices.Contains(got, word) {
+				close(heard)
+				return
+			}
+			if ask != nil {
+				_, _ = c.conn.Write([]byte(ask(got) + "\r\n")) // the read fails, too
+			}
+		}
+	}()
+	return heard
+}
+
+// audience returns clients that wait in every way for the first entry of a stream, which has the value "unsynced".
+func (m *machine) audience(stream string) map[string]<-chan struct{} {
+	subscriber, cache, tracked, feed := m.client(), m.client(), m.client(), m.client()
+	subscriber.subscribe("__keyspace@0__:" + stream)
+	id, _ := cache.do("CLIENT", "ID")
+	cache.subscribe("__redis__:invalidate")
+	tracked.must("+OK", "CLIENT", "TRACKING", "ON", "REDIRECT", strings.TrimPrefix(id, ":"))
+	tracked.must(":0", "XLEN", stream)
+	feed.send("QUORD.CHANGES $\r\n")
+	first, err := feed.texts()
+	if err != nil || strings.HasPrefix(first[0], "-") {
+		m.t.Fatalf("QUORD.CHANGES answers %q, %v", first, err)
+	}
+	cursor := first[0]
+	return map[string]<-chan struct{}{
+		"a subscriber":          subscriber.hears("xadd", nil),
+		"a client with a cache": cache.hears(stream, nil),
+		"a blocked client":      m.client().hears("unsynced", func([]string) string { return "XREAD BLOCK 0 STREAMS " + stream + " 0" }),
+		"a reader of changes": feed.hears("unsynced", func(previous []string) string {
+			if len(previous) > 1 {
+				cursor = previous[0]
+			}
+			return "QUORD.CHANGES " + cursor + " BLOCK 10000"
+		}),
+	}
+}
+
 // The only node has evaluated a write whose sync hangs. Readers see the old value, nobody is told of the new one, and the node's figures
 // can be read all the same.
 func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.start("--init", "--request-timeout", "1s")
-	writer, reader, w := m.client(), m.client(), m.node.worker
+	writer, reader, later, w, b := m.client(), m.client(), m.client(), m.node.worker, &backend{node: m.node}
+	writer.must("+OK", "CONFIG", "SET", "notify-keyspace-events", "Kt")
+	if got, err := writer.do("QUORD.SETTING", "history", "1h"); err != nil || strings.HasPrefix(got, "-") {
+		t.Fatalf("the history is not on: %q, %v", got, err)
+	}
+	token, err := b.SessionToken()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var resume func()
 	var written chan string
+	var audience map[string]<-chan struct{}
 	var size uint64
+	attempt := 0
 	eventually(t, "a write is evaluated during its sync", func() error { // not before the tablet has left the library
 		if resume != nil {
 			resume()
 			<-written
 		}
+		attempt++
+		stream := fmt.Sprint("{k}", attempt)
 		writer.must("+OK", "SET", "k", "before")
 		reader.must("before", "GET", "k")
-		size = (&backend{node: m.node}).Metrics().DataBytes
-		w.do(t.Context(), func(*core.Core) { w.commits.evaluation = time.Hour })
+		audience, size = m.audience(stream), b.Metrics().DataBytes
+		var held int64
+		w.do(t.Context(), func(c *core.Core) { w.commits.evaluation, held = time.Hour, c.ReplicaBytes() })
 		resume, written = m.hang(false), make(chan string, 1)
 		go func() {
-			got, err := writer.do("SET", "k", "unsynced")
+			const script = "redis.call('SET', KEYS[1], ARGV[1]) redis.call('XADD', KEYS[2], '*', 'field', ARGV[1])"
+			got, err := writer.do("EVAL", script, "2", "k", stream, "unsynced")
 			written <- fmt.Sprint(got, err)
 		}()
 		for w.sync.number.Load()%2 == 0 {
 			runtime.Gosched()
 		}
-		if f := (&backend{node: m.node}).Metrics(); f.Holds == 0 || f.DataBytes > size {
-			t.Fatalf("the figures are %+v, and the size of the data was %d before the write", f, size)
-		}
-		if !w.lookAhead(func(*core.Core) {}) {
+		b.Metrics() // returns when the worker waits, in either way
+		evaluated := false
+		if w.lookAhead(func(c *core.Core) { evaluated = c.ReplicaBytes() > held }); !evaluated {
 			return errors.New("not yet")
 		}
 		return nil
 	})
+	later.send("SET other v\r\n")
+	sessions := make(chan error, 2)
+	go func() { _, err := b.SessionToken(); sessions <- err }()
+	go func() { sessions <- b.AdoptSession([]byte(token)) }()
+	if f := b.Metrics(); f.Holds == 0 || f.DataBytes > size {
+		t.Errorf("the figures are %+v, and the size of the data was %d before the write", f, size)
+	}
 	if got, _ := reader.do("GET", "k"); got == "unsynced" {
 		t.Error("a read shows the write before its sync")
 	}
-	if got, err := reader.do("SET", "other", "v"); !strings.HasPrefix(got, "-TRYAGAIN ") {
+	if got, err := later.reply(); got != "-"+slowDiskFailure.Error() {
 		t.Errorf("a later write got %q, %v", got, err)
 	}
 	if got, err := reader.do("INFO", "server"); !strings.Contains(got, "redis_version") {
 		t.Errorf("INFO answers %q, %v", got, err)
+	}
+	for len(sessions) > 0 {
+		if err := <-sessions; !errors.Is(err, errStalled) {
+			t.Errorf("a session token is used while the core is ahead of the disk: %v", err)
+		}
 	}
 	select {
 	case got := <-written:
@@ -210,11 +298,27 @@ func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 		}
 	default:
 	}
-	resume()
+	for who, heard := range audience {
+		select {
+		case <-heard:
+			t.Errorf("%s is told of the write before its sync", who)
+		default:
+		}
+	}
+	if resume(); t.Failed() {
+		return
+	}
 	eventually(t, "the write is visible", func() error {
 		if got, err := reader.do("GET", "k"); got != "unsynced" {
 			return fmt.Errorf("%q, %v", got, err)
 		}
 		return nil
 	})
+	for who, heard := range audience {
+		select {
+		case <-heard:
+		case <-time.After(eventTimeout):
+			t.Errorf("%s is not told of the write after its sync", who)
+		}
+	}
 }

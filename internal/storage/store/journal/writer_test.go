@@ -2,6 +2,8 @@ package journal_test
 
 import (
 	"bytes"
+	"encoding/binary"
+	"hash/crc32"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -68,5 +70,53 @@ func TestSectorsKeepEarlierRecords(t *testing.T) {
 				rt.Fatalf("a synced record is lost: it ends at %d, not at %d", again.Last(), j.Durable())
 			}
 		})
+	}
+}
+
+// Earlier releases must be able to read a file, whichever way its records were written. So the test reads it as the package comment
+// says, without the code of the package.
+func TestFilesHaveFormat1(t *testing.T) {
+	cfg := journal.Config{FS: vfs.Default, Dir: filepath.Join(t.TempDir(), "journal"), FileBytes: 1 << 20}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(journal.Make(cfg.FS, cfg.Dir))
+	j, err := journal.Open(cfg, 0, nil)
+	must(err)
+	defer j.Close()
+	var written [][]byte
+	for i, size := range []int{9, 0, 4096, 1, 300 << 10, 17, 4001, 8} {
+		written = append(written, bytes.Repeat([]byte{byte(i + 1)}, size))
+		number := j.Append(func(dst []byte) []byte { return append(dst, written[i]...) })
+		if i == 2 {
+			must(j.SpillAll())
+		} else {
+			must(j.Sync(number))
+		}
+	}
+	names, err := filepath.Glob(filepath.Join(cfg.Dir, "*.journal"))
+	if err != nil || len(names) != 1 {
+		t.Fatalf("the files are %q: %v", names, err)
+	}
+	b, err := os.ReadFile(names[0])
+	must(err)
+	le, table := binary.LittleEndian, crc32.MakeTable(crc32.Castagnoli)
+	if string(b[:8]) != "QRDJRNL1" || le.Uint64(b[16:]) != 1 || le.Uint32(b[28:]) != crc32.Checksum(b[:28], table) {
+		t.Fatalf("an earlier release cannot read the header %x", b[:32])
+	}
+	seed, rest := crc32.Checksum(b[8:16], table), b[32:]
+	for i, payload := range written {
+		end := 24 + len(payload)
+		if le.Uint32(rest) != uint32(len(payload)) || le.Uint32(rest[4:]) != crc32.Update(seed, table, rest[8:end]) ||
+			le.Uint64(rest[8:]) != uint64(i+1) || le.Uint64(rest[16:]) > uint64(i) || !bytes.Equal(rest[24:end], payload) {
+			t.Fatalf("an earlier release cannot read record %d, which begins with %x", i+1, rest[:24])
+		}
+		rest = rest[(end+7)&^7:]
+	}
+	if len(bytes.Trim(rest, "\x00")) > 0 {
+		t.Error("more than zeros follow the last record")
 	}
 }
