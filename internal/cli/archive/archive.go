@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/redis/history"
 )
 
 // maxReads bounds the files or folders that are read at a time. A day has many small files, and S3 takes a while for each.
@@ -154,6 +155,7 @@ type loaded struct {
 	file
 	*header
 	content
+	from, to history.Cursor // those of the header
 }
 
 // fileError is the error of a file that cannot be used.
@@ -204,6 +206,12 @@ func (a *Archive) load(ctx context.Context, f file, d depth) (*loaded, error) {
 		if body, err = backup.Unseal(body, keys); err == nil {
 			l.content, err = decodeEntries(body)
 		}
+	}
+	if err == nil {
+		l.from, err = history.ParseCursor(h.From)
+	}
+	if err == nil {
+		l.to, err = history.ParseCursor(h.To)
 	}
 	if err != nil {
 		return nil, a.problem(f, err)

@@ -248,8 +248,8 @@ func TestTwoFollowers(t *testing.T) {
 // A file with the time of a wrong clock does not stand for all moments before that.
 func TestReaching(t *testing.T) {
 	files := []file{{until: 10}, {until: 9000}, {until: 20}, {until: 30, more: true}, {until: 30}}
-	for at, want := range map[int64]int{5: 0, 25: 4, 31: -1} {
-		if got := reaching(files, at, true); got != want {
+	for at, want := range map[int64]int{5: 0, 25: 3, 31: -1} {
+		if got := reaching(files, at); got != want {
 			t.Errorf("the time %d is reached by the file %d, want %d", at, got, want)
 		}
 	}

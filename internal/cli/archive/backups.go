@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -134,42 +135,77 @@ func (a *Archive) prune(ctx context.Context) error {
 			return fmt.Errorf("earlier changes are not deleted, because %s", strings.TrimSpace(strings.TrimPrefix(doubt, "quord:")))
 		}
 	}
-	needed, err := s.firstNeeded(ctx)
+	needed, ofRun, err := s.firstNeeded(ctx)
 	if err != nil {
 		return err
 	}
+	isNeedless := func(f file, unfinished bool) bool {
+		return f.number < needed && (f.number < ofRun[f.run] || unfinished && f.until < s.bases[len(s.bases)-1].earliest)
+	}
 	folders, err := a.folders(ctx, 0)
 	for i := 0; i < len(folders) && err == nil && folders[i] <= folderOf(needed); i++ {
-		err = a.pruneFolder(ctx, folders[i], file{number: needed, until: s.bases[len(s.bases)-1].earliest})
+		err = a.pruneFolder(ctx, folders[i], isNeedless)
 	}
 	return err
 }
 
 // firstNeeded returns the number of the first file that a backup may need. The last file always stays, because the next one continues it.
-func (s *survey) firstNeeded(ctx context.Context) (int64, error) {
-	if len(s.chains) == 0 {
-		return 0, nil
+// Another follower may have later changes under lower numbers, so each run also has a number of its own.
+func (s *survey) firstNeeded(ctx context.Context) (needed int64, ofRun map[uint32]int64, err error) {
+	chains, first, err := s.needed(ctx)
+	if err != nil || len(s.chains) == 0 {
+		return 0, nil, err
 	}
-	chains := s.needed()
-	if len(chains) == 0 { // the files have not reached the only backup yet
-		return s.chains[0].files[0].number, nil
+	if len(chains) == 0 { // no file has the history of a backup yet
+		chains, first = s.chains[:1], 0
 	}
-	files := chains[len(chains)-1].files
-	i, err := s.start(ctx, files, &s.bases[len(s.bases)-1])
-	if err != nil && !isLost(err) {
-		return 0, err
+	needed, ofRun = chains[len(chains)-1].files[max(first, 0)].number, map[uint32]int64{}
+	for _, run := range byRun(s.files) {
+		inChain := func(f file) bool { return slices.ContainsFunc(chains, func(c chain) bool { return c.has(f) }) }
+		if ofRun[run[0].run] = needed; run[0].number >= needed || slices.ContainsFunc(run, inChain) {
+			continue
+		}
+		switch own, err := s.firstOfRun(ctx, run); {
+		case err == nil:
+			ofRun[run[0].run] = own
+		case !isLost(err):
+			return 0, nil, err
+		}
 	}
-	return files[max(i, 0)].number, nil
+	return needed, ofRun, nil
 }
 
-// pruneFolder deletes the files before a number and a time. Those of another follower may have low numbers and late times.
-func (a *Archive) pruneFolder(ctx context.Context, folder string, needed file) error {
+// firstOfRun returns the number of the first file of a run that a backup may need.
+func (s *survey) firstOfRun(ctx context.Context, run []file) (int64, error) {
+	last, err := s.load(ctx, run[len(run)-1], onlyHeader)
+	if err != nil {
+		return 0, err
+	}
+	for _, b := range slices.Backward(s.bases) {
+		if b.cursor.History != last.to.History {
+			continue
+		}
+		if has(&b.cursor, &last.to) {
+			return last.number + 1, nil
+		}
+		i, err := s.start(ctx, run, &b)
+		return run[max(i, 0)].number, err
+	}
+	if !slices.Contains(s.former, last.to.History) && last.until > s.chains[0].last().until { // its first backup may be under way
+		return 0, nil
+	}
+	return last.number + 1, nil
+}
+
+// pruneFolder deletes the needless files of a folder.
+func (a *Archive) pruneFolder(ctx context.Context, folder string, isNeedless func(f file, unfinished bool) bool) error {
 	names, err := a.names(ctx, folder)
 	if err != nil {
 		return err
 	}
 	for _, err := range ahead(ctx, len(names), func(ctx context.Context, i int) (_ struct{}, err error) {
-		if f, ok := parseName(strings.TrimSuffix(names[i], bucket.Unfinished)); ok && f.number < needed.number && f.until < needed.until {
+		name, unfinished := strings.CutSuffix(names[i], bucket.Unfinished)
+		if f, ok := parseName(name); ok && isNeedless(f, unfinished) {
 			err = a.bucket.Delete(ctx, path.Join(a.folder, folder, names[i]))
 		}
 		return

@@ -111,8 +111,11 @@ func isOfLedger(c *history.Command) bool { return is(c, "QUORD.LEAF") || is(c, "
 // look is the first pass over a file.
 func (b *builder) look(l *loaded) error {
 	b.Show("reading the changes until " + show(l.until))
+	// The place of the file counts where a clock was wrong.
+	afterBackup := !has(&b.base.cursor, &l.from)
+	wasAhead := l.until > b.Time.UnixMilli()+setBack && l.file != b.files[len(b.files)-1]
 	for _, p := range l.policies {
-		if p.time >= b.Backup().Time.UnixMilli() && p.time <= b.Time.UnixMilli() {
+		if (afterBackup || p.time >= b.Backup().Time.UnixMilli()) && (wasAhead || p.time <= b.Time.UnixMilli()) {
 			b.policies = &p
 		}
 	}

@@ -23,22 +23,20 @@ type chain struct {
 
 func (c *chain) last() file { return c.files[len(c.files)-1] }
 
+func (c *chain) has(f file) bool {
+	_, found := slices.BinarySearchFunc(c.files, f, compareFiles)
+	return found
+}
+
 // chains divides sorted files into chains, the latest one first. It leaves out the branches that others have overtaken.
-func (a *Archive) chains(ctx context.Context, files []file) ([]chain, error) {
+func (a *Archive) chains(ctx context.Context, o *order, files []file) ([]chain, error) {
 	all, err := a.chainsUpTo(ctx, files)
 	if err != nil || len(all) == 0 {
 		return all, err
 	}
-	// Each follower counts for itself, so a branch with lower numbers may reach further.
-	head := all[0].last()
-	for _, f := range files {
-		isIn := func(c chain) bool { _, found := slices.BinarySearchFunc(c.files, f, compareFiles); return found }
-		if f.until > head.until && !slices.ContainsFunc(all, isIn) {
-			head = f
-		}
-	}
-	if head == all[0].last() {
-		return all, nil
+	head, err := a.head(ctx, o, all, files)
+	if err != nil || head == all[0].last() {
+		return all, err
 	}
 	return a.chainsUpTo(ctx, files[:slices.Index(files, head)+1])
 }
@@ -88,12 +86,10 @@ func whole(files []file) []file {
 }
 
 // reaching returns the index of the first file that has reached a time for good, or -1. An earlier one may have the time of a wrong clock.
-func reaching(files []file, at int64, isWhole bool) (first int) {
+func reaching(files []file, at int64) (first int) {
 	first = -1
 	for i := len(files) - 1; i >= 0 && files[i].until >= at; i-- {
-		if !isWhole || !files[i].more {
-			first = i
-		}
+		first = i
 	}
 	return first
 }
@@ -101,7 +97,7 @@ func reaching(files []file, at int64, isWhole bool) (first int) {
 // base is a backup at which a replay can begin.
 type base struct {
 	*backup.Backup
-	cursor history.Cursor // zero if history was off
+	cursor history.Cursor // of the history 0 if that was off
 	// earliest and time are the lowest and the highest time of a tablet at the cut.
 	earliest, time int64
 }
@@ -111,39 +107,33 @@ func baseOf(b *backup.Backup) base {
 	s := base{b, cursor, b.Tablets[0].TimeMillis, 0}
 	for _, t := range b.Tablets {
 		s.earliest, s.time = min(s.earliest, t.TimeMillis), max(s.time, t.TimeMillis)
+		if cursor.History == 0 {
+			s.cursor.Tablets = append(s.cursor.Tablets, history.Position{Tablet: uint32(t.Slots[0]), Index: uint64(t.Index)})
+		}
 	}
 	return s
 }
 
-// covers reports whether a cursor is at or behind another one in all tablets.
-func covers(c, other *history.Cursor) bool {
-	return c.History == other.History && other.Whole() && !slices.ContainsFunc(other.Tablets, func(p history.Position) bool { return !c.Has(p) })
-}
-
-// cursor parses a cursor of a file.
-func (a *Archive) cursor(l *loaded, text string) (history.Cursor, error) {
-	c, err := history.ParseCursor(text)
-	if err != nil {
-		return c, a.problem(l.file, err)
-	}
-	return c, nil
-}
-
 // start returns the index of a file before which a backup lacks nothing of a chain, or -1. The feed does not pass exactly through a cut, so the
-// files from there on have some transactions of the backup, too.
+// files from there on have some transactions of the backup, too. The times only choose among the files that the cursors allow.
 func (a *Archive) start(ctx context.Context, files []file, b *base) (int, error) {
-	i := reaching(files, b.earliest, false)
-	for ; i >= 0; i-- {
+	i := reaching(files, b.earliest)
+	if i < 0 {
+		i = len(files) - 1
+	}
+	for searched := false; i >= 0; i-- {
 		l, err := a.load(ctx, files[i], onlyHeader)
-		if err != nil {
+		if err != nil || l.from.History != b.cursor.History {
 			return -1, err
 		}
-		from, err := a.cursor(l, l.From)
-		if err != nil || from.History != b.cursor.History {
-			return -1, err
-		}
-		if covers(&b.cursor, &from) {
+		if covers(&b.cursor, &l.from) {
 			break
+		}
+		if !searched {
+			searched = true
+			if i, err = a.bisect(ctx, files[:i], func(l *loaded) bool { return !has(&b.cursor, &l.from) }); err != nil {
+				return -1, err
+			}
 		}
 	}
 	return i, nil
@@ -152,24 +142,29 @@ func (a *Archive) start(ctx context.Context, files []file, b *base) (int, error)
 // survey is a look at the names in an archive, and at its backups.
 type survey struct {
 	*Archive
+	order
+	log    io.Writer
+	files  []file  // of all branches
 	chains []chain // the latest first
 	bases  []base  // the latest first
 }
+
+func (s *survey) warn(text string) { fmt.Fprintf(s.log, "quord: warning: %s\n", text) }
 
 func (a *Archive) survey(ctx context.Context, log io.Writer) (*survey, error) {
 	backups, err := backup.Whole(ctx, a.bucket, a.keys, log) // first, so that the files reach them
 	if err != nil {
 		return nil, err
 	}
-	s := &survey{Archive: a}
+	s := &survey{Archive: a, log: log}
 	for _, b := range backups {
 		if archiveOf(b.Cluster) == a.folder && (a.pinned == "" || a.pinned == b.Name) {
 			s.bases = append(s.bases, baseOf(b))
 		}
 	}
-	files, err := a.list(ctx, 0)
-	if err == nil {
-		s.chains, err = a.chains(ctx, files)
+	sortBases(s.bases)
+	if s.files, err = a.list(ctx, 0); err == nil {
+		s.chains, err = a.chains(ctx, &s.order, s.files)
 	}
 	return s, err
 }
@@ -213,28 +208,39 @@ func (s *survey) ranges(ctx context.Context) (all []Range, err error) {
 	return all, nil
 }
 
-// needed returns the chains that reach the earliest backup, the latest one first. --keep may be deleting the others.
-func (s *survey) needed() []chain {
-	chains := s.chains
-	for len(chains) > 0 && len(s.bases) > 0 && chains[len(chains)-1].last().until < s.bases[len(s.bases)-1].earliest {
-		chains = chains[:len(chains)-1]
+// needed returns the chains that the backups need, the latest one first. --keep may be deleting the others. first is the index of the first
+// needed file in the earliest one, or -1 if a backup needs files before that chain.
+func (s *survey) needed(ctx context.Context) (chains []chain, first int, err error) {
+	if len(s.bases) == 0 {
+		return s.chains, -1, nil
 	}
-	return chains
-}
-
-// holes returns the errors of the lost files between chains that a backup needs, the earliest first.
-func (s *survey) holes(ctx context.Context) (all []error) {
-	chains := s.needed()
-	for i, c := range slices.Backward(chains) {
-		if c.broken == nil {
-			continue
-		}
-		if i == len(chains)-1 && len(s.bases) > 0 {
-			if start, err := s.start(ctx, c.files, &s.bases[len(s.bases)-1]); start >= 0 && err == nil {
+	for _, b := range s.bases {
+		for n, c := range s.chains {
+			l, err := s.load(ctx, c.last(), onlyHeader)
+			if b.cursor.History == 0 || err == nil && l.to.History != b.cursor.History {
 				continue
 			}
+			i, err := s.start(ctx, c.files, &b)
+			if err != nil && !isLost(err) {
+				return nil, 0, err
+			}
+			if n >= len(chains) || n == len(chains)-1 && i < first {
+				chains, first = s.chains[:n+1], i
+			}
+			if i >= 0 {
+				break
+			}
 		}
-		all = append(all, c.broken)
+	}
+	return chains, first, nil
+}
+
+// holes returns the errors of the lost files between the chains that needed has returned, the earliest first.
+func holes(chains []chain, first int) (all []error) {
+	for i, c := range slices.Backward(chains) {
+		if c.broken != nil && (i < len(chains)-1 || first < 0) {
+			all = append(all, c.broken)
+		}
 	}
 	return all
 }
@@ -245,7 +251,11 @@ func (s *survey) refusal(ctx context.Context, why string) error {
 	if err != nil {
 		return err
 	}
-	for _, hole := range s.holes(ctx) {
+	chains, first, err := s.needed(ctx)
+	if err != nil {
+		return err
+	}
+	for _, hole := range holes(chains, first) {
 		why += "\n" + hole.Error()
 	}
 	if len(ranges) == 0 {
@@ -274,10 +284,14 @@ func (a *Archive) Verify(ctx context.Context, p backup.Progress) ([]Range, error
 	if err != nil {
 		return nil, err
 	}
-	if holes := s.holes(ctx); len(holes) > 0 {
-		return nil, holes[0]
+	chains, first, err := s.needed(ctx)
+	if err != nil {
+		return nil, err
 	}
-	for _, c := range slices.Backward(s.needed()) {
+	if lost := holes(chains, first); len(lost) > 0 {
+		return nil, lost[0]
+	}
+	for _, c := range slices.Backward(chains) {
 		for l, err := range a.read(ctx, nil, c.files, ifUnlocked) {
 			if err != nil {
 				return nil, err

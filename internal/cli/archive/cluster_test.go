@@ -42,6 +42,8 @@ type fakeCluster struct {
 
 	mu      sync.Mutex
 	feed    []history.Transaction // each piece of a long one is an element
+	written []int64               // for each element, by a right clock
+	skew    time.Duration         // of the tablets' clocks
 	index   [2]uint64
 	trimmed int // elements of feed
 	keys    map[string]fakeKey
@@ -105,7 +107,7 @@ func (c *fakeCluster) write(tablet int, commands ...string) history.Transaction 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.index[tablet]++
-	t := history.Transaction{Position: history.Position{Tablet: uint32(tablet * upperTablet), Index: c.index[tablet]}, Time: time.Now().UnixMilli()}
+	t := history.Transaction{Position: history.Position{Tablet: uint32(tablet * upperTablet), Index: c.index[tablet]}, Time: c.now()}
 	for _, text := range commands {
 		if text == "|" {
 			t.More = true
@@ -127,9 +129,13 @@ func (c *fakeCluster) write(tablet int, commands ...string) history.Transaction 
 		}
 		t.Commands = append(t.Commands, command)
 	}
-	c.feed = append(c.feed, t)
+	for c.feed = append(c.feed, t); len(c.written) < len(c.feed); {
+		c.written = append(c.written, time.Now().UnixMilli())
+	}
 	return t
 }
+
+func (c *fakeCluster) now() int64 { return time.Now().Add(c.skew).UnixMilli() }
 
 func (c *fakeCluster) locked(change func()) {
 	c.mu.Lock()
@@ -137,34 +143,33 @@ func (c *fakeCluster) locked(change func()) {
 	change()
 }
 
-// cursorAt returns the cursor after some elements of the feed.
-func (c *fakeCluster) cursorAt(n int) string {
-	cursor := history.Cursor{History: 1, Tablets: []history.Position{{Tablet: 0}, {Tablet: upperTablet}}}
-	for _, t := range c.feed[:n] {
-		cursor.Tablets[t.Position.Tablet/upperTablet] = t.Position
-		if cursor.Inside = (history.Inside{Position: t.Position, Time: t.Time, Pieces: cursor.Inside.Pieces + 1}); !t.More {
-			cursor.Inside = history.Inside{}
-		}
+// pass moves a cursor behind an element of the feed.
+func pass(cursor *history.Cursor, t history.Transaction) {
+	cursor.Tablets[t.Position.Tablet/upperTablet] = t.Position
+	if cursor.Inside = (history.Inside{Position: t.Position, Time: t.Time, Pieces: cursor.Inside.Pieces + 1}); !t.More {
+		cursor.Inside = history.Inside{}
 	}
-	return cursor.String()
 }
 
-func (c *fakeCluster) changes(cursor string) []byte {
+func (c *fakeCluster) changes(text string) []byte {
+	cursor, _ := history.ParseCursor(text)
 	n := 0
-	for c.cursorAt(n) != cursor {
+	for n < len(c.feed) && cursor.Has(c.feed[n].Position) && c.feed[n].Position != cursor.Inside.Position {
 		n++
 	}
+	n += int(cursor.Inside.Pieces)
 	if n < c.trimmed {
 		return []byte("-GAP the changes are trimmed\r\n")
 	}
-	r := history.Reply{Until: time.Now().UnixMilli() - feedDelay}
-	for more := false; n < len(c.feed) && c.feed[n].Time <= r.Until && !more; n++ {
+	r := history.Reply{Until: c.now() - feedDelay}
+	for more := false; n < len(c.feed) && c.written[n] <= time.Now().UnixMilli()-feedDelay && !more; n++ {
 		r.Transactions, more = append(r.Transactions, c.feed[n]), c.feed[n].More
+		pass(&cursor, c.feed[n])
 	}
 	if n < len(c.feed) {
 		r.Until = min(r.Until, c.feed[n].Time-1)
 	}
-	r.Cursor = c.cursorAt(n)
+	r.Cursor = cursor.String()
 	return r.Append(nil)
 }
 
@@ -189,8 +194,11 @@ func (c *fakeCluster) answer(args []string) []byte {
 		return tree(map[string]any{"settings": map[string]string{"history": "1h"}})
 	case name == "QUORD.BACKUP CUT":
 		c.cut = maps.Clone(c.keys)
-		now, nodes := time.Now().UnixMilli(), []string{"node"}
-		return tree(admin.Cut{Cursor: c.cursorAt(len(c.feed)), Tablets: []admin.CutTablet{
+		c.index[0]++ // a cut is an entry in each log, which the feed does not show
+		c.index[1]++
+		cursor := history.Cursor{History: 1, Tablets: []history.Position{{Index: c.index[0]}, {Tablet: upperTablet, Index: c.index[1]}}}
+		now, nodes := c.now(), []string{"node"}
+		return tree(admin.Cut{Cursor: cursor.String(), Tablets: []admin.CutTablet{
 			{Slots: [2]int{0, upperTablet - 1}, TimeMillis: now, Nodes: nodes}, {Slots: [2]int{upperTablet, 16383}, TimeMillis: now, Nodes: nodes},
 		}})
 	case name == "QUORD.BACKUP READ":

@@ -12,7 +12,7 @@
 //
 // A name has the number of the file, the time up to which it completes the feed (milliseconds since 1970), and the run of Follow that has
 // written it. It ends with .more.changes if its last transaction goes on in the next file. Runs never share a name, so a late write of a killed
-// run destroys nothing: it begins a branch, and readers take the branch with the latest time.
+// run destroys nothing: it begins a branch, and readers take the branch whose cursor has come furthest.
 //
 // The first line of a file is never encrypted, and names no keys:
 //

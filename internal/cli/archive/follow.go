@@ -122,9 +122,11 @@ func (f *follower) resume(ctx context.Context) error {
 	}
 	f.files.begin(l.To, l.header)
 	fmt.Fprintf(f.Log, "quord: %s continues after %s\n", s.Path(), show(last.until))
-	p, err := s.begin(ctx, s.chains[0].files, func(*base) bool { return true })
+	p, err := s.begin(ctx, s.chains[0].files, anyBase)
 	if p != nil {
-		f.backups.due = p.Backup().Time.Add(f.Every)
+		if taken := p.Backup().Time; time.Until(taken) < setBack*time.Millisecond { // otherwise its clock was ahead, and a backup is due
+			f.backups.due = taken.Add(f.Every)
+		}
 		f.watch.setBased(true)
 	}
 	if isLost(err) { // the next backup is taken at once

@@ -73,7 +73,7 @@ func (q *Query) files(chains []chain, log io.Writer) (all []file) {
 	before := int64(0) // the time of the previous file
 	for n, c := range slices.Backward(chains) {
 		for i, f := range c.files {
-			if (q.Since.IsZero() || f.until >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || before <= q.Until.UnixMilli()+slack) {
+			if (q.Since.IsZero() || max(before, f.until) >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || min(before, f.until) <= q.Until.UnixMilli()+slack) {
 				if all = append(all, f); i == 0 && n < len(chains)-1 {
 					fmt.Fprintf(log, "quord: changes between %s and %s are missing\n", show(before), show(f.until))
 				}
@@ -90,7 +90,7 @@ func (a *Archive) Changes(ctx context.Context, q Query, p backup.Progress, yield
 	if err != nil {
 		return false, err
 	}
-	chains, err := a.chains(ctx, files)
+	chains, err := a.chains(ctx, new(order), files)
 	if err != nil {
 		return false, err
 	}

@@ -33,6 +33,8 @@ type Plan struct {
 	// The replay ends before the first transaction after limit, or before the one at a position.
 	limit  int64
 	before *history.Position
+	// reach is the cursor of the latest moment: that of the last file, or that of the backup if it has all of that.
+	reach history.Cursor
 }
 
 // Backup returns the backup at which the replay begins.
@@ -65,9 +67,13 @@ func (a *Archive) Plan(ctx context.Context, m Moment, log io.Writer) (p *Plan, e
 }
 
 // begin returns a plan for some files with the latest backup that fits and belongs to them, or nil.
-func (s *survey) begin(ctx context.Context, files []file, fits func(*base) bool) (*Plan, error) {
+func (s *survey) begin(ctx context.Context, files []file, fits func(*base) (bool, error)) (*Plan, error) {
 	for _, b := range s.bases {
-		if !fits(&b) {
+		ok, err := fits(&b)
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
 			continue
 		}
 		i, err := s.start(ctx, files, &b)
@@ -81,24 +87,34 @@ func (s *survey) begin(ctx context.Context, files []file, fits func(*base) bool)
 	return nil, nil //nolint:nilnil // the caller knows why
 }
 
+func anyBase(*base) (bool, error) { return true, nil }
+
 func (s *survey) planAt(ctx context.Context, at int64) (*Plan, error) {
+	ends, err := s.ends(at)
+	if err != nil {
+		return nil, err
+	}
 	why := "it lies after the end of the archive; --at latest restores that"
-	for _, c := range s.chains {
-		end := reaching(c.files, at, true)
-		if end < 0 {
+	for _, e := range ends {
+		p, err := s.begin(ctx, s.chains[e.chain].files[:e.file+1], func(b *base) (bool, error) {
+			if b.time > at {
+				return false, nil
+			}
+			after, err := s.isAfter(ctx, b, e, at)
+			return !after, err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if p == nil {
+			why = "it lies in a gap of the archive"
 			continue
 		}
-		p, err := s.begin(ctx, c.files[:end+1], func(b *base) bool { return b.time <= at })
-		if p != nil && slices.ContainsFunc(p.files, func(f file) bool { return f.until > c.files[end].until+setBack }) {
-			return nil, fmt.Errorf("%s cannot be found, because the clocks were set back since the backup: want a position of `quord changes`, or latest", show(at))
+		if slices.ContainsFunc(whole(p.files[:len(p.files)-1]), func(f file) bool { return f.until >= at }) {
+			return nil, ambiguous(at, "the clocks were set back since the backup")
 		}
-		if p != nil {
-			p.Time, p.limit = time.UnixMilli(at), at
-		}
-		if p != nil || err != nil {
-			return p, err
-		}
-		why = "it lies in a gap of the archive"
+		p.Time, p.limit = time.UnixMilli(at), at
+		return p, nil
 	}
 	if n := len(s.bases); n > 0 && at < s.bases[n-1].time {
 		why = "it lies before the earliest backup"
@@ -108,28 +124,92 @@ func (s *survey) planAt(ctx context.Context, at int64) (*Plan, error) {
 
 // planLatest never returns an earlier moment than that of the last file, because the user would not expect to lose more.
 func (s *survey) planLatest(ctx context.Context) (*Plan, error) {
+	b, err := s.sinceLastFile(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, doubt := range s.doubts {
+		s.warn(doubt)
+	}
+	if b != nil {
+		return &Plan{Time: time.UnixMilli(b.time), archive: s.Archive, base: *b, reach: b.cursor}, nil
+	}
 	var files []file
 	if len(s.chains) > 0 {
 		files = whole(s.chains[0].files)
 	}
-	if len(s.bases) > 0 && (len(s.chains) == 0 || s.bases[0].earliest > s.chains[0].last().until) { // a backup since the last file
-		return &Plan{Time: time.UnixMilli(s.bases[0].time), archive: s.Archive, base: s.bases[0]}, nil
-	}
-	p, err := s.begin(ctx, files, func(*base) bool { return true })
+	p, err := s.begin(ctx, files, anyBase)
 	if err != nil {
 		return nil, err
 	}
 	if p == nil {
 		return nil, s.refusal(ctx, "the latest changes cannot be restored: no complete backup leads to them")
 	}
-	p.Time = time.UnixMilli(max(files[len(files)-1].until, p.base.time))
+	last, err := s.tip(ctx, files)
+	if isLost(err) {
+		err = lostAfter(err, lastBefore(files), p.base.time)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if p.Time, p.reach = time.UnixMilli(p.base.timeAfter(last)), last.to; has(&p.base.cursor, &last.to) {
+		p.reach = p.base.cursor
+	}
 	return p, nil
+}
+
+// lastBefore returns the time of the last whole file before the last one, or 0.
+func lastBefore(files []file) int64 {
+	if files = whole(files[:len(files)-1]); len(files) > 0 {
+		return files[len(files)-1].until
+	}
+	return 0
+}
+
+// sinceLastFile returns the latest backup if it was taken after the last file, or nil.
+func (s *survey) sinceLastFile(ctx context.Context) (*base, error) {
+	if len(s.bases) == 0 {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	if len(s.chains) == 0 {
+		return &s.bases[0], nil
+	}
+	files := s.chains[0].files
+	l, lost := s.tip(ctx, files)
+	err := lost
+	for ; isLost(err) && len(files) > 1; l, err = s.tip(ctx, files) {
+		files = files[:len(files)-1]
+	}
+	if err != nil {
+		return nil, err
+	}
+	last := s.endOf(l)
+	last.time = s.chains[0].last().until
+	seen := map[history.ID]bool{}
+	for i := range s.bases {
+		b := &s.bases[i]
+		if seen[b.cursor.History] {
+			continue
+		}
+		seen[b.cursor.History] = true
+		later := has(&b.cursor, last.cursor) && b.earliest > last.time
+		if b.cursor.History != last.cursor.History {
+			later = s.isLater(end{b.Path(), &b.cursor, b.earliest}, last)
+		}
+		if later && lost != nil {
+			s.doubt("only its time tells that %s is later than %v", b.Path(), lost)
+		}
+		if later {
+			return b, nil
+		}
+	}
+	return nil, nil //nolint:nilnil // there is none
 }
 
 // planBefore depends on no clock.
 func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, error) {
-	for _, c := range s.chains {
-		i, err := s.search(ctx, c.files, at)
+	for chain, c := range s.chains {
+		i, err := s.bisect(ctx, c.files, func(l *loaded) bool { return l.to.Has(at) })
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +224,13 @@ func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, er
 		if n < 0 {
 			continue
 		}
-		p, err := s.begin(ctx, c.files[:i+1], func(b *base) bool { return s.endsBefore(b, l, n) })
+		p, err := s.begin(ctx, c.files[:i+1], func(b *base) (bool, error) {
+			if slices.ContainsFunc(l.transactions[n:], func(t history.Transaction) bool { return b.cursor.Has(t.Position) }) {
+				return false, nil
+			}
+			after, err := s.isAfter(ctx, b, place{chain, i}, -1)
+			return !after, err
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -157,61 +243,39 @@ func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, er
 	return nil, s.refusal(ctx, fmt.Sprintf("the archive has no change at the position %v; `quord changes` lists them", at))
 }
 
-// endsBefore reports whether a backup has nothing from a transaction of a file on.
-func (s *survey) endsBefore(b *base, l *loaded, transaction int) bool {
-	to, err := s.cursor(l, l.To)
-	to.Inside = history.Inside{}
-	return err == nil && covers(&to, &b.cursor) &&
-		!slices.ContainsFunc(l.transactions[transaction:], func(t history.Transaction) bool { return b.cursor.Has(t.Position) })
-}
-
-// search returns the index of the first file whose end lies behind a position, or the number of files.
-func (s *survey) search(ctx context.Context, files []file, at history.Position) (int, error) {
-	low, high := 0, len(files)
-	for low < high {
-		i := (low + high) / 2
-		l, err := s.load(ctx, files[i], onlyHeader)
-		for ; isLost(err) && i > low; l, err = s.load(ctx, files[i], onlyHeader) { // the moment may not need it
-			i--
-		}
-		if isLost(err) {
-			low = (low+high)/2 + 1
-			continue
-		}
-		if err != nil {
-			return 0, err
-		}
-		to, err := s.cursor(l, l.To)
-		if err != nil {
-			return 0, err
-		}
-		if to.Has(at) {
-			high = i
-		} else {
-			low = (low+high)/2 + 1
-		}
-	}
-	return low, nil
-}
-
 // each calls visit for each file, with those of its transactions that the backup lacks and that lie before the moment.
 func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
-	good := int64(0) // the end of the last whole file
+	good := int64(0)             // the end of the last whole file
+	var end *history.Transaction // the first one after the moment
 	for l, err := range p.archive.read(ctx, nil, p.files, allEntries) {
 		if isLost(err) {
-			return lostAfter(err, good, p.base.time)
+			return unless(end != nil, lostAfter(err, good, p.base.time))
 		}
 		if err != nil {
 			return err
 		}
-		l.transactions = slices.DeleteFunc(l.transactions, func(t history.Transaction) bool { return p.base.cursor.Has(t.Position) })
-		end := slices.IndexFunc(l.transactions, func(t history.Transaction) bool {
-			return t.Time > p.limit || p.before != nil && t.Position == *p.before
-		})
-		if end >= 0 {
-			l.transactions = l.transactions[:end]
+		all, ended := l.transactions, end != nil
+		l.transactions = all[:0]
+		for _, t := range all {
+			switch {
+			case p.base.cursor.Has(t.Position):
+				if t.Time-setBack > p.limit {
+					return ambiguous(p.limit, fmt.Sprintf("the backup has the change %v of %s", t.Position, show(t.Time)))
+				}
+			case end != nil:
+				if p.before == nil && t.Time <= p.limit && t.Time < end.Time-setBack {
+					return ambiguous(p.limit, fmt.Sprintf("the change %v of %s follows one of %s", t.Position, show(t.Time), show(end.Time)))
+				}
+			case t.Time > p.limit || p.before != nil && t.Position == *p.before:
+				end = new(t)
+			default:
+				l.transactions = append(l.transactions, t)
+			}
 		}
-		if err := visit(l); err != nil || end >= 0 {
+		if ended {
+			continue
+		}
+		if err := visit(l); err != nil {
 			return err
 		}
 		if !l.more {

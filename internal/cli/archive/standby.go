@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -33,8 +33,10 @@ const (
 	pollEvery = 500 * time.Millisecond
 	// maxChanged is the number of changed keys from which a standby compares all keys instead.
 	maxChanged = 1 << 20
-	// overtaken is how far another branch must be ahead, in milliseconds, for a standby to give up its own.
+	// overtaken is the silence of its own branch, or the lead of another one, in milliseconds, at which a standby looks at the others.
 	overtaken = 30_000
+	// stale is the age at which the last moment of a standby shows that the follower lags or has ended.
+	stale = idleEvery + 2*time.Second
 )
 
 // errCutOff means that the archive goes on, but not after the last file of a standby.
@@ -102,6 +104,7 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 // finish copies the rest.
 func (s *standby) finish(ctx context.Context) (time.Time, error) {
 	s.Show("copying the rest")
+	s.heard = time.Time{} // whatever is the latest moment now, the target gets it
 	unread := s.advance(ctx)
 	if s.partial {
 		return time.Time{}, fmt.Errorf("%w\nthe target is not one moment: repeat the command", unread)
@@ -111,6 +114,10 @@ func (s *standby) finish(ctx context.Context) (time.Time, error) {
 	}
 	if unread != nil {
 		unread = fmt.Errorf("%w\nthe target has the moment %s, and the archive may have later ones", unread, show(s.time))
+	}
+	if age := time.Since(time.UnixMilli(s.time)); age.Abs() > stale {
+		fmt.Fprintf(s.Log, "quord: warning: the target has the moment %s, but it is %s: `quord backup --follow` lags or has ended, or a clock is wrong. "+
+			"Unless the writers were paused before that moment, acknowledged writes are missing\n", show(s.time), show(time.Now().UnixMilli()))
 	}
 	return time.UnixMilli(s.time), unread
 }
@@ -166,9 +173,9 @@ func (s *standby) replay(l *loaded) error {
 			s.note(c.Database, keysOf(c))
 		}
 	}
-	s.last, s.partial, s.heard = &loaded{file: l.file, header: l.header}, l.more, time.Now()
+	s.last, s.partial, s.heard = &loaded{file: l.file, header: l.header, to: l.to}, l.more, time.Now()
 	if !l.more {
-		s.time = max(l.until, s.base.time)
+		s.time = s.base.timeAfter(l)
 	}
 	return nil
 }
@@ -188,32 +195,80 @@ func (s *standby) note(database uint8, keys [][]byte) {
 	s.count += len(s.changed[database])
 }
 
-// advance brings the store to the end of the archive. If no files lead there, it begins again with a later backup, once there is one.
+// advance brings the store to the end of the archive. If no files lead there, it begins again with another branch, or with a later backup once
+// there is one.
 func (s *standby) advance(ctx context.Context) error {
-	err := s.broken
-	if err == nil {
-		err = s.readOn(ctx)
-	}
-	if err == nil && time.Since(s.heard) > overtaken*time.Millisecond { // a branch with lower numbers may go on
-		s.heard = time.Now()
-		if p, err := s.Plan(ctx, Moment{}, io.Discard); err == nil && p.Time.UnixMilli() > s.time+overtaken {
-			return s.load(ctx, p)
-		}
-	}
-	if s.broken == nil && !isLost(err) && !errors.Is(err, errCutOff) {
+	looks := time.Since(s.heard) > overtaken*time.Millisecond
+	err := s.readOn(ctx)
+	if !s.isStuck(err) && !errors.Is(err, errCutOff) && (err != nil || !looks) {
 		return err
 	}
+	s.heard = time.Now()
 	p, unplanned := s.Plan(ctx, Moment{}, s.Log)
-	// Another branch leads past a gap, but only a later backup past a file that cannot be replayed.
-	if unplanned != nil || p.Time.UnixMilli() <= s.time || p.base.time <= s.time && !errors.Is(err, errCutOff) {
+	if err == nil && unplanned == nil && s.lacks(p) { // its own branch may have gone on meanwhile
+		if err = s.readOn(ctx); err != nil && !s.isStuck(err) && !errors.Is(err, errCutOff) {
+			return err
+		}
+	}
+	switch {
+	case unplanned != nil && err == nil:
+		return fmt.Errorf("look for later changes: %w", unplanned)
+	case unplanned != nil, s.isStuck(err) && (s.exceeds(p) || !s.isPassedBy(p)):
 		return fmt.Errorf("%w\nthe standby waits for the next backup", err)
+	case s.isStuck(err):
+	case s.exceeds(p) && s.lacks(p):
+		return fmt.Errorf("the standby and the latest moment of the archive, %s, each have changes that the other lacks", show(p.Time.UnixMilli()))
+	case s.exceeds(p):
+		return err
+	case !s.lacks(p) && !s.partial && p.Time.UnixMilli() <= s.time+overtaken:
+		return nil
+	case err == nil:
+		err = fmt.Errorf("the archive goes on elsewhere after %s", show(s.time))
 	}
 	fmt.Fprintf(s.Log, "quord: %v: the standby begins again with %s\n", err, p.Backup().Path())
 	return s.load(ctx, p)
 }
 
+// isStuck reports whether an error of readOn is that of a file which cannot be replayed.
+func (s *standby) isStuck(err error) bool { return s.broken != nil || isLost(err) }
+
+// lacks reports whether the latest plan may have changes that the store has not. Of another history, it is the later one.
+func (s *standby) lacks(p *Plan) bool {
+	if p.reach.History != s.base.cursor.History || p.reach.History == 0 {
+		return p.base.Name != s.base.Name
+	}
+	return slices.ContainsFunc(p.reach.Tablets, func(at history.Position) bool {
+		return !s.base.cursor.Has(at) && (s.last == nil || !s.last.to.Has(at))
+	})
+}
+
+// exceeds reports whether the store may have changes that the latest plan has not, so that this would set it back.
+func (s *standby) exceeds(p *Plan) bool {
+	own := s.base.cursor.Tablets
+	if s.last != nil {
+		own = slices.Concat(own, s.last.to.Tablets)
+	}
+	return p.reach.History == s.base.cursor.History && p.reach.History != 0 &&
+		slices.ContainsFunc(own, func(at history.Position) bool { return !p.reach.Has(at) && !p.base.cursor.Has(at) })
+}
+
+// isPassedBy reports whether a plan needs no file that follows the last one directly. Only a later backup leads past a file that cannot be
+// replayed.
+func (s *standby) isPassedBy(p *Plan) bool {
+	switch {
+	case p.base.Name == s.base.Name:
+		return false
+	case s.last == nil || p.reach.History != s.last.to.History:
+		return true
+	}
+	return has(&p.base.cursor, &s.last.to) && !slices.ContainsFunc(p.files, func(f file) bool { return f.run == s.last.run && f.number == s.last.number+1 })
+}
+
 // readOn replays the files after the last one.
 func (s *standby) readOn(ctx context.Context) error {
+	if s.broken != nil {
+		return s.broken
+	}
 	files, err := s.following(ctx)
 	if err != nil || len(files) == 0 {
 		return err
@@ -273,9 +328,9 @@ func (s *standby) following(ctx context.Context) (next []file, err error) {
 	return next, nil
 }
 
-// unless returns an error, or nil if there is work to do before it matters.
-func unless(work bool, err error) error {
-	if work {
+// unless returns an error, or nil if it does not matter yet.
+func unless(harmless bool, err error) error {
+	if harmless {
 		return nil
 	}
 	return err
@@ -284,7 +339,10 @@ func unless(work bool, err error) error {
 // afterBackup is following for a backup that was later than all files.
 func (s *standby) afterBackup(ctx context.Context) ([]file, error) {
 	survey, err := s.survey(ctx, s.Log)
-	if err != nil || len(survey.chains) == 0 || survey.chains[0].last().until < s.base.earliest {
+	if err != nil || len(survey.chains) == 0 {
+		return nil, err
+	}
+	if b, err := survey.sinceLastFile(ctx); err != nil || b != nil && b.Name == s.base.Name {
 		return nil, err
 	}
 	files := whole(survey.chains[0].files)
