@@ -2,12 +2,15 @@ package core_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -47,6 +50,42 @@ func TestLowDiskHandsLeadershipAway(t *testing.T) {
 	}
 	setDiskFree(n, 2*testMinFree)
 	w.until(20*time.Second, "the return of leadership with free space", func() bool { return leads(n) == before })
+}
+
+// While the disk of one replica is almost full, even a follower's, all replicas keep only the latest changes for readers.
+func TestALowDiskTrimsHistory(t *testing.T) {
+	w := newLowRing(t, 8)
+	w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{registry.HistoryParameter: "3600000"}}})
+	keep := func(what string, bound uint64, least, most int64) {
+		t.Helper()
+		w.until(20*time.Second, what, func() bool {
+			return !slices.ContainsFunc(w.nodes, func(n *sim.Machine) bool {
+				h := tablet.HistoryOf(n.Core().Replica(0))
+				return h.Bytes != bound || h.Size() < least || h.Size() > most
+			})
+		})
+	}
+	write := func() {
+		for range 8 {
+			w.must(w.nodes[0], "SET", key(0), strings.Repeat("v", backlog.LowBytes/4))
+		}
+	}
+	keep("the beginning of history", backlog.MaxBytes, 0, 0)
+	id := tablet.HistoryOf(w.nodes[0].Core().Replica(0)).ID
+	write()
+	keep("all changes", backlog.MaxBytes, 2*backlog.LowBytes, backlog.MaxBytes)
+	low := w.Follower(0)
+	setDiskFree(low, testMinFree-1)
+	keep("the trimming of an idle tablet", backlog.LowBytes, 1, backlog.LowBytes)
+	write()
+	keep("the trimming of later changes", backlog.LowBytes, 1, backlog.LowBytes)
+	setDiskFree(low, 2*testMinFree)
+	keep("the usual bound", backlog.MaxBytes, 1, backlog.LowBytes)
+	write()
+	keep("all later changes", backlog.MaxBytes, 2*backlog.LowBytes, backlog.MaxBytes)
+	if got := tablet.HistoryOf(low.Core().Replica(0)).ID; got != id {
+		t.Errorf("the history %d has become %d, which ends all cursors", id, got)
+	}
 }
 
 // If every disk is low, writes are refused at once with the reason. Reads and writes that free space succeed.

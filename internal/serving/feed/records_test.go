@@ -121,6 +121,24 @@ var rare = []string{
 	"geoadd p 13 38 m", "georadiusbymember p m 1 km store q", "georadius p 13 38 1 km store q", "_function flush",
 }
 
+// A write that is in the log twice, because its node has sent it again, is recorded once.
+func TestARetryLeavesNoRecord(t *testing.T) {
+	s := newSource(t, slot.All)
+	id := statemachine.RequestID{Boot: 2, Number: 1, Low: 1}
+	for range 2 {
+		s.Index++
+		r, err := s.Applier.Apply(s.Index, &statemachine.Entry{
+			Kind: statemachine.Write, ID: id, Time: s.now, MaxValue: 1 << 20, Commands: []request.Command{line("rpush l a")},
+		}, true)
+		if must(t, errors.Join(err, s.Flush())); len(r.Replies) != 1 || string(r.Replies[0]) != ":1\r\n" {
+			t.Fatalf("the replies are %q", r.Replies)
+		}
+	}
+	if got := s.replay(mirror.New(slot.All)); len(got) != 1 {
+		t.Errorf("a write and its retry are recorded as %q", got)
+	}
+}
+
 // A reader replays in RESP2 what only RESP3 accepts.
 func TestRecordsNeedNoProtocol(t *testing.T) {
 	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
