@@ -50,6 +50,9 @@ func Choose(ctx context.Context, from bucket.Bucket, keys Identities, log io.Wri
 	for _, why := range skipped {
 		fmt.Fprintf(log, "quord: %s, so it is not used\n", why)
 	}
+	if b := whole[0]; time.Until(b.Time) > time.Minute {
+		fmt.Fprintf(log, "quord: %s is dated in the future, so a clock is or was wrong. A newer backup may have an earlier name: name its folder\n", b.Path())
+	}
 	return whole[0], nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/bucket"
 )
@@ -48,6 +49,20 @@ func TestARestoreDoesNotGuess(t *testing.T) {
 		}
 		if (err != nil) != (c.chosen < 0) || err == nil && b.Name != all[c.chosen].Name || !strings.Contains(said.String(), c.says) {
 			t.Errorf("%s: %v, %q; want backup %d and %q", c.backups, b, said.String(), c.chosen, c.says)
+		}
+	}
+}
+
+func TestABackupFromTheFutureIsNotChosenSilently(t *testing.T) {
+	for _, ahead := range []time.Duration{-time.Hour, time.Hour} {
+		dir := bucket.Dir(t.TempDir())
+		b := newBackup(dir, 0, ownCluster)
+		b.Time = time.Now().Add(ahead)
+		must(t, writeFiles(b, nil, listPart("k", 0, true, "v")))
+		var said strings.Builder
+		_, err := Choose(t.Context(), dir, nil, &said)
+		if err != nil || strings.Contains(said.String(), "dated in the future") != (ahead > 0) {
+			t.Errorf("%v ahead: %v, %q", ahead, err, &said)
 		}
 	}
 }
