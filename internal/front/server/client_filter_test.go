@@ -41,6 +41,9 @@ func TestFiltersOfClients(t *testing.T) {
 		} {
 			c.wantPrefix("(error) ERR "+want, strings.Fields("CLIENT KILL "+filter)...)
 		}
+		if info := worker.do("CLIENT", "INFO"); !strings.Contains(info, " age=60 idle=0 ") {
+			t.Errorf("a client is idle while its command runs: %s", info)
+		}
 		c.want("(integer) 1", "CLIENT", "KILL", "IP", "10.0.0.1")
 		worker.closed()
 	})
