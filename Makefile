@@ -21,7 +21,7 @@ ARGS ?=
 TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
-SOAK_BESIDE := worlds power arm64 amd64v3 sim footprint cross
+SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := overload repeat
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
@@ -72,7 +72,7 @@ run: build ## starts a ring of three on loopback (more: make run ARGS='--nodes 5
 	@exec bin/quord dev $(ARGS)
 
 .PHONY: test
-test: packages stages ## the checks that every change must pass, with fixed seeds; about 20 minutes
+test: packages stages ## the checks that every change must pass, with fixed seeds; about 25 minutes on two cores
 	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
 
 .PHONY: soak
@@ -115,16 +115,22 @@ unit: ## unit tests of the packages without goroutines; fuzz targets run their c
 
 CALM := ./internal/storage/store/...
 
-.PHONY: race race-live race-calm
-race: race-live race-calm ## unit tests of the packages with goroutines, under the race detector
+.PHONY: race race-live race-calm race-long
+race: race-live race-calm race-long ## unit tests of the packages with goroutines, under the race detector
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
 race-live:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
 
+# These take a minute each under the race detector. `make test` runs them without it, and `make soak` with it.
+LONG_RACES := TestKeysThatAreReadStay|TestSpaceReturns|TestTheNextOpenMendsADamagedTable|TestDamagedTableCanBeWrittenOver
+
 race-calm:
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' ./internal/core
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m $(CALM)
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' -skip '^($(LONG_RACES))$$' ./internal/core
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -skip '^($(LONG_RACES))$$' $(CALM)
+
+race-long:
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run '^($(LONG_RACES))$$' ./internal/core $(CALM)
 
 # Without cgo Pebble takes its memory from the Go heap: another allocator, another program.
 .PHONY: purego
