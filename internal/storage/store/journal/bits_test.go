@@ -11,30 +11,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
 // With any flipped bit, either all durable records are replayed or Open reports the damage. The last sync is the
 // exception that the package comment describes.
 func TestFlippedBits(t *testing.T) {
-	mem := vfs.NewMem()
-	j, err := fresh(mem)
-	if err != nil {
-		t.Fatal(err)
-	}
 	const durable = 60
-	for range durable {
-		if err := j.Sync(add(j)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := j.Sync(add(j)); err != nil { // proves that the others were durable
-		t.Fatal(err)
-	}
-	if err := j.Close(); err != nil {
-		t.Fatal(err)
-	}
+	mem := synced(t, durable+1) // the last record proves that the others were durable
 	names, err := mem.List("journal")
 	if err != nil || len(names) < 5 {
 		t.Fatalf("%v, %v: too few files for this test", names, err)
@@ -73,19 +57,7 @@ func TestFlippedBits(t *testing.T) {
 
 // Damage in a file whose records are all released does not prevent the replay of later records.
 func TestDamageInWhatWasReleased(t *testing.T) {
-	mem := vfs.NewMem()
-	j, err := fresh(mem)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 60 {
-		if err := j.Sync(add(j)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := j.Close(); err != nil {
-		t.Fatal(err)
-	}
+	mem := synced(t, 60)
 	const after = 40
 	names := files(t, mem)
 	opened := 0

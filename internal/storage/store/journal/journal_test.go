@@ -35,6 +35,25 @@ func fresh(fs vfs.FS) (*journal.Journal, error) {
 	return j, err
 }
 
+// synced returns a file system with a closed journal of n records, each of which had a sync of its own.
+func synced(t *testing.T, n int) *vfs.MemFS {
+	t.Helper()
+	mem := vfs.NewMem()
+	j, err := fresh(mem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range n {
+		if err := j.Sync(add(j)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := j.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return mem
+}
+
 // read opens the journal, checks the replayed records, and returns the number of the last one.
 func read(fs vfs.FS, after uint64) (j *journal.Journal, last uint64, err error) {
 	last = after
@@ -135,19 +154,7 @@ func TestCrashes(t *testing.T) {
 
 // Open also detects a missing file with durable records.
 func TestMissingFiles(t *testing.T) {
-	mem := vfs.NewMem()
-	j, err := fresh(mem)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 60 {
-		if err := j.Sync(add(j)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := j.Close(); err != nil {
-		t.Fatal(err)
-	}
+	mem := synced(t, 60)
 	names := files(t, mem)
 	for _, name := range names[:len(names)-1] { // no record proves the existence of the last one
 		whole := content(t, mem, "journal/"+name)
