@@ -7,8 +7,8 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
-// A keyspace may refuse its writes for as long as its evictions take. If they kept their numbers and their weight, the writes of all other
-// keyspaces would wait in the backlog. So they give both back between their attempts.
+// A keyspace may refuse its writes for as long as its evictions take. If they kept their sequence numbers and their share of the
+// bytes under way (weight), the writes of all other keyspaces would wait in the backlog. So they give both back between their attempts.
 
 // Writes that stood aside may exceed the bounds of the backlog by a little, or a backlog that is never empty would keep them out.
 const maxWithAside, maxBytesWithAside = maxAdmitted + (maxInFlight-maxAdmitted)/2, maxAdmittedBytes + maxWeight
@@ -18,8 +18,8 @@ func (r *Router) delays(req *request.Request) bool {
 	return r.cfg.Delays != nil && r.cfg.Delays(req.Commands)
 }
 
-// asideRetry is the pause between the attempts of a write whose keyspace is still behind, as far as this node knows. Each attempt costs a
-// number and a copy of the write.
+// asideRetry is the pause between the attempts of a write while its keyspace still waits for evictions, as far as this node knows. Each
+// attempt costs a sequence number and a copy of the write.
 const asideRetry = time.Second
 
 // stepAside lets others pass a refused write that waits for evictions. It keeps its number if an attempt may have been executed.
