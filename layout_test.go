@@ -129,11 +129,11 @@ var layout = map[string]struct {
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "backlog collection command copies eval format ident participant record request resp script slot statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
 	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},
-	"internal/serving/copies":       {pure, "command eval ident request resp tablet"},
+	"internal/serving/acks":         {pure, "command eval ident request resp tablet"},
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp slot tablet wire"},
 	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
@@ -147,7 +147,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`admin collection command coordinator copies cut eval eventlog eviction failover family format growth heavy hint hints
+		`acks admin collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints
 		ident kv limits localread longread membership mover pages participant pipeline placement policy pubsub quorum quota record
 		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
 		txn upgrade waits wire witness backlog history`,
@@ -166,15 +166,15 @@ var layout = map[string]struct {
 	"internal/front/topology":  {pure, "resp slot"},
 	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction family fanout format hot input ledger loop operator pipeline policy pubsub record report request resp script secure slot slowmotion socket topology types/stream usage users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
-	"internal/front/console":   {shell, "secure"},
-	"internal/front/web":       {shell, "admin console jsontext rdb report resp server slot usage"},
+	"internal/front/httpd":     {shell, "secure"},
+	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
 	"internal/front/secure":    {shell, "socket"},
 	"internal/front/authority": {shell, "admin registry"},
 
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority config console core eval failover family format hints hot ident jointoken kv ledger
+		`acl admin audit authority config core eval failover family format hints hot httpd ident jointoken kv ledger
 		loop membership mover operator peer pipeline policy pubsub recovery registry request resp ring secure
 		sentinel server slot slowmotion statemachine store topology web wire`,
 	},
@@ -214,7 +214,7 @@ var confined = map[string][]string{
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},
 	"github.com/spf13":                    {"internal/node/config", "cmd/quord", "cmd/quordsim"},
-	"github.com/prometheus/client_golang": {"internal/front/console"},
+	"github.com/prometheus/client_golang": {"internal/front/httpd"},
 }
 
 // maxLines is the length beyond which a file should be split.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node"
 )
 
@@ -70,8 +70,8 @@ func (n *Node) Wait() error {
 }
 
 // build returns the version of this module in the host program, which `quord ring` shows.
-func build() console.Build {
-	b := console.Build{Version: "devel", Commit: "unknown"}
+func build() httpd.Build {
+	b := httpd.Build{Version: "devel", Commit: "unknown"}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, m := range info.Deps {
 			if m.Path == "github.com/quorddb/quord" && m.Replace == nil && m.Version != "(devel)" {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -28,7 +28,7 @@ func openNode(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningN
 		return nil, err
 	}
 	b := thisBuild()
-	n, err := node.OpenSaving(ctx, cfg, console.Build{Version: b.Version, Commit: b.Commit}, log, backup)
+	n, err := node.OpenSaving(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup)
 	if err != nil {
 		return nil, err // not n: a nil *Node is not a nil runningNode
 	}

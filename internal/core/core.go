@@ -21,7 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
-	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/acks"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/heavy"
@@ -158,7 +158,7 @@ type Core struct {
 	long      longread.Reads    // reads that other goroutines evaluate
 	quorums   quorum.Reads      // reads that several replicas answer
 	waits     waits.Waits       // clients that wait for data
-	copies    copies.Writes     // writes that wait for replicas
+	copies    acks.Writes       // writes that wait for replicas
 	txn       transactions      // over several tablets
 	witness   *witness.Witness  // signatures for receipts
 	hints     *hints.Hints      // writes without a leader
@@ -232,7 +232,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.waits = waits.New(host{c})
 	c.txn, c.witness = newTransactions(c), newWitness(c)
 	c.layouts.mover = mover.New(moverHost{c})
-	c.copies = copies.New(c.members, cfg.RequestTimeout)
+	c.copies = acks.New(c.members, cfg.RequestTimeout)
 	c.backups = cut.New(c.self, cfg.Boot, cfg.Store, cutHost{c}, c.out)
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
 	c.long = longread.New(longread.Config{

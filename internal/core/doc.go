@@ -75,7 +75,7 @@
 //   - a write at the leader: Core.serve (serve.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
 //     committed.
 //   - a follower's acknowledgement, for a write that wants more replicas than a majority: Core.handleRaft (receive.go). Then Writes.Release
-//     (serving/copies, copies.go) sends the replies that have waited for it.
+//     (serving/acks, acks.go) sends the replies that have waited for it.
 //   - a request for several tablets: Coordinator.Take (serving/coordinator, coordinator.go). Then batch.fetch (serving/coordinator, batch.go),
 //     batch.prepare (serving/coordinator, commit.go); Applier.prepare (prepared.go) locks the keys.
 //   - a write or a read of a locked key: Participant.Admit (serving/participant, writes.go), Group.awaitUnlock (locks.go). Then it goes on after

@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/acks"
 	"github.com/quorddb/quord/internal/serving/longread"
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/waits"
@@ -34,7 +34,7 @@ func (c *Core) Footprint() []tablet.Usage {
 		{Name: "long reads", Size: c.long.Len(), Limit: longread.Limit},
 		{Name: "quorum reads under way", Size: c.quorums.Len(), Limit: quorum.Limit},
 		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},
-		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: copies.Limit},
+		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: acks.Limit},
 		{Name: "events that wait to be logged", Size: c.log.Len(), Limit: eventlog.Limit},
 		{Name: "snapshots being sent", Size: len(c.transfers.out), Limit: maxOutgoing},
 		{Name: "bytes of one snapshot on their way", Size: flying, Limit: windowBytes},

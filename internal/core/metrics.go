@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/acks"
 	"github.com/quorddb/quord/internal/serving/coordinator"
-	"github.com/quorddb/quord/internal/serving/copies"
 	"github.com/quorddb/quord/internal/serving/limits"
 	"github.com/quorddb/quord/internal/serving/router"
 )
@@ -68,7 +68,7 @@ func (c *Core) Metrics() Metrics {
 		Sequence: c.out.SyncedWrites, Expired: c.expired,
 		Pending: c.router.Pending(), PendingLimit: router.MaxPending, Sent: c.router.Sent(),
 		Sending: len(c.transfers.out), SendingLimit: maxOutgoing,
-		HeldWrites: c.copies.Len(), HeldWritesLimit: copies.Limit, ShortWrites: c.copies.Short(),
+		HeldWrites: c.copies.Len(), HeldWritesLimit: acks.Limit, ShortWrites: c.copies.Short(),
 		Receiving: len(c.transfers.in), ReceivingLimit: maxIncoming,
 		MinFree: c.cfg.MinFree, DiskLow: c.disk.low, DiskFull: c.disk.full, Refused: c.disk.refused, Dropped: c.disk.dropped,
 		Corrupt: len(c.repairs.active), CorruptFound: c.repairs.corruptFound, Diverged: c.repairs.diverged, Repaired: c.repairs.repaired, Scrubs: c.scrub.rounds,

@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/acks"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -60,10 +60,10 @@ type tabletState struct {
 	inSendQueue   bool          // it is in transfers.sendQueue
 	snapshotAfter time.Duration // until then, no snapshot is offered to a lagging replica, because one was declined
 
-	data    tabletData    // its size, if this node leads and there is a limit
-	changes changes       // of its keys, since the last call of takeChanges
-	held    copies.Tablet // those that wait for replicas, if this node leads
-	usage   usage         // by clients, if this node leads
+	data    tabletData  // its size, if this node leads and there is a limit
+	changes changes     // of its keys, since the last call of takeChanges
+	held    acks.Tablet // those that wait for replicas, if this node leads
+	usage   usage       // by clients, if this node leads
 
 	// Damage and its repair.
 	corrupt      *tablet.CorruptReplica         // the stored replica, if it is too damaged to be opened

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
@@ -32,7 +32,7 @@ func (n *Node) openConsole(l listeners) {
 	}
 	cfg := n.consoleConfig()
 	cfg.Pages = n.pages
-	n.console = console.Open(l.http, cfg)
+	n.console = httpd.Open(l.http, cfg)
 	n.spawn(func() { n.pages.Watch(n.ctx) })
 }
 

@@ -7,11 +7,11 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 )
 
 // healthMetrics emits the state of the whole cluster, as `quord status` reports it at this node.
-func (n *Node) healthMetrics(e console.Emitter) {
+func (n *Node) healthMetrics(e httpd.Emitter) {
 	var s admin.Status
 	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { s = c.StatusInfo() }) != nil {
 		return
@@ -50,10 +50,10 @@ func (s *syncTimes) add(took time.Duration) {
 	s.sum += took
 }
 
-func (s *syncTimes) metrics(e console.Emitter) {
+func (s *syncTimes) metrics(e httpd.Emitter) {
 	s.mu.Lock()
 	counts, sum := s.counts, s.sum
 	s.mu.Unlock()
 	e.Histogram("quord_fsync_seconds", "Time to write a batch to the journal and sync it.",
-		console.Histogram{Bounds: syncBounds[:], Counts: counts[:], Sum: sum.Seconds()})
+		httpd.Histogram{Bounds: syncBounds[:], Counts: counts[:], Sum: sum.Seconds()})
 }

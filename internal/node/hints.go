@@ -2,14 +2,14 @@ package node
 
 import (
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/serving/hints"
 )
 
 // HintWaits implements server.Backend.
 func (b *backend) HintWaits(position uint64) bool { return b.node.worker.core.Hints().Waits(position) }
 
-func (n *Node) hintMetrics(e console.Emitter) {
+func (n *Node) hintMetrics(e httpd.Emitter) {
 	var s hints.Stats
 	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { s = c.Hints().Stats() }) != nil {
 		return

@@ -3,7 +3,7 @@ package node
 import (
 	"strconv"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -11,7 +11,7 @@ import (
 const rankedKeys = 3
 
 // hotMetrics emits the metrics of hot keys. They have a key's rank and not its name, because the page is open to all.
-func hotMetrics(e console.Emitter, m *hot.Metrics) {
+func hotMetrics(e httpd.Emitter, m *hot.Metrics) {
 	e.Gauge("quord_hot_keys", "Keys that this node's clients use often. `quord status` names the first ones.", float64(m.Hot))
 	for i := range rankedKeys {
 		var reads, writes int64
@@ -30,7 +30,7 @@ func hotMetrics(e console.Emitter, m *hot.Metrics) {
 }
 
 // keysRead emits the number of keys that reads have looked up in a source.
-func keysRead(e console.Emitter, source string, n uint64) {
+func keysRead(e httpd.Emitter, source string, n uint64) {
 	e.Counter("quord_keys_read_total", "Keys that this node has read for the clients of any node, in its replicas or in copies of hot values.",
 		float64(n), "in", source)
 }

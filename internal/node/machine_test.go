@@ -20,7 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorddb/quord/internal/base/freeport"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -90,7 +90,7 @@ func (m *machine) config(flags ...string) config.Serve {
 }
 
 func (m *machine) open(ctx context.Context, flags ...string) (*Node, error) {
-	return Open(ctx, m.config(flags...), console.Build{Version: "test", Commit: "c0ffee"}, slog.New(slog.NewTextHandler(m.log, nil)))
+	return Open(ctx, m.config(flags...), httpd.Build{Version: "test", Commit: "c0ffee"}, slog.New(slog.NewTextHandler(m.log, nil)))
 }
 
 // start starts a node and waits until it is ready.

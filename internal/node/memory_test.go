@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -42,7 +42,7 @@ func TestTheMachineLimitsAScript(t *testing.T) {
 	cfg := m.config("--init")
 	cfg.Machine = 256 * config.MiB
 	var err error
-	if m.node, err = Open(t.Context(), cfg, console.Build{}, slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
+	if m.node, err = Open(t.Context(), cfg, httpd.Build{}, slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
 		t.Fatal(err)
 	}
 	m.healthy(1)

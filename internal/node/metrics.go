@@ -4,20 +4,20 @@ import (
 	"strconv"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/server"
 )
 
-func (n *Node) consoleConfig() console.Config {
-	return console.Config{
+func (n *Node) consoleConfig() httpd.Config {
+	return httpd.Config{
 		Ready: n.Ready, Serving: n.serving, Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
-		Sources: []console.Source{
+		Sources: []httpd.Source{
 			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.sync.times.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
 		},
 	}
 }
 
-func (n *Node) coreMetrics(e console.Emitter) {
+func (n *Node) coreMetrics(e httpd.Emitter) {
 	var f core.Metrics
 	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { f = c.Metrics() }) != nil {
 		return
@@ -64,7 +64,7 @@ func (n *Node) coreMetrics(e console.Emitter) {
 	e.Counter("quord_synced_writes_total", "Synced writes on this node's disk, over all starts. Several may share an fsync.", float64(f.Sequence))
 }
 
-func keyspaceMetrics(e console.Emitter, f *core.Metrics) {
+func keyspaceMetrics(e httpd.Emitter, f *core.Metrics) {
 	for _, k := range f.Keyspaces {
 		labels := []string{"prefix", k.Keyspace.Prefix, "db", ""}
 		if k.Keyspace.Prefix == "" {
@@ -87,7 +87,7 @@ func gauge(is bool) float64 {
 	return 0
 }
 
-func (n *Node) storeMetrics(e console.Emitter) {
+func (n *Node) storeMetrics(e httpd.Emitter) {
 	m, err := n.store.Metrics()
 	if err != nil {
 		n.log.Warn("the store's figures cannot be read", "error", err)
@@ -106,7 +106,7 @@ func (n *Node) storeMetrics(e console.Emitter) {
 	e.Counter("quord_store_corruptions_total", "Reads that found a damaged table.", float64(m.Corruptions))
 }
 
-func (n *Node) peerMetrics(e console.Emitter) {
+func (n *Node) peerMetrics(e httpd.Emitter) {
 	m := n.net.Metrics()
 	connected := 0
 	for _, p := range m.Peers {
@@ -129,7 +129,7 @@ func (n *Node) peerMetrics(e console.Emitter) {
 	}
 }
 
-func (n *Node) publisherMetrics(e console.Emitter) {
+func (n *Node) publisherMetrics(e httpd.Emitter) {
 	m, dropped := n.publisher.metrics()
 	e.Gauge("quord_pubsub_channels", "Channels with subscribers on this node.", float64(m.Channels))
 	e.Gauge("quord_pubsub_channels_limit", "Limit of quord_pubsub_channels.", float64(m.MaxChannels))
@@ -143,7 +143,7 @@ func (n *Node) publisherMetrics(e console.Emitter) {
 	e.Counter("quord_pubsub_lost_total", "Published messages that did not reach another node.", float64(m.Lost+dropped))
 }
 
-func (n *Node) serverMetrics(e console.Emitter) {
+func (n *Node) serverMetrics(e httpd.Emitter) {
 	s := n.server.Load()
 	if s == nil {
 		return
@@ -196,11 +196,11 @@ var commandBounds = func() (bounds []float64) {
 	return bounds
 }()
 
-func commandMetrics(e console.Emitter, c server.CommandMetrics) {
+func commandMetrics(e httpd.Emitter, c server.CommandMetrics) {
 	for outcome, t := range map[string]server.Tally{"ok": c.OK, "failed": c.Failed} {
 		if t.Calls > 0 {
 			e.Histogram("quord_command_seconds", "Time from reading a command until its reply is ready, by outcome.",
-				console.Histogram{Bounds: commandBounds, Counts: t.Buckets[:], Sum: t.Time.Seconds()}, "command", c.Name, "outcome", outcome)
+				httpd.Histogram{Bounds: commandBounds, Counts: t.Buckets[:], Sum: t.Time.Seconds()}, "command", c.Name, "outcome", outcome)
 		}
 	}
 	if c.Rejected > 0 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 )
 
 // Dashboards and alerts need the latency of commands, and each queue with its limit. If the page cannot be parsed, they
@@ -30,7 +30,7 @@ func TestMetrics(t *testing.T) {
 	c.must("+OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
 
 	w := httptest.NewRecorder()
-	console.Handler(m.node.consoleConfig()).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	httpd.Handler(m.node.consoleConfig()).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	page := w.Body.String()
 	line := regexp.MustCompile(`^(# (HELP|TYPE) \w+ .+|(quord|go|process)_\w+(\{(\w+="[^"]*",?)+\})? [-+.0-9eE]+)\n$`)
 	for l := range strings.Lines(page) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 )
 
 func readFile(t *testing.T, name string) string {
@@ -40,7 +40,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	var page string
 	eventually(t, "the values of a healthy node", func() error {
 		w := httptest.NewRecorder()
-		console.Handler(m.node.consoleConfig()).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+		httpd.Handler(m.node.consoleConfig()).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 		page = w.Body.String()
 		for _, want := range []string{
 			"quord_cluster_healthy 1", "quord_cluster_tablets_leaderless 0", `quord_cluster_nodes{state="up"} 1`, "quord_backup_time_seconds 1.5",

@@ -24,7 +24,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/audit"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
@@ -40,7 +40,7 @@ type Node struct {
 
 	cfg     config.Serve
 	log     *slog.Logger
-	build   console.Build
+	build   httpd.Build
 	started time.Time
 
 	store     *store.Store
@@ -50,7 +50,7 @@ type Node struct {
 	net       *peer.Transport
 	publisher *publisher
 	server    atomic.Pointer[server.Server] // set when the node is a member
-	console   *console.Server
+	console   *httpd.Server
 	pages     *web.Console
 	sentinel  sentinelHost
 	tls       *tlsHost
@@ -71,7 +71,7 @@ type Node struct {
 }
 
 // Open starts a node. It returns when the node is a member of its cluster and serves requests, or when ctx ends.
-func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.Logger) (*Node, error) {
+func Open(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger) (*Node, error) {
 	return OpenSaving(ctx, cfg, build, log, nil)
 }
 
@@ -79,7 +79,7 @@ func Open(ctx context.Context, cfg config.Serve, build console.Build, log *slog.
 type Backup func(ctx context.Context, connect func() net.Conn) error
 
 // OpenSaving is like Open for a node that makes backups, unless backup is nil.
-func OpenSaving(ctx context.Context, cfg config.Serve, build console.Build, log *slog.Logger, backup Backup) (*Node, error) {
+func OpenSaving(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup) (*Node, error) {
 	key, fresh, err := loadKey(cfg.Dir)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/authority"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/node/config"
@@ -143,7 +143,7 @@ func (h *tlsHost) plainClients() admin.PlainClients {
 	}
 }
 
-func (h *tlsHost) metrics(e console.Emitter) {
+func (h *tlsHost) metrics(e httpd.Emitter) {
 	m := h.gate.Metrics()
 	e.Counter("quord_tls_handshakes_total", "Successful TLS handshakes of clients.", float64(m.Handshakes))
 	e.Counter("quord_tls_handshake_failures_total", "Failed TLS handshakes of clients.", float64(m.Failures))
@@ -152,7 +152,7 @@ func (h *tlsHost) metrics(e console.Emitter) {
 	e.Gauge("quord_tls_certificate_expiry_seconds", "End of the node's certificate, since 1970; 0 without one.", float64(max(h.keeper.Expiry().Unix(), 0)))
 }
 
-// metricsLogin returns console.Config.Login. Nobody gets in until the node knows its users.
+// metricsLogin returns httpd.Config.Login. Nobody gets in until the node knows its users.
 func (n *Node) metricsLogin() func(ctx context.Context, user, password string, from net.Addr) bool {
 	if !n.cfg.MetricsAuth {
 		return nil

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 )
 
 // transactionMetrics emits the metrics of transactions over several tablets.
-func transactionMetrics(e console.Emitter, f *core.Metrics) {
+func transactionMetrics(e httpd.Emitter, f *core.Metrics) {
 	s := &f.Coordinator
 	e.Counter("quord_coordinator_commands_total", "Commands, transactions and scripts on several tablets that this node has committed.", float64(s.Commands))
 	e.Counter("quord_coordinator_batches_total", "Batches in which it has committed them.", float64(s.Batches))

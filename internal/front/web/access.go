@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/front/console"
+	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/server"
 )
 
@@ -22,7 +22,7 @@ func (c *Console) admit(r *http.Request) error {
 	switch {
 	case isForeign(r):
 		return &failure{http.StatusForbidden, "only the console's own pages may use this route"}
-	case console.ClientOf(r).NeedsTLS:
+	case httpd.ClientOf(r).NeedsTLS:
 		return &failure{http.StatusForbidden, "this node requires TLS (--require-tls): use https at the same port"}
 	case c.cfg.Server() == nil:
 		return &failure{http.StatusServiceUnavailable, "this node is starting, or waits to be admitted to its cluster"}
@@ -70,7 +70,7 @@ func (c *Console) token(r *http.Request) string {
 // setCookie stores a token in the browser. An empty one deletes it.
 func (c *Console) setCookie(w http.ResponseWriter, r *http.Request, token string) {
 	cookie := &http.Cookie{
-		Name: c.cookieName(), Value: token, Path: "/console/", HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: console.ClientOf(r).Encrypted,
+		Name: c.cookieName(), Value: token, Path: "/console/", HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: httpd.ClientOf(r).Encrypted,
 	}
 	if token == "" {
 		cookie.MaxAge = -1
@@ -82,7 +82,7 @@ func (c *Console) setCookie(w http.ResponseWriter, r *http.Request, token string
 func (c *Console) visitor(r *http.Request) (*server.Visitor, error) {
 	v := c.logins.find(c.token(r))
 	if v == nil {
-		v = c.cfg.Server().Visit(console.ClientOf(r).Addr)
+		v = c.cfg.Server().Visit(httpd.ClientOf(r).Addr)
 	}
 	if v == nil {
 		return nil, errNoLogin
@@ -116,7 +116,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) error {
 	if err := r.ParseForm(); err != nil {
 		return &failure{http.StatusBadRequest, "the form cannot be read: " + err.Error()}
 	}
-	v := c.cfg.Server().VisitAs(r.Context(), r.PostForm.Get("user"), r.PostForm.Get("password"), console.ClientOf(r).Addr)
+	v := c.cfg.Server().VisitAs(r.Context(), r.PostForm.Get("user"), r.PostForm.Get("password"), httpd.ClientOf(r).Addr)
 	if v == nil {
 		return &failure{http.StatusUnauthorized, "the name or the password is wrong, or the user is disabled"}
 	}

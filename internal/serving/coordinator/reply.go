@@ -3,7 +3,7 @@ package coordinator
 import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
-	"github.com/quorddb/quord/internal/serving/copies"
+	"github.com/quorddb/quord/internal/serving/acks"
 )
 
 // repeat answers a request with the replies that an earlier batch has stored.
@@ -29,7 +29,7 @@ func (c *Coordinator) repeat(p *pending) {
 // Commit. It finds that out with an entry without effect behind each of them.
 func (c *Coordinator) reply(p *pending, replies [][]byte) {
 	last := len(replies) - 1
-	if p.copies == 0 || last < 1 || last > len(p.commands) || !copies.WroteAny(p.commands, replies[:last]) {
+	if p.copies == 0 || last < 1 || last > len(p.commands) || !acks.WroteAny(p.commands, replies[:last]) {
 		p.waiter.Ended(request.Done, replies)
 		return
 	}
@@ -41,13 +41,13 @@ func (c *Coordinator) reply(p *pending, replies [][]byte) {
 		r.Copies = p.copies
 		c.send(r, func(k *call) {
 			if _, enough := k.number(); !enough {
-				have = min(have, copies.Have(k.replies))
+				have = min(have, acks.Have(k.replies))
 			}
 			if left--; left > 0 {
 				return
 			}
 			if have < int(p.copies) {
-				replies = append(copies.Short(p.commands, replies[:last], have, p.copies), replies[last])
+				replies = append(acks.Short(p.commands, replies[:last], have, p.copies), replies[last])
 			}
 			p.waiter.Ended(request.Done, replies)
 		})

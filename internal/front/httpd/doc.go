@@ -1,4 +1,4 @@
-// Package console serves the HTTP endpoints of a node: /metrics for Prometheus, /healthz (the process is alive),
+// Package httpd serves the HTTP endpoints of a node: /metrics for Prometheus, /healthz (the process is alive),
 // /readyz (this node has its replicas and can serve requests; the state of other nodes does not matter),
 // /servingz (it also reaches the data now, so a load balancer may send it clients), and
 // /expendable (the cluster tolerates the loss of this node). Package web adds the pages for browsers.
@@ -20,4 +20,4 @@
 // Concurrency: Open starts one goroutine that accepts connections, and net/http starts one for each. A probe uses at
 // most one more goroutine to query the node. Sources and Expendable must be safe for concurrent use. Close waits until
 // all connections have ended or its context ends.
-package console
+package httpd

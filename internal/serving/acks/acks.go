@@ -1,4 +1,4 @@
-// Package copies holds back the replies to writes that need more replicas than a majority.
+// Package acks holds back the replies to writes that need more replicas than a majority.
 //
 // A client may want a write on more replicas than a majority (request.Request.Copies). The leader proposes and applies such a
 // write like any other, and then holds the replies until enough voters have the log on disk up to that write. Every
@@ -6,7 +6,7 @@
 // leading the tablet, the replies say how many replicas have the write. It stands in any case, because a majority has it.
 //
 // Concurrency: One goroutine uses a Writes and its Tablets.
-package copies
+package acks
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package console
+package httpd
 
 import (
 	"context"
@@ -24,7 +24,7 @@ const (
 	idleTimeout       = time.Minute
 )
 
-// Config configures the console.
+// Config configures the server.
 type Config struct {
 	// Ready returns nil if the node serves requests, or the reason why it does not. If it is nil, the node is always
 	// ready. A probe waits for it for at most probeTimeout. It must return when the node stops.
@@ -49,14 +49,14 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Pages is the part of the console for browsers.
+// Pages is the console, for browsers.
 type Pages interface {
 	http.Handler
 	// Close ends the responses that have no end of their own.
 	Close()
 }
 
-// Handler returns the handler for all paths of the console.
+// Handler returns the handler for all paths.
 func Handler(cfg Config) http.Handler {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -119,14 +119,14 @@ func answer(w http.ResponseWriter, code int, text string) {
 	fmt.Fprintln(w, text) // fails only if the client has disconnected
 }
 
-// Server is a running console.
+// Server is a running HTTP server.
 type Server struct {
 	http *http.Server
 	addr net.Addr
 	done chan struct{}
 }
 
-// Open serves the console on l. Close closes l.
+// Open serves HTTP on l. Close closes l.
 func Open(l net.Listener, cfg Config) *Server {
 	log := cfg.Log
 	if log == nil {
