@@ -186,7 +186,11 @@ func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 	}
 	err = r.store(ctx, built.Backup, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: p.Time.UnixMilli(), Changes: built.Changes})
 	if err != nil && m.Before == nil && strings.Contains(err.Error(), "the same command continues it") { // its TIME may mean another moment by then
-		err = fmt.Errorf("%w\ngive it the same moment: --at %q", err, moment.Format(p.Time))
+		advice := fmt.Sprintf("give it the same moment: --at %q", moment.Format(p.Time))
+		if m.Time.IsZero() && !p.HasTime(context.WithoutCancel(ctx)) {
+			advice = "that needs the same moment, which no time names: if the archive has grown meanwhile, give the restore up, and begin again in an empty cluster"
+		}
+		err = fmt.Errorf("%w\n%s", err, advice)
 	}
 	return errors.Join(err, built.Remove())
 }

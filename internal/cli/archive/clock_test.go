@@ -329,3 +329,50 @@ func TestJumpingClocksAndTwoFollowers(t *testing.T) {
 		t.Errorf("only %d times were restored: the test checks too little", restored)
 	}
 }
+
+// A time after the last change gets no later backup whose clocks were behind, although no file shows the writes that this one has.
+func TestALaterBackupWhoseClocksWereBehind(t *testing.T) {
+	for _, skew := range []time.Duration{-day, -time.Minute} {
+		var quietAt time.Time
+		var later *backup.Backup
+		c := inCluster(t, func(c *fakeCluster) {
+			stop := c.follow(FollowOptions{})
+			c.count(2)
+			time.Sleep(2 * time.Minute)
+			quietAt = time.Now()
+			time.Sleep(11 * time.Second)
+			stop()
+			c.setClocks(skew)
+			c.count(2)
+			later = c.backUp()
+		})
+		c.expect(Moment{Time: quietAt}, "0:n=2")
+		c.expect(Moment{}, "0:n=4")
+		_, err := later.Prune(t.Context(), 1, io.Discard)
+		must(t, err)
+		c.refuses(Moment{Time: quietAt}, "only a clock tells", later.Name)
+	}
+}
+
+// An interrupted restore of the latest moment is told to go on at its time only if that has the same changes.
+func TestTheTimeOfTheLatestMoment(t *testing.T) {
+	var last history.Transaction
+	c := inCluster(t, func(c *fakeCluster) {
+		defer c.follow(FollowOptions{})()
+		c.count(2)
+		time.Sleep(2 * time.Second)
+		c.locked(func() { c.skew = 5 * time.Second }) // one tablet is ahead
+		last = c.write(0, "INCR n")
+		c.locked(func() { c.skew = 0 })
+		time.Sleep(15 * time.Second)
+	})
+	for after, want := range map[int64]bool{last.Time - 1: false, last.Time + time.Hour.Milliseconds(): true} {
+		unhide := c.hide(after, after)
+		p, err := c.archive().Plan(t.Context(), Moment{}, io.Discard)
+		must(t, err)
+		if got := p.HasTime(t.Context()); got != want {
+			t.Errorf("with a change at %s, the time %s names the latest moment: %t", show(last.Time), p.Time, got)
+		}
+		unhide()
+	}
+}

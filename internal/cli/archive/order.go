@@ -188,6 +188,17 @@ func (s *survey) isAfter(ctx context.Context, b *base, p place, except int64) (b
 	return false, nil
 }
 
+// mayFollow reports whether only its time tells that a backup was not taken after the end of a chain: it has all changes of the chain, and
+// further entries. These may be just its cut, or writes that no file has.
+func (a *Archive) mayFollow(ctx context.Context, b *base, files []file) (bool, error) {
+	for _, f := range slices.Backward(files) {
+		if l, err := a.load(ctx, f, onlyHeader); !isLost(err) {
+			return err == nil && has(&b.cursor, &l.to) && !has(&l.to, &b.cursor), err
+		}
+	}
+	return false, nil // the replay reports it
+}
+
 // bisect returns the index of the first file whose header passes a test that all later ones pass too, or the number of files. A lost file
 // counts as the one before it.
 func (a *Archive) bisect(ctx context.Context, files []file, passes func(*loaded) bool) (int, error) {

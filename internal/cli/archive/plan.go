@@ -35,6 +35,8 @@ type Plan struct {
 	before *history.Position
 	// reach is the cursor of the latest moment: that of the last file, or that of the backup if it has all of that.
 	reach history.Cursor
+	// last is the header of the last file of the latest moment, or nil.
+	last *loaded
 }
 
 // Backup returns the backup at which the replay begins.
@@ -64,6 +66,24 @@ func (a *Archive) Plan(ctx context.Context, m Moment, log io.Writer) (p *Plan, e
 		return nil, fmt.Errorf("%s is encrypted: want --identity with the file of its private key", p.Backup().Path())
 	}
 	return p, nil
+}
+
+// HasTime reports whether its Time names the same backup and changes. The latest moment may have transactions after its time.
+func (p *Plan) HasTime(ctx context.Context) bool {
+	timed, err := p.archive.Plan(ctx, Moment{Time: p.Time}, io.Discard)
+	if err != nil || timed.base.Name != p.base.Name {
+		return false
+	}
+	var ends [2]history.Position // both replay the feed from the same backup on
+	for i, plan := range []*Plan{p, timed} {
+		err = errors.Join(err, plan.each(ctx, func(l *loaded) error {
+			if n := len(l.transactions); n > 0 {
+				ends[i] = l.transactions[n-1].Position
+			}
+			return nil
+		}))
+	}
+	return err == nil && ends[0] == ends[1]
 }
 
 // begin returns a plan for some files with the latest backup that fits and belongs to them, or nil.
@@ -96,15 +116,26 @@ func (s *survey) planAt(ctx context.Context, at int64) (*Plan, error) {
 	}
 	why := "it lies after the end of the archive; --at latest restores that"
 	for _, e := range ends {
+		var doubted *base
 		p, err := s.begin(ctx, s.chains[e.chain].files[:e.file+1], func(b *base) (bool, error) {
 			if b.time > at {
 				return false, nil
 			}
-			after, err := s.isAfter(ctx, b, e, at)
-			return !after, err
+			if after, err := s.isAfter(ctx, b, e, at); after || err != nil {
+				return false, err
+			}
+			later, err := s.mayFollow(ctx, b, s.chains[e.chain].files)
+			if later { // if its clock was right, an earlier backup leads to the same keys
+				doubted = b
+			}
+			return !later, err
 		})
 		if err != nil {
 			return nil, err
+		}
+		if p == nil && doubted != nil {
+			return nil, fmt.Errorf("%s cannot be restored: no change follows the backup %s, so only a clock tells that it is not later. "+
+				"Restore that backup without --at, or --at latest", show(at), doubted.Path())
 		}
 		if p == nil {
 			why = "it lies in a gap of the archive"
@@ -152,7 +183,7 @@ func (s *survey) planLatest(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Time, p.reach = time.UnixMilli(p.base.timeAfter(last)), last.to; has(&p.base.cursor, &last.to) {
+	if p.Time, p.reach, p.last = time.UnixMilli(p.base.timeAfter(last)), last.to, last; has(&p.base.cursor, &last.to) {
 		p.reach = p.base.cursor
 	}
 	return p, nil

@@ -105,3 +105,46 @@ func TestAStandbyGoesOn(t *testing.T) {
 		must(t, s.close())
 	}
 }
+
+// A standby that has all changes does not load them again, which would make the pause of a switch long.
+func TestAStandbyKeepsItsKeys(t *testing.T) {
+	for _, name := range []string{"a backup without changes", "another branch", "a backup after the follower's end"} {
+		var first int64
+		want := 4
+		c := inCluster(t, func(c *fakeCluster) {
+			stop := c.follow(FollowOptions{})
+			c.count(4)
+			time.Sleep(3 * time.Second)
+			first = c.now()
+			switch name {
+			case "a backup without changes":
+				time.Sleep(time.Second)
+				c.backUp()
+				time.Sleep(21 * time.Second)
+				stop()
+			case "another branch":
+				stop()
+				first = c.now()
+				show := c.hideAfter(len(c.files()) - 1)
+				time.Sleep(time.Minute)
+				c.follow(FollowOptions{})()
+				show()
+			default:
+				stop()
+				c.setClocks(-time.Minute)
+				want += len(c.count(2))
+				c.backUp()
+			}
+		})
+		filesAfter := first
+		if want > 4 {
+			filesAfter += day.Milliseconds()
+		}
+		show := c.hide(filesAfter, first)
+		s, log := c.standby()
+		show()
+		if c.switchOver(s, want); strings.Contains(log.String(), "begins again") != (want > 4) {
+			t.Errorf("after %s, the log has: %s", name, log)
+		}
+	}
+}
