@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/quorddb/quord/internal/replica/statemachine"
-	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Cursor is a position in the stored state of a tablet, between two parts of a snapshot or of a scrub. The zero value is
@@ -15,16 +14,19 @@ type Cursor struct {
 	lastKey    []byte // the last key read from it, or nil
 }
 
+// scanner is kv.Reader.Scan, or a method like it.
+type scanner func(lower, upper []byte, fn func(key, value []byte) bool) error
+
 // read reads about size bytes of the ranges from the cursor on, and calls fn for each pair until it returns false. It returns the
 // position after them, and whether this is the end. It stops with an error at a damaged pair.
-func (c Cursor) read(r kv.Reader, ranges [][2][]byte, size int, fn func(key, value []byte) bool) (next Cursor, done bool, err error) {
+func (c Cursor) read(scan scanner, ranges [][2][]byte, size int, fn func(key, value []byte) bool) (next Cursor, done bool, err error) {
 	for ; c.rangeIndex < len(ranges) && size > 0; c.rangeIndex++ {
 		lower, upper := ranges[c.rangeIndex][0], ranges[c.rangeIndex][1]
 		if c.lastKey != nil {
 			lower, c.lastKey = append(bytes.Clone(c.lastKey), 0), nil
 		}
 		var damaged error
-		err := r.Scan(lower, upper, func(k, v []byte) bool {
+		err := scan(lower, upper, func(k, v []byte) bool {
 			damaged = statemachine.CheckPair(k, v)
 			if damaged != nil {
 				return false

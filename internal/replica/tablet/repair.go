@@ -181,7 +181,7 @@ func (g *Group) CanRepair(index uint64) bool {
 // reports that all data has been read. The caller must pass a damage error to NoteCorruption. Scrub also notes large
 // collections in Config.Long.
 func (g *Group) Scrub(from Cursor, size int) (next Cursor, done bool, err error) {
-	next, done, err = from.read(g.cfg.Store, statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size, func(k, v []byte) bool {
+	next, done, err = from.read(g.cfg.Store.ScanOld, statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size, func(k, v []byte) bool {
 		if g.cfg.Long != nil {
 			g.cfg.Long.Collections.NoteStored(k, v)
 		}

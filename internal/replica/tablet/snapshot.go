@@ -78,7 +78,7 @@ func (s *OutgoingSnapshot) Read(from Cursor, size int) (Chunk, error) {
 	const room = 1 + binary.MaxVarintLen16 // for the flags and the number of pairs
 	data := make([]byte, room, room+min(size, int(max(s.size, 0)))*9/8)
 	n := 0
-	end, last, err := from.read(s.view, s.ranges, size, func(k, v []byte) bool {
+	end, last, err := from.read(s.view.Scan, s.ranges, size, func(k, v []byte) bool {
 		data = codec.AppendBlob(codec.AppendBlob(data, k), v)
 		n++
 		return n < maxPairs

@@ -198,6 +198,9 @@ type Store interface {
 	ScanAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error
 	// DescendAt is like ScanAt in descending order.
 	DescendAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error
+	// ScanOld is like Scan, but may leave out keys that were created lately, and that the store has not put in order yet. It is for a
+	// check of the disk.
+	ScanOld(lower, upper []byte, fn func(key, value []byte) bool) error
 	// Apply makes w visible. With sync, Wait of the returned Pending waits for the disk. Without sync, it returns
 	// immediately, and w becomes durable with the next synced Write, which may be empty.
 	//

@@ -60,3 +60,32 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 		}
 	})
 }
+
+// The scrub of a busy store reads what Pebble has, with the changes above it, and makes nobody wait while new keys are sorted.
+func TestScanOldSortsNothing(t *testing.T) {
+	s, write := openForDeletions(t)
+	set := func(key, value string) kv.Op { return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)} }
+	write(set("aaa", "old"), set("bbb", "old"), set("ccc", "old"), set("ddd", "old"), set("fff", "old"))
+	if err := s.checkpointNow(); err != nil {
+		t.Fatal(err)
+	}
+	write(kv.Op{Kind: kv.DeleteRange, Key: []byte("d"), Value: []byte("e")}, kv.Op{Kind: kv.Delete, Key: []byte("ccc")})
+	write(set("bbb", "new"), set("eee", "new"))
+	wantScan := func(want string) {
+		t.Helper()
+		got := ""
+		err := s.ScanOld(nil, nil, func(key, value []byte) bool {
+			got += fmt.Sprintf("%s=%s ", key, value)
+			return true
+		})
+		if err != nil || got != want {
+			t.Errorf("the scan gives %q and %v, want %q", got, err, want)
+		}
+	}
+	wantScan("aaa=old bbb=new fff=old ")
+	if shard := (*s.memtables.Load())[0].shard(bucketOf("eee")); shard.waiting() == 0 {
+		t.Error("the scan has sorted the new keys")
+	}
+	s.activity.since = s.activity.since.Add(-calmAfter)
+	wantScan("aaa=old bbb=new eee=new fff=old ")
+}

@@ -45,6 +45,15 @@ func (ls memtables) between(d direction, lower, upper []byte, number uint64) *ch
 	return c
 }
 
+// deletedBetween is like between in ascending order, with the deleted ranges alone.
+func (ls memtables) deletedBetween(lower, upper []byte, number uint64) *changes {
+	c := &changes{direction: ascending, cursors: make([]cursor, len(ls))}
+	for i, l := range ls {
+		c.cursors[i].ranges = l.tombstones.between(string(lower), string(upper), len(upper) > 0, number)
+	}
+	return c
+}
+
 // next returns the next changed key and its value, or nil as value if the key was deleted.
 func (c *changes) next() (key string, value []byte, ok bool) {
 	for passed := 0; ; passed++ {

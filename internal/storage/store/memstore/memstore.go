@@ -74,6 +74,11 @@ func (s *Store) Scan(lower, upper []byte, fn func(key, value []byte) bool) error
 	return s.scan(kv.Reader.Scan, lower, upper, fn)
 }
 
+// ScanOld implements kv.Store. It leaves out nothing.
+func (s *Store) ScanOld(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.Scan(lower, upper, fn)
+}
+
 // Descend implements kv.Reader. It shows the state at its start.
 func (s *Store) Descend(lower, upper []byte, fn func(key, value []byte) bool) error {
 	return s.scan(kv.Reader.Descend, lower, upper, fn)

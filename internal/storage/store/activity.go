@@ -1,0 +1,25 @@
+package store
+
+import (
+	"sync"
+	"time"
+)
+
+// calmAfter is the time without a Write after which a store is no longer busy.
+const calmAfter = 100 * time.Millisecond
+
+// activity tells a caller who asks regularly whether the store gets Writes. It costs these nothing.
+type activity struct {
+	mu      sync.Mutex
+	version uint64    // guarded by mu: of the store at the last call
+	since   time.Time // guarded by mu: the first call with that version
+}
+
+func (a *activity) busy(version uint64, now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if version != a.version {
+		a.version, a.since = version, now
+	}
+	return now.Sub(a.since) < calmAfter
+}
