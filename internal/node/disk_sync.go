@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math/bits"
 	"sync/atomic"
 	"time"
 
@@ -8,12 +9,16 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// quickSync is the average time of syncs below which they run on the worker's loop, which saves two changes of threads. Slower ones run
+// quickSync is the time of syncs below which they run on the worker's loop, which saves two changes of threads. Slower ones run
 // beside it, so that reads and messages go on. So does a quick one that turns out to be slow (loop.Patience).
 const quickSync = 300 * time.Microsecond
 
-// syncsBeside reports whether the next sync runs beside the loop from its beginning.
-func (g *groupCommit) syncsBeside() bool { return g.syncTime >= quickSync }
+// syncsBeside reports whether the next sync runs beside the loop from its beginning. On a quick disk, a sync that makes the journal's file
+// longer raises the average for a while, although the next ones are quick again.
+func (g *groupCommit) syncsBeside() bool {
+	mostlyQuick := g.syncTime < minSyncTime && bits.OnesCount8(g.quick) > 4
+	return g.syncTime >= quickSync && !mostlyQuick
+}
 
 // The states of a syncer.
 const (
@@ -98,24 +103,28 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 
 // syncBeside begins the sync on another thread, unless it has begun.
 func (w *worker) syncBeside() {
-	w.sync.task.Slow()
+	w.sync.task.SlowOnce()
 	w.sync.begin()
 	w.task.Flush()
 }
 
-// longEvaluation is the average time of evaluations from which it pays to wake another thread for their sync.
-const longEvaluation = 150 * time.Microsecond
+const (
+	// longEvaluation is the average time of evaluations from which it pays to wake another thread for their sync.
+	longEvaluation = 700 * time.Microsecond
+	// evaluationSpread is by how much an evaluation may exceed twice the average, and still count in full.
+	evaluationSpread = 150 * time.Microsecond
+)
 
 // evaluated notes how long a turn has evaluated its entries. One long evaluation counts as a short one: it must not make the reads of the
 // next turns wait for a slow disk.
 func (g *groupCommit) evaluated(took time.Duration) {
-	g.evaluation += (min(took, 2*g.evaluation+longEvaluation) - g.evaluation) / 8
+	g.evaluation += (min(took, 2*g.evaluation+evaluationSpread) - g.evaluation) / 8
 }
 
 // anticipates reports whether a node without others evaluates writes during their own sync. The worker takes no input until its end, so the
 // sync has to be quick, or not much longer than the evaluation.
 func (g *groupCommit) anticipates() bool {
-	return g.syncTime < quickSync || g.syncTime < 2*g.evaluation
+	return !g.syncsBeside() || g.syncTime < 2*g.evaluation
 }
 
 // anticipate reports whether the entries of this turn are evaluated before their sync has ended.

@@ -28,6 +28,7 @@ type groupCommit struct {
 	// end of one to the end of the next.
 	syncTime, idle, cycle time.Duration
 	endedAt               time.Duration
+	quick                 uint8         // a bit for each of the last syncs, set if it took less than quickSync
 	evaluation            time.Duration // the average time in which a turn evaluates its entries
 	forClients            pauses
 	// dueAt is since when the next or the current sync could have run, or 0.
@@ -119,6 +120,9 @@ func (g *groupCommit) ended(now, took, idle time.Duration, needed bool) {
 		g.dueAt = now
 	}
 	g.syncTime += (took - g.syncTime) / 8
+	if g.quick <<= 1; took < quickSync {
+		g.quick |= 1
+	}
 	g.idle += (idle - g.idle) / 8
 	g.cycle += (min(now-g.endedAt, time.Second) - g.cycle) / 8
 	g.synced, g.current, g.endedAt = g.current, 0, now

@@ -144,6 +144,31 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 	}
 }
 
+// One slower sync among quick ones does not move the next ones to another thread. A disk that has become slow does.
+func TestSyncsLeaveTheLoopWhenMostAreSlow(t *testing.T) {
+	const quick = quickSync * 3 / 4
+	for _, c := range []struct {
+		took  time.Duration
+		times int
+		want  bool
+	}{
+		{5 * quickSync, 1, false},
+		{2 * quickSync, 4, true},
+		{10 * quickSync, 1, true},
+	} {
+		var g groupCommit
+		for range 100 {
+			g.ended(0, quick, 0, false)
+		}
+		for range c.times {
+			g.ended(0, c.took, 0, false)
+		}
+		if got := g.syncsBeside(); got != c.want {
+			t.Errorf("after %d syncs of %v, the next one runs beside the loop: %t", c.times, c.took, got)
+		}
+	}
+}
+
 // The worker takes no input between an evaluation and the end of its sync. On a slow disk, that wait must not be much longer than the work.
 func TestWritesAreEvaluatedDuringAShortSync(t *testing.T) {
 	for _, c := range []struct {

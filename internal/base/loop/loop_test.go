@@ -440,7 +440,7 @@ func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
 			l.NewTask(Client).Start(func() {
 				defer all.Done()
 				if n := begun.Add(1); n <= checkEvery {
-					for start := time.Now(); time.Since(start) < 2*longStep; {
+					for start := time.Now(); time.Since(start) < 2*longWrite; {
 					}
 				} else if n == checkEvery+1 {
 					select {

@@ -210,3 +210,6 @@ func (t *Task) Leave() {
 
 // Slow makes the next steps of the task run beside the loop, because they will probably take long.
 func (t *Task) Slow() { t.slow.Store(slowSteps) }
+
+// SlowOnce is like Slow, for the next step alone.
+func (t *Task) SlowOnce() { t.slow.CompareAndSwap(0, 1) }

@@ -64,6 +64,8 @@ func TestNoWakeUpIsLost(t *testing.T) {
 							task.Slow()
 						case 3:
 							task.Yield()
+						case 50:
+							task.SlowOnce()
 						}
 						turn.Add(1)
 						tasks[1-me].Wake()
