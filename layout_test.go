@@ -185,7 +185,7 @@ var layout = map[string]struct {
 	"internal/sim": {
 		pure,
 		`admin carts collection command core eval eventlog eviction format hot ident kv membership mover pipeline placement policy pubsub record
-		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire cut feed history mirror`,
+		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire cut feed history mirror parts`,
 	},
 
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},

@@ -30,7 +30,8 @@ type follower struct {
 	cursor   history.Cursor
 	mirror   *mirror.Tablet
 	latest   map[uint32]uint64 // the index of each tablet's latest transaction
-	balances map[string]int64
+	balances balances
+	seams    *seams
 	// transactions counts those that were replayed, and busy the clients that wait for a reply.
 	transactions, busy int
 	// stopped ends the clients, and ended the reads.
@@ -49,7 +50,8 @@ var endsHistory = []string{"recover", "jump", "full"}
 // follow switches history on, and takes the first cursor.
 func (r *run) follow() *follower {
 	w := r.w
-	f := &follower{r: r, chance: w.generator("the reader of the feed"), mirror: mirror.New(slot.All), latest: map[uint32]uint64{}, balances: map[string]int64{}}
+	f := &follower{r: r, chance: w.generator("the reader of the feed"), mirror: mirror.New(slot.All), latest: map[uint32]uint64{}, balances: balances{}}
+	f.seams = &seams{f: f, chance: w.generator("the backups")}
 	m, day := w.serving(f.chance), strconv.FormatInt((24*time.Hour).Milliseconds(), 10)
 	m.Do(func(c *core.Core) {
 		c.Change(registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{registry.HistoryParameter: day}}}, func(error) {})
@@ -68,6 +70,7 @@ func (r *run) follow() *follower {
 		}
 	}
 	f.pause()
+	f.seams.pause(1)
 	for i := range bankers {
 		f.bank(w.generator("banker %d", i))
 	}
@@ -132,24 +135,36 @@ func (f *follower) take(read *feed.Read) {
 			w.violate("the feed cannot be replayed: %v", err)
 		}
 		f.latest[t.Position.Tablet], f.transactions = t.Position.Index, f.transactions+1
-		f.balance(t)
+		if f.seams.feed = append(f.seams.feed, *t); !f.balances.add(t) {
+			w.violate("the feed shows a state that never was: after %v, the accounts have the sum %d", t.Position, f.balances.sum())
+		}
 	}
 }
 
-// balance checks the sum of the accounts after a transaction.
-func (f *follower) balance(t *history.Transaction) {
-	for _, c := range t.Commands {
-		if string(c.Args[0]) == "SET" && strings.HasPrefix(string(c.Args[1]), accountPrefix) {
-			f.balances[string(c.Args[1])], _ = resp.ParseInt(c.Args[2])
-		}
+// balances holds the accounts by their keys.
+type balances map[string]int64
+
+func (b balances) set(key, value []byte) {
+	if strings.HasPrefix(string(key), accountPrefix) {
+		b[string(key)], _ = resp.ParseInt(value)
 	}
-	sum := int64(0)
-	for _, n := range f.balances { // in any order
+}
+
+func (b balances) sum() (sum int64) {
+	for _, n := range b { // in any order
 		sum += n
 	}
-	if sum != 0 && !t.More {
-		f.r.w.violate("the feed shows a state that never was: after %v, the accounts have the sum %d", t.Position, sum)
+	return sum
+}
+
+// add applies a transaction, and reports whether the sum is right.
+func (b balances) add(t *history.Transaction) bool {
+	for _, c := range t.Commands {
+		if string(c.Args[0]) == "SET" {
+			b.set(c.Args[1], c.Args[2])
+		}
 	}
+	return t.More || b.sum() == 0
 }
 
 // bank is one client.
@@ -188,10 +203,12 @@ func (f *follower) send(m *Machine, command []string, then func()) {
 // check stops the clients, and compares the replayed keys with those of a settled cluster. Then it deletes its own keys.
 func (f *follower) check() {
 	w := f.r.w
-	f.stopped = true
+	f.stopped, w.levels.open = true, false // the feed is behind as long as anybody writes
 	idle := func() bool { return f.busy == 0 }
 	w.Until(4*replyTimeout, idle)
-	f.r.within(20*sec, f.difference)
+	if f.r.within(20*sec, f.difference) && !f.ended {
+		f.seams.check()
+	}
 	f.ended = true
 	for i := range accounts {
 		f.send(w.serving(f.chance), []string{"DEL", accountPrefix + strconv.Itoa(i), diaryPrefix + strconv.Itoa(i)}, func() {})

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A reader of the feed gets every change once and in order, and only whole states, while nodes fail, tablets split and keys move.
+// A reader of the feed gets every change once and in order, and only whole states, while nodes fail, tablets split and keys move. So does
+// a restore from a backup and the feed after it.
 func TestTheFeedGivesEveryChangeOnce(t *testing.T) {
 	for i, faults := range []string{"kill,divide,isolate,wipe", "relocate,relocate,clocks,power"} {
 		t.Run(faults, func(t *testing.T) {
@@ -16,8 +17,8 @@ func TestTheFeedGivesEveryChangeOnce(t *testing.T) {
 			for _, v := range res.Violations {
 				t.Errorf("with a reader of the feed: %v", v)
 			}
-			if res.Followed < 500 {
-				t.Errorf("only %d transactions were replayed", res.Followed)
+			if res.Followed < 500 || res.Restored < 2 {
+				t.Errorf("only %d transactions were replayed, and %d backups restored", res.Followed, res.Restored)
 			}
 		})
 	}

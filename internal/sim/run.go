@@ -45,7 +45,7 @@ type Options struct {
 	Transactors int
 	// Shoppers is the number of clients of an always-writable keyspace. It needs format 2 from the start. Default 0.
 	Shoppers int
-	// Feed switches history on, and adds a reader that replays all changes. It needs format 3 from the start.
+	// Feed switches history on, and adds a reader that replays all changes, also after backups. It needs format 3 from the start.
 	Feed bool
 	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
 	Upgrade bool
@@ -99,8 +99,8 @@ type Result struct {
 	Pipelines Pipelines
 	// Transactions counts the operations of the Transactors that had a reply.
 	Transactions int
-	// Followed counts the transactions that the reader of the feed has replayed.
-	Followed int
+	// Followed counts the transactions that the reader of the feed has replayed, and Restored the backups from which it has restored moments.
+	Followed, Restored int
 	// Hints counts the writes of the Shoppers that became hints.
 	Hints      int
 	Faults     map[string]int
@@ -192,7 +192,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 		res.Hints = r.carts.Hinted
 	}
 	if r.follower != nil {
-		res.Followed = r.follower.transactions
+		res.Followed, res.Restored = r.follower.transactions, r.follower.seams.restored
 	}
 	if w.levels != nil {
 		res.Direct += w.levels.Direct

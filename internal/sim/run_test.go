@@ -57,6 +57,9 @@ func TestWorlds(t *testing.T) {
 			opts.Tablets, opts.SplitAt, opts.Fill, opts.Collections = 1, 200_000, 1_500_000, true
 			flags = " --tablets 1 --split-at 200000 --fill 1500000 --collections"
 		}
+		if i%4 == 3 { // in turn with each kind and each number of nodes
+			opts.Feed, flags = true, flags+" --feed"
+		}
 		t.Run(fmt.Sprintf("seed %d with %d nodes%s", opts.Seed, opts.Nodes, flags), func(t *testing.T) {
 			res := newRun(t, opts)
 			for _, v := range res.Violations {

@@ -87,6 +87,45 @@ func (t *Tablet) Replay(tx *history.Transaction) error {
 	return nil
 }
 
+// Load stores the keys and libraries among the items of a backup. It calls visit for each short string.
+func (t *Tablet) Load(items []byte, visit func(key, value []byte)) (err error) {
+	var tx history.Transaction
+	for len(items) > 0 {
+		var item parts.Item
+		if item, items, err = parts.Cut(items); err != nil {
+			return err
+		}
+		switch item.Kind { //nolint:exhaustive // history has no scripts
+		case parts.LibraryItem:
+			tx.Commands = append(tx.Commands, history.Command{Args: [][]byte{[]byte("FUNCTION"), []byte("LOAD"), item.Body}})
+		case parts.KeyItem:
+			k, err := item.Key()
+			p, err2 := parts.Parse(k.Part)
+			if err := errors.Join(err, err2); err != nil {
+				return err
+			}
+			if p.Type == parts.String && p.Number == 0 && p.Last {
+				visit(k.Name, slices.Concat(p.Texts...))
+			}
+			tx.Commands = append(tx.Commands, history.Command{Database: k.Database, Args: [][]byte{[]byte("QUORD.STORE"), k.Name, []byte("0"), k.Part}})
+		}
+	}
+	return t.Replay(&tx)
+}
+
+// Compare returns an error that names the first key which another tablet has otherwise.
+func (t *Tablet) Compare(other *Tablet) error {
+	own, err := t.Keys()
+	theirs, err2 := other.Keys()
+	if err := errors.Join(err, err2); err != nil {
+		return err
+	}
+	if difference := own.Difference(theirs); difference != "" {
+		return errors.New(difference)
+	}
+	return nil
+}
+
 var errReplay = errors.New("the command cannot be replayed")
 
 // Keys describes the values of stored keys by their databases and names, and the libraries of functions.
