@@ -139,19 +139,21 @@ func TestLockedKeysWait(t *testing.T) {
 		"a write":        {args: []string{"APPEND", "KEY", "er"}, want: ":5\r\n"},
 		"a script":       {args: []string{"EVAL", "return redis.call('append', ARGV[1], 'er')", "1", "{KEY}other", "KEY"}, want: ":5\r\n"},
 	} {
-		w := newRing(t, 4, 3)
-		leader, others := w.nodesOf(tabletSlots)
-		b := w.fetchByHand(others[0], tabletSlots)
-		b.mustPrepare()
-		w.want("the commit", b.commit(), ":1\r\n")
-		for i := range c.args {
-			c.args[i] = strings.ReplaceAll(c.args[i], "KEY", b.key)
-		}
-		w.want("another key", w.plain(leader, "SET", "{"+b.key+"}free", "1"), "+OK\r\n")
-		if c.level.Kind == request.Leader {
-			others[0] = leader
-		}
-		w.want(name, w.reply(direct(others[0], c.level, line(c.args...))), c.want)
+		t.Run(name, func(t *testing.T) {
+			w := newRing(t, 4, 3)
+			leader, others := w.nodesOf(tabletSlots)
+			b := w.fetchByHand(others[0], tabletSlots)
+			b.mustPrepare()
+			w.want("the commit", b.commit(), ":1\r\n")
+			for i := range c.args {
+				c.args[i] = strings.ReplaceAll(c.args[i], "KEY", b.key)
+			}
+			w.want("another key", w.plain(leader, "SET", "{"+b.key+"}free", "1"), "+OK\r\n")
+			if c.level.Kind == request.Leader {
+				others[0] = leader
+			}
+			w.want(name, w.reply(direct(others[0], c.level, line(c.args...))), c.want)
+		})
 	}
 }
 
