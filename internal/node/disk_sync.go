@@ -16,7 +16,7 @@ const quickSync = 300 * time.Microsecond
 // syncsBeside reports whether the next sync runs beside the loop from its beginning. On a quick disk, a sync that makes the journal's file
 // longer raises the average for a while, although the next ones are quick again.
 func (g *groupCommit) syncsBeside() bool {
-	mostlyQuick := g.syncTime < minSyncTime && bits.OnesCount8(g.quick) > 4
+	mostlyQuick := g.syncTime < minSyncTime && bits.OnesCount8(g.quick) >= 7
 	return g.syncTime >= quickSync && !mostlyQuick
 }
 
@@ -121,8 +121,8 @@ func (g *groupCommit) evaluated(took time.Duration) {
 	g.evaluation += (min(took, 2*g.evaluation+evaluationSpread) - g.evaluation) / 8
 }
 
-// anticipates reports whether a node without others evaluates writes during their own sync. The worker takes no input until its end, so the
-// sync has to be quick, or not much longer than the evaluation.
+// anticipates reports whether a node without others evaluates writes before their own sync has ended. The worker takes no input until its
+// end, so the sync has to be quick, or not much longer than the evaluation. A sync on the loop begins only after the evaluation.
 func (g *groupCommit) anticipates() bool {
 	return !g.syncsBeside() || g.syncTime < 2*g.evaluation
 }

@@ -145,7 +145,7 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 }
 
 // One slower sync among quick ones does not move the next ones to another thread. A disk that has become slow does.
-func TestSyncsLeaveTheLoopWhenMostAreSlow(t *testing.T) {
+func TestOneSlowerSyncStaysAnException(t *testing.T) {
 	const quick = quickSync * 3 / 4
 	for _, c := range []struct {
 		took  time.Duration
@@ -153,7 +153,7 @@ func TestSyncsLeaveTheLoopWhenMostAreSlow(t *testing.T) {
 		want  bool
 	}{
 		{5 * quickSync, 1, false},
-		{2 * quickSync, 4, true},
+		{2 * quickSync, 2, true},
 		{10 * quickSync, 1, true},
 	} {
 		var g groupCommit

@@ -427,6 +427,11 @@ func TestAPromptClientDoesNotWaitForTheRound(t *testing.T) {
 
 // With TLS, or data beyond memory, the steps of clients are too much for one processor. Here the driver stays in its fifth step.
 func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
+	takeLongSteps(t, prompt, 2*longStep)
+	takeLongSteps(t, Client, 2*longWrite)
+}
+
+func takeLongSteps(t *testing.T, kind Kind, step time.Duration) {
 	const clients = 4 * checkEvery
 	l := newTestLoop(t)
 	(&Set{all: []*Loop{l}}).Unwatch()
@@ -437,10 +442,10 @@ func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
 	l.NewTask(Worker).Run(func() {
 		l.spare.Store(1)
 		for range clients {
-			l.NewTask(Client).Start(func() {
+			l.NewTask(kind).Start(func() {
 				defer all.Done()
 				if n := begun.Add(1); n <= checkEvery {
-					for start := time.Now(); time.Since(start) < 2*longWrite; {
+					for start := time.Now(); time.Since(start) < step; {
 					}
 				} else if n == checkEvery+1 {
 					select {

@@ -178,7 +178,7 @@ func (g *Group) CanRepair(index uint64) bool {
 }
 
 // Scrub verifies about size bytes of this replica's data, beginning at from, and returns where to continue. done
-// reports that all data has been read. The caller must pass a damage error to NoteCorruption. Scrub also notes large
+// reports that all data has been read that kv.Store.ScanOld shows. The caller must pass a damage error to NoteCorruption. Scrub also notes large
 // collections in Config.Long.
 func (g *Group) Scrub(from Cursor, size int) (next Cursor, done bool, err error) {
 	next, done, err = from.read(g.cfg.Store.ScanOld, statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size, func(k, v []byte) bool {

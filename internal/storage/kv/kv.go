@@ -198,8 +198,8 @@ type Store interface {
 	ScanAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error
 	// DescendAt is like ScanAt in descending order.
 	DescendAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error
-	// ScanOld is like Scan, but may leave out keys that were created lately, and that the store has not put in order yet. It is for a
-	// check of the disk.
+	// ScanOld is like Scan, but while the store gets Writes, it may leave out the keys that so far only its memory and its journal have.
+	// It is for a check of the disk.
 	ScanOld(lower, upper []byte, fn func(key, value []byte) bool) error
 	// Apply makes w visible. With sync, Wait of the returned Pending waits for the disk. Without sync, it returns
 	// immediately, and w becomes durable with the next synced Write, which may be empty.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// calmAfter is the time without a Write after which a store is no longer busy.
+// calmAfter is how far apart two calls with the same version have to be, so that a store is not busy. One step of a scrub has many calls.
 const calmAfter = 100 * time.Millisecond
 
 // activity tells a caller who asks regularly whether the store gets Writes. It costs these nothing.

@@ -54,6 +54,16 @@ func (ls memtables) deletedBetween(lower, upper []byte, number uint64) *changes 
 	return c
 }
 
+// updating returns a function for the keys of Pebble, which calls fn with their values after the Write with this number.
+func (ls memtables) updating(number uint64, fn func(key, value []byte) bool) func(key, value []byte) bool {
+	return func(key, value []byte) bool {
+		if newer, changed := ls.get(key, number); changed {
+			return newer == nil || fn(key, newer)
+		}
+		return fn(key, value)
+	}
+}
+
 // next returns the next changed key and its value, or nil as value if the key was deleted.
 func (c *changes) next() (key string, value []byte, ok bool) {
 	for passed := 0; ; passed++ {

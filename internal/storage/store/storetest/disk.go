@@ -150,6 +150,11 @@ func testBadSector(t *testing.T, h Harness) {
 		}
 	}
 	damaged(s)
+	state(t, s, set("key9", "the store is busy"))
+	if err := s.ScanOld(nil, nil, func(_, _ []byte) bool { return true }); !errors.Is(err, kv.ErrCorrupt) {
+		t.Fatalf("a scrub misses the damage: %v", err)
+	}
+	state(t, s, delRange("key9", "kez"))
 	snap, err := s.Snapshot()
 	if err != nil {
 		t.Fatal(err)
