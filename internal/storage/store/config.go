@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -125,8 +124,8 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o.Experimental.CompactionScheduler = newScheduler()
 	// The values that an open snapshot keeps would go to blocks of their own. These wait in memory for the end of their table, each
 	// with 32 KiB however well it is compressed.
-	o.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
-		return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, tableEnd(first), nil
+	o.Experimental.SpanPolicyFunc = func([]byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, nil, nil
 	}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // that would need the write-ahead log
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
@@ -135,16 +134,4 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o.Levels[0].IndexBlockSize = 256 << 10
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most keys are in the last level, so it needs a filter too
 	return o
-}
-
-// dataByte is the first byte of the state's keys from which callers keep their data. Their bookkeeping lies before it.
-const dataByte = 0x80
-
-// tableEnd returns the key before which a table with a first key ends at the latest, or nil. Each checkpoint changes the logs and the
-// bookkeeping. A table with these and some data would overlap all data before that, which a compaction would then rewrite.
-func tableEnd(first []byte) []byte {
-	if data := []byte{statePrefix, dataByte}; bytes.Compare(first, data) < 0 {
-		return data
-	}
-	return nil
 }

@@ -39,7 +39,7 @@ import (
 //
 // Bounds: each shard has an equal share of the memory and evicts entries with the CLOCK algorithm. A new entry has no
 // second chance until its first hit, so a scan of cold keys does not evict hot ones. A written value that is not in the
-// cache is added only while there is room below maxWrittenBytes, so a client that writes millions of elements does not evict the values that
+// cache is added only while there is room, so a client that writes millions of elements does not evict the values that
 // others read. The cache does not keep a value longer than maxCachedValue alive. But while a reader holds such a value,
 // other readers get the same copy.
 type valueCache struct {
@@ -54,13 +54,10 @@ type valueCache struct {
 
 const (
 	maxCachedValue = 64 << 10
-	// maxWrittenBytes is the size from which the cache takes only values that are read. Each one costs fresh memory, and time in every
-	// garbage collection, which a large load would pay for nothing.
-	maxWrittenBytes = 256 << 20
-	maxShards       = 64
-	minShardBytes   = 256 << 10
-	stripes         = 64
-	longBits        = 1 << 20
+	maxShards      = 64
+	minShardBytes  = 256 << 10
+	stripes        = 64
+	longBits       = 1 << 20
 	// maxLocked is the number of entries that are looked at or changed at once while readers of the shard wait.
 	maxLocked    = 256
 	maxLongReads = 2
@@ -243,7 +240,7 @@ func (c *valueCache) hide(key string, value []byte) {
 		}
 		s.bytes += int64(len(value) - len(e.value))
 		e.value, e.reader, e.size, e.gone = value, weak.Pointer[byte]{}, 0, !keep
-	case keep && s.bytes+int64(len(key)+len(value))+entryCost <= min(s.limit, maxWrittenBytes/maxShards):
+	case keep && s.bytes+int64(len(key)+len(value))+entryCost <= s.limit:
 		if short {
 			key, value = strings.Clone(key), bytes.Clone(value)
 		}
