@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/participant"
+	"github.com/quorddb/quord/internal/serving/router"
 )
 
 // Submit accepts requests from clients. Each request ends within the request timeout. A write that waits for earlier ones has that time
@@ -22,9 +23,11 @@ func (c *Core) Submit(reqs []*request.Request) {
 	if len(reqs) > 0 {
 		c.usedAt = c.now.Mono
 	}
-	for _, r := range reqs {
-		c.submit(r)
-	}
+	c.router.Together(func() {
+		for _, r := range reqs {
+			c.submit(r)
+		}
+	})
 }
 
 // TryRead evaluates a read on the calling goroutine if the read lease or the level of the request permits it, and reports whether
@@ -267,9 +270,13 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	}
 	id := statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}
 	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p}
-	if m.Yields && c.waits.MustYield(p.id, commands) {
+	merged := router.IsMergedRead(m, commands)
+	if merged && p.group.Locks() != nil || m.Yields && c.waits.MustYield(p.id, commands) {
 		c.out.Add(from, false, c.refusal(p, m.ID, request.Busy))
 		return
+	}
+	if merged {
+		p.usage.requests += uint64(len(commands) - 1)
 	}
 	var o request.Outcome
 	switch {

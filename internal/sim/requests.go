@@ -23,6 +23,17 @@ func (m *Machine) submit(r *request.Request, then func(*Call)) *Call {
 	return c
 }
 
+// SubmitTogether is like Submit for requests that reach the worker at the same time.
+func (m *Machine) SubmitTogether(reqs ...*request.Request) (calls []*Call) {
+	p := m.proc
+	for _, r := range reqs {
+		c := &Call{p: p, req: r, Begun: m.w.now, once: true}
+		r.Owner, p.calls, calls = c, append(p.calls, c), append(calls, c)
+	}
+	p.post(func() { p.core.Submit(reqs) })
+	return calls
+}
+
 // Coordinate sends commands to the coordinator of transactions.
 func (m *Machine) Coordinate(commands ...request.Command) *Call {
 	return m.Submit(&request.Request{Layout: request.AnyLayout, Write: true, Coordinated: true, Commands: commands})

@@ -112,7 +112,7 @@ func (r *Router) admit(t *route) {
 	}
 }
 
-// admission describes a write from a backlog.
+// admission describes a write from a backlog, or a merged read.
 type admission struct {
 	weight int
 	merged bool

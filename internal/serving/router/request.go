@@ -98,6 +98,10 @@ func checkSize(size int) *request.Failure {
 // try starts an attempt: at this node if it leads the tablet, otherwise at the most likely leader.
 func (r *Router) try(q *pendingRequest) {
 	q.state, q.forward = choosing, false
+	if q.isMergedRead() && q.attempt+q.pauses > 0 {
+		r.finish(q, nil, refusedMerge)
+		return
+	}
 	if q.aside && !q.stepBack() {
 		r.retryLater(q)
 		return
@@ -247,6 +251,10 @@ func (q *pendingRequest) Ended(o request.Outcome, replies [][]byte) {
 
 // attemptFailed handles the outcome of an attempt without replies.
 func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
+	if q.isMergedRead() {
+		r.finish(q, nil, refusedMerge)
+		return
+	}
 	if m.Outcome == request.Busy && q.yields() {
 		r.finish(q, [][]byte{[]byte(request.NoData)}, nil) // the client has to wait
 		return

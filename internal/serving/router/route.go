@@ -9,7 +9,8 @@ import (
 
 // route is the router's state of one tablet.
 type route struct {
-	tablet uint32
+	gathered gathered
+	tablet   uint32
 
 	// Hints, with the epochs of the descriptors from which they came.
 	leader        ident.NodeID

@@ -106,6 +106,9 @@ type Router struct {
 	backlogged  []*route // those with waiting writes
 	queued      int      // number of these writes
 	spareMerged []*merged
+
+	gathers   bool     // Together is running
+	gathering []*route // those with gathered reads
 }
 
 // bootShift is the number of bits for the request ids of one process.
@@ -134,7 +137,11 @@ func (r *Router) Split(from, t uint32) {
 func (r *Router) At(now time.Duration) { r.now = now }
 
 // Submit starts a request of a client, or ends it with an error if a limit is reached.
-func (r *Router) Submit(req *request.Request) { r.submit(req, admission{}) }
+func (r *Router) Submit(req *request.Request) {
+	if !r.gather(req) {
+		r.submit(req, admission{})
+	}
+}
 
 var tooMany = &request.Failure{Outcome: request.Busy, Message: fmt.Sprintf("this node has %d requests under way, its bound", MaxPending)}
 
