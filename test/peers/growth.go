@@ -236,13 +236,18 @@ func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
 // maxMGETRequests is the goal for an MGET of ten keys on manyNodes: half of the 16 that two rounds take in 32 tablets, and a few second looks.
 const maxMGETRequests = 8.4
 
-func writeGrowth(out io.Writer, o options, r *results) {
+// growthConditions returns the sentence above the table.
+func growthConditions(o options) string {
 	capped := "no cap"
 	if o.cores > 0 {
 		capped = fmt.Sprint("each node capped to ", o.cores, " core")
 	}
-	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.\n\n",
+	return fmt.Sprintf("%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.",
 		machine(), capped, o.each, o.size, o.keys, o.duration)
+}
+
+func writeGrowth(out io.Writer, o options, r *results) {
+	fmt.Fprintf(out, "%s\n\n", growthConditions(o))
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range growthRows {

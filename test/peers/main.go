@@ -154,6 +154,9 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 			}
 		}
 	}
+	if g.name == "growth" {
+		return r, keepRows(o, r)
+	}
 	if o.limits && g.name == "peers" && strings.Contains(quordThree, o.only) {
 		fmt.Println("start, idle, a split, and kill -9 under load")
 		r.limits, err = measureLimits(ctx, o.kills)
