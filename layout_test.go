@@ -125,32 +125,35 @@ var layout = map[string]struct {
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
+	"internal/serving":              {pure, "eventlog ident membership request slot tablet wire"},
+	"internal/serving/surveys":      {pure, "ident serving survey tablet wire"},
+	"internal/serving/outage":       {pure, "ident membership registry router serving tablet"},
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
-	"internal/serving/participant":  {pure, "format hint kv request statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script slot statemachine tablet txn"},
-	"internal/serving/witness":      {pure, "ident request resp tablet wire"},
-	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp slot statemachine tablet wire"},
-	"internal/serving/waits":        {pure, "command eval request resp router statemachine tablet"},
-	"internal/serving/acks":         {pure, "command eval ident request resp tablet"},
-	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp slot tablet wire"},
+	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
+	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script serving slot statemachine tablet txn"},
+	"internal/serving/witness":      {pure, "ident request resp serving wire"},
+	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp serving slot statemachine tablet wire"},
+	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
+	"internal/serving/acks":         {pure, "command eval request resp serving tablet"},
+	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
 	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
-	"internal/serving/heavy":        {pure, "ident request statemachine tablet"},
+	"internal/serving/heavy":        {pure, "ident request serving statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
-	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp slot"},
-	"internal/serving/hot":          {pure, "admin collection command eval format record request resp slot"},
+	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp serving slot"},
+	"internal/serving/hot":          {pure, "admin collection command eval format record request resp script slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot slowmotion statemachine tablet txn"},
-	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request statemachine tablet"},
-	"internal/serving/quorum":       {pure, "ident request resp statemachine tablet wire"},
+	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
+	"internal/serving/quorum":       {pure, "ident request resp serving statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`acks admin collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints
-		ident kv limits localread longread membership mover pages participant pipeline placement policy pubsub quorum quota record
-		recovery registry request resp ring router sessiontoken slot statemachine survey tablet tabletime
-		txn upgrade waits wire witness backlog history`,
+		`acks admin backlog collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints
+		history ident kv limits localread longread membership mover outage pages participant pipeline placement policy pubsub quorum quota
+		record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn
+		upgrade waits wire witness`,
 	},
 
 	"internal/front/auth":      {shell, ""},

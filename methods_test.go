@@ -1,7 +1,11 @@
 package quord_test
 
 import (
+	"cmp"
 	"go/ast"
+	"go/types"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,6 +32,40 @@ func TestCentralTypesStaySmall(t *testing.T) {
 		}
 		if n == 0 || n > central.limit {
 			t.Errorf("%s in %s has %d methods, want 1 to %d: give the new feature a type of its own", central.name, central.dir, n, central.limit)
+		}
+	}
+}
+
+// A function that takes the Core is as free as a method, and so is a method of an adapter. The second bound is to fall to the first.
+func TestCoreStaysSmall(t *testing.T) {
+	const maxOwn, maxWithAdapters = 250, 293
+	adapter := regexp.MustCompile(`^(host|[a-z]+Host|routerView)\.`)
+	own, adapters := 0, 0
+	for _, file := range packages(t, "internal/core")["internal/core"].files {
+		for _, decl := range file.Decls {
+			fn, ok := decl.(*ast.FuncDecl)
+			switch {
+			case !ok:
+			case adapter.MatchString(funcName(fn)):
+				adapters++
+			case slices.ContainsFunc(cmp.Or(fn.Recv, fn.Type.Params).List, func(f *ast.Field) bool { return types.ExprString(f.Type) == "*Core" }):
+				own++
+			}
+		}
+	}
+	t.Logf("%d methods and functions, %d methods of adapters", own, adapters)
+	if own > maxOwn || own+adapters > maxWithAdapters {
+		t.Errorf("Core has %d methods and functions, and %d with its adapters; the limits are %d and %d", own, own+adapters, maxOwn, maxWithAdapters)
+	}
+}
+
+// A package with more files holds several features. Three older ones are larger.
+func TestPackagesStaySmall(t *testing.T) {
+	const maxFiles = 60
+	larger := []string{"internal/front/server", "internal/replica/statemachine", "internal/sim"}
+	for dir, pkg := range packages(t, ".") {
+		if len(pkg.files) > maxFiles && !slices.Contains(larger, dir) {
+			t.Errorf("%s has %d source files, the limit is %d: move a feature to a package of its own", dir, len(pkg.files), maxFiles)
 		}
 	}
 }

@@ -4,10 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/history"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/cut"
@@ -19,15 +16,10 @@ func (c *Core) Backups() *cut.Node { return c.backups }
 // cutHost implements cut.Host.
 type cutHost struct{ core *Core }
 
-func (h cutHost) Slots() *slot.Map                 { return h.core.Slots() }
-func (h cutHost) Submit(r *request.Request)        { h.core.submit(r) }
-func (h cutHost) Others() []ident.NodeID           { return h.core.members.Others() }
-func (h cutHost) Live(node ident.NodeID) bool      { return h.core.members.Live(node) }
 func (h cutHost) PauseBatches(until time.Duration) { h.core.txn.coordinator.Pause(until) }
 func (h cutHost) BetweenBatches() bool             { return h.core.txn.coordinator.Idle() }
 func (h cutHost) DiskLow() bool                    { return h.core.disk.low }
 func (h cutHost) InUse() bool                      { return h.core.now.Mono < h.core.usedAt+idleAfter }
-func (h cutHost) InBackground(read, done func())   { h.core.inBackground(read, done) }
 
 // keepHistory makes the tablets that a node leads follow the setting of history, and trim their changes while they are idle.
 func keepHistory(c *Core) {

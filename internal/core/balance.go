@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/outage"
 )
 
 const (
@@ -210,7 +211,7 @@ func (c *Core) stepPlacement(p *tabletState, add int) bool {
 	if len(targets) == 0 {
 		return false
 	}
-	c.reconcile(p, keepAbsent(c.members, p.group.Descriptor(), targets, c.members.Registry().Settings().Replicas), add)
+	c.reconcile(p, outage.KeepAbsent(c.members, p.group.Descriptor(), targets, c.members.Registry().Settings().Replicas), add)
 	return true
 }
 
@@ -287,7 +288,7 @@ func (c *Core) systemTargets() []ident.NodeID {
 		voters[0], voters[i] = voters[i], voters[0]
 	}
 	d := c.system.group.Descriptor()
-	size := len(voters) + len(others) + len(down) + len(absentVoters(c.members, d))
+	size := len(voters) + len(others) + len(down) + len(outage.AbsentVoters(c.members, d))
 	switch {
 	case size >= 5:
 		size = 5
@@ -296,7 +297,7 @@ func (c *Core) systemTargets() []ident.NodeID {
 	}
 	targets := pickByZone(slices.Concat(voters, others), size, c.members.Registry().Zone)
 	targets = append(targets, down[:min(len(down), size-len(targets))]...)
-	return keepAbsent(c.members, d, targets, size)
+	return outage.KeepAbsent(c.members, d, targets, size)
 }
 
 // pickByZone returns n of the nodes, or all if there are fewer. It repeatedly takes the first node of a zone from which

@@ -21,6 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/acks"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/family"
@@ -28,10 +29,11 @@ import (
 	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/longread"
-	"github.com/quorddb/quord/internal/serving/mover"
+	"github.com/quorddb/quord/internal/serving/outage"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/router"
+	"github.com/quorddb/quord/internal/serving/surveys"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/serving/witness"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -109,7 +111,7 @@ type Config struct {
 type Lanes = tablet.Lanes
 
 // System is the tablet number of the system group, whose state is the registry.
-const System = uint32(1<<32 - 1)
+const System = serving.System
 
 // Core is one node.
 type Core struct {
@@ -140,6 +142,9 @@ type Core struct {
 	logEntries    uint64     // see countEntries
 	usedElsewhere uint64     // keys that other nodes had looked up for its clients, at usageAt
 
+	node     serving.Host      // what the services see of the node
+	services []serving.Service // see startServices
+
 	router    *router.Router    // requests of this node's clients
 	lookups   map[uint64]uint32 // the router's ring lookups: ticket -> tablet
 	balance   balance           // placement of the tablets led here
@@ -150,7 +155,8 @@ type Core struct {
 	repairs   repairs           // repairs of damaged replicas
 	backups   *cut.Node         // cuts and snapshots for backups
 	scrub     scrub             // background check of the stored data
-	surveys   surveys           // questions about all tablets
+	advice    outage.Advice     // the operator's next step
+	surveys   *surveys.Surveys  // questions about all tablets
 	ready     readiness         // whether clients may use the node
 	master    masterChoice      // the master that Sentinels name
 	heavy     heavy.Writes      // admission control of heavy writes
@@ -194,7 +200,7 @@ type Core struct {
 
 var (
 	errStopped = errors.New("the node has stopped serving")
-	errNoRing  = errors.New("this node is not in the ring yet")
+	errNoRing  = serving.ErrNoRing
 )
 
 // New loads a node from its store. If the store belongs to no cluster, the node waits to join one.
@@ -222,23 +228,15 @@ func New(cfg Config, now Now) (*Core, error) {
 		c.members, err = membership.New(cfg.Config, cfg.Store, c.out, &c.log, now.Mono)
 	}
 	if err == nil {
-		c.hints, err = newHints(c)
+		err = c.startServices()
 	}
 	if err != nil {
 		return nil, err
 	}
 	c.limit.keeper = newKeeper(c)
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout, Delays: c.limit.keeper.Delays}, c.members, routerView{c}, c.out)
-	c.waits = waits.New(host{c})
-	c.txn, c.witness = newTransactions(c), newWitness(c)
-	c.layouts.mover = mover.New(moverHost{c})
-	c.copies = acks.New(c.members, cfg.RequestTimeout)
-	c.backups = cut.New(c.self, cfg.Boot, cfg.Store, cutHost{c}, c.out)
+	c.advice = outage.Advice{Node: &c.node, Router: c.router}
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
-	c.long = longread.New(longread.Config{
-		Self: c.self, Store: cfg.Store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background,
-	}, host{c})
-	c.quorums = quorum.New(quorum.Config{Self: c.self, Boot: cfg.Boot, MaxReplies: maxReplies}, host{c}, c.out)
 	c.At(now)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}
@@ -271,19 +269,10 @@ func (c *Core) openGroups() error {
 
 // At sets the time of the events that follow.
 func (c *Core) At(now Now) {
-	c.now = now
+	c.now, c.node.Now = now, now.Mono
 	c.trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
 	c.members.At(now.Mono)
 	c.router.At(now.Mono)
-	c.waits.At(now.Mono)
-	c.txn.at(now.Mono)
-	c.witness.At(now.Mono)
-	c.hints.At(now.Mono)
-	c.copies.At(now.Mono)
-	c.backups.At(now.Mono)
-	c.heavy.At(now.Mono)
-	c.long.At(now.Mono)
-	c.quorums.At(now.Mono)
 	c.limit.keeper.At(now.Mono)
 }
 

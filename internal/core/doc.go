@@ -30,12 +30,12 @@
 //
 //	serve             requests of clients and of other nodes; those on tablets that this node leads
 //	router            the connection to package router, which brings all others to their leaders
-//	hosts             the connection to the other packages in serving/
+//	services          the list of the services in serving/, and the node as they see it
 //	transactions      the connection to the coordinator and the participant of transactions over several tablets
 //	hints             the connection to package hints, which serves always-writable keys without a leader
 //	receipts          signatures of replicas for the root of a ledger
 //	changes           changed keys, for clients that wait for them or have them in a cache
-//	events            keyspace notifications; caches does the same for clients with a cache
+//	events            keyspace notifications
 //	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
 //
@@ -45,7 +45,6 @@
 //	splits            the steps of a split; split is an operator's request for one, growth begins one without an operator
 //	layout            changes of the keyspaces that are kept together in one slot
 //	balance           moves replicas to the nodes where they belong according to the registry
-//	absent            voters on nodes that have been down for long, and that no other node replaces
 //	transfer          sending snapshots; incoming receives them, and bulk the large ones; pace leaves time to clients
 //	repair            repair of damaged replicas
 //	scrub             the background read that finds damage
@@ -62,8 +61,7 @@
 //	remove            removal of a dead node, or its replacement by this one
 //
 // For operators: lookup finds the nodes of a key, policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
-// node's state, ready tells when it can serve, survey asks all members about their tablets, advice names the next step after an
-// outage.
+// node's state, ready tells when it can serve, survey describes its replicas to other members (package surveys).
 //
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends
 // exactly once. Every queue and map has a bound, which is stated where entries are added.

@@ -60,14 +60,14 @@ func (c *Core) LongSnapshots() (n int) {
 func (c *Core) ChunksWait() int { return len(c.transfers.sending) }
 
 // AbsenceAdvice returns the advice that the status would give if a tablet without a replica here had no leader.
-func (c *Core) AbsenceAdvice() string { return c.absenceAdvice() }
+func (c *Core) AbsenceAdvice() string { return c.advice.Absence() }
 
 // HoldMover keeps the node from carrying out moves of keys, or ends that.
 func HoldMover(c *Core, held bool) {
 	if held {
-		c.layouts.mover = mover.New(idleMover{moverHost{c}})
+		c.layouts.mover = mover.New(&c.node, idleMover{moverHost{c}})
 	} else {
-		c.layouts.mover = mover.New(moverHost{c})
+		c.layouts.mover = mover.New(&c.node, moverHost{c})
 	}
 }
 

@@ -3,7 +3,9 @@ package core
 import (
 	"testing"
 
+	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
@@ -19,7 +21,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		}}},
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
-		c.router, c.txn, c.hints = &router.Router{}, newTransactions(c), &hints.Hints{}
+		c.router, c.txn, c.hints = &router.Router{}, transactions{coordinator.New(nil, nil), participant.New(nil, nil)}, &hints.Hints{}
 		var got []string
 		for _, h := range c.Footprint() {
 			if h.Size > h.Limit {

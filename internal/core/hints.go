@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/hint"
@@ -17,19 +16,11 @@ import (
 	"github.com/quorddb/quord/internal/serving/hints"
 )
 
-func newHints(c *Core) (*hints.Hints, error) {
-	return hints.New(hints.Config{
-		Self: c.self, Boot: c.cfg.Boot, Serial: c.cfg.Seed >> 1, Timeout: c.cfg.RequestTimeout, Bytes: c.cfg.HintBytes, Out: c.out, Log: &c.log,
-	}, hintHost{c}, c.store)
-}
-
 // Hints returns the node's hints. Any goroutine may call it.
 func (c *Core) Hints() *hints.Hints { return c.hints }
 
 // hintHost implements hints.Host.
 type hintHost struct{ core *Core }
-
-func (h hintHost) Slots() *slot.Map { return h.core.Slots() }
 
 func (h hintHost) Submit(r *request.Request) { h.core.router.Submit(r) }
 

@@ -25,14 +25,10 @@ func (c *Core) handleMembership() {
 		case membership.NodeDown:
 			c.nodeLost(e.ID)
 			c.router.NodeDown(e.ID)
-			c.quorums.NodeDown(e.ID)
-			c.hints.NodeDown(e.ID)
-			c.waits.EndWaiters(func(waiter tablet.Waiter) bool {
-				w, remote := waiter.(*remoteWaiter)
-				return remote && w.node == e.ID
-			})
+			for _, s := range c.services {
+				s.NodeDown(e.ID)
+			}
 			c.interruptTransfers(e.ID)
-			c.surveyLost(e.ID)
 			c.limit.keeper.Hear(e.ID, nil)
 		case membership.LookupEnded:
 			if !c.endReplicaLookup(&e.Result) {
@@ -112,4 +108,20 @@ func (c *Core) rank(g *tablet.Group) int {
 		}
 	}
 	return rank
+}
+
+// partners returns the nodes with a replica in any of this node's groups, with repetitions. Their deaths cause elections here, so
+// they are close members. A small cluster has only close members, and needs no list.
+func partners(c *Core) (nodes []ident.NodeID) {
+	if !c.members.Large() {
+		return nil
+	}
+	for _, p := range c.all() {
+		if p.group != nil {
+			for _, r := range p.group.Descriptor().Replicas {
+				nodes = append(nodes, r.Node)
+			}
+		}
+	}
+	return nodes
 }

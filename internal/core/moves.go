@@ -4,10 +4,8 @@ import (
 	"cmp"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -54,10 +52,6 @@ type moverHost struct{ core *Core }
 func (h moverHost) Leads() bool { return h.core.system.group != nil && h.core.system.group.Serving() }
 
 func (h moverHost) Registry() *registry.Registry { return h.core.members.Registry() }
-
-func (h moverHost) Slots() *slot.Map { return h.core.Slots() }
-
-func (h moverHost) Submit(r *request.Request) { h.core.submit(r) }
 
 func (h moverHost) Change(c registry.Command, done func(error)) {
 	if n := c.NoteRescue; n != nil && n.Problem != "" {

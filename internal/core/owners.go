@@ -36,7 +36,7 @@ func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.
 		}
 		candidates = slices.DeleteFunc(candidates, func(id ident.NodeID) bool {
 			m, known := reg.Member(id)
-			return !known || !c.servesClusterClients(&m)
+			return !known || m.Addresses.Cluster == "" || stateOf(c.members, &m) != registry.Up.String()
 		})
 		owner := c.self
 		if len(candidates) > 0 {
@@ -58,9 +58,4 @@ func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.
 		delete(follows, o.Node)
 	}
 	return owners, follows
-}
-
-// servesClusterClients reports whether cluster-aware clients can be sent to a member.
-func (c *Core) servesClusterClients(m *registry.Member) bool {
-	return m.Addresses.Cluster != "" && stateOf(c.members, m) == registry.Up.String()
 }

@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // Policies returns the policies of the keyspaces for reads and writes. Any goroutine may call it.
@@ -106,4 +108,19 @@ func (c *Core) describeKeyspace(r *registry.Registry, k slot.Keyspace) admin.Key
 	}
 	shown.Promise = strings.Join(promises, " ")
 	return shown
+}
+
+// Rules returns how the clients' commands on several tablets are executed. Any goroutine may call it.
+func (c *Core) Rules() pipeline.Rules {
+	if r := c.rules.Load(); r != nil {
+		return *r
+	}
+	return pipeline.Rules{}
+}
+
+func rulesOf(s registry.Settings) *pipeline.Rules {
+	return &pipeline.Rules{
+		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook),
+		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines,
+	}
 }

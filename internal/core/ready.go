@@ -89,7 +89,7 @@ func (c *Core) tickReady() {
 		return
 	}
 	r.surveying = true
-	err := c.survey(c.now.Mono, func(p *survey.Summary) {
+	err := c.surveys.Start(c.now.Mono, func(p *survey.Summary) {
 		var missing int
 		missing, r.why = c.checkReplicas(p)
 		r.surveying, r.at = false, c.now.Mono+max(readyEvery, time.Duration(missing)*leastCopyTime)
@@ -136,7 +136,7 @@ func (c *Core) checkReplicas(picture *survey.Summary) (missing int, err error) {
 	switch {
 	case missing > 0 && len(away) > 0:
 		return missing, fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
-			plural(missing, "replica is", "replicas are"), c.describe(away[0]), c.members.Registry().Settings().ReplaceAfter)
+			plural(missing, "replica is", "replicas are"), c.advice.Describe(away[0]), c.members.Registry().Settings().ReplaceAfter)
 	case missing > 0:
 		return missing, fmt.Errorf("%s still to be copied to this node", plural(missing, "replica is", "replicas are"))
 	case behind > 0:

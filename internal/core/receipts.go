@@ -5,18 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/witness"
 )
-
-func newWitness(c *Core) *witness.Witness {
-	return witness.New(witness.Config{Key: c.cfg.Key, Sign: c.cfg.Sign, Out: c.out, Replica: func(key []byte) *tablet.Group {
-		if c.Slots() == nil {
-			return nil
-		}
-		return c.Replica(c.Slots().TabletOf(0, key))
-	}})
-}
 
 // CollectSignatures asks the replicas of a ledger to sign its root, and calls done once. This node may know outdated replicas; with everybody
 // it asks all members.

@@ -84,27 +84,17 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.handleSnapshotAck(from, m)
 	case *wire.RepairRequest:
 		c.handleRepairRequest(from, m)
-	case *wire.ReplicaRead:
-		c.namedTablet(m.Tablet)
-		c.quorums.HandleRead(from, m)
-	case *wire.ReplicaReply:
-		c.quorums.HandleReply(from, m)
 	case *wire.PartRequest:
 		c.out.Long.HandleRequest(from, m)
 	case *wire.Busy:
 		handleBusy(c, from, m)
-	case *wire.BackupRead, *wire.BackupPage, *wire.BackupNotice:
-		c.backups.Receive(from, m)
-	case *wire.HintCopy, *wire.HintAck, *wire.HintNotice, *wire.PreviewRequest, *wire.PreviewReply:
-		c.hints.Receive(from, m)
-	case *wire.RootRequest:
-		c.witness.HandleRequest(from, m)
-	case *wire.RootSignature:
-		c.witness.HandleSignature(from, m)
-	case *wire.Survey:
-		c.handleSurvey(from, m)
-	case *wire.Report:
-		c.handleReport(from, m)
+	default:
+		if read, ok := m.(*wire.ReplicaRead); ok {
+			c.namedTablet(read.Tablet)
+		}
+		for _, s := range c.services {
+			s.Receive(from, m)
+		}
 	}
 }
 
@@ -172,7 +162,6 @@ func (c *Core) Tick() {
 	c.router.Tick()
 	c.out.Long.Tick(c.now.Mono)
 	c.heavy.Long.Result.Tick(c.now.Mono, c.cfg.RequestTimeout)
-	c.quorums.Tick()
 	if c.members.Leaving() {
 		c.members.TickLeave(c.ReplicaCount() > 0 || c.hints.Held() > 0)
 	}
@@ -187,19 +176,15 @@ func (c *Core) Tick() {
 	c.tickGrowth()
 	c.tickSplits()
 	c.tickLayout()
-	c.waits.Tick()
-	c.txn.tick()
-	c.witness.Tick()
-	c.copies.Tick()
-	c.master.tick(c)
-	c.backups.Tick()
+	for _, s := range c.services {
+		s.Tick()
+	}
 	if c.members.StatusDue() {
 		c.measureUsage()
 		c.broadcastStatus()
 	}
 	c.limit.keeper.Tick()
 	c.tickScrub()
-	c.tickSurveys()
 	c.tickTraces()
 	c.tickReady()
 	if c.now.Mono >= c.repairs.at {
@@ -221,13 +206,16 @@ func (c *Core) Tick() {
 // Next returns when Tick should be called, as far as is known now. It returns the current time while requests or other
 // short-lived work are under way. The caller must ask again after any other event.
 func (c *Core) Next() time.Duration {
-	if c.members.Registry() == nil || !c.router.Idle() || c.backups.Busy() || c.layouts.mover.Busy() || len(c.surveys.open)+len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts)+c.quorums.Len() > 0 {
+	if c.members.Registry() == nil || !c.router.Idle() || c.layouts.mover.Busy() || len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts) > 0 {
 		return c.now.Mono
 	}
-	next := min(c.members.Next(), c.ticks.next(), c.waits.Next(), c.txn.next(), c.witness.Next(), c.hints.Next(), c.copies.Next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
+	next := min(c.members.Next(), c.ticks.next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
 	next = min(next, c.transfers.dueAt(), c.limit.keeper.Next())
 	if !c.ready.ready {
 		next = min(next, c.ready.at)
 	}
-	return c.master.next(c.members.View, next)
+	for _, s := range c.services {
+		next = min(next, s.Next())
+	}
+	return next
 }

@@ -54,7 +54,7 @@ func (r *removal) survey(at time.Duration) {
 		r.done("", err)
 		return
 	}
-	if err := r.c.survey(at, r.decide); err != nil {
+	if err := r.c.surveys.Start(at, r.decide); err != nil {
 		r.done("", err)
 	}
 }
@@ -68,17 +68,17 @@ func (r *removal) decide(p *survey.Summary) {
 		return
 	}
 	loss := p.Without(m.ID, c.members.Members())
-	why := loss.Why(c.describe)
+	why := loss.Why(c.advice.Describe)
 	refused := why != "" && !r.Force
 	switch {
 	case (loss.System.Leaderless || err != nil || refused) && !r.late():
 		r.survey(c.now.Mono + removalAgain)
 	case loss.System.Leaderless: // even Force needs a leader of the system group to record the removal
-		r.done("", fmt.Errorf("%s cannot be removed: %s", c.describe(m.ID), why))
+		r.done("", fmt.Errorf("%s cannot be removed: %s", c.advice.Describe(m.ID), why))
 	case err != nil:
 		r.done("", err)
 	case refused:
-		r.done("", fmt.Errorf("%s is not removed: %s. Force removes it all the same, and %s", c.describe(m.ID), why, loss.Cost()))
+		r.done("", fmt.Errorf("%s is not removed: %s. Force removes it all the same, and %s", c.advice.Describe(m.ID), why, loss.Cost()))
 	case r.DryRun:
 		r.done("would do: "+r.outcome(&m, &loss), nil)
 	default:
@@ -108,7 +108,7 @@ func (r *removal) outcome(m *registry.Member, loss *survey.Loss) string {
 	} else {
 		text += "what it held is copied to others"
 	}
-	if why := loss.Why(c.describe); why != "" {
+	if why := loss.Why(c.advice.Describe); why != "" {
 		text += ", where there is a leader. By force, for " + why + ". With the node gone, " + loss.Cost()
 	}
 	if len(c.members.Registry().Layout().AllWritable()) > 0 {
@@ -132,8 +132,8 @@ func (c *Core) RemovalOf(prefix string, replace bool) (registry.Member, registry
 	if err != nil {
 		return m, cmd, err
 	}
-	if !c.members.Live(m.ID) && len(c.missingVoters(c.system)) > 0 {
-		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.majorityAdvice())
+	if !c.members.Live(m.ID) && len(c.advice.MissingVoters(System)) > 0 {
+		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.advice.Majority())
 	}
 	if m.ID == c.self || c.members.Live(m.ID) {
 		return m, cmd, fmt.Errorf("node %s answers: it is not dead; `quord leave --addr %s` lets it hand over its replicas and leave", m.ID, m.Addresses.RESP)

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/outage"
 )
 
 // If a tablet of a running cluster has lost its majority for good, an operator can restart it with one remaining
@@ -30,7 +31,7 @@ func (c *Core) RestartTablet(t uint32, dryRun bool, done func(admin.Restart, err
 		done(out, err)
 		return
 	}
-	if err := c.survey(c.now.Mono, func(p *survey.Summary) { c.restartLeaderless(t, p, dryRun, done) }); err != nil {
+	if err := c.surveys.Start(c.now.Mono, func(p *survey.Summary) { c.restartLeaderless(t, p, dryRun, done) }); err != nil {
 		done(admin.Restart{}, err)
 	}
 }
@@ -65,19 +66,19 @@ func (c *Core) planRestart(t uint32) (out admin.Restart, cmd registry.Restart, e
 		return out, cmd, fmt.Errorf("the replica of tablet %d on this node is damaged: use another node that holds one", t)
 	case p.group == nil || !p.group.Initialized():
 		return out, cmd, fmt.Errorf("this node holds no replica of tablet %d%s", t, c.holders(p))
-	case c.undivided(p):
-		return out, cmd, fmt.Errorf("the replica of tablet %d on this node is from before a split of the tablet%s. If no node has a newer one, %s", t, c.holders(p), recoverAll)
+	case c.advice.Undivided(p.id):
+		return out, cmd, fmt.Errorf("the replica of tablet %d on this node is from before a split of the tablet%s. If no node has a newer one, %s", t, c.holders(p), outage.RecoverAll)
 	case !c.router.LacksMajority(t):
 		return out, cmd, fmt.Errorf("tablet %d has a majority: there is nothing to recover", t)
 	}
-	away := c.missingVoters(p)
+	away := c.advice.MissingVoters(p.id)
 	up := slices.DeleteFunc(slices.Clone(away), func(id ident.NodeID) bool {
 		m, member := c.members.Registry().Member(id)
 		return !member || m.State == registry.Down
 	})
 	if len(up) > 0 {
 		return out, cmd, fmt.Errorf("tablet %d may still have a majority: this node does not reach %s, but no other node has called that down. "+
-			"If it has just died, try again in a few seconds; otherwise repair the connection between the nodes", t, c.nodeList(up))
+			"If it has just died, try again in a few seconds; otherwise repair the connection between the nodes", t, c.advice.List(up))
 	}
 	copied, ok, err := tablet.Inspect(c.store, p.group.Log())
 	if err == nil && !ok {
@@ -89,16 +90,10 @@ func (c *Core) planRestart(t uint32) (out admin.Restart, cmd registry.Restart, e
 	out = admin.Restart{
 		Tablet: int(t), Node: c.self.String(), Term: copied.Last.Term, Index: copied.Last.Index, Applied: copied.Applied.Index,
 		Answer: fmt.Sprintf("tablet %d goes on with the replica of node %s, up to entry %d of term %d; the replicas of %s are void, and writes that only they have are lost",
-			t, c.self.Short(), copied.Last.Index, copied.Last.Term, c.nodeList(away)),
+			t, c.self.Short(), copied.Last.Index, copied.Last.Term, c.advice.List(away)),
 	}
 	d := p.group.Descriptor()
 	return out, registry.Restart{Tablet: t, Node: c.self, Replica: d.NextID + restartLeap, Epoch: d.Epoch + restartLeap}, nil
-}
-
-// undivided reports whether the replica of this node is from before a split of its tablet that other nodes know. The tablet cannot
-// be restarted with it alone, because the new tablet may have a leader on another node.
-func (c *Core) undivided(p *tabletState) bool {
-	return p.group.Slots() != c.Slots().Range(p.id) && !p.group.Splitting()
 }
 
 // holders names the connected nodes that, by the latest hints, hold a replica of a tablet.
@@ -108,7 +103,7 @@ func (c *Core) holders(p *tabletState) string {
 	if len(live) == 0 {
 		return ""
 	}
-	return ": ask " + c.nodeList(live)
+	return ": ask " + c.advice.List(live)
 }
 
 // tickRestarts applies the restarts that the registry records to this node's replicas.

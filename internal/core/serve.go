@@ -9,10 +9,10 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/router"
 )
@@ -70,8 +70,9 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	if g == nil || !g.Leading() {
 		return request.NotLeader
 	}
-	if c.txn.concerns(g, known, commands) {
-		if write && !known.Coordinated && !statemachine.IsStep(commands) && !c.hasMajority(g) {
+	route := routeOf(commands)
+	if known.Coordinated || route == eval.ToStep || c.txn.participant.Concerns(g) {
+		if write && !known.Coordinated && route != eval.ToStep && !c.hasMajority(g) {
 			return request.NoMajority // its locks cannot end, and Busy would keep the write from becoming a hint
 		}
 		var o request.Outcome
@@ -90,14 +91,15 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 			return request.Moved
 		}
 	}
-	if isSplit(commands) {
+	switch route {
+	case eval.ToSplit:
 		return c.serveSplit(p, commands, w)
-	}
-	if isStored(commands) {
+	case eval.ToStored:
 		w = countStored(p, commands, w)
-	}
-	if wait, waited, ok := commands[0].Spec.ConditionTimes(commands[0].Args); ok {
-		return c.waits.Await(p.id, commands, wait, waited, w)
+	case eval.ToWait:
+		if wait, waited, ok := commands[0].Spec.ConditionTimes(commands[0].Args); ok {
+			return c.waits.Await(p.id, commands, wait, waited, w)
+		}
 	}
 	leased := false
 	if !write {
@@ -125,9 +127,9 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	}
 	var o request.Outcome
 	switch {
-	case !write && cut.IsRequest(commands):
+	case !write && route == eval.ToCut:
 		o = c.backups.Serve(g, commands, w)
-	case write && tablet.IsSetTime(commands):
+	case write && route == eval.ToTime:
 		o = g.SetTime(c.now.Mono, id, c.clockOf, w)
 	case write && p.id == System:
 		o = g.Write(c.now.Mono, id, commands, w)
@@ -145,6 +147,14 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		}
 	}
 	return o
+}
+
+// routeOf returns the handler of a request. Only a condition keeps its own among other commands.
+func routeOf(commands []request.Command) eval.Route {
+	if s := commands[0].Spec; s != nil && (len(commands) == 1 || s.Route == eval.ToWait) {
+		return s.Route
+	}
+	return eval.ToData
 }
 
 // read is like serve for reads, but lets another goroutine evaluate those that may take long. from is the node that asks, and id its
@@ -168,6 +178,9 @@ type remoteWaiter struct {
 	lookups wire.Lookups
 }
 
+// AskedBy returns the node that waits, see waits.Waits.NodeDown.
+func (w *remoteWaiter) AskedBy() ident.NodeID { return w.node }
+
 // LookedUp implements tablet.CountingWaiter.
 func (w *remoteWaiter) LookedUp(found, missed uint64) {
 	w.lookups.Add(wire.Lookups{Found: found, Missed: missed})
@@ -176,7 +189,7 @@ func (w *remoteWaiter) LookedUp(found, missed uint64) {
 // Ended implements tablet.Waiter.
 func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if o != request.Done {
-		w.core.out.Add(w.node, false, w.core.refusal(w.tablet, w.id, o))
+		w.core.out.Add(w.node, false, w.tablet.refusal(w.id, o))
 		return
 	}
 	m := wire.Response{ID: w.id, Outcome: o, Replies: statemachine.AppendReplies(nil, replies)}
@@ -207,7 +220,7 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 }
 
 // refusal returns the response with an outcome other than request.Done.
-func (c *Core) refusal(p *tabletState, id uint64, o request.Outcome) *wire.Response {
+func (p *tabletState) refusal(id uint64, o request.Outcome) *wire.Response {
 	m := &wire.Response{ID: id, Outcome: o}
 	switch {
 	case o != request.Moved:
@@ -255,7 +268,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	if err == nil && m.Known.Coordinated {
 		err = checkCoordinated(m.Tablet, m.Write, commands)
 	} else if err == nil {
-		err = c.checkCommands(m.Tablet, m.Write, commands)
+		err = checkCommands(m.Tablet, m.Write, commands)
 	}
 	if err == nil && !c.members.IsMember(asker) {
 		err = c.onlyAdmits(asker, commands)
@@ -272,7 +285,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p}
 	merged := router.IsMergedRead(m, commands)
 	if merged && p.group.Locks() != nil || m.Yields && c.waits.MustYield(p.id, commands) {
-		c.out.Add(from, false, c.refusal(p, m.ID, request.Busy))
+		c.out.Add(from, false, p.refusal(m.ID, request.Busy))
 		return
 	}
 	if merged {
@@ -288,7 +301,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		o = c.read(p, m.Known, from, m.ID, commands, w)
 	}
 	if o != request.Accepted {
-		c.out.Add(from, false, c.refusal(p, m.ID, o))
+		c.out.Add(from, false, p.refusal(m.ID, o))
 	}
 }
 
@@ -312,7 +325,7 @@ func (c *Core) onlyAdmits(node ident.NodeID, commands []request.Command) error {
 
 // checkCommands returns an error if another node's commands must not enter a tablet's log. Every replica evaluates the
 // log, so it may hold only commands that all of them know. The replicas themselves refuse keys of other tablets.
-func (c *Core) checkCommands(t uint32, write bool, commands []request.Command) error {
+func checkCommands(t uint32, write bool, commands []request.Command) error {
 	if len(commands) == 0 {
 		return errors.New("a request has no commands")
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 // Serving returns nil if clients should use this node now, or the reason why not. Unlike Ready, it depends on the connections
@@ -90,25 +92,29 @@ const masterEvery = 25 * time.Millisecond
 
 // masterChoice gives the state of the node to its failover.Tracker.
 type masterChoice struct {
+	serving.Passive
+	core    *Core
 	tracker *failover.Tracker // nil until the first tick, and without a Sentinel
 	view    *membership.View  // of the latest update
 	at      time.Duration     // the earliest time of the next one
 }
 
-// next returns when tick has work, or later if that is sooner.
-func (m *masterChoice) next(view *membership.View, later time.Duration) time.Duration {
-	if m.tracker == nil || m.view == view && m.tracker.Settled() {
-		return later
+// Next implements serving.Service.
+func (m *masterChoice) Next() time.Duration {
+	if m.tracker == nil || m.view == m.core.members.View && m.tracker.Settled() {
+		return tablet.Never
 	}
-	return min(m.at, later)
+	return m.at
 }
 
-func (m *masterChoice) tick(c *Core) {
+// Tick implements serving.Service.
+func (m *masterChoice) Tick() {
+	c := m.core
 	cfg, now := &c.cfg.Sentinel, c.now.Mono
 	if m.tracker == nil && cfg.Addr != "" {
 		m.tracker = failover.New(c.self, cfg.Addr, cfg.FailoverAddr, now)
 	}
-	if m.next(c.members.View, now+1) > now {
+	if m.Next() > now {
 		return
 	}
 	m.view, m.at = c.members.View, now+masterEvery

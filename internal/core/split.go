@@ -27,10 +27,6 @@ const (
 	splitSpanned  = "spanned " // and growth.Origins: see reminder. It is sent only after a move, so the leader knows it
 )
 
-func isSplit(commands []request.Command) bool {
-	return len(commands) == 1 && string(commands[0].Args[0]) == splitCommand
-}
-
 // askSplitEvery is the interval at which the leader is asked.
 const askSplitEvery = 50 * time.Millisecond
 

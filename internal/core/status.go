@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/outage"
 )
 
 // RingInfo describes the nodes in the order of their first tokens on the ring.
@@ -119,7 +121,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 			return !ok || r.Role != tablet.Voter
 		}
 		p.LeadsSystem = true
-		p.SystemUnderReplicated = g.MissingVoters(c.members.Live) > spareVoters(c.members, g.Descriptor()) || g.Descriptor().Changing() ||
+		p.SystemUnderReplicated = g.MissingVoters(c.members.Live) > outage.SpareVoters(c.members, g.Descriptor()) || g.Descriptor().Changing() ||
 			slices.ContainsFunc(c.systemTargets(), lacking)
 	}
 	for _, pl := range c.tablets {
@@ -221,20 +223,20 @@ func (c *Core) StatusInfo() admin.Status {
 		}
 		p := statusOf(m.ID)
 		if c.members.Stalled(m.ID) {
-			out.Why = append(out.Why, "the disk of "+c.describe(m.ID)+" hangs: the node takes no part in the cluster until its write ends")
+			out.Why = append(out.Why, "the disk of "+c.advice.Describe(m.ID)+" hangs: the node takes no part in the cluster until its write ends")
 		}
 		if p.DiskLow {
 			out.Why = append(out.Why, fmt.Sprintf("the disk of node %s is almost full: it leads nothing that others can lead", m.ID.Short()))
 		}
 		if p.DiskInMemory {
-			out.Warnings = append(out.Warnings, "the directory of "+c.describe(m.ID)+" is in memory: a restart of its machine loses all its data. Give --dir a place on a disk")
+			out.Warnings = append(out.Warnings, "the directory of "+c.advice.Describe(m.ID)+" is in memory: a restart of its machine loses all its data. Give --dir a place on a disk")
 		}
 		if p.Corrupt > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has damaged replicas of %s, which are to be mended from others", m.ID.Short(), plural(int(p.Corrupt), "tablet", "tablets")))
 		}
 		if m.ID == c.self && c.repairs.lostAtStart > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has lost %s at its start, because of damaged records without another replica: see its log",
-				c.describe(m.ID), plural(int(c.repairs.lostAtStart), "write", "writes")))
+				c.advice.Describe(m.ID), plural(int(c.repairs.lostAtStart), "write", "writes")))
 		}
 		if p.Disputed > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("the replicas of %s led by node %s differ, and no majority tells which one is right: add a node", plural(int(p.Disputed), "tablet", "tablets"), m.ID.Short()))
@@ -246,7 +248,7 @@ func (c *Core) StatusInfo() admin.Status {
 		empty.add(&m, &p)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.describe(m.ID), users))
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.advice.Describe(m.ID), users))
 		}
 		system = system || p.LeadsSystem
 		if p.SystemUnderReplicated {
@@ -301,16 +303,16 @@ func (c *Core) StatusInfo() admin.Status {
 	count(t.Moving, "tablet is", "tablets are", " being moved")
 	count(pending, "tablet has", "tablets have", " to be compared with the placement, which has changed")
 	count(out.Nodes.Suspect, "node does", "nodes do", " not answer")
-	advice := c.majorityAdvice()
+	advice := c.advice.Majority()
 	if advice == "" && t.Unavailable > 0 {
-		advice = c.absenceAdvice()
+		advice = c.advice.Absence()
 	}
 	if advice != "" {
 		out.Why = append(out.Why, advice)
 	} else if len(out.Why) > 0 {
-		out.Why = append(deadNodeAdvice(c), out.Why...) // the cause comes before its effects
+		out.Why = append(c.advice.DeadNodes(), out.Why...) // the cause comes before its effects
 	}
-	switch absent := c.absentVoterAdvice(); {
+	switch absent := c.advice.StillVoting(); {
 	case absent == "" || advice != "":
 	case len(out.Why) > 0:
 		out.Why = append(out.Why, absent)
@@ -407,4 +409,12 @@ func (c *Core) splitWorker() admin.Worker {
 		d.Why = plural(whole, "tablet stays", "tablets stay") + " whole, because " + why + ": `quord split` splits it nevertheless"
 	}
 	return d
+}
+
+// plural returns a number with a noun.
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
 }

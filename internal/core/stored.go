@@ -6,14 +6,9 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// storedCommand asks the leader which replicas have the log on disk up to a position (WAIT).
-const storedCommand = "_stored"
+// The command _stored asks the leader which replicas have the log on disk up to a position (WAIT).
 
-func isStored(commands []request.Command) bool {
-	return len(commands) == 1 && string(commands[0].Args[0]) == storedCommand
-}
-
-// storedWaiter completes the answer to storedCommand after a read that has confirmed the leader.
+// storedWaiter completes the answer to _stored after a read that has confirmed the leader.
 type storedWaiter struct {
 	tablet.Waiter
 	group *tablet.Group
@@ -32,7 +27,7 @@ func (w *storedWaiter) Ended(o request.Outcome, replies [][]byte) {
 	w.Waiter.Ended(o, replies)
 }
 
-// countStored returns the waiter for storedCommand.
+// countStored returns the waiter for _stored.
 func countStored(p *tabletState, commands []request.Command, w tablet.Waiter) tablet.Waiter {
 	at, _ := resp.ParseInt(commands[0].Args[1]) // the front end has written it
 	return &storedWaiter{w, p.group, uint64(max(at, 0))}

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"fmt"
+
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -186,6 +188,22 @@ func (c *Core) overlapping(p *tabletState, slots slot.Range) *tabletState {
 		if shares(o) {
 			return o
 		}
+	}
+	return nil
+}
+
+// groupName returns the name of a tablet's group in messages.
+func groupName(t uint32) string {
+	if t == System {
+		return "the system group, which records the members,"
+	}
+	return fmt.Sprintf("tablet %d", t)
+}
+
+// Replica returns this node's replica of a tablet or of the system group, or nil. Checkers, such as those of the simulator, must not modify it.
+func (c *Core) Replica(t uint32) *tablet.Group {
+	if p := c.tablet(t); p != nil {
+		return p.group
 	}
 	return nil
 }

@@ -3,9 +3,13 @@ package core
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -20,16 +24,6 @@ type transactions struct {
 	participant *participant.Participant
 }
 
-func newTransactions(c *Core) transactions {
-	h := transactionHost{host{c}}
-	return transactions{coordinator: coordinator.New(h), participant: participant.New(h)}
-}
-
-func (t *transactions) at(now time.Duration) {
-	t.coordinator.At(now)
-	t.participant.At(now)
-}
-
 func (t *transactions) hasWork() bool { return t.coordinator.HasWork() || t.participant.HasWork() }
 
 // maxTransactionSteps bounds the steps between two turns. A fetch from a tablet led here takes two.
@@ -42,13 +36,6 @@ func (t *transactions) step() {
 		t.coordinator.Step()
 	}
 }
-
-func (t *transactions) tick() {
-	t.participant.Tick()
-	t.coordinator.Tick()
-}
-
-func (t *transactions) next() time.Duration { return min(t.coordinator.Next(), t.participant.Next()) }
 
 // observe is called after each turn of a replica.
 func (t *transactions) observe(g *tablet.Group) {
@@ -94,22 +81,13 @@ func (t *transactions) intercept(g *tablet.Group, write bool, r participant.Writ
 	return w, request.Accepted
 }
 
-// concerns reports whether intercept has to see a request.
-func (t *transactions) concerns(g *tablet.Group, known request.Known, commands []request.Command) bool {
-	return known.Coordinated || statemachine.IsStep(commands) || t.participant.Concerns(g)
-}
-
 // transactionHost implements coordinator.Host and participant.Host.
-type transactionHost struct{ host }
-
-func (h transactionHost) Slots() *slot.Map { return h.core.Slots() }
+type transactionHost struct{ core *Core }
 
 func (h transactionHost) Submit(r *request.Request) {
 	h.core.namedTablet(r.Tablet) // the replies that an earlier coordinator has stored may name one that is new to this node
 	h.core.router.Submit(r)
 }
-
-func (h transactionHost) Background(work, done func()) { h.core.inBackground(work, done) }
 
 func (h transactionHost) Random() uint64 { return h.core.rand.Uint64() }
 
@@ -168,4 +146,44 @@ func (v routerView) Prepared(used []uint32, p txn.Position) []uint32 {
 		used = append(used, t)
 	}
 	return used
+}
+
+// stuckLock is the age of locks from which the cluster is not healthy. After a death they last for 2 s at most.
+const stuckLock = 3 * time.Second
+
+// status returns this node's part of the status.
+func (t *transactions) status(settings registry.Settings) wire.Transactions {
+	r := t.coordinator.Stats().Rates
+	perMinute := func(perSecond float64) uint64 { return uint64(math.Round(60 * perSecond)) }
+	s := wire.Transactions{
+		Commands: perMinute(r.Commands), Batches: perMinute(r.Batches), Retries: perMinute(r.Retries),
+		OldestLock: uint64(t.participant.OldestLock().Milliseconds()),
+	}
+	if settings.Has(format.IndependentCalls) && !settings.OrderedPipelines && !settings.IndependentPipelines {
+		s.Independent = perMinute(r.Independent)
+	}
+	for _, p := range r.Prefixes {
+		s.Prefixes = append(s.Prefixes, wire.Prefix{Name: p.Prefix, Commands: perMinute(p.Commands)})
+	}
+	return s
+}
+
+// addTransactions adds the part of a node to the status of the cluster.
+func addTransactions(out *admin.Status, node string, s *wire.Transactions) {
+	t := &out.Transactions
+	perSecond := func(perMinute uint64) float64 { return math.Round(float64(perMinute)/6) / 10 }
+	if perSecond(s.Commands) > t.CommandsPerSecond { // two nodes have some after a change of the leader
+		t.BusiestPrefixes = nil
+		for _, p := range s.Prefixes {
+			t.BusiestPrefixes = append(t.BusiestPrefixes, admin.Prefix{Prefix: p.Name, CommandsPerSecond: perSecond(p.Commands)})
+		}
+	}
+	t.CommandsPerSecond += perSecond(s.Commands)
+	t.BatchesPerSecond += perSecond(s.Batches)
+	t.IndependentPerSecond += perSecond(s.Independent)
+	t.RetriesPerSecond += perSecond(s.Retries)
+	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))
+	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= stuckLock {
+		out.Why = append(out.Why, fmt.Sprintf("a transaction has locked keys on node %s for %v: they wait until tablet 0 has a majority", node, age.Round(time.Second)))
+	}
 }

@@ -173,7 +173,7 @@ func (c *Core) importantTablets() []survey.Tablet {
 
 // TabletInfo describes all tablets, the most important ones first. It asks all members, and calls done once.
 func (c *Core) TabletInfo(done func([]admin.Tablet, error)) {
-	err := c.survey(c.now.Mono, func(s *survey.Summary) {
+	err := c.surveys.Start(c.now.Mono, func(s *survey.Summary) {
 		list := make([]reportedTablet, 0, s.Slots().Len())
 		for number := range s.Slots().Tablets() {
 			t := reportedTablet{*s.Tablet(number), s.Leader(number)}

@@ -13,7 +13,7 @@ func (m *Machine) submit(r *request.Request, then func(*Call)) *Call {
 	c := &Call{p: p, req: r, Begun: m.w.now, once: true, then: then}
 	r.Owner, p.calls = c, append(p.calls, c)
 	p.post(func() {
-		if r.Write || r.Commands[0].Spec.Flags&eval.Step != 0 || !p.core.TryRead(m.now().Mono, r) {
+		if r.Write || r.Commands[0].Spec.Route == eval.ToStep || !p.core.TryRead(m.now().Mono, r) {
 			p.core.Submit([]*request.Request{r})
 			return
 		}

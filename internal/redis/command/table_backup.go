@@ -37,7 +37,7 @@ var backupCommands = []eval.Spec{
 var internalBackupCommands = []eval.Spec{
 	{
 		Name: "_cut", Summary: "Takes a step of the cut for a backup.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Backups.Since,
-		Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Eval: evalCut,
+		Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Route: eval.ToCut, Eval: evalCut,
 	},
 	{
 		Name: "_attempt", Summary: "Supersedes the earlier attempt of a job.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Attempts.Since,

@@ -240,20 +240,20 @@ var internalCommands = []eval.Spec{
 	},
 	{
 		Name: "_elements", Summary: "Returns how many elements lists or sorted sets have.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -5,
-		Flags: eval.ReadOnly | eval.Internal | eval.Condition, First: 4, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalElements,
+		Flags: eval.ReadOnly | eval.Internal, Route: eval.ToWait, First: 4, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalElements,
 	},
 	{
 		// The leader sets the time and adds the number of milliseconds by which it was ahead (package tablet).
 		Name: "_settime", Summary: "Sets the tablet's time to that of its replicas' clocks.", Since: "0.1.0",
-		Complexity: eval.Constant, Arity: -1, Flags: eval.Write | eval.Internal, Scope: eval.OneRecord, Eval: evalSetTime,
+		Complexity: eval.Constant, Arity: -1, Flags: eval.Write | eval.Internal, Scope: eval.OneRecord, Route: eval.ToTime, Eval: evalSetTime,
 	},
 	{
 		// The leader replaces the reply (package core).
 		Name: "_stored", Summary: "Returns how many replicas have the log on disk up to a position.", Since: "0.1.0",
-		Complexity: eval.Constant, Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Eval: evalStored,
+		Complexity: eval.Constant, Arity: 2, Flags: eval.ReadOnly | eval.Internal, Scope: eval.OneRecord, Route: eval.ToStored, Eval: evalStored,
 	},
 	{
 		Name: "_split", Summary: "Begins to split the tablet, and returns the number of its keys.", Since: "0.1.0",
-		Complexity: "O(N) where N is the number of keys.", Arity: -1, Flags: eval.ReadOnly | eval.Internal, Scope: eval.SeveralRecords, Eval: evalSplit,
+		Complexity: "O(N) where N is the number of keys.", Arity: -1, Flags: eval.ReadOnly | eval.Internal, Scope: eval.SeveralRecords, Route: eval.ToSplit, Eval: evalSplit,
 	},
 }

@@ -19,7 +19,7 @@ var stepCommands = []eval.Spec{
 func step(name string, flags eval.Flags, summary string) eval.Spec {
 	return eval.Spec{
 		Name: name, Summary: summary, Since: "0.1.0", Complexity: eval.PerKey, Format: format.Transactions.Since,
-		Arity: 2, Flags: flags | eval.Internal | eval.Step, Scope: eval.SeveralRecords, Eval: evalStep,
+		Arity: 2, Flags: flags | eval.Internal, Route: eval.ToStep, Scope: eval.SeveralRecords, Eval: evalStep,
 	}
 }
 

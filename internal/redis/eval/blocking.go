@@ -60,7 +60,7 @@ const ConditionStart = 3
 
 // ConditionTimes returns the two numbers of a condition. ok is false if args are those of another command.
 func (s *Spec) ConditionTimes(args [][]byte) (wait, waited time.Duration, ok bool) {
-	if s == nil || s.Flags&Condition == 0 || len(args) < ConditionStart {
+	if s == nil || s.Route != ToWait || len(args) < ConditionStart {
 		return 0, 0, false
 	}
 	number, _, _ := bytes.Cut(args[1], ticketMark)

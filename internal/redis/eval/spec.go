@@ -54,6 +54,8 @@ type Spec struct {
 	Tips []string
 	// Where is the component that executes the command. Eval is set if and only if it is Tablet.
 	Where Where
+	// Route is the handler at the leader of the tablet.
+	Route Route
 	// Split selects how a command with keys in several tablets is divided, and how the replies are combined.
 	Split Split
 	// Scope is how many records the evaluation reads or changes. It is set if and only if Eval is.
@@ -209,6 +211,20 @@ func (s *Spec) Subcommand(name []byte) *Spec {
 	return nil
 }
 
+// Route names the handler of a command at the leader of its tablet.
+type Route uint8
+
+// Handlers at the leader.
+const (
+	ToData   Route = iota // the tablet's group reads or proposes it
+	ToStep                // it carries a message of a transaction over several tablets (package txn)
+	ToWait                // it is a condition, which tells whether a client has to wait; see Blocking
+	ToSplit               // it begins a split, or asks about one
+	ToStored              // it counts the replicas that have the log on disk
+	ToCut                 // it is a step of the cut for a backup
+	ToTime                // it sets the tablet's time
+)
+
 // Where is the component that executes a command.
 type Where uint8
 
@@ -295,12 +311,8 @@ const (
 	MayWrite
 	// Internal: sent by the front end to tablets; clients cannot name it.
 	Internal
-	// Condition: tells whether a client has to wait; see Blocking.
-	Condition
 	// Nested: the arguments hold other commands (see Transaction).
 	Nested
-	// Step: carries a message of a transaction over several tablets (package txn).
-	Step
 	// Merges: applies hints, which may need more memory.
 	Merges
 	// PlainStore: in a pipeline it waits only for the earlier commands on its own tablet (package pipeline).
@@ -434,4 +446,4 @@ type Argument struct {
 }
 
 // Coordinated reports whether the coordinator of transactions can evaluate the command.
-func (s *Spec) Coordinated() bool { return s != nil && s.Evaluation() != nil && s.Flags&Step == 0 }
+func (s *Spec) Coordinated() bool { return s != nil && s.Evaluation() != nil && s.Route != ToStep }

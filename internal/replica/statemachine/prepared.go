@@ -66,7 +66,7 @@ func (s *State) basis() txn.Basis {
 
 // IsStep reports whether commands are a step of a transaction over several tablets.
 func IsStep(commands []request.Command) bool {
-	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Flags&eval.Step != 0 && len(commands[0].Args) == 2
+	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Route == eval.ToStep && len(commands[0].Args) == 2
 }
 
 // step applies a step. logTime is the tablet time before the entry.

@@ -83,7 +83,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 // ConcernsAllSlots reports whether the reply to a command, or its effect, depends on the slots of the tablet.
 func ConcernsAllSlots(commands []request.Command) bool {
 	for _, c := range commands {
-		if c.Spec != nil && c.Spec.Flags&eval.Step == 0 && c.ConcernsAllKeys() {
+		if c.Spec != nil && c.Spec.Route != eval.ToStep && c.ConcernsAllKeys() {
 			return true
 		}
 	}

@@ -66,11 +66,6 @@ func (g *Group) recordTime(now time.Duration) {
 // many milliseconds the tablet time was ahead, or nothing if the voters' clocks do not agree.
 const setTime = "_settime"
 
-// IsSetTime reports whether commands consist of the command that sets the time. It must be proposed with SetTime.
-func IsSetTime(commands []request.Command) bool {
-	return len(commands) == 1 && string(commands[0].Args[0]) == setTime
-}
-
 // SetTime proposes to set the tablet time to the time on which a majority of the voters' clocks agrees, even if that
 // is in the past. It is otherwise like Write. Since the new time is in the log, all replicas and later leaders agree
 // on it.

@@ -13,12 +13,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -31,16 +31,11 @@ const (
 	maxHeldBytes = 64 << 20
 )
 
-// Members tells which nodes are connected.
-type Members interface {
-	Live(ident.NodeID) bool
-}
-
 // Writes counts the held writes of all tablets.
 type Writes struct {
-	members Members
+	serving.Passive
 	timeout time.Duration // how long replies wait
-	now     time.Duration
+	node    *serving.Host
 
 	tablets       []*Tablet // those with held writes
 	writes, bytes int
@@ -49,12 +44,9 @@ type Writes struct {
 }
 
 // New returns a Writes that holds no write. Replies wait for half of requestTimeout at most.
-func New(members Members, requestTimeout time.Duration) Writes {
-	return Writes{members: members, timeout: min(copiesTimeout, requestTimeout/2)}
+func New(node *serving.Host, requestTimeout time.Duration) Writes {
+	return Writes{node: node, timeout: min(copiesTimeout, requestTimeout/2)}
 }
-
-// At sets the time of the calls that follow.
-func (c *Writes) At(now time.Duration) { c.now = now }
 
 // Len returns the number of writes whose replies wait.
 func (c *Writes) Len() int { return c.writes }
@@ -136,7 +128,7 @@ func (c *Writes) hold(w heldWrite) {
 		w.fallShort()
 		return
 	}
-	w.until = c.now + c.timeout
+	w.until = c.node.Now + c.timeout
 	if len(p.queues) == 0 {
 		c.tablets = append(c.tablets, p)
 	}
@@ -218,7 +210,7 @@ func (c *Writes) endHeld(p *Tablet, fn func(*heldWrite) bool) {
 // connectedVoters returns the number of voters of a group on connected nodes.
 func (c *Writes) connectedVoters(g *tablet.Group) (n int) {
 	for _, r := range g.Descriptor().Replicas {
-		if (r.Role == tablet.Voter || r.Role == tablet.Incoming) && c.members.Live(r.Node) {
+		if (r.Role == tablet.Voter || r.Role == tablet.Incoming) && c.node.Live(r.Node) {
 			n++
 		}
 	}
@@ -241,11 +233,11 @@ func (c *Writes) Abandon(p *Tablet) {
 
 // Tick ends the writes that have waited long enough.
 func (c *Writes) Tick() {
-	if c.writes == 0 || c.now < c.at {
+	if c.writes == 0 || c.node.Now < c.at {
 		return
 	}
 	for _, p := range slices.Clone(c.tablets) {
-		c.endHeld(p, func(w *heldWrite) bool { return w.until <= c.now })
+		c.endHeld(p, func(w *heldWrite) bool { return w.until <= c.node.Now })
 	}
 	c.at = tablet.Never
 	for _, p := range c.tablets {

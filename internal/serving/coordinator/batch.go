@@ -64,7 +64,7 @@ type batch struct {
 
 // begin begins a batch with the first requests of the queue.
 func (c *Coordinator) begin() {
-	b := &batch{c: c, reserve: txn.Keys, renewedAt: c.now}
+	b := &batch{c: c, reserve: txn.Keys, renewedAt: c.node.Now}
 	limit := maxCommands
 	if c.retry.alone {
 		limit = 1
@@ -92,11 +92,11 @@ func (c *Coordinator) begin() {
 	c.probe()
 	c.serial++
 	b.id, b.seed, c.batch = txn.ID{Term: c.term, Serial: c.serial}, c.host.Random(), b
-	b.data = newFetched(c.host.Slots(), slices.Clone(c.silence.tablets), c.retry.all && len(c.silence.tablets) == 0)
+	b.data = newFetched(c.node.Slots(), slices.Clone(c.silence.tablets), c.retry.all && len(c.silence.tablets) == 0)
 	if layout := b.data.slots.Layout().Number(); layout != c.layout { // the same version of a key may now be a position in another log
 		c.cache, c.layout = cache{}, layout
 	}
-	b.data.time, b.data.room = c.group.Time(c.now), c.host.Room(0)
+	b.data.time, b.data.room = c.group.Time(c.node.Now), c.host.Room(0)
 	if c.retry.whole || b.data.all {
 		b.reserve = txn.Whole
 	}
@@ -246,7 +246,7 @@ func (b *batch) fetched() {
 		b.passed()
 		return
 	}
-	b.c.host.Background(b.pass, func() {
+	b.c.node.Background(b.pass, func() {
 		if b.c.batch == b {
 			b.passed()
 			b.c.work = true
@@ -273,7 +273,7 @@ func (b *batch) shed() {
 func (b *batch) passed() {
 	if err := b.draft.Err(); err != nil {
 		b.c.group.NoteCorruption(err)
-		b.c.host.Touch(0)
+		b.c.node.Touch(0)
 		if b.c.group.OnlyReplica() {
 			b.blame("ERR a stored script or function is damaged, and there is no other replica to mend it from (load it again)")
 		}
@@ -287,14 +287,14 @@ func (b *batch) passed() {
 func (b *batch) tick() {
 	c := b.c
 	if b.phase == committing {
-		if b.proposeAt > 0 && c.now >= b.proposeAt {
+		if b.proposeAt > 0 && c.node.Now >= b.proposeAt {
 			b.propose()
 		}
 		return
 	}
 	silent := false
 	for _, k := range b.calls {
-		if c.now >= k.sent+k.limit {
+		if c.node.Now >= k.sent+k.limit {
 			c.silence.note(k.tablet)
 			silent = true
 		}
@@ -305,8 +305,8 @@ func (b *batch) tick() {
 		c.silence.patience = min(c.silence.patience+1, maxPatience)
 		c.cache = cache{}
 		b.fail()
-	case c.now >= b.renewedAt+renewEvery && b.phase != preparing:
-		b.renewedAt = c.now
+	case c.node.Now >= b.renewedAt+renewEvery && b.phase != preparing:
+		b.renewedAt = c.node.Now
 		for _, p := range b.asked {
 			if p.first != nil && !p.renewing {
 				p.renewing = true
@@ -327,7 +327,7 @@ func (b *batch) conflict() {
 func (b *batch) fail() {
 	r := &b.c.retry
 	if r.failures++; r.failures > 1 {
-		r.at = b.c.now + retryAfter
+		r.at = b.c.node.Now + retryAfter
 	}
 	b.abort()
 }

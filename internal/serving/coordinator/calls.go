@@ -25,7 +25,7 @@ type call struct {
 
 // send gives a request to the router. Its Owner is replaced.
 func (c *Coordinator) send(r *request.Request, then func(*call)) *call {
-	k := &call{coordinator: c, tablet: r.Tablet, request: r, sent: c.now, then: then}
+	k := &call{coordinator: c, tablet: r.Tablet, request: r, sent: c.node.Now, then: then}
 	r.Owner = (*owner)(k)
 	c.host.Submit(r)
 	return k
@@ -62,7 +62,7 @@ func (c *Coordinator) handleEnded() {
 	for i := 0; i < len(c.ended); i++ { // handling one may end another
 		k := c.ended[i]
 		if k.outcome == request.Done {
-			c.silence.heard(k, c.now)
+			c.silence.heard(k, c.node.Now)
 		}
 		if k.then != nil {
 			k.then(k)

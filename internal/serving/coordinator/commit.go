@@ -199,10 +199,10 @@ func (b *batch) propose() {
 	c := b.c
 	k := &call{coordinator: c, then: b.decided}
 	b.proposeAt = 0
-	if o := c.group.Write(c.now, statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, txn.Commands(txn.CommitCommand, b.commit), k); o != request.Accepted {
+	if o := c.group.Write(c.node.Now, statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, txn.Commands(txn.CommitCommand, b.commit), k); o != request.Accepted {
 		k.Ended(o, nil)
 	}
-	c.host.Touch(0)
+	c.node.Touch(0)
 }
 
 // decided handles the outcome of a proposal of the commit.
@@ -213,13 +213,13 @@ func (b *batch) decided(k *call) {
 	case c.batch != b:
 		return
 	case !known:
-		b.proposeAt = c.now + retryAfter // the entry may still be applied, so the batch must not be aborted
+		b.proposeAt = c.node.Now + retryAfter // the entry may still be applied, so the batch must not be aborted
 		return
 	case committed == 0:
 		b.fail()
 		return
 	}
-	c.batch, c.retry, c.silence.patience, c.committedAt = nil, retry{}, 0, c.now
+	c.batch, c.retry, c.silence.patience, c.committedAt = nil, retry{}, 0, c.node.Now
 	c.work = true
 	for _, p := range b.asked {
 		changed := c.cache.apply(&p.changes, b.data)

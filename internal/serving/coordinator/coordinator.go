@@ -6,12 +6,12 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -33,18 +33,10 @@ const (
 
 // Host is the node of the coordinator.
 type Host interface {
-	// Replica returns this node's replica of a tablet, or nil.
-	Replica(t uint32) *tablet.Group
-	// Touch tells the node that the replica may have work.
-	Touch(t uint32)
-	// Slots returns the tablets that the node knows.
-	Slots() *slot.Map
 	// Room returns the outcome that a write to a tablet led here would get if it needed space.
 	Room(t uint32) request.Outcome
 	// Submit gives a request to the router.
 	Submit(r *request.Request)
-	// Background calls work on any goroutine, and then done on that of the coordinator.
-	Background(work, done func())
 	// Draft returns the configuration of a draft, without Source, Slots and Layout.
 	Draft() statemachine.DraftConfig
 	// Random returns a random number.
@@ -57,8 +49,9 @@ type Host interface {
 
 // Coordinator holds the requests for several tablets while this node leads tablet 0.
 type Coordinator struct {
+	serving.Passive
 	host Host
-	now  time.Duration
+	node *serving.Host
 
 	// group leads tablet 0 in term; it is nil until the first request of a leadership.
 	group  *tablet.Group
@@ -113,12 +106,9 @@ type requestKey struct {
 func (p *pending) key() requestKey { return requestKey{p.id.Node, p.id.Boot, p.id.Number} }
 
 // New returns a Coordinator without requests.
-func New(host Host) *Coordinator {
-	return &Coordinator{host: host, requests: map[requestKey]*pending{}}
+func New(node *serving.Host, host Host) *Coordinator {
+	return &Coordinator{node: node, host: host, requests: map[requestKey]*pending{}}
 }
-
-// At sets the time of the calls that follow.
-func (c *Coordinator) At(now time.Duration) { c.now = now }
 
 // Take takes a request while g leads tablet 0. If it returns request.Accepted, w receives the outcome. The replies end with one more, see
 // txn.AppendPositions. copies is that of the request.Request. Take copies the commands.
@@ -130,7 +120,7 @@ func (c *Coordinator) Take(g *tablet.Group, id statemachine.RequestID, copies ui
 	if c.group == nil {
 		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
 	}
-	p := &pending{id: id, copies: copies, waiter: w, since: c.now}
+	p := &pending{id: id, copies: copies, waiter: w, since: c.node.Now}
 	if first := c.requests[p.key()]; first != nil {
 		first.waiter = w // the earlier attempt has given up
 		return request.Accepted
@@ -160,7 +150,7 @@ func (c *Coordinator) refuse(p *pending, o request.Outcome) {
 // checkLeadership ends all requests if the leadership has ended.
 func (c *Coordinator) checkLeadership() {
 	g := c.group
-	if g == nil || c.host.Replica(0) == g && g.Leading() && g.Term() == c.term {
+	if g == nil || c.node.Replica(0) == g && g.Leading() && g.Term() == c.term {
 		return
 	}
 	if b := c.batch; b != nil && b.phase == committing {
@@ -185,7 +175,7 @@ func (c *Coordinator) HasWork() bool { return c.work }
 func (c *Coordinator) Next() time.Duration {
 	switch {
 	case len(c.requests) > 0:
-		return c.now
+		return c.node.Now
 	case len(c.cache.entries) > 0:
 		return c.committedAt + cacheFor
 	}
@@ -197,7 +187,7 @@ func (c *Coordinator) Observe() { c.work = c.work || len(c.requests) > 0 }
 
 // Tick is like Step, and also ends what has lasted too long.
 func (c *Coordinator) Tick() {
-	if c.batch == nil && c.now >= c.committedAt+cacheFor {
+	if c.batch == nil && c.node.Now >= c.committedAt+cacheFor {
 		c.cache = cache{}
 	}
 	c.Observe()
@@ -215,10 +205,10 @@ func (c *Coordinator) Step() {
 	c.work = false
 	c.handleEnded()
 	c.checkLeadership()
-	for len(c.queue) > 0 && c.now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued) {
+	for len(c.queue) > 0 && c.node.Now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued) {
 		c.refuse(c.pop(), request.Busy)
 	}
-	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.now < max(c.retry.at, c.pausedUntil) {
+	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.node.Now < max(c.retry.at, c.pausedUntil) {
 		return
 	}
 	if l := c.group.Locks(); l != nil && l.Whole {

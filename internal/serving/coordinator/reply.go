@@ -19,10 +19,10 @@ func (c *Coordinator) repeat(p *pending) {
 			p.waiter.Ended(request.Unknown, nil)
 		}
 	}}
-	if o := c.group.Write(c.now, p.id, txn.Commands(txn.RepeatCommand, nil), k); o != request.Accepted {
+	if o := c.group.Write(c.node.Now, p.id, txn.Commands(txn.RepeatCommand, nil), k); o != request.Accepted {
 		k.Ended(o, nil)
 	}
-	c.host.Touch(0)
+	c.node.Touch(0)
 }
 
 // reply answers a committed request. If it wants more replicas than a majority, it first waits until so many have the Prepares and the

@@ -87,7 +87,7 @@ func (c *Coordinator) count(commands []request.Command) {
 // measure ends the window if it has lasted long enough.
 func (c *Coordinator) measure() {
 	w, s := &c.window, &c.stats
-	took := (c.now - w.since).Seconds()
+	took := (c.node.Now - w.since).Seconds()
 	if w.prefixes != nil && took < windowLength.Seconds() {
 		return
 	}
@@ -104,5 +104,5 @@ func (c *Coordinator) measure() {
 	})
 	r.Prefixes = r.Prefixes[:min(len(r.Prefixes), topPrefixes)]
 	s.Rates = r
-	*w = window{since: c.now, before: *s, prefixes: map[string]*int{}, confined: map[script.Digest]bool{}}
+	*w = window{since: c.node.Now, before: *s, prefixes: map[string]*int{}, confined: map[script.Digest]bool{}}
 }

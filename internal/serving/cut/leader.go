@@ -58,11 +58,6 @@ func Begin(backup uint64) request.Command { return order{step: begin, backup: ba
 // random number.
 func Mark(caller uint64) request.Command { return order{step: mark, index: caller}.command() }
 
-// IsRequest reports whether reads are for Serve.
-func IsRequest(commands []request.Command) bool {
-	return len(commands) == 1 && string(commands[0].Args[0]) == cutCommand
-}
-
 // Serve handles a request at the leader of its tablet. If it returns request.Accepted, w receives the outcome.
 func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waiter) request.Outcome {
 	o, ok := decodeOrder(commands[0].Args[1])
@@ -77,28 +72,28 @@ func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waite
 		w.Ended(request.Done, [][]byte{n.mark(g, o.index)})
 		return request.Accepted
 	case hold:
-		outcome := g.ProposeCut(n.now, o.backup, o.attempt, w)
+		outcome := g.ProposeCut(n.node.Now, o.backup, o.attempt, w)
 		if outcome == request.Accepted {
-			n.holds[g] = held{o.backup, o.attempt, n.now + holdFor(o.attempt)}
+			n.holds[g] = held{o.backup, o.attempt, n.node.Now + holdFor(o.attempt)}
 		}
 		return outcome
 	case confirm:
 		w = &confirmation{w, n, g, o}
 	}
-	return g.Read(n.now, commands, w)
+	return g.Read(n.node.Now, commands, w)
 }
 
 // begin begins the cut of a backup unless it has begun, and returns the reply of Begin.
 func (n *Node) begin(g *tablet.Group, backup uint64) []byte {
-	if other, until := n.shelf.running, n.shelf.runningUntil; other != backup && n.now < until {
+	if other, until := n.shelf.running, n.shelf.runningUntil; other != backup && n.node.Now < until {
 		if n.inDoubt(other) {
 			return resp.AppendNull(nil)
 		}
 		return resp.AppendError(nil, fmt.Sprintf(
-			"ERR another backup is running, and only one can; if its command has died, it ends in %v", (until-n.now).Round(time.Second)))
+			"ERR another backup is running, and only one can; if its command has died, it ends in %v", (until-n.node.Now).Round(time.Second)))
 	}
 	if m := n.maker; m == nil || m.backup != backup || m.term != g.Term() {
-		n.maker = &maker{host: n.host, leader: g, term: g.Term(), backup: backup}
+		n.maker = &maker{node: n.node, host: n.host, leader: g, term: g.Term(), backup: backup}
 		n.Announce(&wire.BackupNotice{Backup: backup, State: wire.BackupRuns})
 	}
 	if n.maker.running() {
@@ -120,7 +115,7 @@ func (n *Node) mark(g *tablet.Group, caller uint64) []byte {
 	case len(n.marks) == maxMarks && n.marks[0].running():
 		return resp.AppendError(nil, "TRYAGAIN too many readers ask for a first cursor")
 	default:
-		n.marks = append(n.marks[max(len(n.marks)+1-maxMarks, 0):], &maker{host: n.host, leader: g, term: g.Term(), caller: caller})
+		n.marks = append(n.marks[max(len(n.marks)+1-maxMarks, 0):], &maker{node: n.node, host: n.host, leader: g, term: g.Term(), caller: caller})
 	}
 	return resp.AppendNull(nil)
 }
@@ -131,11 +126,11 @@ const doubtFor = time.Second
 // inDoubt reports whether this node waits for word of the end of a backup, which it may have missed. It asks the others at most once
 // in three times doubtFor, so that each new backup gets its refusal.
 func (n *Node) inDoubt(backup uint64) bool {
-	if n.doubtUntil == 0 || n.now >= n.doubtUntil+2*doubtFor {
-		n.doubtUntil = n.now + doubtFor
+	if n.doubtUntil == 0 || n.node.Now >= n.doubtUntil+2*doubtFor {
+		n.doubtUntil = n.node.Now + doubtFor
 		n.Announce(&wire.BackupNotice{Backup: backup, State: wire.BackupInDoubt})
 	}
-	return n.now < n.doubtUntil
+	return n.node.Now < n.doubtUntil
 }
 
 // holdFor returns the time after which a hold ends by itself. Later attempts take more, because a slow cluster must get a backup, too.
@@ -177,14 +172,14 @@ type confirmed struct {
 // confirmation completes the answer to confirm, after a read that has confirmed the leader.
 type confirmation struct {
 	tablet.Waiter
-	node  *Node
+	all   *Node
 	group *tablet.Group
 	order order
 }
 
 // Ended implements tablet.Waiter.
 func (w *confirmation) Ended(o request.Outcome, _ [][]byte) {
-	w.node.holds.release(w.group, w.order.backup, w.order.attempt)
+	w.all.holds.release(w.group, w.order.backup, w.order.attempt)
 	if o != request.Done {
 		w.Waiter.Ended(o, nil)
 		return
@@ -193,7 +188,7 @@ func (w *confirmation) Ended(o request.Outcome, _ [][]byte) {
 	if c := w.group.LastCut(w.order.index); c != nil {
 		reply = mustMarshal(confirmed{c.Layout().Number(), admin.CutTablet{
 			Slots: [2]int{int(c.Slots().First), int(c.Slots().Last())}, Index: int64(c.Index), TimeMillis: c.Time,
-			Keys: c.Sizes.Keys.Total(), Bytes: c.Sizes.Bytes.Total(), Nodes: followersFirst(w.group.Descriptor(), w.node.self),
+			Keys: c.Sizes.Keys.Total(), Bytes: c.Sizes.Bytes.Total(), Nodes: followersFirst(w.group.Descriptor(), w.all.node.Self),
 		}, c.History})
 	}
 	w.Waiter.Ended(o, [][]byte{reply})

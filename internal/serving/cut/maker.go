@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -24,6 +25,7 @@ const (
 
 // maker makes the cut of one backup, as long as its node leads tablet 0.
 type maker struct {
+	node   *serving.Host
 	host   Host
 	leader *tablet.Group
 	term   uint64
@@ -60,7 +62,7 @@ func (m *maker) step(now time.Duration) {
 		m.result = resp.AppendError(nil, "TRYAGAIN tablet 0 has another leader")
 	case m.sent == 0:
 		m.attempt++
-		m.slots = m.host.Slots()
+		m.slots = m.node.Slots()
 		m.send(probe)
 	case m.sent == hold: // after a failure, too, because it releases the others
 		m.send(confirm)
@@ -103,7 +105,7 @@ func (m *maker) send(s step) {
 		m.requests[i] = &request.Request{
 			Tablet: slots.Tablet(), TabletEnd: slots.End, Layout: request.AnyLayout, Commands: []request.Command{o.command()}, Owner: m,
 		}
-		m.host.Submit(m.requests[i])
+		m.node.Submit(m.requests[i])
 	}
 }
 

@@ -5,22 +5,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Host is the node on which a Node runs.
 type Host interface {
-	// Slots returns the tablets that the node knows.
-	Slots() *slot.Map
-	// Submit sends a request to the leader of its tablet.
-	Submit(r *request.Request)
-	// Others returns the connected members, and Live reports whether a node is one of them.
-	Others() []ident.NodeID
-	Live(node ident.NodeID) bool
 	// PauseBatches keeps the coordinator of transactions on this node from beginning a batch until a time. BetweenBatches reports
 	// whether none is under way.
 	PauseBatches(until time.Duration)
@@ -29,16 +21,12 @@ type Host interface {
 	DiskLow() bool
 	// InUse reports whether clients have used the node or its replicas recently.
 	InUse() bool
-	// InBackground lets another goroutine read, and then calls done on that of the Node.
-	InBackground(read, done func())
 }
 
 // Node is one node's part in backups.
 type Node struct {
-	self ident.NodeID
 	host Host
-	out  *wire.Outbox
-	now  time.Duration
+	node *serving.Host
 
 	maker *maker   // the latest cut that this node has begun, or nil
 	marks []*maker // the latest cuts for cursors, the oldest first
@@ -49,32 +37,37 @@ type Node struct {
 	readers    readers
 }
 
-// New returns the Node of a host. boot tells its processes apart.
-func New(self ident.NodeID, boot uint64, store kv.Store, host Host, out *wire.Outbox) *Node {
+// New returns the Node of a host.
+func New(node *serving.Host, host Host, store kv.Store) *Node {
 	return &Node{
-		self: self, host: host, out: out,
-		holds: holds{}, shelf: shelf{store: store, tablets: map[uint32][]*snapshot{}}, readers: readers{ticket: boot << 40},
+		node: node, host: host, holds: holds{}, shelf: shelf{store: store, tablets: map[uint32][]*snapshot{}},
+		readers: readers{ticket: serving.FirstTicket(node.Boot), asked: serving.Calls[func(*wire.BackupPage)]{Timeout: ReadTimeout}},
 	}
 }
 
-// At sets the time of the calls that follow.
-func (n *Node) At(now time.Duration) { n.now = now }
-
 // Tick ends the holds, snapshots and reads whose time is over.
 func (n *Node) Tick() {
-	n.holds.expire(n.now)
-	n.shelf.expire(n.now, n.host.DiskLow())
-	n.expireReads()
-	n.readers.pace.resume(n.now)
+	n.holds.expire(n.node.Now)
+	n.shelf.expire(n.node.Now, n.host.DiskLow())
+	for _, done := range n.readers.asked.Expired(n.node.Now) {
+		done(&wire.BackupPage{Problem: "the node has not answered"})
+	}
+	n.readers.pace.resume(n.node.Now)
 }
 
-// Busy reports whether Tick has to be called without a pause. Otherwise every few seconds is enough.
-func (n *Node) Busy() bool {
-	return len(n.holds)+len(n.readers.asked)+len(n.readers.pace.waiting) > 0 || n.current().running()
+// Next returns the present time if Tick has to be called without a pause. Otherwise every few seconds is enough.
+func (n *Node) Next() time.Duration {
+	if len(n.holds)+n.readers.asked.Len()+len(n.readers.pace.waiting) > 0 || n.current().running() {
+		return n.node.Now
+	}
+	return tablet.Never
 }
+
+// NodeDown implements serving.Service.
+func (n *Node) NodeDown(node ident.NodeID) { n.readers.asked.NodeDown(node) }
 
 // HasWork reports whether Step has something to do.
-func (n *Node) HasWork() bool { return n.current().due(n.now) }
+func (n *Node) HasWork() bool { return n.current().due(n.node.Now) }
 
 // current returns the cut whose turn it is, or nil. Two at a time would spoil each other.
 func (n *Node) current() *maker {
@@ -89,14 +82,14 @@ func (n *Node) current() *maker {
 // Step sends the next requests of the cut that this node makes.
 func (n *Node) Step() {
 	if n.HasWork() {
-		n.current().step(n.now)
+		n.current().step(n.node.Now)
 	}
 }
 
 // Open opens the snapshots of Cuts. The store must show the Write that they have ended, and no later one.
 func (n *Node) Open(cuts []*tablet.Cut) {
 	if len(cuts) > 0 && !n.host.DiskLow() {
-		n.shelf.open(n.now, cuts)
+		n.shelf.open(n.node.Now, cuts)
 	}
 }
 
@@ -105,23 +98,25 @@ func (n *Node) Snapshots() int { return len(n.shelf.tablets) }
 
 // Announce tells all connected members, and this node, about the progress of a backup.
 func (n *Node) Announce(m *wire.BackupNotice) {
-	for _, id := range n.host.Others() {
-		n.out.Add(id, false, m)
+	for _, id := range n.node.Members.Others() {
+		n.node.Out.Add(id, false, m)
 	}
-	n.shelf.note(n.now, m)
+	n.shelf.note(n.node.Now, m)
 }
 
 // Receive handles a message about a backup from another member.
 func (n *Node) Receive(from ident.NodeID, m any) {
 	switch m := m.(type) {
 	case *wire.BackupNotice:
-		n.shelf.note(n.now, m)
+		n.shelf.note(n.node.Now, m)
 		if m.State == wire.BackupInDoubt && slices.Contains(n.shelf.ended, m.Backup) {
-			n.out.Add(from, false, &wire.BackupNotice{Backup: m.Backup, State: wire.BackupEnded})
+			n.node.Out.Add(from, false, &wire.BackupNotice{Backup: m.Backup, State: wire.BackupEnded})
 		}
 	case *wire.BackupRead:
-		n.readHere(m, func(page *wire.BackupPage) { n.out.Add(from, false, page) })
+		n.readHere(m, func(page *wire.BackupPage) { n.node.Out.Add(from, false, page) })
 	case *wire.BackupPage:
-		n.handlePage(from, m)
+		if done, ok := n.readers.asked.Take(m.Ticket, from); ok {
+			done(m)
+		}
 	}
 }

@@ -2,12 +2,12 @@ package cut
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -20,17 +20,9 @@ const (
 // readers holds the reads of pages that are under way.
 type readers struct {
 	ticket uint64 // the last one issued
-	asked  []askedPage
+	asked  serving.Calls[func(*wire.BackupPage)]
 	here   int
 	pace   pace
-}
-
-// askedPage is a page that another node was asked for.
-type askedPage struct {
-	ticket uint64
-	node   ident.NodeID
-	until  time.Duration
-	done   func(*wire.BackupPage)
 }
 
 const tooManyReads = "too many pages are being read"
@@ -40,17 +32,17 @@ const tooManyReads = "too many pages are being read"
 func (n *Node) Read(at ident.NodeID, q wire.BackupRead, done func(*wire.BackupPage)) {
 	r := &n.readers
 	switch {
-	case at == n.self:
+	case at == n.node.Self:
 		n.readHere(&q, done)
-	case !n.host.Live(at):
+	case !n.node.Live(at):
 		done(&wire.BackupPage{Problem: "the node is not connected"})
-	case len(r.asked) >= maxReads:
+	case r.asked.Len() >= maxReads:
 		done(&wire.BackupPage{Problem: tooManyReads})
 	default:
 		r.ticket++
 		q.Ticket = r.ticket
-		r.asked = append(r.asked, askedPage{q.Ticket, at, n.now + ReadTimeout, done})
-		n.out.Add(at, false, &q)
+		r.asked.Add(n.node.Now, q.Ticket, at, done)
+		n.node.Out.Add(at, false, &q)
 	}
 }
 
@@ -76,13 +68,13 @@ func (n *Node) readHere(q *wire.BackupRead, done func(*wire.BackupPage)) {
 	n.readers.here++
 	s.view.users++
 	pattern := bytes.Clone(q.Pattern)
-	n.readers.pace.add(n.now, func() { n.startRead(s, at, pattern, page, done) })
+	n.readers.pace.add(n.node.Now, func() { n.startRead(s, at, pattern, page, done) })
 }
 
 // startRead fills a page on another goroutine.
 func (n *Node) startRead(s *snapshot, at parts.Cursor, pattern []byte, page *wire.BackupPage, done func(*wire.BackupPage)) {
-	begun := n.now
-	n.host.InBackground(func() {
+	begun := n.node.Now
+	n.node.Background(func() {
 		items, next, err := s.Page(s.view.Snapshot, at, pattern)
 		if err != nil {
 			page.Problem = err.Error()
@@ -93,31 +85,8 @@ func (n *Node) startRead(s *snapshot, at parts.Cursor, pattern []byte, page *wir
 		n.readers.here--
 		s.view.release()
 		if n.host.InUse() {
-			n.readers.pace.rest(begun, n.now)
+			n.readers.pace.rest(begun, n.node.Now)
 		}
 		done(page)
 	})
-}
-
-func (n *Node) handlePage(from ident.NodeID, m *wire.BackupPage) {
-	n.endReads(m, func(a askedPage) bool { return a.ticket == m.Ticket && a.node == from })
-}
-
-func (n *Node) expireReads() {
-	if len(n.readers.asked) > 0 {
-		n.endReads(&wire.BackupPage{Problem: "the node has not answered"}, func(a askedPage) bool { return n.now >= a.until || !n.host.Live(a.node) })
-	}
-}
-
-// endReads ends the reads at other nodes for which ended is true.
-func (n *Node) endReads(page *wire.BackupPage, ended func(askedPage) bool) {
-	for {
-		i := slices.IndexFunc(n.readers.asked, ended)
-		if i < 0 {
-			return
-		}
-		done := n.readers.asked[i].done
-		n.readers.asked = slices.Delete(n.readers.asked, i, i+1)
-		done(page)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -42,20 +43,17 @@ const (
 
 // Writes tracks the heavy writes that this node has proposed and that are not applied yet.
 type Writes struct {
+	Node *serving.Host
 	// Long holds the sizes of long values, to estimate costs. The replicas of the node fill it.
 	Long statemachine.LongValues
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
 
-	now         time.Duration
 	inFlight    map[writeKey]heavyWrite // heavy writes under way
 	bytes       int                     // their total cost
 	pausedUntil time.Duration           // end of the pause; no heavy write is proposed before
 	due         time.Duration           // when the next heavy write may be proposed while the store is behind
 }
-
-// At sets the time of the calls that follow.
-func (b *Writes) At(now time.Duration) { b.now = now }
 
 // writeKey identifies a write by its tablet and origin.
 type writeKey struct {
@@ -85,7 +83,7 @@ func (w *heavyWaiter) Ended(o request.Outcome, replies [][]byte) {
 
 // end removes the write from the accounting, and starts the pause after a very heavy one.
 func (w *heavyWaiter) end() {
-	b, now := w.all, w.all.now
+	b, now := w.all, w.all.Node.Now
 	if h := b.inFlight[w.key]; h.cost >= pausingWrite {
 		b.pausedUntil = now + min(now-h.since, maxPause)
 	}
@@ -97,20 +95,20 @@ func (w *heavyWaiter) end() {
 func (b *Writes) Propose(g *tablet.Group, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
 	weight := b.Long.Weight(commands, g.Format())
 	if weight <= lightWrite && len(b.inFlight) == 0 {
-		return g.Write(b.now, id, commands, w)
+		return g.Write(b.Node.Now, id, commands, w)
 	}
 	name := writeKey{g.Tablet(), id.Node, id.Boot, id.Number}
 	_, again := b.inFlight[name]
 	if weight <= lightWrite && !again {
-		return g.Write(b.now, id, commands, w)
+		return g.Write(b.Node.Now, id, commands, w)
 	}
-	if !again && (b.full(b.now) || b.now < b.due && b.Behind != nil && b.Behind()) {
+	if !again && (b.full(b.Node.Now) || b.Node.Now < b.due && b.Behind != nil && b.Behind()) {
 		return request.Busy
 	}
 	if !again {
-		b.begin(name, heavyWrite{weight, b.now})
+		b.begin(name, heavyWrite{weight, b.Node.Now})
 	}
-	o := g.Write(b.now, id, commands, &heavyWaiter{w, b, name})
+	o := g.Write(b.Node.Now, id, commands, &heavyWaiter{w, b, name})
 	if o != request.Accepted && !again {
 		b.end(name)
 	}

@@ -72,7 +72,7 @@ func (d realDisk) load(at int) (h *Hints, readable, corruptions uint64) {
 		d.t.Fatal(err)
 	}
 	s := d.open(dir)
-	h, err := New(d.cfg, d.node, s)
+	h, err := New(d.cfg, d.Hints.node, d.node, s)
 	for position := range d.position {
 		if _, err := s.Get(storedKey(position + 1)); err == nil {
 			readable++
@@ -190,7 +190,7 @@ func TestDamageThatStopsBothScansAtOnceIsNotIgnored(t *testing.T) {
 		{damagedTable{n.store, "", "\xff", keys[:2]}, 0},
 		{damagedTable{n.store, "", "\xff", keys[2:4]}, 2},
 	} {
-		h, err := New(n.cfg, n, c.table)
+		h, err := New(n.cfg, n.node, n, c.table)
 		if got := h.Stats(); err != nil || got.Damaged < 2 || got.Own != 4 || len(h.damage.gaps) != 1 || h.damage.gaps[0].after != c.after {
 			t.Errorf("without the hints after %d: %+v, %d gaps, %v", c.after, got, len(h.damage.gaps), err)
 		}
@@ -201,7 +201,7 @@ func TestDamageThatStopsBothScansAtOnceIsNotIgnored(t *testing.T) {
 func (n *node) merge() (numbers []uint64) {
 	mark := uint64(0)
 	for range 50 {
-		n.At(n.now + 100*time.Millisecond)
+		n.node.Now = n.node.Now + 100*time.Millisecond
 		n.turn()
 		for _, r := range n.merges {
 			m, err := hint.DecodeMerge(r.Commands[0].Args[1])
@@ -211,7 +211,7 @@ func (n *node) merge() (numbers []uint64) {
 			for _, e := range m.Hints {
 				numbers, mark = append(numbers, e.Number), e.Number
 			}
-			r.End([][]byte{hint.Merged{Mark: mark, Time: start + n.now.Milliseconds()}.Append(nil)}, nil)
+			r.End([][]byte{hint.Merged{Mark: mark, Time: start + n.node.Now.Milliseconds()}.Append(nil)}, nil)
 		}
 		n.merges = nil
 	}

@@ -65,7 +65,7 @@ func (h *Hints) noteDamage(hints []*held, lost []uint64, uncounted bool) {
 		n, _ := slices.BinarySearch(lost, end)
 		lost = lost[n:]
 	}
-	h.wake(h.now)
+	h.wake(h.node.Now)
 }
 
 // estimate returns the time at which the origin has taken a hint, for the log.
@@ -93,7 +93,7 @@ func (h *Hints) behindGap(e *held) bool {
 
 // atGap reports whether the hints of this node's clients in a queue wait for another holder.
 func (h *Hints) atGap(q *queue) bool {
-	return slices.ContainsFunc(q.parts, func(p *part) bool { return p.stream.Origin == h.cfg.Self && h.behindGap(p.hints[0]) })
+	return slices.ContainsFunc(q.parts, func(p *part) bool { return p.stream.Origin == h.node.Self && h.behindGap(p.hints[0]) })
 }
 
 // firsts returns the first hint of a stream in each queue.
@@ -109,7 +109,7 @@ func (h *Hints) firsts(s hint.Stream) (firsts []*held) {
 // awaited returns the members that may hold the missing hints of a gap. An origin does not remember the second holder of a stream.
 func (h *Hints) awaited(g *gap) []ident.NodeID {
 	return slices.DeleteFunc(h.host.Members(), func(id ident.NodeID) bool {
-		return id == h.cfg.Self || slices.Contains(g.done, id) || g.stream.Origin != h.cfg.Self && id != g.stream.Origin
+		return id == h.node.Self || slices.Contains(g.done, id) || g.stream.Origin != h.node.Self && id != g.stream.Origin
 	})
 }
 
@@ -120,11 +120,11 @@ func (h *Hints) stepGaps() {
 		lower, upper := kv.PrefixRange([]byte(storedPrefix))
 		h.disk.ops, h.damage = append(h.disk.ops, kv.Op{Kind: kv.DeleteRange, Key: lower, Value: upper}), damage{}
 	}
-	if d.cleanup == nil || h.host.Slots() == nil {
+	if d.cleanup == nil || h.node.Slots() == nil {
 		return
 	}
-	if h.now >= d.askAt {
-		d.askAt = h.now + askEvery
+	if h.node.Now >= d.askAt {
+		d.askAt = h.node.Now + askEvery
 		d.gaps = slices.DeleteFunc(d.gaps, func(g *gap) bool { return len(h.firsts(g.stream)) == 0 || len(h.awaited(g)) == 0 })
 		for _, g := range d.gaps {
 			h.askToMerge(g)
@@ -144,8 +144,8 @@ func (h *Hints) askToMerge(g *gap) {
 			h.notify(id, wire.HintsMissing, g.stream, 0)
 		}
 	}
-	if h.now >= h.damage.reportAt {
-		h.damage.reportAt = h.now + reportEvery
+	if h.node.Now >= h.damage.reportAt {
+		h.damage.reportAt = h.node.Now + reportEvery
 		h.cfg.Log.Warn("hints after damaged ones wait until these nodes have merged theirs, or are removed; "+
 			"upgrade those that run a release without format 3, because they never answer", "nodes", awaited)
 	}

@@ -97,7 +97,7 @@ func decodeCopy(b []byte) (hints []*held, _ error) {
 // store adds a new hint for the next turn to write.
 func (h *Hints) store(e *held) {
 	h.position++
-	e.position, e.takenAt = h.position, h.now
+	e.position, e.takenAt = h.position, h.node.Now
 	key := storedKey(e.position)
 	h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Set, Key: key, Value: kv.Seal(key, e.append(e.stream.Append(nil)))})
 	h.hold(e)
@@ -107,8 +107,8 @@ func (h *Hints) store(e *held) {
 func (h *Hints) hold(e *held) {
 	h.stats.Bytes += costOf(&e.Hint)
 	h.enqueue(e)
-	h.wake(h.now)
-	if e.stream.Origin != h.cfg.Self {
+	h.wake(h.node.Now)
+	if e.stream.Origin != h.node.Self {
 		h.stats.Copies++
 		return
 	}
@@ -145,7 +145,7 @@ func (h *Hints) release(e *held) {
 	h.unlist(e)
 	h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Delete, Key: storedKey(e.position)})
 	h.stats.Bytes -= costOf(&e.Hint)
-	if e.stream.Origin == h.cfg.Self {
+	if e.stream.Origin == h.node.Self {
 		h.stats.Own--
 	} else {
 		h.stats.Copies--
@@ -171,7 +171,7 @@ func (h *Hints) Persisted() {
 		return
 	}
 	for _, a := range d.writing {
-		h.cfg.Out.Add(a.to, true, &wire.HintAck{Ticket: a.ticket, Stored: true})
+		h.node.Out.Add(a.to, true, &wire.HintAck{Ticket: a.ticket, Stored: true})
 	}
 	d.writing, d.synced = nil, d.written
 	h.endStored()

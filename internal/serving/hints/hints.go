@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -25,14 +26,10 @@ const (
 	MaxRequests = 1 << 17
 	// avoidFor is how long a node that has not answered is not asked again.
 	avoidFor = 5 * time.Second
-	// bootShift is the number of bits for the tickets of one process.
-	bootShift = 40
 )
 
 // Host is the node that holds the hints.
 type Host interface {
-	// Slots returns the tablets that the node knows, or nil.
-	Slots() *slot.Map
 	// Submit passes a request to the router.
 	Submit(*request.Request)
 	// Enqueue is like Submit for a client's write, which waits with those of other clients. Its timeout has begun at since.
@@ -58,15 +55,12 @@ type Host interface {
 
 // Config describes the node.
 type Config struct {
-	Self ident.NodeID
-	Boot uint64
 	// Serial precedes those of this process's streams. It is random, because a directory that was restored from a copy repeats a Boot.
 	Serial uint64
 	// Timeout is how long a request may wait.
 	Timeout time.Duration
 	// Bytes replaces MaxBytes if it is not 0.
 	Bytes int
-	Out   *wire.Outbox
 	Log   *eventlog.Log
 }
 
@@ -83,9 +77,10 @@ type Stats struct {
 
 // Hints holds a node's hints, and the requests that depend on them.
 type Hints struct {
+	serving.Passive
 	cfg   Config
 	host  Host
-	now   time.Duration
+	node  *serving.Host
 	stats Stats
 
 	ticket uint64
@@ -109,26 +104,23 @@ type Hints struct {
 	stepAt time.Duration // when Step has work
 
 	// The requests (request.go).
-	waiting []*job // for a merge
-	asking  []*job // for another node's replica
-	storing []*job // for the disks of both holders
+	waiting []*job              // for a merge
+	asking  serving.Calls[*job] // for another node's replica
+	storing []*job              // for the disks of both holders
 }
 
 // New loads the hints from a store.
-func New(cfg Config, host Host, store kv.Salvager) (*Hints, error) {
+func New(cfg Config, node *serving.Host, host Host, store kv.Salvager) (*Hints, error) {
 	if cfg.Bytes == 0 {
 		cfg.Bytes = MaxBytes
 	}
 	h := &Hints{
-		cfg: cfg, host: host, ticket: cfg.Boot << bootShift, slots: slot.Uniform(1), stepAt: tablet.Never,
+		cfg: cfg, node: node, host: host, ticket: serving.FirstTicket(node.Boot), slots: slot.Uniform(1), stepAt: tablet.Never,
 		avoid: map[ident.NodeID]time.Duration{}, keys: map[keyName]*keyHints{}, received: map[ident.NodeID]received{},
-		stream: stream{name: hint.Stream{Origin: cfg.Self, Boot: cfg.Boot, Serial: cfg.Serial}},
+		stream: stream{name: hint.Stream{Origin: node.Self, Boot: node.Boot, Serial: cfg.Serial}}, asking: serving.Calls[*job]{Timeout: previewTimeout},
 	}
 	return h, h.load(store)
 }
-
-// At sets the time of the calls that follow.
-func (h *Hints) At(now time.Duration) { h.now = now }
 
 // Stats returns the present numbers.
 func (h *Hints) Stats() Stats { return h.stats }
@@ -143,7 +135,7 @@ func (h *Hints) Waits(position uint64) bool {
 }
 
 // HasWork reports whether Step or Write has something to do now.
-func (h *Hints) HasWork() bool { return h.stepAt <= h.now || len(h.disk.ops) > 0 }
+func (h *Hints) HasWork() bool { return h.stepAt <= h.node.Now || len(h.disk.ops) > 0 }
 
 // Next returns when Step has something to do.
 func (h *Hints) Next() time.Duration { return h.stepAt }
@@ -153,7 +145,7 @@ func (h *Hints) wake(at time.Duration) { h.stepAt = min(h.stepAt, at) }
 
 // Step sends copies and merges, and lets requests go on. The host calls it at the beginning of each turn.
 func (h *Hints) Step() {
-	if h.now < h.stepAt {
+	if h.node.Now < h.stepAt {
 		return
 	}
 	h.stepAt = tablet.Never
@@ -186,7 +178,7 @@ func (h *Hints) Receive(from ident.NodeID, m any) {
 }
 
 func (h *Hints) notify(to ident.NodeID, news wire.HintNews, s hint.Stream, number uint64) {
-	h.cfg.Out.Add(to, false, &wire.HintNotice{News: news, Number: number, Stream: s.Append(nil)})
+	h.node.Out.Add(to, false, &wire.HintNotice{News: news, Number: number, Stream: s.Append(nil)})
 }
 
 func (h *Hints) handleNotice(from ident.NodeID, m *wire.HintNotice) {
@@ -209,23 +201,19 @@ func (h *Hints) NodeDown(node ident.NodeID) {
 	if node == h.stream.holder {
 		h.closeStream()
 	}
-	for _, j := range h.asking {
-		if j.replicas[0] == node {
-			j.until = h.now
-			h.wake(h.now)
-		}
-	}
+	h.asking.NodeDown(node)
+	h.wake(h.asking.Next())
 }
 
 // willing returns the nodes that have not been silent recently.
 func (h *Hints) willing(nodes []ident.NodeID) []ident.NodeID {
-	return slices.DeleteFunc(nodes, func(n ident.NodeID) bool { return h.now < h.avoid[n] })
+	return slices.DeleteFunc(nodes, func(n ident.NodeID) bool { return h.node.Now < h.avoid[n] })
 }
 
 // Stop ends all requests, with the given failure if they have certainly not been executed. The router has ended its own.
 func (h *Hints) Stop(f *request.Failure) {
-	jobs := slices.Concat(h.waiting, h.asking, h.storing)
-	h.waiting, h.asking, h.storing = nil, nil, nil
+	jobs := slices.Concat(h.waiting, h.asking.Expired(tablet.Never), h.storing)
+	h.waiting, h.storing = nil, nil
 	for _, j := range jobs {
 		if j.last == 0 {
 			j.fail(f)
@@ -235,7 +223,7 @@ func (h *Hints) Stop(f *request.Failure) {
 	}
 }
 
-func (h *Hints) requests() int { return len(h.waiting) + len(h.asking) + len(h.storing) }
+func (h *Hints) requests() int { return len(h.waiting) + h.asking.Len() + len(h.storing) }
 
 // Footprint returns the size and limit of each queue.
 func (h *Hints) Footprint() []tablet.Usage {

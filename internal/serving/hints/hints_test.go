@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/memstore"
 	"pgregory.net/rapid"
@@ -50,18 +51,18 @@ func newNode(t testing.TB) *node {
 
 func (n *node) boot(number uint64) {
 	var err error
-	if n.Hints, err = New(Config{Self: self, Boot: number, Timeout: 4 * time.Second, Out: n.out, Log: &n.log}, n, n.store); err != nil {
+	host := &serving.Host{Self: self, Boot: number, Out: n.out, Slots: func() *slot.Map { return n.tablets }}
+	if n.Hints, err = New(Config{Timeout: 4 * time.Second, Log: &n.log}, host, n, n.store); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
-func (n *node) Slots() *slot.Map                 { return n.tablets }
 func (n *node) Origin(ident.NodeID) (bool, bool) { return false, false }
 func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders) }
 func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }
-func (n *node) TabletTime(uint32) (int64, int64) { return 0, start + n.now.Milliseconds() }
+func (n *node) TabletTime(uint32) (int64, int64) { return 0, start + n.node.Now.Milliseconds() }
 
 func (n *node) Enqueue(r *request.Request, _ time.Duration) { n.Submit(r) }
 
@@ -74,7 +75,7 @@ func (n *node) Submit(r *request.Request) {
 }
 
 func (n *node) PreviewEmpty(_ uint32, p *hint.Preview) []byte {
-	return statemachine.PreviewEmpty(p, start+n.now.Milliseconds(), maxValue)
+	return statemachine.PreviewEmpty(p, start+n.node.Now.Milliseconds(), maxValue)
 }
 
 func (n *node) Peek(_ uint16, c request.Command) []byte {
@@ -199,11 +200,11 @@ func TestTheReplyWaitsForTheSecondHolder(t *testing.T) {
 		t.Errorf("the reply is %q, and the hint waits: %t", c.reply, n.Waits(c.Hint))
 	}
 	c, _, _ = write()
-	n.At(copyTimeout)
+	n.node.Now = copyTimeout
 	if n.turn(); c.reply != ":2\r\n" {
 		t.Errorf("with a silent holder, the reply is %q", c.reply)
 	}
-	n.At(copyTimeout + avoidFor)
+	n.node.Now = copyTimeout + avoidFor
 	if _, _, next := write(); next.Number != 1 || next.stream.Compare(first.stream) <= 0 {
 		t.Errorf("hint %d of %v follows %v", next.Number, next.stream, first.stream)
 	}
@@ -265,7 +266,7 @@ func TestADigestHasTheEffectOfItsHints(t *testing.T) {
 		n, family := newNode(t), rapid.SampledFrom(families).Draw(rt, "family")
 		var all hint.Run
 		for _, lines := range rapid.SliceOfN(rapid.SampledFrom(family), 1, 40).Draw(rt, "commands") {
-			n.At(n.now + time.Duration(rapid.IntRange(0, 2).Draw(rt, "pause"))*700*time.Millisecond)
+			n.node.Now = n.node.Now + time.Duration(rapid.IntRange(0, 2).Draw(rt, "pause"))*700*time.Millisecond
 			for line := range bytes.SplitSeq([]byte(lines), []byte(";")) {
 				c := parse(string(line))
 				want := n.PreviewEmpty(0, &hint.Preview{Runs: []hint.Run{all}, Command: c})
@@ -273,7 +274,7 @@ func TestADigestHasTheEffectOfItsHints(t *testing.T) {
 					rt.Fatalf("%s: %q, want %q", line, got, want)
 				}
 				if c.Spec.IsWrite() {
-					all.Hints = append(all.Hints, hint.Hint{Number: uint64(len(all.Hints) + 1), Command: c, Time: start + n.now.Milliseconds()})
+					all.Hints = append(all.Hints, hint.Hint{Number: uint64(len(all.Hints) + 1), Command: c, Time: start + n.node.Now.Milliseconds()})
 				}
 			}
 		}
@@ -302,7 +303,7 @@ func TestAPreviewFollowsARenewedTTL(t *testing.T) {
 	n := newNode(t)
 	n.do("set k 8 ex 2")
 	for i := range 5 {
-		n.At(n.now + time.Second)
+		n.node.Now = n.node.Now + time.Second
 		if got, want := n.do("incr k")+n.do("expire k 2"), fmt.Sprintf(":%d\r\n:1\r\n", 9+i); got != want {
 			t.Fatalf("after %d s: %q, want %q", i+1, got, want)
 		}

@@ -77,7 +77,7 @@ func (h *Hints) timed(q *queue, e *held) hint.Hint {
 		one.Time = min(one.Time, e.Time)
 	}
 	one.Time = max(one.Time, e.notBefore)
-	if e.stream.Origin == h.cfg.Self && one.Time > 0 {
+	if e.stream.Origin == h.node.Self && one.Time > 0 {
 		one.Time = max(one.Time, q.merged)
 	}
 	return one
@@ -99,7 +99,7 @@ func (h *Hints) find(t uint32) *queue {
 func (h *Hints) queue(t uint32) *queue {
 	i, ok := h.search(t)
 	if !ok {
-		h.queues = slices.Insert(h.queues, i, &queue{slots: h.slots.Range(t), usedAt: h.now})
+		h.queues = slices.Insert(h.queues, i, &queue{slots: h.slots.Range(t), usedAt: h.node.Now})
 	}
 	return h.queues[i]
 }
@@ -119,7 +119,7 @@ func (h *Hints) enqueue(e *held) {
 
 // divide sorts the hints into new queues if the node has learned of other tablets. A merge under way is then sent again, which does no harm.
 func (h *Hints) divide() {
-	slots := h.host.Slots()
+	slots := h.node.Slots()
 	if slots == h.slots || slots == nil {
 		return
 	}
@@ -133,7 +133,7 @@ func (h *Hints) divide() {
 		for _, p := range q.parts {
 			all = append(all, p.hints...)
 		}
-		h.wake(h.now)
+		h.wake(h.node.Now)
 	}
 	slices.SortFunc(all, func(a, b *held) int { return cmp.Compare(a.position, b.position) })
 	for _, e := range all {
@@ -144,7 +144,7 @@ func (h *Hints) divide() {
 // oldestOwn returns the position of the oldest hint of this node's clients in a queue, or 0.
 func (h *Hints) oldestOwn(q *queue) (position uint64) {
 	for _, p := range q.parts {
-		if first := p.hints[0].position; p.stream.Origin == h.cfg.Self && (position == 0 || first < position) {
+		if first := p.hints[0].position; p.stream.Origin == h.node.Self && (position == 0 || first < position) {
 			position = first
 		}
 	}
@@ -153,13 +153,13 @@ func (h *Hints) oldestOwn(q *queue) (position uint64) {
 
 // stepQueues sends the next merge of each tablet, and drops the queues that are no longer needed.
 func (h *Hints) stepQueues() {
-	if h.host.Slots() == nil {
-		h.wake(h.now + retryAfter)
+	if h.node.Slots() == nil {
+		h.wake(h.node.Now + retryAfter)
 		return
 	}
 	h.divide()
 	h.queues = slices.DeleteFunc(h.queues, func(q *queue) bool {
-		return len(q.parts) == 0 && (!q.leaderless || h.now >= q.usedAt+forgetAfter)
+		return len(q.parts) == 0 && (!q.leaderless || h.node.Now >= q.usedAt+forgetAfter)
 	})
 	oldest := uint64(0)
 	for _, q := range h.queues {
@@ -168,7 +168,7 @@ func (h *Hints) stepQueues() {
 		}
 		switch {
 		case q.sent != nil:
-		case h.now < q.retryAt:
+		case h.node.Now < q.retryAt:
 			h.wake(q.retryAt)
 		default:
 			h.sendMerge(q)
@@ -189,11 +189,11 @@ func (q *queue) next() (next *part) {
 
 // leftToOrigin reports whether a part holds copies that their origin is going to merge.
 func (h *Hints) leftToOrigin(p *part) bool {
-	if p.stream.Origin == h.cfg.Self || p.takenOver {
+	if p.stream.Origin == h.node.Self || p.takenOver {
 		return false
 	}
 	live, merges := h.host.Origin(p.stream.Origin)
-	return merges || live && !p.hints[0].loaded && h.now < p.hints[0].takenAt+originReports
+	return merges || live && !p.hints[0].loaded && h.node.Now < p.hints[0].takenAt+originReports
 }
 
 // sendMerge sends the next hints of a queue. Without them, a merge asks for a leader, its time and a mark.
@@ -205,20 +205,20 @@ func (h *Hints) sendMerge(q *queue) {
 	}
 	switch {
 	case p == nil, q.leaderless:
-	case h.now < p.sendAt:
+	case h.node.Now < p.sendAt:
 		h.wake(p.sendAt)
 		return
 	case h.leftToOrigin(p), h.behindGap(p.hints[0]):
-		p.sendAt = h.now + askEvery
+		p.sendAt = h.node.Now + askEvery
 	case q.clock.replies >= slowReplies:
-		p.sendAt = h.now
+		p.sendAt = h.node.Now
 		for _, e := range p.hints {
 			if h.behindGap(e) || !m.Add(h.timed(q, e)) {
 				break
 			}
 		}
 	}
-	q.sent = &sentMerge{all: h, queue: q, part: p, stream: m.Stream, hints: m.Hints, at: h.now}
+	q.sent = &sentMerge{all: h, queue: q, part: p, stream: m.Stream, hints: m.Hints, at: h.node.Now}
 	r := m.Request(h.slots.Layout().Number())
 	r.Owner, r.GiveUp = q.sent, Patience
 	h.host.Submit(r)
@@ -238,7 +238,7 @@ type sentMerge struct {
 func (s *sentMerge) Ended(r *request.Request) {
 	h, q := s.all, s.queue
 	q.sent = nil
-	h.wake(h.now)
+	h.wake(h.node.Now)
 	if r.Failure != nil {
 		s.failed(r.Failure)
 		return
@@ -247,15 +247,15 @@ func (s *sentMerge) Ended(r *request.Request) {
 	m, err := hint.ParseMerged(r.Replies[0])
 	if err != nil {
 		h.cfg.Log.Warn("hints were not merged", "tablet", r.Tablet, "error", err)
-		q.retryAt = h.now + askEvery
+		q.retryAt = h.node.Now + askEvery
 		return
 	}
-	q.clock.observe(m.Time, h.now, h.now-s.at)
+	q.clock.observe(m.Time, h.node.Now, h.node.Now-s.at)
 	h.cover(q.slots, s.stream, m.Mark)
 	if len(s.hints) == 0 {
 		return
 	}
-	if s.stream.Origin == h.cfg.Self {
+	if s.stream.Origin == h.node.Self {
 		q.noRoom = m.Stop == hint.NoRoom
 		if m.Stop == hint.Complete {
 			q.merged = s.hints[len(s.hints)-1].TimeIn(q.merged, m.Time)
@@ -263,9 +263,9 @@ func (s *sentMerge) Ended(r *request.Request) {
 	}
 	switch m.Stop {
 	case hint.Locked:
-		s.part.sendAt = h.now + retryAfter
+		s.part.sendAt = h.node.Now + retryAfter
 	case hint.NoRoom:
-		s.part.sendAt = h.now + askEvery
+		s.part.sendAt = h.node.Now + askEvery
 	}
 }
 
@@ -275,9 +275,9 @@ func (s *sentMerge) failed(f *request.Failure) {
 	case f == request.NoLeader:
 		q.leaderless, q.clock = true, clock{}
 	case f.Outcome == request.OutOfMemory || f.Outcome == request.DiskFull:
-		q.leaderless, q.noRoom, q.retryAt = false, true, h.now+askEvery
+		q.leaderless, q.noRoom, q.retryAt = false, true, h.node.Now+askEvery
 	default:
-		q.retryAt = h.now + retryAfter
+		q.retryAt = h.node.Now + retryAfter
 	}
 }
 

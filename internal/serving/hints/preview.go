@@ -62,7 +62,7 @@ func (j *job) evaluate() {
 // goesOn reports whether the request takes a further command.
 func (j *job) goesOn() bool {
 	h, n := j.all, len(j.replies)
-	return n == 0 || n < len(j.req.Commands) && j.bytes < maxReplyBytes && h.now < j.deadline && answerable(h.slots.Layout(), j.req, n)
+	return n == 0 || n < len(j.req.Commands) && j.bytes < maxReplyBytes && h.node.Now < j.deadline && answerable(h.slots.Layout(), j.req, n)
 }
 
 // refuse ends the request before the next command.
@@ -137,7 +137,7 @@ func (j *job) see(seen *hint.Previewed) bool {
 			}
 		}
 	})
-	if j.all.now >= j.deadline {
+	if j.all.node.Now >= j.deadline {
 		j.refuse("its hints are being merged")
 		return false
 	}
@@ -149,7 +149,7 @@ func (j *job) reply(reply []byte) bool {
 	h, c := j.all, j.command()
 	if j.req.Write && reply[0] != '-' {
 		why := h.refusal(costOf(&hint.Hint{Command: *c}))
-		if !h.host.Slots().Layout().TakesHints(c.Database, c.Args[1]) {
+		if !h.node.Slots().Layout().TakesHints(c.Database, c.Args[1]) {
 			why = "the keyspace is no longer always writable"
 		}
 		if why != "" {
@@ -170,12 +170,11 @@ func (j *job) reply(reply []byte) bool {
 func (j *job) ask(at uint16, read request.Command) {
 	h := j.all
 	h.ticket++
-	j.ticket, j.until = h.ticket, h.now+previewTimeout
-	h.cfg.Out.Add(j.replicas[0], false, &wire.PreviewRequest{
-		Ticket: j.ticket, Slot: uint32(at), Commands: statemachine.AppendCommands(nil, []request.Command{read}),
+	h.node.Out.Add(j.replicas[0], false, &wire.PreviewRequest{
+		Ticket: h.ticket, Slot: uint32(at), Commands: statemachine.AppendCommands(nil, []request.Command{read}),
 	})
-	h.asking = append(h.asking, j)
-	h.wake(j.until)
+	h.asking.Add(h.node.Now, h.ticket, j.replicas[0], j)
+	h.wake(h.asking.Next())
 }
 
 func (h *Hints) handlePreviewRequest(from ident.NodeID, m *wire.PreviewRequest) {
@@ -184,16 +183,14 @@ func (h *Hints) handlePreviewRequest(from ident.NodeID, m *wire.PreviewRequest) 
 	if err == nil && m.Slot < slot.Count && len(commands) == 1 && commands[0].Spec == hint.PreviewCommand && len(commands[0].Args) == 2 {
 		answer.Reply = h.host.Peek(uint16(m.Slot), commands[0])
 	}
-	h.cfg.Out.Add(from, false, &answer)
+	h.node.Out.Add(from, false, &answer)
 }
 
 func (h *Hints) handlePreviewReply(from ident.NodeID, m *wire.PreviewReply) {
-	i := slices.IndexFunc(h.asking, func(j *job) bool { return j.ticket == m.Ticket && j.replicas[0] == from })
-	if i < 0 {
+	j, ok := h.asking.Take(m.Ticket, from)
+	if !ok {
 		return
 	}
-	j := h.asking[i]
-	h.asking = slices.Delete(h.asking, i, i+1)
 	seen, err := hint.ParsePreviewed(m.Reply)
 	if err != nil {
 		j.replicas = j.replicas[1:]
@@ -205,16 +202,10 @@ func (h *Hints) handlePreviewReply(from ident.NodeID, m *wire.PreviewReply) {
 
 // stepPreviews asks the next replica for the requests whose replica is silent.
 func (h *Hints) stepPreviews() {
-	asking := h.asking
-	h.asking = nil
-	for _, j := range asking {
-		if h.now < j.until {
-			h.asking = append(h.asking, j)
-			h.wake(j.until)
-			continue
-		}
-		h.avoid[j.replicas[0]] = h.now + avoidFor
+	for _, j := range h.asking.Expired(h.node.Now) {
+		h.avoid[j.replicas[0]] = h.node.Now + avoidFor
 		j.replicas = j.replicas[1:]
 		j.evaluate()
 	}
+	h.wake(h.asking.Next())
 }

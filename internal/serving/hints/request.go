@@ -31,8 +31,6 @@ type job struct {
 	replicas []ident.NodeID // the first one is asked
 	streams  []hint.Stream  // whose marks it is asked for
 	firsts   []*held        // the first hint of each stream in each digest
-	ticket   uint64
-	until    time.Duration
 }
 
 // Hides reports whether a read may concern a key with hints of this node's clients, which the replicas do not show.
@@ -40,7 +38,7 @@ func (h *Hints) Hides(r *request.Request) bool {
 	if h.oldest.Load() == 0 {
 		return false
 	}
-	l := h.host.Slots().Layout()
+	l := h.node.Slots().Layout()
 	return slices.ContainsFunc(r.Commands, func(c request.Command) bool {
 		return waitsForAll(r, &c) || !c.EachKey(func(db uint8, key []byte) bool { return !l.Stamps(db, key) })
 	})
@@ -48,7 +46,7 @@ func (h *Hints) Hides(r *request.Request) bool {
 
 // Concerns reports whether a request has to be passed to Submit, and not to the router.
 func (h *Hints) Concerns(r *request.Request) bool {
-	return answerable(h.host.Slots().Layout(), r, 0) || len(h.keys) > 0 && h.blocks(r, h.position)
+	return answerable(h.node.Slots().Layout(), r, 0) || len(h.keys) > 0 && h.blocks(r, h.position)
 }
 
 // answerable reports whether a command of a request can do without a leader.
@@ -91,7 +89,7 @@ func (h *Hints) blocks(r *request.Request, position uint64) bool {
 
 // Submit starts a request of a client.
 func (h *Hints) Submit(r *request.Request) {
-	j := &job{all: h, req: r, begun: h.now, deadline: h.now + h.cfg.Timeout, after: h.position}
+	j := &job{all: h, req: r, begun: h.node.Now, deadline: h.node.Now + h.cfg.Timeout, after: h.position}
 	if r.Deadline > 0 {
 		j.deadline = min(j.deadline, r.Deadline)
 	}
@@ -110,11 +108,11 @@ func (j *job) advance() {
 		j.fail(&request.Failure{Outcome: request.Moved, Message: "the tablet was split, or the layout of the keys has changed; nothing was applied"})
 		return
 	}
-	q, alone, late := h.find(r.Tablet), answerable(h.slots.Layout(), r, 0), h.now >= j.begun+Patience
+	q, alone, late := h.find(r.Tablet), answerable(h.slots.Layout(), r, 0), h.node.Now >= j.begun+Patience
 	leaderless, noRoom := q != nil && q.leaderless, q != nil && q.noRoom
 	switch {
 	case alone && leaderless:
-		q.usedAt = h.now
+		q.usedAt = h.node.Now
 		j.answer()
 	case !h.blocks(r, j.after):
 		j.route(alone)
@@ -122,9 +120,9 @@ func (j *job) advance() {
 		j.fail(&request.Failure{Outcome: request.OutOfMemory, Message: "earlier writes to this key are hints, and there is no room to merge them; nothing was applied"})
 	case late && alone: // many hints take long to merge, and the key stays writable meanwhile
 		j.answer()
-	case h.now >= j.deadline && leaderless:
+	case h.node.Now >= j.deadline && leaderless:
 		j.fail(&request.Failure{Outcome: request.NoMajority, Message: "the command needs the leader of its tablet, which is out of reach; nothing was applied"})
-	case h.now >= j.deadline:
+	case h.node.Now >= j.deadline:
 		j.fail(&request.Failure{Outcome: request.Busy, Message: "earlier writes of this node's clients are hints, and not merged yet; nothing was applied"})
 	default:
 		h.waiting = append(h.waiting, j)
@@ -163,7 +161,7 @@ func (j *job) Ended(routed *request.Request) {
 	q := h.queue(r.Tablet)
 	q.leaderless, q.clock = true, clock{}
 	h.waiting = append(h.waiting, j)
-	h.wake(h.now)
+	h.wake(h.node.Now)
 }
 
 func (j *job) fail(f *request.Failure) {
@@ -174,7 +172,7 @@ func (j *job) fail(f *request.Failure) {
 // finish ends the request with the replies so far, when its hints are stored.
 func (j *job) finish() {
 	j.all.storing = append(j.all.storing, j)
-	j.all.wake(j.all.now)
+	j.all.wake(j.all.node.Now)
 }
 
 // endStored ends the requests whose hints are on the disks of their holders.

@@ -60,9 +60,9 @@ func (h *Hints) refusal(cost int) string {
 // take appends a client's write to the stream, and returns its position.
 func (h *Hints) take(t uint32, c request.Command) uint64 {
 	s := &h.stream
-	if s.number == 0 || s.holder.IsZero() && h.now >= s.seekAt {
+	if s.number == 0 || s.holder.IsZero() && h.node.Now >= s.seekAt {
 		holders := h.willing(h.host.Holders())
-		s.seekAt = h.now + seekEvery
+		s.seekAt = h.node.Now + seekEvery
 		if len(holders) > 0 {
 			s.holder, s.number = holders[0], 0
 		}
@@ -93,8 +93,8 @@ func (h *Hints) take(t uint32, c request.Command) uint64 {
 func (h *Hints) sendCopy() {
 	s := &h.stream
 	h.ticket++
-	h.cfg.Out.Add(s.holder, false, &wire.HintCopy{Ticket: h.ticket, Hints: s.unsent})
-	s.unsent, s.sent = nil, append(s.sent, sentCopy{ticket: h.ticket, last: s.last, number: s.number, at: h.now})
+	h.node.Out.Add(s.holder, false, &wire.HintCopy{Ticket: h.ticket, Hints: s.unsent})
+	s.unsent, s.sent = nil, append(s.sent, sentCopy{ticket: h.ticket, last: s.last, number: s.number, at: h.node.Now})
 }
 
 // stepStream sends the hints of this turn to the second holder, and gives up one that is late.
@@ -105,8 +105,8 @@ func (h *Hints) stepStream() {
 	}
 	switch {
 	case len(s.sent) == 0:
-	case h.now >= s.sent[0].at+copyTimeout:
-		h.avoid[s.holder] = h.now + avoidFor
+	case h.node.Now >= s.sent[0].at+copyTimeout:
+		h.avoid[s.holder] = h.node.Now + avoidFor
 		h.closeStream()
 	default:
 		h.wake(s.sent[0].at + copyTimeout)
@@ -116,7 +116,7 @@ func (h *Hints) stepStream() {
 // closeStream makes the next hint begin a stream. The hints without an answer stay on this node's disk alone.
 func (h *Hints) closeStream() {
 	h.stream = stream{name: h.stream.name, copied: h.position}
-	h.wake(h.now)
+	h.wake(h.node.Now)
 }
 
 func (h *Hints) handleAck(from ident.NodeID, m *wire.HintAck) {
@@ -129,7 +129,7 @@ func (h *Hints) handleAck(from ident.NodeID, m *wire.HintAck) {
 		s.copied, s.sent = s.sent[i].last, s.sent[i+1:]
 		h.endStored()
 	default:
-		h.avoid[from] = h.now + avoidFor
+		h.avoid[from] = h.node.Now + avoidFor
 		h.closeStream()
 	}
 }
@@ -142,7 +142,7 @@ func (h *Hints) handleCopy(from ident.NodeID, m *wire.HintCopy) {
 		cost += costOf(&e.Hint)
 	}
 	if err != nil || hints[0].stream.Origin != from || !h.received[from].continues(hints[0]) || h.refusal(cost) != "" {
-		h.cfg.Out.Add(from, false, &wire.HintAck{Ticket: m.Ticket})
+		h.node.Out.Add(from, false, &wire.HintAck{Ticket: m.Ticket})
 		return
 	}
 	timely := h.received[from].timely

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -252,6 +253,30 @@ func TestCopiesReplyLikeTheLeader(t *testing.T) {
 			t.Errorf("no copy has answered %s", name)
 		}
 	}
+}
+
+// A read that needs more than the copy goes to the leader. A fault in a command must not look the same, or nobody would find it.
+func TestACopyRefusesButHidesNoFault(t *testing.T) {
+	read := func(f eval.Func) (string, bool) {
+		cmd := request.Command{Args: [][]byte{[]byte("read")}, Spec: &eval.Spec{Arity: 1, Flags: eval.ReadOnly, Eval: f}}
+		reply, ok := new(value).evaluate([]byte("before"), &cmd, []byte("k"), 0, 0)
+		return string(reply), ok
+	}
+	for name, step := range map[string]func(eval.View){
+		"another key":   func(v eval.View) { v.Get([]byte("other")) },
+		"too much work": func(v eval.View) { v.Spend(maxWork + 1) },
+		"all keys":      func(v eval.View) { v.Len() },
+	} {
+		if reply, ok := read(func(v eval.View, _ [][]byte, out []byte) []byte { step(v); return append(out, '!') }); ok || reply != "before" {
+			t.Errorf("a read with %s gives %q, %v", name, reply, ok)
+		}
+	}
+	defer func() {
+		if cause := recover(); cause != "fault" {
+			t.Errorf("the panic of a command has become %v", cause)
+		}
+	}()
+	read(func(eval.View, [][]byte, []byte) []byte { panic("fault") })
 }
 
 func FuzzDecodeValue(f *testing.F) {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -35,19 +36,12 @@ var maxRunning = [statemachine.ReadClasses]int{statemachine.Quick: 4, statemachi
 
 // Host is the node whose tablets are read.
 type Host interface {
-	// Replica returns this node's replica of a tablet, or nil.
-	Replica(t uint32) *tablet.Group
 	// Read passes a read to the replica, if it leads. If Read returns request.Accepted, w receives the outcome.
 	Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
-	// Touch adds the replica to the next turn.
-	Touch(t uint32)
-	// Live reports whether a node is connected.
-	Live(ident.NodeID) bool
 }
 
 // Config configures a Reads.
 type Config struct {
-	Self ident.NodeID
 	// Store and Long tell how large the values are.
 	Store kv.Reader
 	Long  *statemachine.LongValues
@@ -61,7 +55,7 @@ type Config struct {
 type Reads struct {
 	cfg  Config
 	host Host
-	now  time.Duration
+	node *serving.Host
 
 	running [statemachine.ReadClasses]int
 	waiting [statemachine.ReadClasses][]*longRead
@@ -71,10 +65,9 @@ type Reads struct {
 }
 
 // New returns a Reads without reads.
-func New(cfg Config, host Host) Reads { return Reads{cfg: cfg, host: host} }
-
-// At sets the time of the calls that follow.
-func (l *Reads) At(now time.Duration) { l.now = now }
+func New(cfg Config, node *serving.Host, host Host) Reads {
+	return Reads{cfg: cfg, node: node, host: host}
+}
 
 // Len returns the number of long reads that run or wait.
 func (l *Reads) Len() int { return len(l.all) }
@@ -103,7 +96,7 @@ func (l *Reads) IsLong(g *tablet.Group, commands []request.Command) bool {
 // Start is like Host.Read, but lets another goroutine evaluate the commands. from is the node that asks, and id its number for the
 // request. The requests of this node's own clients need no number.
 func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, id uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if from == l.cfg.Self {
+	if from == l.node.Self {
 		l.next++
 		id = l.next
 	}
@@ -123,7 +116,7 @@ func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, i
 		l.all = map[longReadID]struct{}{}
 	}
 	l.all[number] = struct{}{}
-	r := &longRead{longReadID: number, reads: l, group: g, waiter: w, begun: l.now, class: statemachine.Quick}
+	r := &longRead{longReadID: number, reads: l, group: g, waiter: w, begun: l.node.Now, class: statemachine.Quick}
 	o := l.host.Read(g.Tablet(), known, commands, r)
 	if o != request.Accepted {
 		delete(l.all, number)
@@ -164,11 +157,11 @@ func (l *Reads) startLongReads(class statemachine.ReadClass) {
 		r := queue[0]
 		queue[0], l.waiting[class] = nil, queue[1:]
 		switch {
-		case !l.host.Live(r.from) || l.now >= r.begun+l.cfg.Timeout: // its client has gone, or got an error
+		case !l.node.Live(r.from) || l.node.Now >= r.begun+l.cfg.Timeout: // its client has gone, or got an error
 			delete(l.all, r.longReadID)
-		case l.host.Replica(r.group.Tablet()) != r.group:
+		case l.node.Replica(r.group.Tablet()) != r.group:
 			r.Ended(request.Unknown, nil)
-		case r.due.Begin(l.now, class):
+		case r.due.Begin(l.node.Now, class):
 			l.running[class]++
 			l.cfg.Background(func(time.Duration) { r.due.Run() }, func() { l.endLongRead(r) })
 		}
@@ -180,14 +173,14 @@ func (l *Reads) endLongRead(r *longRead) {
 	class := r.class
 	l.running[class]--
 	switch {
-	case l.host.Replica(r.group.Tablet()) != r.group:
+	case l.node.Replica(r.group.Tablet()) != r.group:
 		r.Ended(request.Unknown, nil) // the replica was replaced
 	case r.due.TooSlow():
 		r.class = class.Next()
 		r.wait()
 	default:
-		r.due.End(l.now)
-		l.host.Touch(r.group.Tablet()) // it may have proposed an entry
+		r.due.End(l.node.Now)
+		l.node.Touch(r.group.Tablet()) // it may have proposed an entry
 	}
 	l.startLongReads(class)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -31,10 +32,6 @@ type Host interface {
 	Leads() bool
 	// Registry returns the node's copy of the registry.
 	Registry() *registry.Registry
-	// Slots returns the tablets and the layout that the node knows.
-	Slots() *slot.Map
-	// Submit gives a request to the router.
-	Submit(r *request.Request)
 	// Change proposes a command to the registry, and calls done once.
 	Change(c registry.Command, done func(error))
 	// CommandMemory returns the bytes that one command may use.
@@ -43,6 +40,7 @@ type Host interface {
 
 // Mover surveys moves on any node, and carries them out while its node leads the system group.
 type Mover struct {
+	node    *serving.Host
 	host    Host
 	now     time.Duration
 	surveys []*survey
@@ -84,7 +82,7 @@ type keys struct {
 }
 
 // New returns a Mover without work.
-func New(host Host) *Mover { return &Mover{host: host} }
+func New(node *serving.Host, host Host) *Mover { return &Mover{node: node, host: host} }
 
 // Busy reports whether Tick has something to do.
 func (m *Mover) Busy() bool {
@@ -94,7 +92,7 @@ func (m *Mover) Busy() bool {
 
 // registryLags reports whether tablets have a newer layout than the registry. At the leader of the system group, only a recovery causes that.
 func (m *Mover) registryLags() bool {
-	r, slots := m.host.Registry(), m.host.Slots()
+	r, slots := m.host.Registry(), m.node.Slots()
 	return slots != nil && slots.Layout().Number() > r.Layout().Number() && r.Settings().Has(format.MovedKeys)
 }
 
@@ -111,7 +109,7 @@ func (m *Mover) Tick(now time.Duration) {
 	switch l := r.Layout(); {
 	case m.registryLags() && m.host.Leads():
 		m.move = nil
-		m.propose(registry.Command{AdoptLayout: m.host.Slots().Layout()})
+		m.propose(registry.Command{AdoptLayout: m.node.Slots().Layout()})
 	case !l.IsMoving() || !m.host.Leads():
 		m.move = nil
 	default:
@@ -135,7 +133,7 @@ func (m *Mover) propose(c registry.Command) {
 func (m *Mover) newMove(r *registry.Registry) *move {
 	v := &move{carrier: carrier{mover: m, moved: r.Move().Moved}, restarts: r.Restarts(), back: r.Move().Turned != "", notedAt: m.now}
 	v.refused = func(k keys, problem string) { v.block(k.part, problem) }
-	v.walk = walk{host: m.host, version: r.Layout().Version, query: command.UnmovedQuery{Count: maxKeys}, listed: v.take, failed: v.retry}
+	v.walk = walk{node: m.node, version: r.Layout().Version, query: command.UnmovedQuery{Count: maxKeys}, listed: v.take, failed: v.retry}
 	if r.Move().Large {
 		v.query.Least = largeKey
 	}
@@ -174,7 +172,7 @@ func (v *move) take(p *part, u *command.Unmoved) {
 	p.cursor = u.First
 	limit := int64(MaxKey)
 	if v.back { // there is no other way
-		limit = max(limit, v.host.CommandMemory())
+		limit = max(limit, v.mover.host.CommandMemory())
 	}
 	next := keys{part: p, database: u.Database}
 	for _, k := range u.Keys {
@@ -224,9 +222,9 @@ func (v *carrier) send(k keys) {
 	cmd := request.NewCommand(args...)
 	cmd.Database = k.database
 	r := &request.Request{Commands: []request.Command{cmd}, Owner: owner(func(r *request.Request) { v.sent(k, r) })}
-	pipeline.AimAtCoordinator(r, v.host.Slots())
+	pipeline.AimAtCoordinator(r, v.node.Slots())
 	v.moving++
-	v.host.Submit(r)
+	v.node.Submit(r)
 }
 
 // sent handles the coordinator's answer.

@@ -31,7 +31,7 @@ type storedKey struct {
 
 // tickRescue takes the next steps of the rescue that the registry asks for.
 func (m *Mover) tickRescue(r *registry.Registry) {
-	if !r.Rescue().Due() || !m.host.Leads() || m.host.Slots() == nil || m.registryLags() {
+	if !r.Rescue().Due() || !m.host.Leads() || m.node.Slots() == nil || m.registryLags() {
 		m.rescue = nil
 		return
 	}
@@ -42,7 +42,7 @@ func (m *Mover) stepRescue(due registry.Rescue, l *slot.Layout) {
 	v := m.rescue
 	if v == nil || v.since != due.Since || v.version != l.Number() {
 		v = &rescue{carrier: carrier{mover: m}, since: due.Since, putOff: map[storedKey]bool{}}
-		v.walk = walk{host: m.host, version: l.Number(), query: command.UnmovedQuery{Count: maxKeys, Stranded: true}, listed: v.take, failed: v.retry}
+		v.walk = walk{node: m.node, version: l.Number(), query: command.UnmovedQuery{Count: maxKeys, Stranded: true}, listed: v.take, failed: v.retry}
 		v.refused, m.rescue = v.refuse, v
 		v.begin(due.Slots())
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 // refusingHost has one tablet with stranded keys. Its coordinator refuses the key "large".
@@ -18,8 +19,6 @@ type refusingHost struct {
 	stranded []string
 	notes    []registry.NoteRescue
 }
-
-func (*refusingHost) Slots() *slot.Map { return slot.Uniform(1) }
 
 func (h *refusingHost) Change(c registry.Command, done func(error)) {
 	h.notes = append(h.notes, *c.NoteRescue)
@@ -50,7 +49,7 @@ func (h *refusingHost) Submit(r *request.Request) {
 // One key that cannot be brought back keeps no other one stranded. The operator learns of it, and the rescue does not end without it.
 func TestARefusedKeyHoldsUpNoOther(t *testing.T) {
 	h := &refusingHost{stranded: []string{"a", "large", "b", "c"}}
-	m := New(h)
+	m := New(&serving.Host{Slots: func() *slot.Map { return slot.Uniform(1) }, Submit: h.Submit}, h)
 	due := registry.Rescue{Since: 5, End: slot.Count}
 	run := func() registry.NoteRescue {
 		for range 20 {

@@ -57,7 +57,7 @@ func (m *Mover) Survey(begin registry.BeginMove, done func(Survey, error)) {
 	s := &survey{found: Survey{Begin: begin, Families: map[string]Size{}}, done: done}
 	arrived := planned.Arrived()
 	s.walk = walk{
-		host: m.host, version: begin.Version, query: command.UnmovedQuery{Count: eval.ScanBound, Planned: planned},
+		node: m.node, version: begin.Version, query: command.UnmovedQuery{Count: eval.ScanBound, Planned: planned},
 		listed: func(p *part, u *command.Unmoved) { s.add(arrived, u); s.pass(p, u) },
 		failed: func(_ *part, err error) { s.fail(err) },
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 
 // walk asks all tablets with one version of the layout for their keys in old places.
 type walk struct {
-	host    Host
+	node    *serving.Host
 	version uint64
 	query   command.UnmovedQuery
 	// listed handles an answer. It sets the cursor of the part, or calls pass. failed handles a request without one.
@@ -42,7 +43,7 @@ type part struct {
 
 // begin gives the walk all tablets with some of these slots.
 func (w *walk) begin(within slot.Range) {
-	for slots, i := w.host.Slots(), 0; i < slots.Len(); i++ {
+	for slots, i := w.node.Slots(), 0; i < slots.Len(); i++ {
 		if t := slots.At(i); t.First < within.End && within.First < t.End {
 			w.parts = append(w.parts, &part{slots: t})
 		}
@@ -62,7 +63,7 @@ func (w *walk) step(now time.Duration) {
 func (w *walk) ask(p *part) {
 	q := w.query
 	q.Cursor, p.busy = p.cursor, true
-	w.host.Submit(&request.Request{
+	w.node.Submit(&request.Request{
 		Tablet: p.slots.Tablet(), TabletEnd: p.slots.End, Layout: w.version, Commands: []request.Command{request.NewCommand(q.Command()...)},
 		Owner: owner(func(r *request.Request) { w.answered(p, r) }),
 	})
@@ -94,7 +95,7 @@ func (w *walk) pass(p *part, u *command.Unmoved) {
 
 // divide goes on with the tablets into which one was split, in all of which the cursor holds. It reports whether it was.
 func (w *walk) divide(p *part) bool {
-	slots := w.host.Slots()
+	slots := w.node.Slots()
 	if slots.Range(p.slots.Tablet()) == p.slots {
 		return false
 	}

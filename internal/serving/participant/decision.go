@@ -32,7 +32,7 @@ func (c *call) Ended(*request.Request) { c.ended, c.all.work = true, true }
 func (p *Participant) decide(t *tabletState) {
 	d, id := &t.decision, t.group.Tablet()
 	if c := d.call; c != nil && c.ended {
-		d.call, d.again = nil, p.now+askEvery
+		d.call, d.again = nil, p.node.Now+askEvery
 		if r := c.request; r.Failure == nil && !r.Write {
 			if n, ok := txn.Number(r.Replies[0]); ok && n != txn.Pending {
 				d.call = &call{all: p, batch: c.batch}
@@ -40,7 +40,7 @@ func (p *Participant) decide(t *tabletState) {
 			}
 		}
 	}
-	if d.call == nil && t.locks != nil && p.now >= max(t.lockedAt+askAfter, d.again) {
+	if d.call == nil && t.locks != nil && p.node.Now >= max(t.lockedAt+askAfter, d.again) {
 		d.call = &call{all: p, batch: t.locks.Batch}
 		p.submit(d.call, txn.NewRequest(0, txn.DecisionCommand, txn.Question{Batch: t.locks.Batch, Tablet: id}.Append(nil), d.call))
 	}

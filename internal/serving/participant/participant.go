@@ -20,6 +20,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -38,10 +39,6 @@ const (
 
 // Host is the node that leads the tablets.
 type Host interface {
-	// Replica returns this node's replica of a tablet, or nil.
-	Replica(t uint32) *tablet.Group
-	// Touch tells the node that the replica may have work.
-	Touch(t uint32)
 	// Write serves a write that has waited, like a new one.
 	Write(t uint32, w *Write) request.Outcome
 	// Room returns the outcome that a write to the tablet would get if it needed space.
@@ -54,8 +51,9 @@ type Host interface {
 
 // Participant holds the state of the tablets that this node leads and that are reserved or locked.
 type Participant struct {
+	serving.Passive
 	host    Host
-	now     time.Duration
+	node    *serving.Host
 	tablets []*tabletState // in no particular order
 	byID    map[uint32]*tabletState
 	work    bool // Step has something to do now
@@ -91,10 +89,9 @@ type fetch struct {
 }
 
 // New returns a Participant without reservations.
-func New(host Host) *Participant { return &Participant{host: host, byID: map[uint32]*tabletState{}} }
-
-// At sets the time of the calls that follow.
-func (p *Participant) At(now time.Duration) { p.now = now }
+func New(node *serving.Host, host Host) *Participant {
+	return &Participant{node: node, host: host, byID: map[uint32]*tabletState{}}
+}
 
 // state returns the state of a tablet that g leads. It returns nil until Step has dropped that of an earlier leadership.
 func (p *Participant) state(g *tablet.Group) *tabletState {
@@ -131,7 +128,7 @@ func (p *Participant) Fetch(g *tablet.Group, known request.Known, message []byte
 	if f.Reserve == txn.Release {
 		t.release(f.Batch)
 	}
-	t.fetches = append(t.fetches, &fetch{Fetch: f, known: known, waiter: w, since: p.now})
+	t.fetches = append(t.fetches, &fetch{Fetch: f, known: known, waiter: w, since: p.node.Now})
 	return request.Accepted
 }
 
@@ -143,7 +140,7 @@ func (p *Participant) Next() time.Duration {
 	if len(p.tablets) == 0 {
 		return tablet.Never
 	}
-	return p.now
+	return p.node.Now
 }
 
 // Tick is like Step, and also ends what has lasted too long.
@@ -171,20 +168,20 @@ func (p *Participant) Step() {
 // step is Step for one tablet. It reports whether the tablet's state is still needed.
 func (p *Participant) step(t *tabletState) bool {
 	g := t.group
-	if p.host.Replica(g.Tablet()) != g || !g.Leading() || g.Term() != t.term {
+	if p.node.Replica(g.Tablet()) != g || !g.Leading() || g.Term() != t.term {
 		t.abandon()
 		return false
 	}
 	if l := g.Locks(); l != t.locks {
-		t.locks, t.lockedAt, t.overdue, t.released = l, p.now, false, true
+		t.locks, t.lockedAt, t.overdue, t.released = l, p.node.Now, false, true
 		if l != nil {
 			t.release(l.Batch)
 		}
 	}
-	if t.reservation.kind != txn.Release && p.now >= t.reservation.until {
+	if t.reservation.kind != txn.Release && p.node.Now >= t.reservation.until {
 		t.release(t.reservation.batch)
 	}
-	if t.locks != nil && !t.overdue && p.now >= t.lockedAt+maxWait {
+	if t.locks != nil && !t.overdue && p.node.Now >= t.lockedAt+maxWait {
 		t.overdue, t.released = true, true
 		g.RefuseLockedReads()
 	}
@@ -219,7 +216,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 	late := f.Batch.Serial <= g.Finished() || t.locks != nil && t.locks.Batch == f.Batch || t.reservation.follows(f.Batch)
 	switch {
 	case g.Serving() && (late || f.Reserve == txn.Release):
-	case p.now >= f.since+maxWait || t.overdue:
+	case p.node.Now >= f.since+maxWait || t.overdue:
 		f.waiter.Ended(request.Busy, nil)
 		return true
 	case !g.Serving() || t.locks != nil:
@@ -229,7 +226,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 			t.release(t.reservation.batch)
 			p.releaseWrites(t)
 		}
-		t.reserve(&f.Fetch, p.now+ReserveFor)
+		t.reserve(&f.Fetch, p.node.Now+ReserveFor)
 		f.reserved, f.after = true, g.LastIndex()
 	}
 	if g.Applied() < f.after {
@@ -254,17 +251,17 @@ func compare(known request.Known, g *tablet.Group) request.Outcome {
 
 func (p *Participant) answer(t *tabletState, f *fetch) {
 	g := t.group
-	a, err := g.Fetch(p.now, &f.Fetch)
+	a, err := g.Fetch(p.node.Now, &f.Fetch)
 	switch {
 	case err == nil:
 		if f.reserved && t.reservation.batch == f.Batch {
-			t.reservation.until = p.now + ReserveFor
+			t.reservation.until = p.node.Now + ReserveFor
 		}
 		a.Room = p.host.Room(g.Tablet())
 		f.waiter.Ended(request.Done, [][]byte{a.Append(nil)})
 	case errors.Is(err, kv.ErrCorrupt):
 		g.NoteCorruption(err)
-		p.host.Touch(g.Tablet())
+		p.node.Touch(g.Tablet())
 		if g.OnlyReplica() {
 			f.waiter.Ended(request.Invalid, nil)
 			return
@@ -279,7 +276,7 @@ func (p *Participant) answer(t *tabletState, f *fetch) {
 func (p *Participant) OldestLock() (age time.Duration) {
 	for _, t := range p.tablets {
 		if t.locks != nil {
-			age = max(age, p.now-t.lockedAt)
+			age = max(age, p.node.Now-t.lockedAt)
 		}
 	}
 	return age

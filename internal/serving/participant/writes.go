@@ -79,13 +79,13 @@ func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain boo
 // keep returns a copy of a write. Its sender may reuse the commands when it gives up.
 func (p *Participant) keep(g *tablet.Group, write Write, w tablet.Waiter) *Write {
 	write.Commands, write.bytes = request.Clone(write.Commands)
-	write.all, write.group, write.waiter, write.since = p, g, w, p.now
+	write.all, write.group, write.waiter, write.since = p, g, w, p.node.Now
 	return &write
 }
 
 // hold lets a write wait, or returns request.Busy.
 func (p *Participant) hold(t *tabletState, w *Write) request.Outcome {
-	if t.overdue || p.now >= w.since+maxWait || len(t.writes) >= maxHeld || t.heldBytes >= maxHeldBytes {
+	if t.overdue || p.node.Now >= w.since+maxWait || len(t.writes) >= maxHeld || t.heldBytes >= maxHeldBytes {
 		return request.Busy
 	}
 	t.writes = append(t.writes, w)
@@ -106,7 +106,7 @@ func (w *Write) Ended(o request.Outcome, replies [][]byte) {
 
 // releaseWrites tries the writes again after a change of the reservation or the locks, or when the first one has waited for too long.
 func (p *Participant) releaseWrites(t *tabletState) {
-	if !t.released && (len(t.writes) == 0 || p.now < t.writes[0].since+maxWait) {
+	if !t.released && (len(t.writes) == 0 || p.node.Now < t.writes[0].since+maxWait) {
 		return
 	}
 	id, writes := t.group.Tablet(), t.writes

@@ -8,32 +8,32 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// HandleRead answers another node's question about this node's replica.
-func (c *Reads) HandleRead(from ident.NodeID, m *wire.ReplicaRead) {
+// handleRead answers another node's question about this node's replica.
+func (c *Reads) handleRead(from ident.NodeID, m *wire.ReplicaRead) {
 	refuse := &wire.ReplicaReply{ID: m.ID, Outcome: request.NotLeader}
-	g := c.host.Replica(m.Tablet)
+	g := c.node.Replica(m.Tablet)
 	if g == nil || !g.Initialized() {
-		c.out.Add(from, false, refuse)
+		c.node.Out.Add(from, false, refuse)
 		return
 	}
 	commands, err := statemachine.DecodeCommands(m.Commands)
 	if err != nil || !c.host.Admit(m.Tablet, commands) || !executableHere(g, m.Known, commands) || c.host.VeryLong(g, commands) {
-		c.out.Add(from, false, refuse)
+		c.node.Out.Add(from, false, refuse)
 		return
 	}
 	keys := statemachine.NewReadSet(commands)
 	at, ok := g.Position(&keys)
 	if !ok {
-		c.out.Add(from, false, refuse)
+		c.node.Out.Add(from, false, refuse)
 		return
 	}
 	if m.Index == 0 && (at.Pending > 0 || at.Applied < m.Applied) {
-		c.out.Add(from, false, replicaReply(m.ID, at, nil))
+		c.node.Out.Add(from, false, replicaReply(m.ID, at, nil))
 		return
 	}
 	w := &replicaWaiter{all: c, node: from, id: m.ID, tablet: m.Tablet}
 	if o := c.readAt(g, m.Index, commands, w); o != request.Accepted {
-		c.out.Add(from, false, refuse)
+		c.node.Out.Add(from, false, refuse)
 	}
 }
 
@@ -52,12 +52,12 @@ type replicaWaiter struct {
 // Ended implements tablet.Waiter.
 func (w *replicaWaiter) Ended(o request.Outcome, replies [][]byte) {
 	m := &wire.ReplicaReply{ID: w.id, Outcome: o}
-	if g := w.all.host.Replica(w.tablet); o == request.Done && g != nil {
+	if g := w.all.node.Replica(w.tablet); o == request.Done && g != nil {
 		m = replicaReply(w.id, tablet.Position{Replica: g.Replica(), Epoch: g.Descriptor().Epoch, Applied: g.Applied()}, statemachine.AppendReplies(nil, replies))
 	}
-	if len(m.Replies) > w.all.cfg.MaxReplies {
+	if len(m.Replies) > wire.MaxReplies {
 		m = &wire.ReplicaReply{ID: w.id, Outcome: request.NotLeader} // the leader explains the error
 	}
 	w.all.host.Sent(len(m.Replies))
-	w.all.out.Add(w.node, false, m)
+	w.all.node.Out.Add(w.node, false, m)
 }

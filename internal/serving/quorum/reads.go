@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -23,18 +24,10 @@ const (
 	lateFor = time.Second
 	// Limit bounds the quorum reads under way on this node.
 	Limit = 1 << 14
-	// quorumBootShift is the number of bits for the ids of one process, so that a late reply to an earlier one is not mistaken.
-	quorumBootShift = 40
 )
 
 // Host is the node that reads, or whose replicas answer.
 type Host interface {
-	// Replica returns this node's replica of a tablet, or nil.
-	Replica(t uint32) *tablet.Group
-	// Touch adds the replica to the next turn.
-	Touch(t uint32)
-	// Live reports whether a node is connected.
-	Live(ident.NodeID) bool
 	// ReadAlone passes a read to the replica, if it leads. If it returns request.Accepted, w receives the outcome.
 	ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
 	// VeryLong reports whether commands take so long that only the leader should evaluate them.
@@ -47,21 +40,10 @@ type Host interface {
 	Sent(bytes int)
 }
 
-// Config configures a Reads.
-type Config struct {
-	Self ident.NodeID
-	// Boot is the number of this process among those of the node.
-	Boot uint64
-	// MaxReplies bounds the replies that one message carries, in bytes.
-	MaxReplies int
-}
-
 // Reads holds the quorum reads under way.
 type Reads struct {
-	cfg  Config
 	host Host
-	out  *wire.Outbox
-	now  time.Duration
+	node *serving.Host
 
 	next uint64
 	open map[uint64]*quorumRead
@@ -70,16 +52,10 @@ type Reads struct {
 	late  map[ident.NodeID]time.Duration // when a node was last late
 }
 
-// New returns a Reads without reads. It adds its messages to out.
-func New(cfg Config, host Host, out *wire.Outbox) Reads {
-	return Reads{
-		cfg: cfg, host: host, out: out,
-		next: cfg.Boot << quorumBootShift, open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{},
-	}
+// New returns a Reads without reads.
+func New(node *serving.Host, host Host) Reads {
+	return Reads{node: node, host: host, next: serving.FirstTicket(node.Boot), open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{}}
 }
-
-// At sets the time of the calls that follow.
-func (c *Reads) At(now time.Duration) { c.now = now }
 
 // Len returns the number of reads that Tick has yet to look at.
 func (c *Reads) Len() int { return len(c.order) }
@@ -108,7 +84,7 @@ type quorumRead struct {
 // Start executes reads with the answers of several replicas; 0 stands for a majority. It needs a replica on this node. If it
 // returns request.Accepted, w receives the outcome.
 func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	g := c.host.Replica(t)
+	g := c.node.Replica(t)
 	if g == nil || !g.Initialized() {
 		return request.NotLeader
 	}
@@ -123,7 +99,7 @@ func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []
 	}
 	c.next++
 	q := &quorumRead{
-		all: c, id: c.next, tablet: t, known: known, commands: commands, keys: statemachine.NewReadSet(commands), waiter: w, begun: c.now,
+		all: c, id: c.next, tablet: t, known: known, commands: commands, keys: statemachine.NewReadSet(commands), waiter: w, begun: c.node.Now,
 		read: Read{Replicas: int(replicas)},
 	}
 	c.open[q.id] = q
@@ -134,8 +110,8 @@ func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []
 
 // AnswersAlone reports whether this node's replica leads with a lease, which is the answer of a majority.
 func (c *Reads) AnswersAlone(g *tablet.Group, replicas uint8) bool {
-	end, _ := g.Lease(c.now)
-	return c.now < end && int(replicas) <= g.Descriptor().LeastMajority()
+	end, _ := g.Lease(c.node.Now)
+	return c.node.Now < end && int(replicas) <= g.Descriptor().LeastMajority()
 }
 
 // executableHere reports whether any replica can execute these commands: it has to find the keys in the same slots as their sender,
@@ -153,7 +129,7 @@ func executableHere(g *tablet.Group, known request.Known, commands []request.Com
 }
 
 // group returns this node's replica of the tablet, or nil.
-func (q *quorumRead) group() *tablet.Group { return q.all.host.Replica(q.tablet) }
+func (q *quorumRead) group() *tablet.Group { return q.all.node.Replica(q.tablet) }
 
 // step executes the next step.
 func (q *quorumRead) step() {
@@ -167,7 +143,7 @@ func (q *quorumRead) step() {
 		q.end(request.NotLeader, nil)
 		return
 	}
-	switch d := q.read.Decide(c.cfg.Self, own, g.Descriptor()); d.Step {
+	switch d := q.read.Decide(c.node.Self, own, g.Descriptor()); d.Step {
 	case Ask:
 		q.ask(own.Applied, false)
 	case GiveUp:
@@ -176,11 +152,11 @@ func (q *quorumRead) step() {
 		q.reply(d.Index, d.Replies)
 	case Execute:
 		q.executing, q.index, q.epoch = d.Node, d.Index, g.Descriptor().Epoch
-		if leader, ok := g.Leader(); ok && c.host.Live(leader) && (d.Node != c.cfg.Self || own.Applied < d.Index) {
+		if leader, ok := g.Leader(); ok && c.node.Live(leader) && (d.Node != c.node.Self || own.Applied < d.Index) {
 			q.executing = leader // it is the first to know that an entry is committed
 		}
-		if q.executing != c.cfg.Self {
-			c.out.Add(q.executing, false, q.message(own.Applied, d.Index))
+		if q.executing != c.node.Self {
+			c.node.Out.Add(q.executing, false, q.message(own.Applied, d.Index))
 			return
 		}
 		commands := q.commands
@@ -207,12 +183,12 @@ func (q *quorumRead) ask(applied uint64, all bool) {
 	if needed == 0 {
 		needed = d.CountVoters()/2 + 1
 	}
-	if own, _ := d.Find(c.cfg.Self); own.Role.Votes() {
+	if own, _ := d.Find(c.node.Self); own.Role.Votes() {
 		needed--
 	}
 	needed -= len(q.asked)
 	for _, r := range d.Replicas {
-		if r.Node != c.cfg.Self && r.Role.Votes() && c.host.Live(r.Node) && !slices.Contains(q.asked, r.Node) && !slices.Contains(q.refused, r.Node) {
+		if r.Node != c.node.Self && r.Role.Votes() && c.node.Live(r.Node) && !slices.Contains(q.asked, r.Node) && !slices.Contains(q.refused, r.Node) {
 			others = append(others, r.Node)
 		}
 	}
@@ -238,7 +214,7 @@ func (q *quorumRead) ask(applied uint64, all bool) {
 	}
 	for _, n := range others {
 		q.asked = append(q.asked, n)
-		c.out.Add(n, false, q.message(applied, 0))
+		c.node.Out.Add(n, false, q.message(applied, 0))
 	}
 }
 
@@ -274,8 +250,8 @@ func (q *quorumRead) expire() {
 
 // readAt executes reads at this node's replica once it has applied the log up to an index.
 func (c *Reads) readAt(g *tablet.Group, index uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
-	o := g.ReadAt(c.now, index, commands, w)
-	c.host.Touch(g.Tablet()) // it may have to delete an expired key first
+	o := g.ReadAt(c.node.Now, index, commands, w)
+	c.node.Touch(g.Tablet()) // it may have to delete an expired key first
 	return o
 }
 
@@ -322,8 +298,18 @@ func (q *quorumRead) end(o request.Outcome, replies [][]byte) {
 	q.commands, q.encoded, q.waiter, q.read = nil, nil, nil, Read{}
 }
 
-// HandleReply handles the answer of another node's replica.
-func (c *Reads) HandleReply(from ident.NodeID, m *wire.ReplicaReply) {
+// Receive implements serving.Service.
+func (c *Reads) Receive(from ident.NodeID, m any) {
+	switch m := m.(type) {
+	case *wire.ReplicaRead:
+		c.handleRead(from, m)
+	case *wire.ReplicaReply:
+		c.handleReply(from, m)
+	}
+}
+
+// handleReply handles the answer of another node's replica.
+func (c *Reads) handleReply(from ident.NodeID, m *wire.ReplicaReply) {
 	q := c.open[m.ID]
 	if q == nil {
 		return
@@ -366,6 +352,14 @@ func (c *Reads) NodeDown(node ident.NodeID) {
 	}
 }
 
+// Next implements serving.Service.
+func (c *Reads) Next() time.Duration {
+	if len(c.order) == 0 {
+		return tablet.Never
+	}
+	return c.node.Now
+}
+
 // Tick asks more replicas if some are late, and ends reads that take too long.
 func (c *Reads) Tick() {
 	all := c.order
@@ -374,14 +368,14 @@ func (c *Reads) Tick() {
 		if c.open[q.id] != q {
 			continue
 		}
-		switch age := c.now - q.begun; {
+		switch age := c.node.Now - q.begun; {
 		case age >= quorumReadTimeout:
 			q.expire()
 			continue
 		case age >= askMoreAfter && q.executing.IsZero() && q.group() != nil:
 			for _, n := range q.asked {
 				if !q.read.Answered(n) {
-					c.late[n] = c.now
+					c.late[n] = c.node.Now
 				}
 			}
 			q.ask(q.group().Applied(), true)
@@ -389,7 +383,7 @@ func (c *Reads) Tick() {
 		c.order = append(c.order, q)
 	}
 	for n, at := range c.late {
-		if c.now >= at+lateFor {
+		if c.node.Now >= at+lateFor {
 			delete(c.late, n)
 		}
 	}

@@ -19,12 +19,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
@@ -43,8 +45,9 @@ type Host interface {
 
 // Waits holds the conditions that wait at this node.
 type Waits struct {
+	serving.Passive
 	host    Host
-	now     time.Duration
+	node    *serving.Host
 	keys    map[waitKey]*waitQueue
 	ends    waitHeap
 	tickets map[string]*wait // the conditions that a client may withdraw
@@ -54,10 +57,9 @@ type Waits struct {
 }
 
 // New returns a Waits without conditions.
-func New(host Host) Waits { return Waits{host: host, tickets: map[string]*wait{}} }
-
-// At sets the time of the calls that follow.
-func (w *Waits) At(now time.Duration) { w.now = now }
+func New(node *serving.Host, host Host) Waits {
+	return Waits{node: node, host: host, tickets: map[string]*wait{}}
+}
 
 // Len returns the number of conditions that wait.
 func (w *Waits) Len() int { return len(w.ends) }
@@ -113,7 +115,7 @@ func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.D
 	}
 	q := &wait{
 		tablet: t, commands: commands[:1], claim: claimOf(t, &commands[0]), waiter: waiter,
-		since: w.now - waited, until: w.now + min(limit, maxWait),
+		since: w.node.Now - waited, until: w.node.Now + min(limit, maxWait),
 	}
 	ticket := eval.Ticket(commands[0].Args)
 	if limit < 0 {
@@ -147,7 +149,7 @@ func (w *Waits) hasten(q *wait, result int) {
 	if result >= 0 || q.ended {
 		return
 	}
-	if at := w.now + time.Duration(min(int64(-result), maxWait.Milliseconds()))*time.Millisecond; at < q.until {
+	if at := w.node.Now + time.Duration(min(int64(-result), maxWait.Milliseconds()))*time.Millisecond; at < q.until {
 		q.until = at
 		heap.Fix(&w.ends, q.index)
 	}
@@ -307,7 +309,7 @@ func (w *Waits) wake(queue *waitQueue) {
 
 // Tick ends the conditions that have waited long enough, and the promises of clients that have not tried to take an element.
 func (w *Waits) Tick() {
-	now := w.now
+	now := w.node.Now
 	for len(w.ends) > 0 && w.ends[0].until <= now {
 		w.answer(w.ends[0], 0, request.Done)
 	}
@@ -340,9 +342,12 @@ func (w *Waits) EndTablet(t uint32, o request.Outcome) {
 	w.end(o, func(q *wait) bool { return q.tablet == t })
 }
 
-// EndWaiters ends the conditions of the clients that have gone.
-func (w *Waits) EndWaiters(gone func(tablet.Waiter) bool) {
-	w.end(request.Unknown, func(q *wait) bool { return gone(q.waiter) })
+// NodeDown ends the conditions of a node's clients. Their waiters have a method AskedBy.
+func (w *Waits) NodeDown(node ident.NodeID) {
+	w.end(request.Unknown, func(q *wait) bool {
+		remote, ok := q.waiter.(interface{ AskedBy() ident.NodeID })
+		return ok && remote.AskedBy() == node
+	})
 }
 
 // end ends the conditions for which fn returns true.

@@ -9,7 +9,6 @@ package witness
 import (
 	"bytes"
 	"crypto/ed25519"
-	"slices"
 	"strconv"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
-	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -27,106 +26,92 @@ const (
 	patience = 250 * time.Millisecond
 )
 
-// Config describes the node.
-type Config struct {
-	Key ed25519.PublicKey
-	// Sign signs with the node's key. Without it the node signs nothing.
-	Sign func(message []byte) []byte
-	// Replica returns this node's replica of the tablet with a key, or nil.
-	Replica func(key []byte) *tablet.Group
-	Out     *wire.Outbox
-}
-
 // Witness holds the collections under way.
 type Witness struct {
-	cfg    Config
-	now    time.Duration
+	serving.Passive
+	node   *serving.Host
+	key    ed25519.PublicKey
+	signer func(message []byte) []byte
 	ticket uint64
-	open   []*collection // in the order of their ends
+	open   int // collections
+	calls  serving.Calls[*collection]
 }
 
 type collection struct {
-	ticket     uint64
-	missing    []ident.NodeID
-	until      time.Duration
+	missing    int // answers
 	signatures []wire.RootSignature
 	done       func([]wire.RootSignature)
 }
 
-// New returns a Witness without collections.
-func New(cfg Config) *Witness { return &Witness{cfg: cfg} }
-
-// At sets the time of the calls that follow.
-func (w *Witness) At(now time.Duration) { w.now = now }
+// New returns a Witness without collections. sign signs with the node's key; without it the node signs nothing.
+func New(node *serving.Host, key ed25519.PublicKey, sign func(message []byte) []byte) *Witness {
+	return &Witness{node: node, key: key, signer: sign, calls: serving.Calls[*collection]{Timeout: patience}}
+}
 
 // Collect asks this node and some others to sign, and calls done once with the signatures that have come in time. They are not checked.
 func (w *Witness) Collect(q wire.RootRequest, others []ident.NodeID, done func([]wire.RootSignature)) {
-	if len(w.open) >= Limit {
+	if w.open >= Limit {
 		done(nil)
 		return
 	}
 	w.ticket++
 	q.Ticket = w.ticket
-	c := &collection{ticket: q.Ticket, missing: slices.Clone(others), until: w.now + patience, done: done}
-	c.add(w.sign(&q))
+	c := &collection{missing: 1 + len(others), done: done}
 	for _, node := range others {
-		w.cfg.Out.Add(node, false, &q)
+		w.node.Out.Add(node, false, &q)
+		w.calls.Add(w.node.Now, q.Ticket, node, c)
 	}
-	w.open = append(w.open, c)
-	w.Tick()
+	w.open++
+	w.add(c, w.sign(&q))
 }
 
-func (c *collection) add(s *wire.RootSignature) {
+// add takes one answer, which may be empty. The last one ends the collection.
+func (w *Witness) add(c *collection, s *wire.RootSignature) {
 	if len(s.Signature) > 0 {
 		c.signatures = append(c.signatures, wire.RootSignature{Key: bytes.Clone(s.Key), Signature: bytes.Clone(s.Signature)})
+	}
+	if c.missing--; c.missing == 0 {
+		w.open--
+		c.done(c.signatures)
 	}
 }
 
 // sign answers a request.
 func (w *Witness) sign(q *wire.RootRequest) *wire.RootSignature {
-	answer, g := &wire.RootSignature{Ticket: q.Ticket}, w.cfg.Replica(q.Key)
-	if w.cfg.Sign == nil || g == nil || !g.Initialized() || g.Stuck() {
+	answer, slots := &wire.RootSignature{Ticket: q.Ticket}, w.node.Slots()
+	if w.signer == nil || slots == nil {
 		return answer
 	}
-	reply, _ := g.Peek(w.now, []request.Command{request.NewCommand([]byte("_root"), q.Key, strconv.AppendUint(nil, q.Size, 10))})
+	g := w.node.Replica(slots.TabletOf(0, q.Key))
+	if g == nil || !g.Initialized() || g.Stuck() {
+		return answer
+	}
+	reply, _ := g.Peek(w.node.Now, []request.Command{request.NewCommand([]byte("_root"), q.Key, strconv.AppendUint(nil, q.Size, 10))})
 	if own, _, err := resp.BulkAt(reply); err != nil || !bytes.Equal(own, q.Signed) {
 		return answer
 	}
-	answer.Key, answer.Signature = w.cfg.Key, w.cfg.Sign(q.Signed)
+	answer.Key, answer.Signature = w.key, w.signer(q.Signed)
 	return answer
 }
 
-// HandleRequest handles the request of a member.
-func (w *Witness) HandleRequest(from ident.NodeID, q *wire.RootRequest) {
-	w.cfg.Out.Add(from, false, w.sign(q))
-}
-
-// HandleSignature handles the answer of a member.
-func (w *Witness) HandleSignature(from ident.NodeID, s *wire.RootSignature) {
-	for _, c := range w.open {
-		if i := slices.Index(c.missing, from); c.ticket == s.Ticket && i >= 0 {
-			c.missing = slices.Delete(c.missing, i, i+1)
-			c.add(s)
+// Receive implements serving.Service.
+func (w *Witness) Receive(from ident.NodeID, m any) {
+	switch m := m.(type) {
+	case *wire.RootRequest:
+		w.node.Out.Add(from, false, w.sign(m))
+	case *wire.RootSignature:
+		if c, ok := w.calls.Take(m.Ticket, from); ok {
+			w.add(c, m)
 		}
 	}
-	w.Tick()
 }
 
-// Tick ends the collections that have all answers, or have waited long enough.
+// Tick ends the collections that have waited long enough.
 func (w *Witness) Tick() {
-	w.open = slices.DeleteFunc(w.open, func(c *collection) bool {
-		ended := len(c.missing) == 0 || w.now >= c.until
-		if ended {
-			c.done(c.signatures)
-		}
-		return ended
-	})
+	for _, c := range w.calls.Expired(w.node.Now) {
+		w.add(c, &wire.RootSignature{})
+	}
 }
 
 // Next returns when Tick has something to do.
-func (w *Witness) Next() time.Duration {
-	if len(w.open) == 0 {
-		return tablet.Never
-	}
-	return w.open[0].until
-}
+func (w *Witness) Next() time.Duration { return w.calls.Next() }

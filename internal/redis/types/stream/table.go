@@ -171,11 +171,11 @@ var streamCommands = []eval.Spec{
 var waitCommands = []eval.Spec{
 	{
 		Name: "_entries", Summary: "Tells whether streams have new entries.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -6,
-		Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.Condition, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalEntries,
+		Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys, Route: eval.ToWait, First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalEntries,
 	},
 	{
 		Name: "_claimable", Summary: "Tells whether streams have new entries, or pending ones that are idle.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -8,
-		Format: format.Streams3.Since, Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.Condition | eval.UsesTime,
+		Format: format.Streams3.Since, Flags: eval.ReadOnly | eval.Internal | eval.MovableKeys | eval.UsesTime, Route: eval.ToWait,
 		First: 4, Step: 1, Count: 3, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalClaimable,
 	},
 	{

@@ -1,4 +1,4 @@
-package core
+package outage
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 // A member is absent when it has been down for longer than the setting ReplaceAfter. The placement gives it no replicas. But its
@@ -20,8 +21,8 @@ func isAbsent(members *membership.Membership, id ident.NodeID) bool {
 	return ok && m.State == registry.Down && !members.CanHold(&m)
 }
 
-// absentVoters returns the absent members that vote in a group, the connected ones first.
-func absentVoters(members *membership.Membership, d *tablet.Descriptor) (absent []ident.NodeID) {
+// AbsentVoters returns the absent members that vote in a group, the connected ones first.
+func AbsentVoters(members *membership.Membership, d *tablet.Descriptor) (absent []ident.NodeID) {
 	for _, r := range d.Replicas {
 		switch {
 		case !r.Role.Votes() || !r.Role.Stays() || !isAbsent(members, r.Node):
@@ -34,15 +35,15 @@ func absentVoters(members *membership.Membership, d *tablet.Descriptor) (absent 
 	return absent
 }
 
-// keepAbsent returns the targets of a group, followed by its absent voters up to the group's size.
+// KeepAbsent returns the targets of a group, followed by its absent voters up to the group's size.
 //
 // If the operator takes another voter away, the rest may have no majority with all of these. Then as few as necessary go with it.
 // Otherwise `quord leave` would never end.
-func keepAbsent(members *membership.Membership, d *tablet.Descriptor, targets []ident.NodeID, size int) []ident.NodeID {
+func KeepAbsent(members *membership.Membership, d *tablet.Descriptor, targets []ident.NodeID, size int) []ident.NodeID {
 	if len(targets) >= size {
 		return targets
 	}
-	all := slices.Concat(targets, absentVoters(members, d))
+	all := slices.Concat(targets, AbsentVoters(members, d))
 	all = all[:min(len(all), size)]
 	if !slices.ContainsFunc(d.Voters(), func(r tablet.Replica) bool { return !slices.Contains(all, r.Node) }) {
 		return all
@@ -59,25 +60,26 @@ func keepAbsent(members *membership.Membership, d *tablet.Descriptor, targets []
 	return all
 }
 
-// spareVoters returns how many voters the system group may miss in a healthy cluster: one of five, if it is absent. The other four survive
+// SpareVoters returns how many voters the system group may miss in a healthy cluster: one of five, if it is absent. The other four survive
 // one more failure, like the three voters of any cluster with four nodes.
-func spareVoters(members *membership.Membership, d *tablet.Descriptor) int {
-	if d.CountVoters() == 5 && len(absentVoters(members, d)) > 0 {
+func SpareVoters(members *membership.Membership, d *tablet.Descriptor) int {
+	if d.CountVoters() == 5 && len(AbsentVoters(members, d)) > 0 {
 		return 1
 	}
 	return 0
 }
 
-// absentVoterAdvice names the absent members that still vote in this node's groups, and the operator's next step. It returns "" if there
+// StillVoting names the absent members that still vote in this node's groups, and the operator's next step. It returns "" if there
 // are none.
-func (c *Core) absentVoterAdvice() string {
+func (c *Advice) StillVoting() string {
 	var absent []ident.NodeID
-	for _, p := range c.all() {
-		if p.group == nil || !p.group.Initialized() {
+	for _, t := range append(c.tablets(), serving.System) {
+		g := c.Node.Replica(t)
+		if g == nil || !g.Initialized() {
 			continue
 		}
-		for _, n := range absentVoters(c.members, p.group.Descriptor()) {
-			if !c.members.Live(n) && !slices.Contains(absent, n) {
+		for _, n := range AbsentVoters(c.Node.Members, g.Descriptor()) {
+			if !c.Node.Members.Live(n) && !slices.Contains(absent, n) {
 				absent = append(absent, n)
 			}
 		}
@@ -87,20 +89,20 @@ func (c *Core) absentVoterAdvice() string {
 	}
 	slices.SortFunc(absent, ident.NodeID.Compare)
 	return fmt.Sprintf("the replicas of %s, down for more than %v, count until other nodes take their place: "+
-		"bring it back, add a node, or run `quord remove %s`", c.nodeList(absent), c.members.Registry().Settings().ReplaceAfter, absent[0].Short())
+		"bring it back, add a node, or run `quord remove %s`", c.List(absent), c.Node.Members.Registry().Settings().ReplaceAfter, absent[0].Short())
 }
 
-// deadNodeAdvice names each member that does not answer and has not been down for --replace-after, with the operator's next step. It
+// DeadNodes names each member that does not answer and has not been down for --replace-after, with the operator's next step. It
 // is for a cluster whose tablets all have a majority: otherwise `quord remove` refuses.
-func deadNodeAdvice(c *Core) (lines []string) {
-	reg := c.members.Registry()
+func (c *Advice) DeadNodes() (lines []string) {
+	reg := c.Node.Members.Registry()
 	var dead []ident.NodeID
 	live := 0
 	for _, m := range reg.Members() {
 		switch {
-		case c.members.Live(m.ID):
+		case c.Node.Members.Live(m.ID):
 			live++
-		case c.members.CanHold(&m) && !c.members.Stalled(m.ID): // a disk that hangs has a reason of its own
+		case c.Node.Members.CanHold(&m) && !c.Node.Members.Stalled(m.ID): // a disk that hangs has a reason of its own
 			dead = append(dead, m.ID)
 		}
 	}
@@ -110,7 +112,7 @@ func deadNodeAdvice(c *Core) (lines []string) {
 	}
 	for _, id := range dead[:min(len(dead), maxNames)] {
 		lines = append(lines, fmt.Sprintf("%s does not answer: start it again, or %s. If it is gone for good, run `quord remove %s`",
-			c.describe(id), otherwise, id.Short()))
+			c.Describe(id), otherwise, id.Short()))
 	}
 	return lines
 }

@@ -1,0 +1,154 @@
+// Package outage tells an operator which nodes are missing and what to do next, and decides how long their voters stay in a group.
+//
+// Concurrency: One goroutine uses an Advice. The package is pure.
+package outage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/router"
+)
+
+// Advice explains the outages that a node sees.
+type Advice struct {
+	Node   *serving.Host
+	Router *router.Router
+}
+
+// tablets returns the tablets that the node knows.
+func (c *Advice) tablets() (all []uint32) {
+	for i, slots := 0, c.Node.Slots(); slots != nil && i < slots.Len(); i++ {
+		all = append(all, slots.At(i).Tablet())
+	}
+	return all
+}
+
+// MissingVoters returns the disconnected voters of a group that has no majority without them. It returns none if the
+// group has a majority, or if this node holds no replica of it, since hints about other groups may be old.
+func (c *Advice) MissingVoters(t uint32) (away []ident.NodeID) {
+	g := c.Node.Replica(t)
+	if g == nil || !g.Initialized() || !c.Router.LacksMajority(t) {
+		return nil
+	}
+	for _, r := range g.Descriptor().Replicas {
+		if r.Role.Votes() && !c.Node.Members.Live(r.Node) {
+			away = append(away, r.Node)
+		}
+	}
+	return away
+}
+
+// Majority names the disconnected nodes that leave tablets without a majority, and the operator's next step. It
+// returns "" if all groups of this node have a majority.
+func (c *Advice) Majority() string {
+	var away []ident.NodeID
+	var bereft []uint32
+	before := false
+	note := func(t uint32) (lacks bool) {
+		for _, n := range c.MissingVoters(t) {
+			lacks = true
+			if !slices.Contains(away, n) {
+				away = append(away, n)
+			}
+		}
+		return lacks
+	}
+	system := note(serving.System)
+	for _, t := range c.tablets() {
+		if note(t) {
+			bereft = append(bereft, t)
+			before = before || c.Undivided(t)
+		}
+	}
+	if len(away) == 0 {
+		return ""
+	}
+	slices.SortFunc(away, ident.NodeID.Compare)
+	var groups []string
+	if system {
+		groups = append(groups, "the system group, which records the members,")
+	}
+	if len(bereft) > 0 {
+		count := fmt.Sprintf("%d tablets", len(bereft))
+		if len(bereft) == 1 {
+			count = "1 tablet"
+		}
+		groups = append(groups, count+" ("+tabletList(bereft)+")")
+	}
+	verb := "have"
+	if system && len(bereft) == 0 || !system && len(bereft) == 1 {
+		verb = "has"
+	}
+	text := fmt.Sprintf("%s %s lost the majority of the replicas: start %s again. If their disks are lost for good, ",
+		strings.Join(groups, " and "), verb, c.List(away))
+	if system || before {
+		return text + RecoverAll
+	}
+	return text + fmt.Sprintf("`quord recover --tablet %d` goes on with the replica that is left", bereft[0])
+}
+
+// RecoverAll is the advice if no tablet can be recovered by itself.
+const RecoverAll = "stop all nodes, and `quord recover --dir` goes on with the directories that are left"
+
+// Absence returns advice about tablets without a leader of which this node holds no replica. It returns "" if all
+// members are connected, or if the others are past --replace-after and too few to cost a tablet its majority. A tablet
+// then only seems to lack a leader, because its new one has not reported yet.
+func (c *Advice) Absence() string {
+	var away []ident.NodeID
+	replaced := true
+	for _, id := range c.Node.Members.Members() {
+		if !c.Node.Members.Live(id) {
+			away = append(away, id)
+			m, ok := c.Node.Members.Registry().Member(id)
+			replaced = replaced && ok && !c.Node.Members.CanHold(&m)
+		}
+	}
+	if replaced && 2*len(away) < c.Node.Members.Registry().Settings().Replicas {
+		return ""
+	}
+	return fmt.Sprintf("tablets without a leader may need %s: start them again. If their disks are lost for good, `quord status` at the other nodes names the tablets and the way to recover them", c.List(away))
+}
+
+// tabletList formats a list of tablets for a message.
+func tabletList(tablets []uint32) string {
+	text := strings.Trim(fmt.Sprint(tablets[:min(len(tablets), maxNames)]), "[]")
+	if more := len(tablets) - maxNames; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// maxNames bounds how many nodes or tablets one message names.
+const maxNames = 5
+
+// Describe returns a node's short identifier and address, for messages.
+func (c *Advice) Describe(id ident.NodeID) string {
+	name := "node " + id.Short()
+	if m, ok := c.Node.Members.Registry().Member(id); ok {
+		name += " (" + m.Addresses.RESP + ")"
+	}
+	return name
+}
+
+// List formats a list of nodes for a message.
+func (c *Advice) List(ids []ident.NodeID) string {
+	var out []string
+	for _, id := range ids[:min(len(ids), maxNames)] {
+		out = append(out, c.Describe(id))
+	}
+	if more := len(ids) - len(out); more > 0 {
+		out = append(out, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(out, ", ")
+}
+
+// Undivided reports whether the replica of this node is from before a split of its tablet that other nodes know. The tablet cannot
+// be restarted with it alone, because the new tablet may have a leader on another node.
+func (c *Advice) Undivided(t uint32) bool {
+	g := c.Node.Replica(t)
+	return g.Slots() != c.Node.Slots().Range(t) && !g.Splitting()
+}

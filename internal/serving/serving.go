@@ -1,0 +1,71 @@
+// Package serving holds what the services in the packages below it have in common: the node that they run on, the events that it
+// passes to all of them, and the table of their calls to other nodes.
+//
+// Concurrency: One goroutine uses a Host, its services and their Calls. The package is pure.
+package serving
+
+import (
+	"errors"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/eventlog"
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
+
+// System is the tablet number of the system group, whose state is the registry.
+const System = uint32(1<<32 - 1)
+
+// ErrNoRing refuses a question about the cluster.
+var ErrNoRing = errors.New("this node is not in the ring yet")
+
+// Host is the node as every service sees it. What only one service needs is in an interface of its package.
+type Host struct {
+	Self ident.NodeID
+	// Boot is the number of this process among those of the node.
+	Boot uint64
+	// Now is the time of the present event. All services read it here, so a new time costs the same however many there are.
+	Now     time.Duration
+	Out     *wire.Outbox
+	Log     *eventlog.Log
+	Members *membership.Membership
+	// Slots returns the tablets and the layout that the node knows, or nil.
+	Slots func() *slot.Map
+	// Replica returns this node's replica of a tablet, or nil. Touch adds it to the next turn.
+	Replica func(t uint32) *tablet.Group
+	Touch   func(t uint32)
+	// Submit starts a request like one of a client.
+	Submit func(*request.Request)
+	// Background calls work on any goroutine, and then done on that of the services.
+	Background func(work, done func())
+}
+
+// Live reports whether a node is connected.
+func (h *Host) Live(node ident.NodeID) bool { return h.Members.Live(node) }
+
+// Service is a feature with timers or messages of its own.
+type Service interface {
+	// Tick does the periodic work that is due, and Next returns when there is some, or tablet.Never.
+	Tick()
+	Next() time.Duration
+	// NodeDown handles the end of the connection to a node.
+	NodeDown(ident.NodeID)
+	// Receive handles a message of a member, and ignores those for other services.
+	Receive(from ident.NodeID, m any)
+}
+
+// Passive is embedded by a Service that has no use for some of the events.
+type Passive struct{}
+
+// Tick implements Service.
+func (Passive) Tick() {}
+
+// NodeDown implements Service.
+func (Passive) NodeDown(ident.NodeID) {}
+
+// Receive implements Service.
+func (Passive) Receive(ident.NodeID, any) {}
