@@ -185,14 +185,17 @@ func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 		return fmt.Errorf("%w\nnothing was written", err)
 	}
 	err = r.store(ctx, built.Backup, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: p.Time.UnixMilli(), Changes: built.Changes})
+	removed := built.Remove()
 	if err != nil && m.Before == nil && strings.Contains(err.Error(), "the same command continues it") { // its TIME may mean another moment by then
 		advice := fmt.Sprintf("give it the same moment: --at %q", moment.Format(p.Time))
-		if m.Time.IsZero() && !p.HasTime(context.WithoutCancel(ctx)) {
-			advice = "that needs the same moment, which no time names: if the archive has grown meanwhile, give the restore up, and begin again in an empty cluster"
+		briefly, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second) // the user may have pressed Ctrl-C
+		defer cancel()
+		if m.Time.IsZero() && !p.HasTime(briefly) {
+			advice = "that needs the same moment, which a time may not name: if the archive has grown meanwhile, give the restore up, and begin again in an empty cluster"
 		}
 		err = fmt.Errorf("%w\n%s", err, advice)
 	}
-	return errors.Join(err, built.Remove())
+	return errors.Join(err, removed)
 }
 
 // restoredJSON is the output of a restore with --json.

@@ -53,7 +53,6 @@ type standby struct {
 	last  *loaded   // without its content; nil if no file follows the backup
 	time  int64     // of the keys in the store
 	heard time.Time // of the last file, or of the last look for another branch
-	fed   time.Time // when the last file appeared, or zero if it was there at the load
 
 	// changed holds the keys that the mirror lacks, and all tells that any other may differ, too.
 	changed [record.Databases]map[string]struct{}
@@ -206,9 +205,6 @@ func (s *standby) advance(ctx context.Context) error {
 	}
 	s.heard = time.Now()
 	p, unplanned := s.Plan(ctx, Moment{}, s.Log)
-	if unplanned == nil && p.last != nil && time.Since(s.fed) < stale && p.base.time <= s.time {
-		p.reach = p.last.to // a follower is at work, and has passed the backup: the further entries of that are its cut
-	}
 	if err == nil && unplanned == nil && s.lacks(p) { // its own branch may have gone on meanwhile
 		if err = s.readOn(ctx); err != nil && !s.isStuck(err) && !errors.Is(err, errCutOff) {
 			return err
@@ -286,7 +282,7 @@ func (s *standby) readOn(ctx context.Context) error {
 	}
 	for l, unread := range s.read(ctx, previous, files, allEntries) {
 		if err = unread; err == nil {
-			s.broken, s.fed = s.replay(l), time.Now()
+			s.broken = s.replay(l)
 		}
 		if err != nil || s.broken != nil {
 			break

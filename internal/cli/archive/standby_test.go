@@ -106,9 +106,10 @@ func TestAStandbyGoesOn(t *testing.T) {
 	}
 }
 
-// A standby that has all changes does not load them again, which would make the pause of a switch long.
+// A standby that has all changes does not load them again, which would make the pause of a switch long. But it loads a later backup,
+// whatever its time: only a clock says that this has no further changes.
 func TestAStandbyKeepsItsKeys(t *testing.T) {
-	for _, name := range []string{"a backup without changes", "another branch", "a backup after the follower's end"} {
+	for _, name := range []string{"a backup without changes", "another branch", "a backup after the follower's end", "a backup after its last file"} {
 		var first int64
 		want := 4
 		c := inCluster(t, func(c *fakeCluster) {
@@ -129,6 +130,9 @@ func TestAStandbyKeepsItsKeys(t *testing.T) {
 				time.Sleep(time.Minute)
 				c.follow(FollowOptions{})()
 				show()
+			case "a backup after its last file":
+				time.Sleep(21 * time.Second)
+				fallthrough
 			default:
 				stop()
 				c.setClocks(-time.Minute)
@@ -137,13 +141,13 @@ func TestAStandbyKeepsItsKeys(t *testing.T) {
 			}
 		})
 		filesAfter := first
-		if want > 4 {
+		if name == "a backup after the follower's end" {
 			filesAfter += day.Milliseconds()
 		}
 		show := c.hide(filesAfter, first)
 		s, log := c.standby()
 		show()
-		if c.switchOver(s, want); strings.Contains(log.String(), "begins again") != (want > 4) {
+		if c.switchOver(s, want); strings.Contains(log.String(), "begins again") != (name != "another branch") {
 			t.Errorf("after %s, the log has: %s", name, log)
 		}
 	}
