@@ -189,19 +189,33 @@ func (r *redisServer) Start(ctx context.Context, _ int) (err error) {
 	return nil
 }
 
-// awaitReplicas waits until all replicas follow the server. A WAIT before that would take until the end of their first copy.
+// Fill fills the server and its replicas.
+func (r *redisServer) Fill(ctx context.Context, o options) error {
+	if err := r.resp.Fill(ctx, o); err != nil {
+		return err
+	}
+	return r.awaitReplicas(ctx)
+}
+
+// awaitReplicas waits until all replicas have acknowledged all writes. They count as online up to a second before they get any, and a
+// measurement would spend that time in its first WAIT.
 func (r *redisServer) awaitReplicas(ctx context.Context) error {
 	client := workload.NewClient(r.addrs[0], 1)
 	defer client.Close()
-	for {
-		info, err := client.Info(ctx, "replication").Result()
-		if err == nil && strings.Count(info, "state=online") == r.replicas {
-			return nil
+	for r.replicas > 0 {
+		together := client.Pipeline()
+		together.Set(ctx, "replicated", "", 0)
+		together.Del(ctx, "replicated")
+		acknowledged := together.Do(ctx, "WAIT", r.replicas, 100)
+		_, err := together.Exec(ctx)
+		if n, _ := acknowledged.Int(); err == nil && n == r.replicas {
+			break
 		}
 		if err := workload.Sleep(ctx, 50*time.Millisecond); err != nil {
-			return fmt.Errorf("the replicas of %s do not follow it: %w; at last: %s", r.addrs[0], err, info)
+			return fmt.Errorf("the replicas of %s do not follow it: %w; at last: %v", r.addrs[0], err, acknowledged)
 		}
 	}
+	return nil
 }
 
 func (r *redisServer) Stop() error { return errors.Join(killAll(r.servers), os.RemoveAll(r.dir)) }
