@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -82,12 +81,16 @@ func decodeValue(reply []byte) (v *value, ok bool) {
 
 type element struct{ key, value []byte }
 
-// elements implements the methods of collection.Elements that read.
+// elements implements collection.Elements. It leaves changes to the leader.
 type elements struct {
-	collection.Elements // nil
-	sorted              []element
-	view                *view // counts the work
+	sorted []element
+	view   *view // counts the work
 }
+
+func (l *elements) Put(_, _ []byte)         { panic(l.view.refuse()) }
+func (l *elements) Grow(int)                { panic(l.view.refuse()) }
+func (l *elements) Delete([]byte)           { panic(l.view.refuse()) }
+func (l *elements) DeleteRange(_, _ []byte) { panic(l.view.refuse()) }
 
 // search returns the position of the first element at or after a key.
 func (l *elements) search(key []byte) (at int, found bool) {
