@@ -23,7 +23,7 @@ func (c *Core) Submit(reqs []*request.Request) {
 	if len(reqs) > 0 {
 		c.usedAt = c.now.Mono
 	}
-	c.router.Together(func() {
+	c.router.Together(c.Rules().OneLook, func() { // a leader of an earlier format would let merged reads wait for locks
 		for _, r := range reqs {
 			c.submit(r)
 		}
@@ -176,7 +176,11 @@ type remoteWaiter struct {
 	// applied is the position of another replica that has given the replies to a quorum read, or 0.
 	applied uint64
 	lookups wire.Lookups
+	merged  bool // the request has the reads of several clients
 }
+
+// Shared implements tablet.SharedWaiter.
+func (w *remoteWaiter) Shared() bool { return w.merged }
 
 // AskedBy returns the node that waits, see waits.Waits.NodeDown.
 func (w *remoteWaiter) AskedBy() ident.NodeID { return w.node }
@@ -188,6 +192,9 @@ func (w *remoteWaiter) LookedUp(found, missed uint64) {
 
 // Ended implements tablet.Waiter.
 func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
+	if w.merged && !router.FitMergedRead(replies) {
+		o = request.Busy
+	}
 	if o != request.Done {
 		w.core.out.Add(w.node, false, w.tablet.refusal(w.id, o))
 		return
@@ -282,13 +289,12 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		return
 	}
 	id := statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}
-	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p}
-	merged := router.IsMergedRead(m, commands)
-	if merged && p.group.Locks() != nil || m.Yields && c.waits.MustYield(p.id, commands) {
+	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p, merged: router.IsMergedRead(m, commands)}
+	if w.merged && c.long.IsLong(p.group, commands) || m.Yields && c.waits.MustYield(p.id, commands) {
 		c.out.Add(from, false, p.refusal(m.ID, request.Busy))
 		return
 	}
-	if merged {
+	if w.merged {
 		p.usage.requests += uint64(len(commands) - 1)
 	}
 	var o request.Outcome

@@ -56,12 +56,23 @@ func (g *Group) awaitUnlock(rd read, met *txn.Locks) {
 		rd.waiter.Ended(request.NotLeader, nil)
 	case met != g.Locks(): // another goroutine has evaluated the read
 		g.reads.addAt(0, rd)
-	case met == l.overdue || len(l.reads) >= maxWaiting:
+	case met == l.overdue || len(l.reads) >= maxWaiting || isShared(rd.waiter):
 		rd.waiter.Ended(request.Busy, nil)
 	default:
 		g.releaseLockedReads()
 		l.reads, l.by = append(l.reads, rd), met
 	}
+}
+
+// SharedWaiter is a Waiter whose read may be that of several clients. Such a read waits for no lock, but ends with request.Busy.
+type SharedWaiter interface {
+	Waiter
+	Shared() bool
+}
+
+func isShared(w Waiter) bool {
+	s, ok := w.(SharedWaiter)
+	return ok && s.Shared()
 }
 
 // releaseLockedReads makes the reads due whose locks have gone.

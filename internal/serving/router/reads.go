@@ -11,10 +11,22 @@ import (
 // pipeline of one client. No read waits for others to arrive.
 //
 // Such a request has one attempt. Unless that brings the replies, each read is tried alone. The request yields (wire.Request.Yields):
-// a leader with locked keys refuses it, so that no read waits for the lock of another one.
+// a leader refuses it if a key is locked or a value is large, so that no read waits for another one.
 
 // maxMergedWords bounds the names and keys in a merged read, so that the leader's worker evaluates it at once.
 const maxMergedWords = 128
+
+// maxMergedReplies bounds the bytes of the replies to a merged read. They share their memory, which stays until the last one is sent.
+const maxMergedReplies = 256 << 10
+
+// FitMergedRead reports whether a leader may answer a merged read with these replies.
+func FitMergedRead(replies [][]byte) bool {
+	size := 0
+	for _, reply := range replies {
+		size += len(reply)
+	}
+	return size <= maxMergedReplies
+}
 
 // gathered holds the reads of one tablet during Together.
 type gathered struct {
@@ -23,9 +35,9 @@ type gathered struct {
 	apartUntil time.Duration // no reads are merged before, because a merged one has failed
 }
 
-// Together calls submit, and merges the reads that it passes to Submit.
-func (r *Router) Together(submit func()) {
-	r.gathers = true
+// Together calls submit. If merge is true, it merges the reads that this passes to Submit.
+func (r *Router) Together(merge bool, submit func()) {
+	r.gathers = merge
 	submit()
 	r.gathers = false
 	for _, t := range r.gathering {

@@ -25,7 +25,7 @@ func (n *node) read(change func(*request.Request), keys ...string) *client {
 
 // readTogether submits a read for each key, and returns their clients.
 func (n *node) readTogether(keys ...string) (clients []*client) {
-	n.Together(func() {
+	n.Together(true, func() {
 		for _, k := range keys {
 			clients = append(clients, n.read(nil, k))
 		}
@@ -37,7 +37,7 @@ func (n *node) readTogether(keys ...string) (clients []*client) {
 func TestMergedReadsKeepTheirReplies(t *testing.T) {
 	n := newFollower(t)
 	var x, y, z *client
-	n.Together(func() { x, y, z = n.read(nil, "a", "b"), n.read(nil, "c", "d"), n.read(nil, "e") })
+	n.Together(true, func() { x, y, z = n.read(nil, "a", "b"), n.read(nil, "c", "d"), n.read(nil, "e") })
 	sent, keys := n.admitted()
 	if keys != "a b c d e" || !IsMergedRead(sent[0], x.Commands) {
 		t.Fatalf("sent %q, %+v", keys, sent)
@@ -65,7 +65,7 @@ func TestSpecialReadsStayApart(t *testing.T) {
 		"long key": func(r *request.Request) { r.Commands[0].Args[1] = []byte(strings.Repeat("b", maxMergedBytes)) },
 	} {
 		n := newFollower(t)
-		n.Together(func() { n.read(nil, "a"); n.read(change, "b") })
+		n.Together(true, func() { n.read(nil, "a"); n.read(change, "b") })
 		if sent, keys := n.admitted(); len(sent) != 2 {
 			t.Errorf("%s: sent %q", name, keys)
 		}
