@@ -26,7 +26,8 @@
 //	tablet time   the clock by which the keys of a tablet expire
 //	heavy write   a write that makes each replica read or write more than 512 KiB
 //
-// The files, by topic. Requests:
+// The files, by topic. core has the type and its configuration, turn the effects of a turn, syncs the turns that are on
+// disk, and receive the frames from other nodes. Requests:
 //
 //	serve             requests of clients and of other nodes; those on tablets that this node leads
 //	router            the connection to package router, which brings all others to their leaders
@@ -38,12 +39,21 @@
 //	events            keyspace notifications
 //	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
+//	stored            which replicas have a write on disk, for WAIT
+//	session_token     the token with which a client's session changes its node
+//	owners            the node for each slot, for clients of Redis Cluster
+//	data_limit        maxmemory; command_memory is the memory of one command
+//	long_scripts      tells the other members that a script keeps this node busy
 //
 // Tablets and replicas:
 //
 //	tablet_state      the states of a tablet; creating, opening and removing replicas
 //	splits            the steps of a split; split is an operator's request for one, growth begins one without an operator
-//	layout            changes of the keyspaces that are kept together in one slot
+//	layout            changes of the keyspaces that are kept together in one slot; moves carries them out
+//	families          the prefixes that the cluster learns; spanning remembers the commands that keep a tablet whole
+//	writable          the phases of an always-writable keyspace
+//	tablets           how a node learns of new tablets; descriptor, how it learns of their replicas
+//	format            the format of the cluster, and its raise
 //	balance           moves replicas to the nodes where they belong according to the registry
 //	transfer          sending snapshots; incoming receives them, and bulk the large ones; pace leaves time to clients
 //	repair            repair of damaged replicas
@@ -62,6 +72,7 @@
 //
 // For operators: lookup finds the nodes of a key, policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
 // node's state, ready tells when it can serve, survey describes its replicas to other members (package surveys).
+// serving tells whether clients should use the node, rate measures transfers, and footprint lists the queues for tests.
 //
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends
 // exactly once. Every queue and map has a bound, which is stated where entries are added.
