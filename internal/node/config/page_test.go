@@ -26,8 +26,8 @@ A setting has three forms, and the first one that is given counts:
 | YAML file, named by '--config' or 'QUORD_CONFIG' | 'request-timeout: 2s' |
 
 An unknown name or an invalid value is an error, and the node does not start. Settings "for a new cluster" count only when
-the cluster is created. A size is a number of bytes, or has a unit: '1G' and '1GB' are 10⁹ bytes, '1Gi' and '1GiB' 2³⁰. A
-duration has a unit from 'ms' to 'd'. A host without a port gets the default one; in '--join', that of '--peer-addr'. In
+the cluster is created. A size is a number of bytes, or has a unit: '1G' and '1GB' are 10⁹ bytes, '1Gi' and '1GiB' 2³⁰.
+Only '--maxmemory' counts as Redis does, where '1gb' is 2³⁰. A duration has a unit from 'ms' to 'd'. A host without a port gets the default one; in '--join', that of '--peer-addr'. In
 the file, a password with special characters needs quotes.
 
 | flag | meaning | default | values |
