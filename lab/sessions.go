@@ -12,6 +12,11 @@ import (
 )
 
 // sessionsVerb is the state of `lab sessions`.
+//
+// With short sessions, failures come from --replace-after. A dead voter counts towards the quorum until it is replaced,
+// so a tablet that loses four of its seven voters within this time waits until one returns. The system group waits
+// likewise if three of its five voters die within the four seconds that a replacement takes. No replica is replaced
+// meanwhile.
 type sessionsVerb struct {
 	*app
 	cfg       sim.Churn

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The papers' figures at full size, from the production ring: draws doc/figures/ and prints the tables of doc/paper.md.
+# The papers' figures at full size, from the production ring: draws doc/figures/ and prints the figures behind doc/paper.md.
 # tools/sim-full.sh [DIRECTORY]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

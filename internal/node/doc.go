@@ -22,4 +22,29 @@
 //
 // Open starts a node and returns when it is a member of its cluster and serves requests. Close transfers leadership,
 // finishes running requests and stops. Leave moves all replicas to other nodes and ends the node.
+//
+// # Ownership
+//
+//   - The core belongs to the worker. Other goroutines send it events through bounded queues. They may call Core.TryRead
+//     and the methods that only load or set an atomic value. Several lanes apply the entries of different tablets while
+//     the worker waits for them; during a long script, one at a time calls Core.AnnounceBusy. Under diskWait.mu, watchDisk
+//     may end requests in the core while the worker is inside the store, or waits for the sync of entries that it has
+//     evaluated. In the latter wait, any goroutine may read the core's figures under that lock.
+//   - The pubsub.Hub belongs to the publisher, which guards it with a lock.
+//   - A session belongs to its task, and session.mu guards the fields that others use. One goroutine at a time writes to
+//     its connection. A request belongs to the node from Submit to Ended.
+//   - All sessions share hot.Keys through atomic values, and pipeline.Floors, pipeline.Verdicts and family.Detector under
+//     their own locks.
+//
+// # Lock order
+//
+// A goroutine holds no lock during a callback, or a wait for the network or the disk. The exceptions are the store's
+// applyMu, which orders the writes, and topologyCache.mu, so that one session asks the node for all. The comments of
+// server, store, peer and loop give the order of their locks. All other locks are leaves, except these:
+//
+//   - publisher.mu is held while taking the locks of the transport's Send, so that frames keep their order.
+//   - Seats.mu in input is held while taking Loop.mu.
+//   - ahead.mu in input is held while taking session.mu, and the lock of the budget.
+//   - RunningScripts.large in statemachine, for a script that has allocated 4 MiB, is held while taking the locks of reads
+//     in the store.
 package node

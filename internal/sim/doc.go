@@ -11,7 +11,8 @@
 //
 // One goroutine runs a World, one event after the other in order of time. All randomness comes from generators that the
 // seed initialises, so two runs with one seed are equal, byte for byte (World.Trace). No code ranges over a map if the
-// order matters.
+// order matters. Each link, machine, client and fault has its own generator, so one more message on a link changes
+// nothing elsewhere.
 //
 // The parts, a file each:
 //   - world and event_queue: the events, in order of time; chance: the random generators
