@@ -142,7 +142,7 @@ type Core struct {
 	logEntries    uint64     // see countEntries
 	usedElsewhere uint64     // keys that other nodes had looked up for its clients, at usageAt
 
-	node     serving.Host      // what the services see of the node
+	node     serving.Host      // the time, members and replicas, for the services
 	services []serving.Service // see startServices
 
 	router    *router.Router    // requests of this node's clients

@@ -23,7 +23,7 @@ const System = uint32(1<<32 - 1)
 // ErrNoRing refuses a question about the cluster.
 var ErrNoRing = errors.New("this node is not in the ring yet")
 
-// Host is the node as every service sees it. What only one service needs is in an interface of its package.
+// Host is the node as every service sees it. A service with further needs declares an interface in its own package.
 type Host struct {
 	Self ident.NodeID
 	// Boot is the number of this process among those of the node.

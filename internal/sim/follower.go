@@ -203,7 +203,7 @@ func (f *follower) send(m *Machine, command []string, then func()) {
 // check stops the clients, and compares the replayed keys with those of a settled cluster. Then it deletes its own keys.
 func (f *follower) check() {
 	w := f.r.w
-	f.stopped, w.levels.open = true, false // the feed is behind as long as anybody writes
+	f.stopped, w.levels.open = true, false // the feed catches up only after the last write
 	idle := func() bool { return f.busy == 0 }
 	w.Until(4*replyTimeout, idle)
 	if f.r.within(20*sec, f.difference) && !f.ended {

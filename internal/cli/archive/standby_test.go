@@ -106,8 +106,8 @@ func TestAStandbyGoesOn(t *testing.T) {
 	}
 }
 
-// A standby that has all changes does not load them again, which would make the pause of a switch long. But it loads a later backup,
-// whatever its time: only a clock says that this has no further changes.
+// A standby that has all changes does not load them again, which would make the pause of a switch long. But it always loads
+// a later backup: the time of a backup does not prove that it has no further changes.
 func TestAStandbyKeepsItsKeys(t *testing.T) {
 	for _, name := range []string{"a backup without changes", "another branch", "a backup after the follower's end", "a backup after its last file"} {
 		var first int64

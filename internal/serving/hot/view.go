@@ -49,7 +49,7 @@ func (v *value) evaluate(out []byte, cmd *request.Command, key []byte, now time.
 	w.random.Seed(uint64(now), uint64(len(out)))
 	defer func() {
 		if w.refused { // any other panic is a fault, and goes on
-			_ = recover()
+			_ = recover() // its value is always errLeader
 			reply, ok = out, false
 		}
 		*w = view{}

@@ -8,7 +8,7 @@ import (
 // calmAfter is how far apart two calls with the same version have to be, so that a store is not busy. One step of a scrub has many calls.
 const calmAfter = 100 * time.Millisecond
 
-// activity tells a caller who asks regularly whether the store gets Writes. It costs these nothing.
+// activity detects recent Writes by comparing the versions of the store at two calls, so Apply needs no extra work.
 type activity struct {
 	mu      sync.Mutex
 	version uint64    // guarded by mu: of the store at the last call

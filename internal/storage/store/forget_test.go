@@ -61,7 +61,7 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 	})
 }
 
-// The scrub of a busy store reads what Pebble has, with the changes above it, and makes nobody wait while new keys are sorted.
+// The scrub of a busy store reads the keys in Pebble with their latest values, and does not sort the new keys of the memtable.
 func TestScanOldSortsNothing(t *testing.T) {
 	s, write := openForDeletions(t)
 	set := func(key, value string) kv.Op { return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)} }
