@@ -20,16 +20,16 @@ type group struct {
 
 // groups lists all groups.
 var groups = []group{
-	{"valkey", "performance.md", valkeySystems, writeValkey},
+	{"valkey", "benchmarks.md", valkeySystems, writeValkey},
 	{"replicas", "performance.md", replicaSystems, writeReplicas},
 	{"slow", "benchmarks.md", slowSystems, writeSlow},
-	{"jobs", "performance.md", jobSystems, writeJobs},
+	{"jobs", "benchmarks.md", jobSystems, writeJobs},
 	{"syncs", "benchmarks.md", syncSystems, writeSyncs},
 	{"cores", "benchmarks.md", coreSystems, writeCores},
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "benchmarks.md", diskSystems, writeDisk},
 	{"tablets", "performance.md", tabletSystems, writeTablets},
-	{"growth", "performance.md", growthSystems, writeGrowth},
+	{"growth", "benchmarks.md", growthSystems, writeGrowth},
 	{"copies", "performance.md", copySystems, writeCopies},
 	{"archive", "performance.md", archiveSystems, writeArchive},
 	{"changes", "benchmarks.md", changeSystems, writeChanges},
