@@ -193,7 +193,7 @@ func (w *worker) awaitSync() error {
 // overlaps reports whether the worker runs turns during a sync. That pays only if other nodes take part, and syncs take much longer than
 // turns. A disk that seems to hang gets no more writes.
 func (w *worker) overlaps() bool {
-	return len(w.members) > 0 && w.commits.syncTime >= minSyncTime && !w.commits.late
+	return len(w.members) > 0 && w.commits.syncTime >= overlapSync && !w.commits.late
 }
 
 // goOn handles the input while a sync is needed or under way. If turns is true, it runs one.

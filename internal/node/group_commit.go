@@ -10,9 +10,9 @@ import (
 // the worker began each sync with the writes that arrived during the last one, the clients would take turns, half of them in each sync. So
 // it replies to the last writes first, and waits a moment for the next ones of these clients. All clients then share one sync.
 //
-// That pause is shorter than half a sync, and worth it only if the worker mostly waits for the disk. Otherwise it is better to execute a
-// batch during its own sync, if that is short (anticipates), or during that of the next batch (alternates). After a pause in vain, the
-// worker pauses less often.
+// That pause is no longer than a sync, and worth it only if the worker waits for the disk for a third of its time or more. Otherwise it is
+// better to execute a batch during its own sync, if that is short (anticipates), or during that of the next batch (alternates). After a
+// pause in vain, the worker pauses less often.
 //
 // In a cluster, a node does not know whom to expect. Clients return through other nodes, and the entries of a transaction come from several
 // leaders at almost the same time. Each one that just misses a sync waits for two. So if a write has lately come just after a sync was due, the
@@ -60,10 +60,10 @@ func (p *pauses) ended(worthIt bool) {
 
 // pause returns how long the worker may pause, or 0.
 func (g *groupCommit) pause() time.Duration {
-	if g.syncTime < minSyncTime || g.idle < g.cycle/2 {
+	if g.syncTime < minSyncTime || g.idle < g.cycle/3 {
 		return 0
 	}
-	return min(g.syncTime/2, max(usualPause, g.syncTime/8), maxPause)
+	return min(g.syncTime, max(usualPause, g.syncTime/8), maxPause)
 }
 
 // alternates reports whether a node without others begins the next sync before it executes the writes of the last one. That needs a sync
@@ -73,8 +73,11 @@ func (g *groupCommit) alternates() bool {
 }
 
 const (
-	// minSyncTime is how long syncs have to take so that a pause, or a turn during a sync, is worth it.
+	// minSyncTime is how long syncs have to take so that a node without others pauses or alternates.
 	minSyncTime = 500 * time.Microsecond
+	// overlapSync is how long syncs have to take so that a node of a cluster runs turns during them, and delays them. During shorter ones, the
+	// smaller turns and their messages cost more time than they save.
+	overlapSync = 2 * time.Millisecond
 	// usualPause bounds a pause, unless that is less than an eighth of a sync. maxPause bounds it also after a disk has hung.
 	usualPause = 2 * time.Millisecond
 	maxPause   = 10 * time.Millisecond
@@ -139,8 +142,12 @@ func (w *worker) awaitWrites() {
 	for end := elapsed() + g.pause(); w.inbox.await(clients) < clients && elapsed() < end; {
 		w.sleep(end - elapsed())
 	}
-	g.forClients.ended(w.inbox.await(0) >= clients/2)
+	g.forClients.ended(returned(w.inbox.await(0), clients))
 }
+
+// returned reports whether so many writes at the end of a pause show that the clients of the last sync come back. Writes that wait for no
+// reply arrive during the sync, too, so the pause brings only about half as many.
+func returned(writes, clients int) bool { return writes >= clients-clients/4 }
 
 // moment returns how long a node of a cluster may delay a sync.
 func (g *groupCommit) moment() time.Duration { return min(g.syncTime/moments, maxPause) }
@@ -157,7 +164,7 @@ func (g *groupCommit) wrote(now time.Duration, groups int) {
 
 // gathering returns how long a node of a cluster delays its next sync.
 func (g *groupCommit) gathering() time.Duration {
-	if g.syncTime < minSyncTime || g.idle < g.syncTime/2 || g.gathers == 0 {
+	if g.syncTime < overlapSync || g.idle < g.syncTime/2 || g.gathers == 0 {
 		return 0
 	}
 	return g.moment()

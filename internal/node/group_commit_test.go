@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -60,6 +61,29 @@ func TestWorkerWaitsForClientsThatReturn(t *testing.T) {
 	w.awaitWrites()
 	if w.commits.forClients.failures > 0 {
 		t.Error("a busy worker waits for clients")
+	}
+}
+
+// Writes that come at a steady rate, whatever the replies, fill a pause only by half. Pauses would double their latency for nothing.
+func TestASteadyRateIsNoReasonToPause(t *testing.T) {
+	const sync, work, apart = time.Millisecond, time.Millisecond / 2, 10 * time.Microsecond
+	g := groupCommit{syncTime: sync, idle: sync, cycle: 2*sync + work}
+	inSync, afterSync := int(sync/apart), int((work+g.pause())/apart)
+	if g.pause() == 0 || returned(afterSync, inSync+afterSync) {
+		t.Errorf("a pause of %v that brings %d of %d writes is worth it", g.pause(), afterSync, inSync+afterSync)
+	}
+	if !returned(45, 50) {
+		t.Error("a pause is in vain because a few clients are late")
+	}
+}
+
+// With syncs of a millisecond, a node of a cluster runs one turn for each, and delays none.
+func TestOnlySlowSyncsOverlapWithTurns(t *testing.T) {
+	for syncTime, want := range map[time.Duration]bool{time.Millisecond: false, overlapSync: true} {
+		w := worker{members: map[ident.NodeID]bool{{2}: true}, commits: groupCommit{syncTime: syncTime, idle: syncTime, gathers: 1}}
+		if overlaps, delay := w.overlaps(), w.commits.gathering(); overlaps != want || (delay > 0) != want {
+			t.Errorf("with syncs of %v, turns go on: %t, and a sync is delayed by %v", syncTime, overlaps, delay)
+		}
 	}
 }
 
@@ -128,10 +152,10 @@ func TestOnlyABusyNodeWithASlowDiskAlternates(t *testing.T) {
 		commits groupCommit
 		want    bool
 	}{
-		{groupCommit{syncTime: slow, idle: slow, cycle: 3 * slow}, true},
-		{groupCommit{syncTime: slow, idle: slow, cycle: slow + slow/2}, false},
+		{groupCommit{syncTime: slow, idle: slow, cycle: 4 * slow}, true},
+		{groupCommit{syncTime: slow, idle: slow, cycle: 2*slow + slow/2}, false},
 		{groupCommit{syncTime: quickSync / 2, cycle: slow}, false},
-		{groupCommit{syncTime: slow, evaluation: slow, cycle: 2 * slow}, false},
+		{groupCommit{syncTime: slow, evaluation: slow, cycle: 4 * slow}, false},
 	} {
 		if got := c.commits.alternates(); got != c.want {
 			t.Errorf("the worker alternates: %t, with %+v", got, c.commits)

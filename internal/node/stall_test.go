@@ -143,7 +143,7 @@ func TestALeaderGoesOnDuringItsSync(t *testing.T) {
 	eventually(t, "a write is answered while its leader's sync hangs", func() error {
 		for _, m := range ms {
 			w, leads := m.node.worker, false
-			w.do(t.Context(), func(c *core.Core) { leads, w.commits.syncTime = c.Replica(0).Leading(), 8*minSyncTime })
+			w.do(t.Context(), func(c *core.Core) { leads, w.commits.syncTime = c.Replica(0).Leading(), 8*overlapSync })
 			if !leads {
 				continue
 			}
