@@ -125,16 +125,21 @@ var layout = map[string]struct {
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
-	"internal/serving":              {pure, "eventlog ident membership request slot tablet wire"},
+	"internal/serving":              {pure, "eventlog ident membership placement registry request router slot statemachine tablet wire"},
 	"internal/serving/surveys":      {pure, "ident serving survey tablet wire"},
-	"internal/serving/outage":       {pure, "ident membership registry router serving tablet"},
+	"internal/serving/outage":       {pure, "admin ident kv membership placement registry serving survey surveys tablet"},
+	"internal/serving/clocks":       {pure, "admin serving tablet tabletime wire"},
+	"internal/serving/layouts":      {pure, "admin command eval ident limits mover policy registry request resp serving slot wire"},
+	"internal/serving/locate":       {pure, "admin ident localread membership placement policy registry request ring serving slot wire"},
+	"internal/serving/notices":      {pure, "eval pubsub registry statemachine"},
+	"internal/serving/readiness":    {pure, "ident kv outage placement registry serving survey surveys tablet"},
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script serving slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
-	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv request resp serving slot statemachine tablet wire"},
+	"internal/serving/hints":        {pure, "codec eval eventlog hint ident kv registry request resp serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
 	"internal/serving/acks":         {pure, "command eval request resp serving tablet"},
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
@@ -146,14 +151,14 @@ var layout = map[string]struct {
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp script slot"},
 	"internal/serving/localread":    {pure, "eviction kv request slot slowmotion statemachine tablet txn"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
-	"internal/serving/quorum":       {pure, "ident request resp serving statemachine tablet wire"},
+	"internal/serving/quorum":       {pure, "ident longread request resp serving statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`acks admin backlog collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints
-		history ident kv limits localread longread membership mover outage pages participant pipeline placement policy pubsub quorum quota
-		record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn
-		upgrade waits wire witness`,
+		`acks admin backlog clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident
+		kv layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
+		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
+		waits wire witness`,
 	},
 
 	"internal/front/auth":      {shell, ""},
@@ -177,9 +182,9 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority config core eval failover family format hints hot httpd ident jointoken kv ledger
-		loop membership mover operator peer pipeline policy pubsub recovery registry request resp ring secure
-		sentinel server slot slowmotion statemachine store topology web wire`,
+		`acl admin audit authority config core eval failover family format hints hot httpd ident jointoken kv layouts ledger loop membership mover
+		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot slowmotion statemachine store topology web
+		wire`,
 	},
 
 	"internal/sim/carts":  {pure, ""},
@@ -187,8 +192,8 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts collection command core eval eventlog eviction format hot ident kv membership mover pipeline placement policy pubsub record
-		recovery registry request resp ring script serial slot statemachine store/memstore tablet wire cut feed history mirror parts`,
+		`admin carts collection command core cut eval eventlog eviction feed format history hot ident kv membership mirror mover parts pipeline placement
+		policy pubsub record recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},

@@ -1,7 +1,6 @@
 package quord_test
 
 import (
-	"cmp"
 	"go/ast"
 	"go/types"
 	"regexp"
@@ -36,26 +35,22 @@ func TestCentralTypesStaySmall(t *testing.T) {
 	}
 }
 
-// A function that takes the Core is as free as a method, and so is a method of an adapter. The second bound is to fall to the first.
+// A function or method that takes the Core is as free as a method of it, and so is a method of an adapter.
 func TestCoreStaysSmall(t *testing.T) {
-	const maxOwn, maxWithAdapters = 250, 293
-	adapter := regexp.MustCompile(`^(host|[a-z]+Host|routerView)\.`)
-	own, adapters := 0, 0
+	const limit = 250
+	central := regexp.MustCompile(`^(Core|host|[a-z]+Host|routerView)\.`)
+	takesCore := func(f *ast.Field) bool { return types.ExprString(f.Type) == "*Core" }
+	n := 0
 	for _, file := range packages(t, "internal/core")["internal/core"].files {
 		for _, decl := range file.Decls {
-			fn, ok := decl.(*ast.FuncDecl)
-			switch {
-			case !ok:
-			case adapter.MatchString(funcName(fn)):
-				adapters++
-			case slices.ContainsFunc(cmp.Or(fn.Recv, fn.Type.Params).List, func(f *ast.Field) bool { return types.ExprString(f.Type) == "*Core" }):
-				own++
+			if fn, ok := decl.(*ast.FuncDecl); ok && (central.MatchString(funcName(fn)) || slices.ContainsFunc(fn.Type.Params.List, takesCore)) {
+				n++
 			}
 		}
 	}
-	t.Logf("%d methods and functions, %d methods of adapters", own, adapters)
-	if own > maxOwn || own+adapters > maxWithAdapters {
-		t.Errorf("Core has %d methods and functions, and %d with its adapters; the limits are %d and %d", own, own+adapters, maxOwn, maxWithAdapters)
+	t.Logf("%d methods and functions", n)
+	if n == 0 || n > limit {
+		t.Errorf("Core has %d methods and functions with its adapters, want 1 to %d: give the new feature a type of its own", n, limit)
 	}
 }
 

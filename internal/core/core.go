@@ -14,7 +14,6 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/policy"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/replica/recovery"
@@ -23,15 +22,20 @@ import (
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/acks"
+	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/localread"
+	"github.com/quorddb/quord/internal/serving/locate"
 	"github.com/quorddb/quord/internal/serving/longread"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/serving/outage"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/serving/quorum"
+	"github.com/quorddb/quord/internal/serving/readiness"
 	"github.com/quorddb/quord/internal/serving/router"
 	"github.com/quorddb/quord/internal/serving/surveys"
 	"github.com/quorddb/quord/internal/serving/waits"
@@ -40,14 +44,7 @@ import (
 )
 
 // Now is one moment, on the monotonic clock and on the wall clock.
-type Now struct {
-	Mono time.Duration // since an arbitrary origin; includes time in which the machine was suspended
-	Wall int64         // milliseconds since 1970
-	// Fraction is the part of the wall clock's time below one millisecond.
-	Fraction time.Duration
-	// Synced is true if the kernel reports the wall clock as synchronised.
-	Synced bool
-}
+type Now = serving.Moment
 
 // Config configures a node.
 type Config struct {
@@ -121,7 +118,7 @@ type Core struct {
 	rand    *rand.Rand
 	now     Now
 	wall    tabletime.JumpDetector // observes this node's wall clock
-	trust   tabletime.Trust        // how far the wall clock can be trusted now
+	clocks  clocks.Clocks          // of all members
 	members *membership.Membership // the registry, the connections and the ring
 
 	// slots holds the tablets and their slots; nil until the node is in a cluster. Any goroutine may load it.
@@ -134,50 +131,48 @@ type Core struct {
 	growAt  time.Duration  // time of the next call of tickGrowth
 	growth  growthFacts    // for the decisions about splits
 	learner learner        // of families
-	layouts layoutChanges  // changes of the layout
 	usageAt time.Duration  // time of the last call of measureUsage
 	usedAt  time.Duration  // when a client last used the node, or one of its replicas had a new log entry
 
 	processors    Processors // of this node
+	layoutHeard   uint64     // the highest version for which hearLayout has acted
 	logEntries    uint64     // see countEntries
 	usedElsewhere uint64     // keys that other nodes had looked up for its clients, at usageAt
 
 	node     serving.Host      // the time, members and replicas, for the services
 	services []serving.Service // see startServices
 
-	router    *router.Router    // requests of this node's clients
-	lookups   map[uint64]uint32 // the router's ring lookups: ticket -> tablet
-	balance   balance           // placement of the tablets led here
-	transfers transfers         // snapshots being sent and received
-	disk      diskSpace         // free disk space
-	pages     pages.Cache       // of all replicas
-	limit     dataLimit         // CONFIG SET maxmemory
-	repairs   repairs           // repairs of damaged replicas
-	backups   *cut.Node         // cuts and snapshots for backups
-	scrub     scrub             // background check of the stored data
-	advice    outage.Advice     // the operator's next step
-	surveys   *surveys.Surveys  // questions about all tablets
-	ready     readiness         // whether clients may use the node
-	master    masterChoice      // the master that Sentinels name
-	heavy     heavy.Writes      // admission control of heavy writes
-	deferred  deferredReads     // deferred reads of other nodes
-	long      longread.Reads    // reads that other goroutines evaluate
-	quorums   quorum.Reads      // reads that several replicas answer
-	waits     waits.Waits       // clients that wait for data
-	copies    acks.Writes       // writes that wait for replicas
-	txn       transactions      // over several tablets
-	witness   *witness.Witness  // signatures for receipts
-	hints     *hints.Hints      // writes without a leader
-	caches    caches            // changed keys, for clients with a cache
-	events    events            // keyspace notifications
-	local     localread.Reader  // reads on the goroutines of clients
+	router    *router.Router      // requests of this node's clients
+	layouts   *layouts.Changes    // changes of keyspaces
+	lookups   map[uint64]uint32   // the router's ring lookups: ticket -> tablet
+	balance   balance             // placement of the tablets led here
+	transfers transfers           // snapshots being sent and received
+	disk      diskSpace           // free disk space
+	pages     pages.Cache         // of all replicas
+	limit     dataLimit           // CONFIG SET maxmemory
+	repairs   repairs             // repairs of damaged replicas
+	backups   *cut.Node           // cuts and snapshots for backups
+	scrub     scrub               // background check of the stored data
+	advice    outage.Remedies     // the operator's next step
+	surveys   *surveys.Surveys    // questions about all tablets
+	ready     *readiness.Progress // whether clients may use the node
+	master    masterChoice        // the master that Sentinels name
+	heavy     heavy.Writes        // admission control of heavy writes
+	deferred  deferredReads       // deferred reads of other nodes
+	long      longread.Reads      // reads that other goroutines evaluate
+	quorums   quorum.Reads        // reads that several replicas answer
+	waits     waits.Waits         // clients that wait for data
+	copies    acks.Writes         // writes that wait for replicas
+	txn       transactions        // over several tablets
+	witness   *witness.Witness    // signatures for receipts
+	hints     *hints.Hints        // writes without a leader
+	notices   notices.Notices     // keyspace notifications, and changed keys for clients with a cache
+	locator   *locate.Locator     // lookups for operators
+	local     localread.Reader    // reads on the goroutines of clients
 	policies  atomic.Pointer[policy.Policies]
 	format    atomic.Uint32 // see Format
 	replicas  atomic.Int32  // of each tablet, in the registry
 	rules     atomic.Pointer[pipeline.Rules]
-	traces    map[uint64]*trace // ring lookups for operators, by ticket
-
-	published []pubsub.Message // messages for subscribers; see Publish
 
 	out    *wire.Outbox // messages for other nodes
 	turn   Turn         // effects of the current turn
@@ -198,10 +193,7 @@ type Core struct {
 	turnBytes        int // maxTurnBytes; tests lower it
 }
 
-var (
-	errStopped = errors.New("the node has stopped serving")
-	errNoRing  = serving.ErrNoRing
-)
+var errStopped = errors.New("the node has stopped serving")
 
 // New loads a node from its store. If the store belongs to no cluster, the node waits to join one.
 func New(cfg Config, now Now) (*Core, error) {
@@ -211,31 +203,27 @@ func New(cfg Config, now Now) (*Core, error) {
 	cfg.BulkBytes = cmp.Or(cfg.BulkBytes, defaultBulkBytes)
 	c := &Core{
 		cfg: cfg, self: ident.NodeOf(cfg.Key), store: cfg.Store, now: now, wall: cfg.Wall,
-		rand: rand.New(rand.NewPCG(cfg.Seed, 0x636f7265)), out: wire.NewOutbox(), traces: map[uint64]*trace{}, lookups: map[uint64]uint32{},
-		turnBytes: maxTurnBytes, ready: readiness{why: errReplicasUnknown},
+		rand: rand.New(rand.NewPCG(cfg.Seed, 0x636f7265)), out: wire.NewOutbox(), lookups: map[uint64]uint32{},
+		turnBytes: maxTurnBytes,
 	}
 	c.groups.Out, c.groups.Lanes, c.syncs.core = c.out, cfg.Lanes, c
-	c.caches.origin = c.rand.Uint64()
+	c.notices.Origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
 	c.pages.Bytes = cmp.Or(cfg.PageBytes, 256<<10)
 	c.transfers.init(c)
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {
-		err = c.ready.load(cfg.Store)
-	}
-	if err == nil {
 		c.members, err = membership.New(cfg.Config, cfg.Store, c.out, &c.log, now.Mono)
-	}
-	if err == nil {
-		err = c.startServices()
 	}
 	if err != nil {
 		return nil, err
 	}
 	c.limit.keeper = newKeeper(c)
 	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout, Delays: c.limit.keeper.Delays}, c.members, routerView{c}, c.out)
-	c.advice = outage.Advice{Node: &c.node, Router: c.router}
+	if err := c.startServices(); err != nil {
+		return nil, err
+	}
 	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
 	c.At(now)
 	c.router.Add(System)
@@ -270,7 +258,7 @@ func (c *Core) openGroups() error {
 // At sets the time of the events that follow.
 func (c *Core) At(now Now) {
 	c.now, c.node.Now = now, now.Mono
-	c.trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
+	c.clocks.Trust = c.wall.Observe(now.Mono, now.Wall, now.Synced)
 	c.members.At(now.Mono)
 	c.router.At(now.Mono)
 	c.limit.keeper.At(now.Mono)

@@ -4,6 +4,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/layouts"
 )
 
 // The worker evaluates reads that other nodes send, but it also writes, sends heartbeats and runs the ring. So it
@@ -39,7 +40,7 @@ func (ch *deferredReads) waiting() bool { return len(ch.reads)+len(ch.scans) > 0
 func (c *Core) deferRead(from ident.NodeID, m *wire.Request, commands []request.Command) bool {
 	ch := &c.deferred
 	list := &ch.reads
-	if name := string(commands[0].Args[0]); name == "_scan" || name == misplacedCommand {
+	if name := string(commands[0].Args[0]); name == "_scan" || name == layouts.Misplaced {
 		list = &ch.scans
 	} else if ch.replyBytes <= maxReadBytes {
 		return false

@@ -10,13 +10,6 @@ import (
 
 // Replicas learn from descriptors of other nodes that their groups have removed them, and routers where tablets are.
 
-// handleDescriptorRequest answers the question of which nodes hold a tablet.
-func (c *Core) handleDescriptorRequest(from ident.NodeID, m *wire.DescriptorRequest) {
-	if p := c.namedTablet(m.Tablet); p != nil && p.group != nil && p.group.Initialized() {
-		c.sendDescriptor(from, p)
-	}
-}
-
 // sendDescriptor sends a tablet's descriptor and leader to a node, as of the last entry applied here.
 func (c *Core) sendDescriptor(to ident.NodeID, p *tabletState) {
 	leader, _ := p.group.Leader()
@@ -51,12 +44,7 @@ func (c *Core) handleDescriptorResponse(m *wire.DescriptorResponse) {
 		c.deleteCorrupt(p, &d)
 	}
 	c.router.Learn(p.id, m.Leader, &d)
-	for _, tr := range c.traces {
-		if tr.asked == p && !m.Leader.IsZero() {
-			tr.asked = nil
-		}
-	}
-	c.tickTraces()
+	c.locator.Learn(p.id, m.Leader)
 }
 
 // removalCheckAfter is how long a replica has no leader before it asks whether its group has removed it.

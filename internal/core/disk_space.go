@@ -74,7 +74,7 @@ func (c *Core) SetDiskFree(free uint64) {
 	if low && !r.low {
 		c.restartTransfers()
 	}
-	r.low, r.full = low, tight
+	r.low, r.full, c.node.DiskLow = low, tight, low
 	if tight {
 		c.cancelAllIncoming()
 	}

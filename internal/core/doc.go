@@ -13,7 +13,7 @@
 //	if syncs.Needed(): syncs.Begin(); start the fsync                unless one is under way
 //	apply what core.Apply() returns, until it is nil                 committed entries, during the fsync; see Syncs.Anticipate
 //	core.Applied(); core.BeforeSync(send)                            answer the requests that were applied
-//	publish core.Published()                                         keyspace notifications, for example
+//	publish core.Notices().Published()                               keyspace notifications, for example
 //	wait for the fsync                                               further turns may run meanwhile (syncs.go)
 //	syncs.Persisted(send)                                            send votes, acknowledgements and the like
 //	again while core.HasWork() or syncs.Needed()
@@ -36,12 +36,10 @@
 //	hints             the connection to package hints, which serves always-writable keys without a leader
 //	receipts          signatures of replicas for the root of a ledger
 //	changes           changed keys, for clients that wait for them or have them in a cache
-//	events            keyspace notifications
 //	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
 //	stored            which replicas have a write on disk, for WAIT
 //	session_token     the token with which a client's session changes its node
-//	owners            the node for each slot, for clients of Redis Cluster
 //	data_limit        maxmemory; command_memory is the memory of one command
 //	long_scripts      tells the other members that a script keeps this node busy
 //
@@ -49,9 +47,8 @@
 //
 //	tablet_state      the states of a tablet; creating, opening and removing replicas
 //	splits            the steps of a split; split is an operator's request for one, growth begins one without an operator
-//	layout            changes of the keyspaces that are kept together in one slot; moves carries them out
+//	layout            gives each tablet the layout of the keys; package layouts changes it
 //	families          the prefixes that the cluster learns; spanning remembers the commands that keep a tablet whole
-//	writable          the phases of an always-writable keyspace
 //	tablets           how a node learns of new tablets; descriptor, how it learns of their replicas
 //	format            the format of the cluster, and its raise
 //	balance           moves replicas to the nodes where they belong according to the registry
@@ -68,16 +65,15 @@
 //
 //	members           gives the events of the membership to the tablets, transfers, requests and surveys
 //	system            the registry as a replicated state machine
-//	remove            removal of a dead node, or its replacement by this one
 //
-// For operators: lookup finds the nodes of a key, policies describes the keyspaces, usage measures how much clients use each tablet, status and metrics report the
-// node's state, ready tells when it can serve, survey describes its replicas to other members (package surveys).
+// For operators: policies holds those of the keyspaces, usage measures how much clients use each tablet, status and metrics report the
+// node's state, survey describes its replicas to other members (package surveys).
 // serving tells whether clients should use the node, rate measures transfers, and footprint lists the queues for tests.
 //
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends
 // exactly once. Every queue and map has a bound, which is stated where entries are added.
 //
-// Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies, Replicas and Hints may be called from any goroutine.
+// Concurrency: One goroutine uses a Core. Only TryRead, HasReplica, Slots, Policies, Replicas, Hints and Notices may be called from any goroutine.
 //
 // # Where an event is handled
 //

@@ -64,16 +64,12 @@ func (c *Core) AbsenceAdvice() string { return c.advice.Absence() }
 
 // HoldMover keeps the node from carrying out moves of keys, or ends that.
 func HoldMover(c *Core, held bool) {
+	node := c.node
 	if held {
-		c.layouts.mover = mover.New(&c.node, idleMover{moverHost{c}})
-	} else {
-		c.layouts.mover = mover.New(&c.node, moverHost{c})
+		node.Replica = func(uint32) *tablet.Group { return nil } // so it does not lead the system group
 	}
+	c.layouts.Mover = mover.New(&node)
 }
-
-type idleMover struct{ moverHost }
-
-func (idleMover) Leads() bool { return false }
 
 // Coordinate gives the request of another node to the coordinator, which runs on this one.
 func Coordinate(c *Core, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {

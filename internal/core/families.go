@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/serving/family"
+	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -38,7 +39,7 @@ func (l *learner) tick(c *Core) {
 		}
 	}
 	r := c.members.Registry()
-	if now := r.Layout(); l.busy || !(moverHost{c}).Leads() || notLearning(r) != "" || now != nil && now.Changing || r.Rescue().Due() {
+	if now := r.Layout(); l.busy || !c.node.LeadsSystem() || notLearning(r) != "" || now != nil && now.Changing || r.Rescue().Due() {
 		return
 	}
 	learn := l.attempts.Begin(c.now.Mono, wantedFamilies(c))
@@ -46,7 +47,7 @@ func (l *learner) tick(c *Core) {
 		return
 	}
 	l.busy = true
-	SurveyMove(c, registry.BeginMove{Version: r.Layout().Number(), Learn: learn, Release: prefixesOf(r).Absorbed(learn)}, func(s mover.Survey, err error) {
+	c.layouts.Mover.Survey(registry.BeginMove{Version: r.Layout().Number(), Learn: learn, Release: prefixesOf(r).Absorbed(learn)}, func(s mover.Survey, err error) {
 		if err != nil {
 			l.end(c, learn, err)
 			return
@@ -107,7 +108,7 @@ func prefixesOf(r *registry.Registry) *family.Cluster {
 	if l.IsMoving() {
 		all.Learned = l.NextFamilies.Prefixes()
 	}
-	for _, k := range ruledKeyspaces(r) {
+	for _, k := range layouts.Ruled(r) {
 		if k.Prefix != "" {
 			all.Ruled = append(all.Ruled, k.Prefix)
 		}

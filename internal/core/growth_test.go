@@ -317,7 +317,7 @@ func TestReplacingAMachineSplitsNothing(t *testing.T) {
 		dead.Kill()
 		w.until(10*time.Second, "the node marked down", func() bool { return w.state(dead) == registry.Down })
 		unchanged("with a dead node")
-		_, cmd, err := fresh.Core().RemovalOf(dead.Node().Short(), true)
+		_, cmd, err := fresh.Core().Remedies().RemovalOf(dead.Node().Short(), true)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,7 @@ func TestLookupAsksTheReplicasForTheLeader(t *testing.T) {
 	w.settled(time.Minute) // the first leader leads again
 	var found *admin.Lookup
 	n.Do(func(c *core.Core) {
-		c.Lookup(0, []byte("k"), ring.Iterative, func(l admin.Lookup, _ error) { found = &l })
+		c.Locator().Lookup(0, []byte("k"), ring.Iterative, func(l admin.Lookup, _ error) { found = &l })
 	})
 	w.until(5*time.Second, "a lookup", func() bool { return found != nil })
 	if want := w.Leader(0).Node().String(); found.Leader == nil || found.Leader.ID != want {

@@ -24,7 +24,7 @@ func TestLookupAfterStart(t *testing.T) {
 	for i := range 40 {
 		var found *admin.Lookup
 		n.Do(func(c *core.Core) {
-			c.Lookup(0, fmt.Appendf(nil, "key:%d", i), ring.Recursive, func(l admin.Lookup, err error) {
+			c.Locator().Lookup(0, fmt.Appendf(nil, "key:%d", i), ring.Recursive, func(l admin.Lookup, err error) {
 				if err != nil {
 					t.Error(err)
 				}
@@ -122,7 +122,7 @@ func TestAllNodesLearnOfASplitSoon(t *testing.T) {
 func (w *world) lookup(key string, observe func()) (l *admin.Lookup, s uint16) {
 	w.t.Helper()
 	w.nodes[w.rng.IntN(len(w.nodes))].Do(func(c *core.Core) {
-		c.Lookup(0, []byte(key), ring.Iterative, func(found admin.Lookup, err error) {
+		c.Locator().Lookup(0, []byte(key), ring.Iterative, func(found admin.Lookup, err error) {
 			if err != nil {
 				w.t.Error(err)
 			}

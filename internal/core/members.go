@@ -6,7 +6,6 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
-	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 // handleMembership handles the events of the node's membership.
@@ -14,7 +13,7 @@ func (c *Core) handleMembership() {
 	for e := range c.members.Events() {
 		switch e := e.(type) {
 		case membership.Entered:
-			c.ready.since = c.now.Mono
+			c.ready.Entered()
 			c.setTablets(c.members.Registry().Slots())
 			if err := c.openGroups(); err != nil {
 				c.fail(err)
@@ -32,7 +31,7 @@ func (c *Core) handleMembership() {
 			c.limit.keeper.Hear(e.ID, nil)
 		case membership.LookupEnded:
 			if !c.endReplicaLookup(&e.Result) {
-				c.endTrace(&e.Result)
+				c.locator.Ended(&e.Result)
 			}
 		case membership.Change:
 			c.Change(e.Command, e.Done)
@@ -52,7 +51,7 @@ func (c *Core) handleMembership() {
 		c.learnTablets(r.Slots().First()...) // an idle node ticks rarely
 		c.adoptMemory(r)
 		c.adoptLimit(r)
-		c.events.adoptEvents(r)
+		c.notices.Adopt(r)
 		c.heavy.Long.Running.Limit.Store(scriptLimit(r))
 		c.adoptPolicies(r)
 		c.adoptFormat(format.Number(r.Settings().Format))
@@ -72,42 +71,23 @@ func (c *Core) nodeLost(id ident.NodeID) {
 		}
 		switch g := p.group; {
 		case g == nil:
-		case g.Leading() && !c.hasMajority(g):
+		case g.Leading() && !c.node.HasMajority(g):
 			g.Abandon() // the waiting requests are retried at other nodes, under the same sequence numbers
-		case g.NodeLost(c.now.Mono, id, c.rank(g)):
+		case g.NodeLost(c.now.Mono, id, c.node.Rank(g)):
 			c.ticks.set(p, c.now.Mono)
 			c.touch(p)
 		}
 	}
-}
-
-// hasMajority reports whether a majority of a group's voters is connected.
-func (c *Core) hasMajority(g *tablet.Group) bool {
-	return g.Descriptor().Majority(func(r tablet.Replica) bool { return c.members.Live(r.Node) })
 }
 
 // nodeBack tells the groups with a replica on a node that the node is connected again. It may have missed messages.
 func (c *Core) nodeBack(id ident.NodeID) {
 	for _, p := range c.all() {
-		if p.group != nil && p.group.NodeBack(c.now.Mono, id, c.rank(p.group)) {
+		if p.group != nil && p.group.NodeBack(c.now.Mono, id, c.node.Rank(p.group)) {
 			c.ticks.set(p, c.now.Mono)
 			c.touch(p)
 		}
 	}
-}
-
-// rank is this node's position among the connected voters of a group. It staggers their election campaigns.
-func (c *Core) rank(g *tablet.Group) int {
-	rank := 0
-	for _, r := range g.Descriptor().Voters() {
-		if r.Node == c.self {
-			return rank
-		}
-		if c.members.Live(r.Node) {
-			rank++
-		}
-	}
-	return rank
 }
 
 // partners returns the nodes with a replica in any of this node's groups, with repetitions. Their deaths cause elections here, so

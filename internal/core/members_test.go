@@ -91,11 +91,11 @@ func TestRemovedNodeEnds(t *testing.T) {
 	w := newRing(t, 73, 4)
 	gone := w.nodes[3]
 	gone.Kill()
-	if _, _, err := w.nodes[0].Core().RemovalOf(gone.Node().Short(), false); err == nil {
+	if _, _, err := w.nodes[0].Core().Remedies().RemovalOf(gone.Node().Short(), false); err == nil {
 		t.Error("a node that was alive a moment ago may be removed")
 	}
 	w.until(5*time.Second, "the node marked down", func() bool { return w.state(gone) == registry.Down })
-	_, cmd, err := w.nodes[0].Core().RemovalOf(gone.Node().Short(), false)
+	_, cmd, err := w.nodes[0].Core().Remedies().RemovalOf(gone.Node().Short(), false)
 	if err != nil {
 		t.Fatal(err)
 	}

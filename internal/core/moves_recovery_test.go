@@ -105,7 +105,7 @@ func TestARecoveredTabletStrandsNoKey(t *testing.T) {
 		}
 		ended := false
 		holders[0].Do(func(c *core.Core) {
-			c.RestartTablet(tab, false, func(_ admin.Restart, err error) {
+			c.Remedies().RestartTablet(tab, false, func(_ admin.Restart, err error) {
 				if ended = true; err != nil {
 					t.Errorf("tablet %d: %v", tab, err)
 				}

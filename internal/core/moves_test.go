@@ -121,7 +121,7 @@ func (w *world) surveyMove(n *sim.Machine, begin registry.BeginMove) (s mover.Su
 	ended := false
 	n.Do(func(c *core.Core) {
 		begin.Version = c.Membership().Registry().Layout().Number()
-		core.SurveyMove(c, begin, func(found mover.Survey, e error) { s, err, ended = found, e, true })
+		c.Layouts().Mover.Survey(begin, func(found mover.Survey, e error) { s, err, ended = found, e, true })
 	})
 	w.until(time.Minute, "the survey", func() bool { return ended })
 	return s, err

@@ -34,7 +34,7 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 			c.router.HandleResponse(from, m)
 		case *wire.Part:
 			if member {
-				return wire.Each(c.out.Long.HandlePart(from, m), func(whole any) error { c.handleLong(from, whole); return nil })
+				return wire.Each(c.out.Long.HandlePart(from, m), func(whole any) error { c.handleMemberMessage(from, whole); return nil })
 			}
 		case *wire.Registry, *wire.RegistryChanges:
 			if leader := c.system.leader(); !leader.IsZero() && leader != from {
@@ -58,22 +58,17 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 	})
 }
 
-// handleLong handles a message of a member that has arrived in parts.
-func (c *Core) handleLong(from ident.NodeID, m any) {
-	if response, ok := m.(*wire.Response); ok {
-		c.router.HandleResponse(from, response)
-		return
-	}
-	c.handleMemberMessage(from, m)
-}
-
 // handleMemberMessage handles a message that only members may send.
 func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 	switch m := m.(type) {
+	case *wire.Response: // it has arrived in parts
+		c.router.HandleResponse(from, m)
 	case wire.Raft:
 		c.handleRaft(from, m)
 	case *wire.DescriptorRequest:
-		c.handleDescriptorRequest(from, m)
+		if p := c.namedTablet(m.Tablet); p != nil && p.group != nil && p.group.Initialized() {
+			c.sendDescriptor(from, p)
+		}
 	case *wire.DescriptorResponse:
 		c.handleDescriptorResponse(m)
 	case *wire.SnapshotOffer:
@@ -165,7 +160,7 @@ func (c *Core) Tick() {
 	if c.members.Leaving() {
 		c.members.TickLeave(c.ReplicaCount() > 0 || c.hints.Held() > 0)
 	}
-	c.members.Tick(c.system.group != nil && c.system.group.Serving())
+	c.members.Tick(c.node.LeadsSystem())
 	c.handleMembership()
 	if c.members.Registry() == nil {
 		return
@@ -175,7 +170,7 @@ func (c *Core) Tick() {
 	c.tickGroups()
 	c.tickGrowth()
 	c.tickSplits()
-	c.tickLayout()
+	c.layouts.Tick()
 	for _, s := range c.services {
 		s.Tick()
 	}
@@ -185,8 +180,10 @@ func (c *Core) Tick() {
 	}
 	c.limit.keeper.Tick()
 	c.tickScrub()
-	c.tickTraces()
-	c.tickReady()
+	c.locator.Tick()
+	if c.fatal == nil {
+		c.ready.Tick()
+	}
 	if c.now.Mono >= c.repairs.at {
 		c.repairs.at = c.members.NextPeriod(repairStepEvery)
 		c.tickTransfers()
@@ -206,14 +203,11 @@ func (c *Core) Tick() {
 // Next returns when Tick should be called, as far as is known now. It returns the current time while requests or other
 // short-lived work are under way. The caller must ask again after any other event.
 func (c *Core) Next() time.Duration {
-	if c.members.Registry() == nil || !c.router.Idle() || c.layouts.mover.Busy() || len(c.traces)+len(c.splits.active)+len(c.splits.operators)+len(c.layouts.counts) > 0 {
+	if c.members.Registry() == nil || !c.router.Idle() || c.layouts.Busy() || c.locator.Busy() || len(c.splits.active)+len(c.splits.operators) > 0 {
 		return c.now.Mono
 	}
 	next := min(c.members.Next(), c.ticks.next(), c.router.Next(), membership.Slack+min(c.repairs.at, c.balance.at, c.scrub.at))
-	next = min(next, c.transfers.dueAt(), c.limit.keeper.Next())
-	if !c.ready.ready {
-		next = min(next, c.ready.at)
-	}
+	next = min(next, c.transfers.dueAt(), c.limit.keeper.Next(), c.ready.Next())
 	for _, s := range c.services {
 		next = min(next, s.Next())
 	}

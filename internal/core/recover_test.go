@@ -275,7 +275,7 @@ func TestALostMajorityIsNamed(t *testing.T) {
 	w.run(time.Second)
 	told := map[string]string{"status": strings.Join(n.Core().StatusInfo().Why, "\n")}
 	for _, replace := range []bool{false, true} {
-		_, _, err := n.Core().RemovalOf(w.nodes[1].Node().String(), replace)
+		_, _, err := n.Core().Remedies().RemovalOf(w.nodes[1].Node().String(), replace)
 		told[fmt.Sprintf("removal, replace %t", replace)] = fmt.Sprint(err)
 	}
 	c := n.Ask("SET", key(3*tabletSlots), "x")

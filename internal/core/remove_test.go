@@ -14,7 +14,9 @@ import (
 func (w *world) remove(via *sim.Machine, wish core.Removal) (said string, err error) {
 	w.t.Helper()
 	ended := false
-	via.Do(func(c *core.Core) { c.Remove(wish, func(s string, e error) { said, err, ended = s, e, true }) })
+	via.Do(func(c *core.Core) {
+		c.Remedies().Remove(wish, func(s string, e error) { said, err, ended = s, e, true })
+	})
 	w.until(15*time.Second, "the end of the removal", func() bool { return ended })
 	return said, err
 }
@@ -130,7 +132,7 @@ func TestRemovalIsOfOneRevision(t *testing.T) {
 	dead.Kill()
 	w.until(10*time.Second, "the node marked down", func() bool { return w.state(dead) == registry.Down })
 	via := w.nodes[0]
-	_, cmd, err := via.Core().RemovalOf(dead.Node().Short(), false)
+	_, cmd, err := via.Core().Remedies().RemovalOf(dead.Node().Short(), false)
 	if err != nil {
 		t.Fatal(err)
 	}

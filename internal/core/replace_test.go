@@ -34,12 +34,12 @@ func TestReplaceTakesThePlace(t *testing.T) {
 		dead := w.nodes[4]
 		dead.Kill()
 		w.until(5*time.Second, "the node marked down", func() bool { return w.state(dead) == registry.Down })
-		if _, _, err := w.nodes[0].Core().RemovalOf(dead.Node().Short(), true); err == nil || !strings.Contains(err.Error(), "start a new node") {
+		if _, _, err := w.nodes[0].Core().Remedies().RemovalOf(dead.Node().Short(), true); err == nil || !strings.Contains(err.Error(), "start a new node") {
 			t.Errorf("an existing member may take the place of the dead one: %v", err)
 		}
 		fresh := w.join()
 		w.until(20*time.Second, "the new node up", func() bool { return fresh.Core().Joined() == nil })
-		_, cmd, err := fresh.Core().RemovalOf(dead.Node().Short(), true)
+		_, cmd, err := fresh.Core().Remedies().RemovalOf(dead.Node().Short(), true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +80,7 @@ func TestCrashWhileReplacing(t *testing.T) {
 		w.until(20*time.Second, "permission for the new node to take the place", func() bool {
 			var err error
 			if fresh.Core().Joined() == nil {
-				_, cmd, err = fresh.Core().RemovalOf(dead.Node().Short(), true)
+				_, cmd, err = fresh.Core().Remedies().RemovalOf(dead.Node().Short(), true)
 			}
 			return err == nil && cmd.Replace != nil
 		})

@@ -36,7 +36,7 @@ func TestRestartTablets(t *testing.T) {
 			var failed error
 			ended := false
 			survivor.Do(func(c *core.Core) {
-				survivor.Core().RestartTablet(tab, false, func(r admin.Restart, err error) { answer, failed, ended = r, err, true })
+				survivor.Core().Remedies().RestartTablet(tab, false, func(r admin.Restart, err error) { answer, failed, ended = r, err, true })
 			})
 			w.until(10*time.Second, "the record of the restart", func() bool { return ended })
 			if failed != nil && strings.Contains(failed.Error(), "has a majority") {
@@ -81,7 +81,7 @@ func TestRestartSparesATabletBehindABrokenLink(t *testing.T) {
 	var failed error
 	ended := false
 	apart.Do(func(c *core.Core) {
-		apart.Core().RestartTablet(tab, false, func(_ admin.Restart, err error) { failed, ended = err, true })
+		apart.Core().Remedies().RestartTablet(tab, false, func(_ admin.Restart, err error) { failed, ended = err, true })
 	})
 	w.until(10*time.Second, "an answer", func() bool { return ended })
 	if failed == nil || !strings.Contains(failed.Error(), nodes[1].Node().Short()) {
@@ -114,7 +114,7 @@ func TestRestartSparesATabletThatHasMoved(t *testing.T) {
 	var failed error
 	ended := false
 	old.Do(func(c *core.Core) {
-		old.Core().RestartTablet(tab, false, func(_ admin.Restart, err error) { failed, ended = err, true })
+		old.Core().Remedies().RestartTablet(tab, false, func(_ admin.Restart, err error) { failed, ended = err, true })
 	})
 	w.until(10*time.Second, "an answer", func() bool { return ended })
 	if failed == nil || strings.Contains(failed.Error(), "has a majority") {
@@ -145,7 +145,7 @@ func TestAnUndividedReplicaIsRecoveredWithTheWholeCluster(t *testing.T) {
 	var failed error
 	ended := false
 	late.Do(func(c *core.Core) {
-		c.RestartTablet(0, false, func(_ admin.Restart, err error) { failed, ended = err, true })
+		c.Remedies().RestartTablet(0, false, func(_ admin.Restart, err error) { failed, ended = err, true })
 	})
 	w.until(10*time.Second, "an answer", func() bool { return ended })
 	status := strings.Join(late.Core().StatusInfo().Why, "; ")
@@ -165,13 +165,13 @@ func TestRestartIsRefused(t *testing.T) {
 		if n.Core().Replica(tab) == nil {
 			want = "holds no replica"
 		}
-		n.Core().RestartTablet(tab, false, func(_ admin.Restart, err error) {
+		n.Core().Remedies().RestartTablet(tab, false, func(_ admin.Restart, err error) {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("tablet %d: %v, want %q", tab, err, want)
 			}
 		})
 	}
-	n.Core().RestartTablet(1, false, func(_ admin.Restart, err error) {
+	n.Core().Remedies().RestartTablet(1, false, func(_ admin.Restart, err error) {
 		if err == nil || !strings.Contains(err.Error(), "there is no tablet 1:") {
 			t.Errorf("a tablet that does not exist: %v", err)
 		}

@@ -72,7 +72,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	}
 	route := routeOf(commands)
 	if known.Coordinated || route == eval.ToStep || c.txn.participant.Concerns(g) {
-		if write && !known.Coordinated && route != eval.ToStep && !c.hasMajority(g) {
+		if write && !known.Coordinated && route != eval.ToStep && !c.node.HasMajority(g) {
 			return request.NoMajority // its locks cannot end, and Busy would keep the write from becoming a hint
 		}
 		var o request.Outcome
@@ -106,7 +106,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 		end, _ := g.Lease(c.now.Mono)
 		leased = c.now.Mono < end
 	}
-	if !leased && !c.hasMajority(g) {
+	if !leased && !c.node.HasMajority(g) {
 		return request.NoMajority
 	}
 	if write && p.id != System {
@@ -130,7 +130,7 @@ func (c *Core) serve(p *tabletState, known request.Known, write bool, copies uin
 	case !write && route == eval.ToCut:
 		o = c.backups.Serve(g, commands, w)
 	case write && route == eval.ToTime:
-		o = g.SetTime(c.now.Mono, id, c.clockOf, w)
+		o = g.SetTime(c.now.Mono, id, c.clocks.Of, w)
 	case write && p.id == System:
 		o = g.Write(c.now.Mono, id, commands, w)
 	case write:
@@ -278,7 +278,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		err = checkCommands(m.Tablet, m.Write, commands)
 	}
 	if err == nil && !c.members.IsMember(asker) {
-		err = c.onlyAdmits(asker, commands)
+		err = onlyAdmits(asker, c.cfg.AsksForToken, commands)
 	}
 	if err != nil {
 		answer.Outcome, answer.Text = request.Invalid, err.Error()
@@ -313,7 +313,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 
 // onlyAdmits returns an error unless the commands only ask for the admission of the given node, with a join token if
 // this node asks for one. A node that is not a member may change nothing else in the registry.
-func (c *Core) onlyAdmits(node ident.NodeID, commands []request.Command) error {
+func onlyAdmits(node ident.NodeID, asksForToken bool, commands []request.Command) error {
 	for _, cmd := range commands {
 		change, err := registry.DecodeCommand(cmd.Args[1])
 		if err != nil {
@@ -322,7 +322,7 @@ func (c *Core) onlyAdmits(node ident.NodeID, commands []request.Command) error {
 		if change.Admit == nil || change.Admit.Joiner.ID != node {
 			return fmt.Errorf("node %s is no member of this cluster: it may only ask to be admitted", node)
 		}
-		if c.cfg.AsksForToken && len(change.Admit.Token) == 0 {
+		if asksForToken && len(change.Admit.Token) == 0 {
 			return fmt.Errorf("node %s has to ask for its admission with a join token", node)
 		}
 	}

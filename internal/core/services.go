@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -9,10 +10,15 @@ import (
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/layouts"
+	"github.com/quorddb/quord/internal/serving/localread"
+	"github.com/quorddb/quord/internal/serving/locate"
 	"github.com/quorddb/quord/internal/serving/longread"
-	"github.com/quorddb/quord/internal/serving/mover"
+	"github.com/quorddb/quord/internal/serving/notices"
+	"github.com/quorddb/quord/internal/serving/outage"
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/quorum"
+	"github.com/quorddb/quord/internal/serving/readiness"
 	"github.com/quorddb/quord/internal/serving/surveys"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/serving/witness"
@@ -24,28 +30,48 @@ func (c *Core) startServices() (err error) {
 	cfg, h, node := &c.cfg, host{c}, &c.node
 	*node = serving.Host{
 		Self: c.self, Boot: cfg.Boot, Out: c.out, Log: &c.log, Members: c.members, Slots: c.Slots, Replica: c.Replica, Touch: func(t uint32) { c.touch(c.tablet(t)) },
-		Submit: c.submit, Background: c.inBackground,
+		Submit: c.submit, Background: c.inBackground, Change: c.Change, Placement: c.placement, Clock: &c.now, Random: c.rand, Long: &c.heavy.Long, Router: c.router,
 	}
-	c.hints, err = hints.New(hints.Config{Serial: cfg.Seed >> 1, Timeout: cfg.RequestTimeout, Bytes: cfg.HintBytes, Log: &c.log}, node, hintHost{c}, c.store)
-	c.quorums, c.waits, c.copies = quorum.New(node, h), waits.New(node, h), acks.New(node, cfg.RequestTimeout)
+	c.heavy.Node, c.clocks.Node, c.master.core, c.surveys = node, node, c, surveys.New(node, c.ownReport)
+	if c.ready, err = readiness.New(node, c.surveys, c.store, c.turn.add); err != nil {
+		return err
+	}
+	c.hints, err = hints.New(hints.Config{Serial: cfg.Seed >> 1, Timeout: cfg.RequestTimeout, Bytes: cfg.HintBytes, Log: &c.log}, node, hints.OnNode(node, cfg.MaxValue), c.store)
+	c.quorums, c.waits, c.copies = quorum.New(node, h, &c.long), waits.New(node), acks.New(node, cfg.RequestTimeout)
 	c.txn = transactions{coordinator.New(node, transactionHost{c}), participant.New(node, transactionHost{c})}
-	c.witness, c.backups, c.layouts.mover = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), mover.New(node, moverHost{c})
+	c.witness, c.backups, c.layouts = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), layouts.New(node, c.statusOf)
 	c.long = longread.New(longread.Config{Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background}, node, h)
-	c.heavy.Node, c.master.core, c.surveys = node, c, surveys.New(node, c.ownReport)
+	c.locator = locate.New(node, c.Policies, func(t uint32) *localread.Tablet { return c.tablet(t).reads })
+	c.advice = outage.Remedies{
+		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },
+	}
 	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys}
 	return err
 }
 
-// host implements the interfaces named Host of waits, longread and quorum.
-type host struct{ core *Core }
-
-func (h host) Peek(t uint32, commands []request.Command) ([]byte, request.Outcome) {
-	g := h.core.tablet(t).group
-	if g == nil || !g.Leading() {
-		return nil, request.NotLeader
-	}
-	return g.Peek(h.core.now.Mono, commands)
+// placement is serving.Host.Placement.
+func (c *Core) placement() *placement.Map {
+	c.updatePlacement()
+	return c.balance.placement
 }
+
+// Layouts returns the node's part in changes of keyspaces.
+func (c *Core) Layouts() *layouts.Changes { return c.layouts }
+
+// Locator returns what finds the nodes of keys.
+func (c *Core) Locator() *locate.Locator { return c.locator }
+
+// Notices returns the messages for subscribers. Any goroutine may call it.
+func (c *Core) Notices() *notices.Notices { return &c.notices }
+
+// Removal is an operator's request to remove a dead node.
+type Removal = outage.Removal
+
+// Remedies returns the operator's steps after the loss of nodes.
+func (c *Core) Remedies() *outage.Remedies { return &c.advice }
+
+// host implements the interfaces named Host of longread and quorum.
+type host struct{ core *Core }
 
 func (h host) Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
 	return h.core.serve(h.core.tablet(t), known, false, 0, statemachine.RequestID{}, commands, w)
@@ -53,10 +79,6 @@ func (h host) Read(t uint32, known request.Known, commands []request.Command, w 
 
 func (h host) ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
 	return h.core.read(h.core.tablet(t), known, h.core.self, 0, commands, w)
-}
-
-func (h host) VeryLong(g *tablet.Group, commands []request.Command) bool {
-	return h.core.long.VeryLong(g, commands)
 }
 
 func (h host) Seen(t uint32, applied uint64, w tablet.Waiter) {

@@ -2,16 +2,39 @@ package core
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/failover"
 	"github.com/quorddb/quord/internal/cluster/membership"
-	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 )
+
+// Ready returns nil if clients may use the node, or the reason why not.
+func (c *Core) Ready() error {
+	switch {
+	case c.fatal != nil:
+		return c.fatal
+	case c.closing:
+		return errors.New("this node is shutting down")
+	}
+	if err := c.members.WrongCluster(); err != nil || c.ready.Err() == nil {
+		return err
+	}
+	if err := c.Joined(); err != nil {
+		return err
+	}
+	return c.ready.Err()
+}
+
+// Joined returns nil if the node is a member and its tokens have joined the ring, or the reason why not.
+func (c *Core) Joined() error {
+	if c.fatal != nil {
+		return c.fatal
+	}
+	return c.members.Joined()
+}
 
 // Serving returns nil if clients should use this node now, or the reason why not. Unlike Ready, it depends on the connections
 // to other nodes, and not on this node's replicas.
@@ -19,64 +42,7 @@ func (c *Core) Serving() error {
 	if c.closing {
 		return errors.New("this node is shutting down")
 	}
-	return reachesData(c)
-}
-
-// reachesData returns nil if the node reaches a majority of every tablet's replicas. A node with a majority of the members needs
-// only one such tablet: otherwise the loss of one tablet would take all nodes out of service.
-func reachesData(c *Core) error {
-	if err := errors.Join(c.Joined(), c.members.WrongCluster()); err != nil {
-		return err
-	}
-	live, lost, down := 0, 0, 0
-	for _, m := range c.members.Registry().Members() {
-		switch {
-		case c.members.Live(m.ID):
-			live++
-		case m.State == registry.Down:
-			down++
-		default:
-			lost++
-		}
-	}
-	if lost+down == 0 {
-		return nil
-	}
-	c.updatePlacement()
-	missing := 0
-	for _, p := range c.tablets {
-		if !reachesTablet(c, p) {
-			missing++
-		} else if live > lost {
-			return nil
-		}
-	}
-	if missing == 0 {
-		return nil
-	}
-	return fmt.Errorf("this node is connected to %d of %d other members, and reaches no majority of the replicas of %s",
-		live-1, live-1+lost+down, plural(missing, "tablet", "tablets"))
-}
-
-// reachesTablet reports whether a majority of a tablet's replicas is connected. Without a replica of its own, this node may know
-// outdated replicas or none, so a majority of the targets counts as well.
-func reachesTablet(c *Core, p *tabletState) bool {
-	if p.group != nil && p.group.Initialized() {
-		return c.hasMajority(p.group)
-	}
-	if _, epoch := c.router.Replicas(p.id); epoch > 0 && !c.router.LacksMajority(p.id) {
-		return true
-	}
-	if c.balance.placement == nil {
-		return false
-	}
-	targets, live := c.balance.placement.Targets(p.id), 0
-	for _, id := range targets {
-		if c.members.Live(id) {
-			live++
-		}
-	}
-	return live > len(targets)/2
+	return c.advice.ReachesData(c.Joined())
 }
 
 // Sentinel configures the node's part in the choice of the master that Sentinels name. The zero value takes no part.
@@ -124,7 +90,7 @@ func (m *masterChoice) Tick() {
 		members = append(members, failover.Member{ID: id, Status: n.Status})
 	}
 	status, state := m.tracker.Status(), m.tracker.State()
-	m.tracker.Update(now, members, reachesData(c) == nil, c.closing)
+	m.tracker.Update(now, members, c.advice.ReachesData(c.Joined()) == nil, c.closing)
 	if m.tracker.Status() != status || !m.tracker.Settled() { // the others also wait for the results of elections
 		c.members.StatusToAllSoon()
 	}

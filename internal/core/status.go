@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -16,6 +15,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/clocks"
+	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/outage"
 )
 
@@ -73,9 +75,9 @@ func (c *Core) statusOf(id ident.NodeID) wire.NodeStatus {
 
 // broadcastStatus sends this node's status to all connected members.
 func (c *Core) broadcastStatus() {
-	c.learnLayout(c.members.Registry().Layout()) // the revision in the status promises that, see holdNoHints
+	c.learnLayout(c.members.Registry().Layout()) // the revision in the status promises that, see layouts.Changes.holdNoHints
 	p := c.ownStatus()
-	if p.TimeOffset < -reportedTimeOffset {
+	if p.TimeOffset < -clocks.ReportedOffset {
 		c.checkClocksSoon()
 	}
 	c.members.SetPartners(partners(c))
@@ -98,7 +100,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		return c.syncs.status
 	}
 	p := wire.NodeStatus{
-		Wall: c.now.Wall, ClockSynced: c.trust.Synced, ClockSteady: uint64(c.trust.Steady.Seconds()),
+		Wall: c.now.Wall, ClockSynced: c.clocks.Trust.Synced, ClockSteady: uint64(c.clocks.Trust.Steady.Seconds()),
 		Revision: c.members.Registry().Revision(), Closing: c.closing, Version: c.cfg.Version, Format: uint64(c.Format()),
 		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory, Failover: c.master.status(),
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
@@ -114,7 +116,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000
 	c.updatePlacement()
-	wanted, clocks := wantedVoters(c.members), c.medianClock()
+	wanted, median := wantedVoters(c.members), c.clocks.Median()
 	if g := c.system.group; g != nil && g.Serving() {
 		lacking := func(id ident.NodeID) bool {
 			r, ok := g.Descriptor().Find(id)
@@ -155,7 +157,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		if g.Disputed() {
 			p.Disputed++
 		}
-		noteTimeOffset(&p, g.Time(c.now.Mono)-clocks)
+		clocks.NoteOffset(&p, g.Time(c.now.Mono)-median)
 		if g.MissingVoters(c.members.Live) > 0 || g.Descriptor().CountVoters() < wanted {
 			p.UnderReplicated++
 		}
@@ -269,17 +271,14 @@ func (c *Core) StatusInfo() admin.Status {
 				important = append(important, reportedTablet{t, m.ID})
 			}
 		}
-		out.Time.Tablets += int(p.TabletsOff)
-		if abs(p.TimeOffset) > abs(out.Time.AheadMillis) {
-			out.Time.AheadMillis = p.TimeOffset
-		}
+		clocks.AddOffset(&out, &p)
 		if l := p.Collection; l.Kind != 0 && (out.LargestCollection == nil || int64(l.Bytes) > out.LargestCollection.Bytes) {
 			out.LargestCollection = &admin.Collection{
 				Key: l.Key, Database: int(l.Database), Type: record.Kind(l.Kind).String(), Elements: int64(l.Elements), Bytes: int64(l.Bytes),
 			}
 		}
 		if k := p.Kept; k.Keys > 0 && (out.LargestSlot == nil || int64(k.Bytes) > out.LargestSlot.Bytes) {
-			out.LargestSlot = c.describeKept(k)
+			out.LargestSlot = layouts.DescribeKept(c.Slots(), c.Keyspaces().Keyspaces, k)
 		}
 		if ms := int64(p.ScriptMicros+500) / 1000; ms > out.SlowestScript.Millis {
 			out.SlowestScript = admin.Script{Name: p.SlowScript, Millis: ms}
@@ -290,7 +289,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	t := &out.Tablets
 	t.Total = len(c.tablets)
-	t.Unavailable = c.leaderless(leads)
+	t.Unavailable = c.advice.Leaderless(leads)
 	count := func(n int, one, many, what string) {
 		if n > 0 {
 			out.Why = append(out.Why, plural(n, one, many)+what)
@@ -319,9 +318,9 @@ func (c *Core) StatusInfo() admin.Status {
 	default:
 		out.Warnings = append(out.Warnings, absent)
 	}
-	c.explainTime(&out)
-	explainWritable(&out, c.members.Registry().Layout())
-	explainMoves(&out, c.members.Registry())
+	c.clocks.Explain(&out)
+	layouts.ExplainWritable(&out, c.members.Registry().Layout())
+	layouts.ExplainMoves(&out, c.members.Registry())
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
 	out.Families = describeLearning(c)
@@ -333,22 +332,6 @@ func (c *Core) StatusInfo() admin.Status {
 	out.LargestTablets = describeTablets(important)
 	out.LargestTablets = out.LargestTablets[:min(len(important), maxImportant)]
 	return out
-}
-
-// leaderless returns the number of tablets without a leader. This node knows it for the tablets that it holds. For the
-// others it compares their number with the tablets that members report to lead.
-func (c *Core) leaderless(leads int) int {
-	held, without := 0, 0
-	for _, p := range c.tablets {
-		if p.group == nil || !p.group.Initialized() {
-			continue
-		}
-		held++
-		if _, ok := p.group.Leader(); !ok {
-			without++
-		}
-	}
-	return without + min(max(len(c.tablets)-leads-without, 0), len(c.tablets)-held)
 }
 
 // workers describes the background work of this node.
@@ -411,10 +394,4 @@ func (c *Core) splitWorker() admin.Worker {
 	return d
 }
 
-// plural returns a number with a noun.
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
-}
+var plural = serving.Plural

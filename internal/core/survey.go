@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -23,7 +24,7 @@ func (c *Core) reportTablet(p *tabletState) survey.Tablet {
 	g, d := p.group, p.group.Descriptor()
 	t := survey.Tablet{
 		Number: p.id, End: g.Slots().End, Term: g.Term(), Epoch: d.Epoch, Joint: d.Joint, Replicas: make([]survey.Replica, len(d.Replicas)),
-		Leads: g.Serving() && !g.Stuck() && c.hasMajority(g),
+		Leads: g.Serving() && !g.Stuck() && c.node.HasMajority(g),
 	}
 	for i, r := range d.Replicas {
 		t.Replicas[i] = survey.Replica{Node: r.Node, Role: r.Role, UpToDate: t.Leads && c.upToDate(p, r)}
@@ -53,7 +54,11 @@ func (c *Core) Expendable(done func(error)) {
 			done(errors.New(why))
 			return
 		}
-		done(checkHintsMerged(c))
+		if n := c.hints.Held(); n > 0 { // they would be lost with the node, or be left on one disk
+			done(fmt.Errorf("this node holds %s, still to be merged", plural(n, "hint", "hints")))
+			return
+		}
+		done(nil)
 	})
 	if err != nil {
 		done(err)

@@ -231,7 +231,7 @@ func (w *world) cutDuringSync(n *sim.Machine, backup uint64) {
 	w.t.Helper()
 	var published []string
 	w.OnPublish = func(m pubsub.Message) { published = append(published, fmt.Sprintf("%s %s", m.Channel, m.Payload)) }
-	n.Core().WatchChanges(true)
+	n.Core().Notices().Watch(true)
 	w.must(n, "SET", "k", "before")
 	if w.run(aWhile); len(published) != 2 {
 		w.t.Fatalf("a synced write publishes %q, want a notification and an invalidation", published)

@@ -87,7 +87,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
 		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages,
-		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.events.wanted,
+		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 	}
 }
@@ -181,7 +181,10 @@ func (c *Core) touch(p *tabletState) {
 	if p.group == nil {
 		return
 	}
-	c.unquiesce(p)
+	if p.quiescent && !p.group.Quiescent() { // it needs ticks again
+		p.quiescent = false
+		c.ticks.set(p, c.now.Mono)
+	}
 	if !p.dirty {
 		p.dirty = true
 		c.dirty = append(c.dirty, p)
@@ -273,7 +276,7 @@ func (c *Core) checkGroup(p *tabletState) {
 			c.enqueueBalance(p)
 			c.observeClocks(p)
 			c.ticks.set(p, c.now.Mono)
-			c.caches.forget()
+			c.notices.Changed.Forget()
 		}
 		if !led {
 			c.waits.EndTablet(p.id, request.NotLeader)

@@ -78,7 +78,7 @@ func (c *Core) tickGroups() {
 // expired keys. A replica without a leader checks whether it still exists.
 func (c *Core) tickGroup(p *tabletState) {
 	g := p.group
-	next := max(g.Tick(c.now.Mono, c.rank(g), c.members.Live), c.now.Mono+1)
+	next := max(g.Tick(c.now.Mono, c.node.Rank(g), c.members.Live), c.now.Mono+1)
 	p.quiescent = g.Quiescent()
 	if g.Leading() {
 		next = min(next, c.observeClocks(p))
@@ -110,13 +110,5 @@ func (c *Core) tickGroup(p *tabletState) {
 func (c *Core) tickHandover(p *tabletState) {
 	if at := p.group.HandoverAt(); at < p.tickAt {
 		c.ticks.set(p, at)
-	}
-}
-
-// unquiesce schedules a tick for a group that is no longer quiescent.
-func (c *Core) unquiesce(p *tabletState) {
-	if p.quiescent && !p.group.Quiescent() {
-		p.quiescent = false
-		c.ticks.set(p, c.now.Mono)
 	}
 }

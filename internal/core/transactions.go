@@ -89,22 +89,16 @@ func (h transactionHost) Submit(r *request.Request) {
 	h.core.router.Submit(r)
 }
 
-func (h transactionHost) Random() uint64 { return h.core.rand.Uint64() }
-
 func (h transactionHost) Draft() statemachine.DraftConfig {
 	c := h.core
 	return statemachine.DraftConfig{
-		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.events.wanted.Classes(), Cached: c.caches.used.Load(),
+		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.notices.Wanted.Classes(), Cached: c.notices.Watched(),
 		Memory: c.heavy.Long.Memory(), Keyspaces: c.limit.keeper.Full(), Behind: c.limit.keeper.Behind(),
 	}
 }
 
-func (h transactionHost) KeepResult(id statemachine.RequestID, replies [][]byte) {
-	h.core.heavy.Long.Result.Keep(0, id, replies)
-}
-
 func (h transactionHost) Committed(events statemachine.Events, failure error) {
-	h.core.publishEvents(events)
+	h.core.notices.PublishEvents(events)
 	if failure != nil {
 		h.core.log.Warn("a command failed with an internal error", "error", failure)
 	}
@@ -135,7 +129,7 @@ func (h transactionHost) Unlocked(t uint32) {
 
 // Prepared implements router.Tablets.
 func (v routerView) Prepared(used []uint32, p txn.Position) []uint32 {
-	v.core.layouts.hear(v.core, p.Layout)
+	v.core.hearLayout(p.Layout)
 	if v.core.namedTablet(p.Tablet) == nil {
 		return used
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -39,7 +38,7 @@ func (c *Core) HasWork() bool {
 		return false
 	}
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 ||
-		len(c.published) > 0 || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() ||
+		c.notices.HasWork() || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() ||
 		c.syncs.first() && (c.now.Mono >= c.transfers.dueAt() || c.hints.HasWork() || c.out.Pending())
 }
 
@@ -146,12 +145,12 @@ func (c *Core) Applied() {
 	}
 	c.groups.Applied()
 	for _, g := range c.groups.Groups {
-		c.publishEvents(g.TakeEvents())
+		c.notices.PublishEvents(g.TakeEvents())
 		c.txn.observe(g)
 	}
 	c.txn.step()
 	c.waits.Wake()
-	c.publishChanges()
+	c.notices.PublishChanges()
 	c.syncs.bytes += c.groups.AppliedBytes()
 	for _, g := range c.groups.Groups {
 		if !g.Held() || g.HasWork() { // otherwise after its fsync
@@ -176,17 +175,4 @@ func (c *Core) endTurn(g *tablet.Group) {
 	if g.HasWork() {
 		c.touch(p)
 	}
-}
-
-// Publish publishes messages that a log entry has caused: keyspace notifications, and changed keys for clients' caches.
-// The replica that answers the entry's request calls it when the entry is applied. So the messages go out once, after the
-// commit, and a subscriber that reads a key then sees the change. The caller must not modify their bytes afterwards. If the
-// replica stops before, the messages are lost.
-func (c *Core) Publish(messages ...pubsub.Message) { c.published = append(c.published, messages...) }
-
-// Published returns the messages since the last call. The caller publishes them on all nodes after Applied.
-func (c *Core) Published() []pubsub.Message {
-	messages := c.published
-	c.published = nil
-	return messages
 }

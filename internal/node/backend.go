@@ -73,7 +73,7 @@ func (b *backend) Topology() (t topology.Topology) {
 			_, peerPort := hostAndPort(m.Addresses.Peer)
 			t.Nodes[i] = topology.Node{ID: m.ID.String(), Host: host, Port: port, PeerPort: peerPort, Up: c.Membership().Live(m.ID)}
 		}
-		owners, follows := c.SlotOwners()
+		owners, follows := c.Locator().SlotOwners()
 		for _, o := range owners {
 			t.Slots = append(t.Slots, topology.OwnedSlots{Range: o.Slots, Node: at[o.Node], Leads: o.Leads})
 		}
@@ -178,7 +178,7 @@ func (b *backend) Lookup(ctx context.Context, database uint8, key []byte, mode s
 	if mode == ring.Recursive.String() {
 		m = ring.Recursive
 	}
-	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Lookup, error)) { c.Lookup(database, key, m, done) })
+	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Lookup, error)) { c.Locator().Lookup(database, key, m, done) })
 }
 
 // Ring implements server.Backend.
@@ -233,7 +233,7 @@ func (b *backend) Leave(ctx context.Context, progress func(done, total int64)) e
 
 // Remove implements server.Backend.
 func (b *backend) Remove(ctx context.Context, wish operator.Removal) (string, error) {
-	return ask(ctx, b.node.worker, func(c *core.Core, done func(string, error)) { c.Remove(core.Removal(wish), done) })
+	return ask(ctx, b.node.worker, func(c *core.Core, done func(string, error)) { c.Remedies().Remove(core.Removal(wish), done) })
 }
 
 // Split implements server.Backend.
@@ -243,7 +243,7 @@ func (b *backend) Split(ctx context.Context, tablet uint32, dryRun bool) (admin.
 
 // Recover implements server.Backend.
 func (b *backend) Recover(ctx context.Context, tablet uint32, dryRun bool) (admin.Restart, error) {
-	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Restart, error)) { c.RestartTablet(tablet, dryRun, done) })
+	return ask(ctx, b.node.worker, func(c *core.Core, done func(admin.Restart, error)) { c.Remedies().RestartTablet(tablet, dryRun, done) })
 }
 
 // Identity implements server.Backend.

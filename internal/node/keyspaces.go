@@ -133,7 +133,7 @@ func (b *backend) changeLayout(ctx context.Context, change operator.KeyspaceChan
 		return "", err
 	}
 	keys, err := ask(ctx, b.node.worker, func(c *core.Core, done func(int64, error)) {
-		c.CountMisplaced(next, change.Ledger, func(live, _ int64, err error) { done(live, err) })
+		c.Layouts().CountMisplaced(next, change.Ledger, func(live, _ int64, err error) { done(live, err) })
 	})
 	if err != nil {
 		return "", err

@@ -33,7 +33,7 @@ func (b *backend) moveKeys(ctx context.Context, change operator.KeyspaceChange) 
 	} else {
 		begin.Apart = []slot.Keyspace{change.Keyspace}
 	}
-	found, err := ask(ctx, b.node.worker, func(c *core.Core, done func(mover.Survey, error)) { core.SurveyMove(c, begin, done) })
+	found, err := ask(ctx, b.node.worker, func(c *core.Core, done func(mover.Survey, error)) { c.Layouts().Mover.Survey(begin, done) })
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("%w. Nothing has changed", err)

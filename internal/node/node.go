@@ -322,7 +322,7 @@ func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boo
 	n.worker.evaluated = n.store.Evaluated
 	n.worker.adoptTLS = n.tls.adopt
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
-	n.worker.publisher, n.publisher.watch = n.publisher, c.WatchChanges
+	n.worker.publisher, n.publisher.watch = n.publisher, c.Notices().Watch
 	lk := peerHandler{n.worker, n.publisher}
 	gate := make(chan struct{}) // callbacks wait until the worker has its network
 	t, err := peer.Open(peer.Config{

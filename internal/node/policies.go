@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -44,7 +45,7 @@ func (b *backend) checkPolicy(ctx context.Context, change operator.KeyspaceChang
 		case !next.Of(change.Keyspace).Sets():
 			done(fmt.Sprintf("%s: no policies for reads and writes", change.Keyspace), nil)
 		default:
-			done(fmt.Sprintf("%s: %s", change.Keyspace, core.Promise(r, layout, next, change.Keyspace)), nil)
+			done(fmt.Sprintf("%s: %s", change.Keyspace, layouts.Promise(r, layout, next, change.Keyspace)), nil)
 		}
 	})
 }

@@ -31,7 +31,7 @@ type publisher struct {
 	started time.Time
 	net     *peer.Transport       // set before the first event
 	server  func() *server.Server // returns nil until the node serves clients
-	// watch switches the messages about changed keys on or off (core.WatchChanges).
+	// watch switches the messages about changed keys on or off (notices.Notices.Watch).
 	watch   func(on bool)
 	running sync.WaitGroup // the goroutines below; Add only under mu while not closed
 

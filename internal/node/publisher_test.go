@@ -82,7 +82,7 @@ func TestMessagesOfTheCoreArePublished(t *testing.T) {
 	const messages = 200
 	for i := range messages {
 		if !ms[0].node.worker.inbox.call(func(c *core.Core) {
-			c.Publish(pubsub.Message{Channel: []byte("news"), Payload: fmt.Append(nil, i)}, pubsub.Message{Channel: []byte("old")})
+			c.Notices().Publish(pubsub.Message{Channel: []byte("news"), Payload: fmt.Append(nil, i)}, pubsub.Message{Channel: []byte("old")})
 		}) {
 			t.Fatal("the node has stopped")
 		}

@@ -6,15 +6,21 @@ package serving
 
 import (
 	"errors"
+	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/placement"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/router"
 )
 
 // System is the tablet number of the system group, whose state is the registry.
@@ -23,6 +29,16 @@ const System = uint32(1<<32 - 1)
 // ErrNoRing refuses a question about the cluster.
 var ErrNoRing = errors.New("this node is not in the ring yet")
 
+// Moment is one moment, on the monotonic clock and on the wall clock.
+type Moment struct {
+	Mono time.Duration // since an arbitrary origin; includes time in which the machine was suspended
+	Wall int64         // milliseconds since 1970
+	// Fraction is the part of the wall clock's time below one millisecond.
+	Fraction time.Duration
+	// Synced is true if the kernel reports the wall clock as synchronised.
+	Synced bool
+}
+
 // Host is the node as every service sees it. A service with further needs declares an interface in its own package.
 type Host struct {
 	Self ident.NodeID
@@ -30,6 +46,11 @@ type Host struct {
 	Boot uint64
 	// Now is the time of the present event. All services read it here, so a new time costs the same however many there are.
 	Now     time.Duration
+	Clock   *Moment // the same time, with the wall clock
+	DiskLow bool    // the disk is almost full
+	Random  *rand.Rand
+	Long    *statemachine.LongValues
+	Router  *router.Router
 	Out     *wire.Outbox
 	Log     *eventlog.Log
 	Members *membership.Membership
@@ -40,12 +61,49 @@ type Host struct {
 	Touch   func(t uint32)
 	// Submit starts a request like one of a client.
 	Submit func(*request.Request)
+	// Change proposes a command to the registry, and calls done once.
+	Change func(c registry.Command, done func(error))
+	// Placement returns the targets of the tablets by the present registry, or nil.
+	Placement func() *placement.Map
 	// Background calls work on any goroutine, and then done on that of the services.
 	Background func(work, done func())
 }
 
 // Live reports whether a node is connected.
 func (h *Host) Live(node ident.NodeID) bool { return h.Members.Live(node) }
+
+// HasMajority reports whether a majority of a group's voters is connected.
+func (h *Host) HasMajority(g *tablet.Group) bool {
+	return g.Descriptor().Majority(func(r tablet.Replica) bool { return h.Members.Live(r.Node) })
+}
+
+// Rank is this node's position among the connected voters of a group. It staggers their election campaigns.
+func (h *Host) Rank(g *tablet.Group) int {
+	rank := 0
+	for _, r := range g.Descriptor().Voters() {
+		if r.Node == h.Self {
+			return rank
+		}
+		if h.Members.Live(r.Node) {
+			rank++
+		}
+	}
+	return rank
+}
+
+// LeadsSystem reports whether the node leads the system group, and can serve it.
+func (h *Host) LeadsSystem() bool {
+	g := h.Replica(System)
+	return g != nil && g.Serving()
+}
+
+// Plural returns a number with a noun.
+func Plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
+}
 
 // Service is a feature with timers or messages of its own.
 type Service interface {

@@ -139,7 +139,7 @@ func (r *run) remove(id ident.NodeID, by *Machine) {
 		}
 		p := via.proc
 		p.post(func() {
-			p.core.Remove(core.Removal{Node: id.String(), Replace: replace}, func(_ string, err error) {
+			p.core.Remedies().Remove(core.Removal{Node: id.String(), Replace: replace}, func(_ string, err error) {
 				if err == nil {
 					r.w.logf("%s is removed", r.w.nameOf(id))
 				}

@@ -41,7 +41,7 @@ func relocate(r *run, f Fault) {
 		l := c.Membership().Registry().Layout()
 		begin := drawMove(chance, l, prefix)
 		r.begin(f, "keys move: %+v", begin)
-		core.SurveyMove(c, begin, func(s mover.Survey, err error) {
+		c.Layouts().Mover.Survey(begin, func(s mover.Survey, err error) {
 			if err != nil {
 				r.w.logf("the survey of the move: %v", err)
 				return

@@ -96,7 +96,7 @@ func (r *run) tryRemoving(m *Machine, until time.Duration) {
 		p := via[chance.IntN(len(via))].proc
 		answered := false
 		p.post(func() {
-			p.core.Remove(core.Removal{Node: id.String()}, func(_ string, err error) {
+			p.core.Remedies().Remove(core.Removal{Node: id.String()}, func(_ string, err error) {
 				answered = true
 				if err != nil {
 					r.w.after(sec, again)

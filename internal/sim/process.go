@@ -282,7 +282,7 @@ func (p *Process) finishTurn(changes *kv.Write) {
 		return
 	}
 	c.Applied()
-	for _, m := range c.Published() {
+	for _, m := range c.Notices().Published() {
 		if p.w.OnPublish != nil {
 			p.w.OnPublish(m)
 		}

@@ -75,7 +75,7 @@
 // # Where an event is handled
 //
 //   - an event of a key, for subscribers of keyspace notifications: writeView.Notify (replica/statemachine, write_view.go) collects it. Then
-//     Core.publishEvents (events.go), when the entry is applied.
+//     Notices.PublishEvents (serving/notices, notices.go), when the entry is applied.
 //   - a retried write: dedupTable.admit (replica/statemachine, dedup.go). Then the first result is returned again; Applier.recall (parked.go) fetches
 //     it if many other nodes have written since.
 //   - a read without a lease: Group.Read (reads.go). Then Group.serveRead (reads.go), after a majority has confirmed the leader.

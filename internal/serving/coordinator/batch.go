@@ -91,7 +91,7 @@ func (c *Coordinator) begin() {
 	}
 	c.probe()
 	c.serial++
-	b.id, b.seed, c.batch = txn.ID{Term: c.term, Serial: c.serial}, c.host.Random(), b
+	b.id, b.seed, c.batch = txn.ID{Term: c.term, Serial: c.serial}, c.node.Random.Uint64(), b
 	b.data = newFetched(c.node.Slots(), slices.Clone(c.silence.tablets), c.retry.all && len(c.silence.tablets) == 0)
 	if layout := b.data.slots.Layout().Number(); layout != c.layout { // the same version of a key may now be a position in another log
 		c.cache, c.layout = cache{}, layout

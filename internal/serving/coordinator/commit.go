@@ -238,7 +238,7 @@ func (b *batch) decided(k *call) {
 		c.count(done)
 		c.window.countIndependent(done, c.group.Layout(), b.draft.UsedScript)
 		if tooLong(b.committed[i].Replies) {
-			c.host.KeepResult(p.id, b.committed[i].Replies)
+			c.node.Long.Result.Keep(0, p.id, b.committed[i].Replies)
 		}
 		c.remove(p)
 		c.reply(p, b.committed[i].Replies)

@@ -39,10 +39,6 @@ type Host interface {
 	Submit(r *request.Request)
 	// Draft returns the configuration of a draft, without Source, Slots and Layout.
 	Draft() statemachine.DraftConfig
-	// Random returns a random number.
-	Random() uint64
-	// KeepResult keeps replies that the commit has not stored, see statemachine.LongResult.
-	KeepResult(id statemachine.RequestID, replies [][]byte)
 	// Committed publishes the keyspace notifications of a batch. failure is the cause of an internal error in a reply, or nil.
 	Committed(events statemachine.Events, failure error)
 }

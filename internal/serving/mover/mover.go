@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving"
@@ -26,22 +28,9 @@ const (
 	noteEvery = 2 * time.Second
 )
 
-// Host is the node of a Mover.
-type Host interface {
-	// Leads reports whether the node leads the system group.
-	Leads() bool
-	// Registry returns the node's copy of the registry.
-	Registry() *registry.Registry
-	// Change proposes a command to the registry, and calls done once.
-	Change(c registry.Command, done func(error))
-	// CommandMemory returns the bytes that one command may use.
-	CommandMemory() int64
-}
-
 // Mover surveys moves on any node, and carries them out while its node leads the system group.
 type Mover struct {
 	node    *serving.Host
-	host    Host
 	now     time.Duration
 	surveys []*survey
 	move    *move   // nil unless this node carries one out
@@ -82,17 +71,17 @@ type keys struct {
 }
 
 // New returns a Mover without work.
-func New(node *serving.Host, host Host) *Mover { return &Mover{node: node, host: host} }
+func New(node *serving.Host) *Mover { return &Mover{node: node} }
 
 // Busy reports whether Tick has something to do.
 func (m *Mover) Busy() bool {
-	r := m.host.Registry()
-	return len(m.surveys) > 0 || m.move != nil || m.rescue != nil || (r.Layout().IsMoving() || r.Rescue().Due() || m.registryLags()) && m.host.Leads()
+	r := m.node.Members.Registry()
+	return len(m.surveys) > 0 || m.move != nil || m.rescue != nil || (r.Layout().IsMoving() || r.Rescue().Due() || m.registryLags()) && m.node.LeadsSystem()
 }
 
 // registryLags reports whether tablets have a newer layout than the registry. At the leader of the system group, only a recovery causes that.
 func (m *Mover) registryLags() bool {
-	r, slots := m.host.Registry(), m.node.Slots()
+	r, slots := m.node.Members.Registry(), m.node.Slots()
 	return slots != nil && slots.Layout().Number() > r.Layout().Number() && r.Settings().Has(format.MovedKeys)
 }
 
@@ -105,12 +94,12 @@ func (m *Mover) Tick(now time.Duration) {
 			s.done(s.found, s.err)
 		}
 	}
-	r := m.host.Registry()
+	r := m.node.Members.Registry()
 	switch l := r.Layout(); {
-	case m.registryLags() && m.host.Leads():
+	case m.registryLags() && m.node.LeadsSystem():
 		m.move = nil
 		m.propose(registry.Command{AdoptLayout: m.node.Slots().Layout()})
-	case !l.IsMoving() || !m.host.Leads():
+	case !l.IsMoving() || !m.node.LeadsSystem():
 		m.move = nil
 	default:
 		if m.move == nil || m.move.version != l.Version || !slices.Equal(m.move.restarts, r.Restarts()) {
@@ -127,7 +116,10 @@ func (m *Mover) propose(c registry.Command) {
 		return
 	}
 	m.proposing = true
-	m.host.Change(c, func(error) { m.proposing, m.proposeAt = false, m.now+retryAfter }) // the registry shows the effect
+	if n := c.NoteRescue; n != nil && n.Problem != "" {
+		m.node.Log.Warn("a recovery has left a key where commands do not find it", "problem", n.Problem)
+	}
+	m.node.Change(c, func(error) { m.proposing, m.proposeAt = false, m.now+retryAfter }) // the registry shows the effect
 }
 
 func (m *Mover) newMove(r *registry.Registry) *move {
@@ -172,7 +164,7 @@ func (v *move) take(p *part, u *command.Unmoved) {
 	p.cursor = u.First
 	limit := int64(MaxKey)
 	if v.back { // there is no other way
-		limit = max(limit, v.mover.host.CommandMemory())
+		limit = max(limit, cmp.Or(int64(v.mover.node.Long.Memory())<<20, eval.DefaultMemory))
 	}
 	next := keys{part: p, database: u.Database}
 	for _, k := range u.Keys {

@@ -31,7 +31,7 @@ type storedKey struct {
 
 // tickRescue takes the next steps of the rescue that the registry asks for.
 func (m *Mover) tickRescue(r *registry.Registry) {
-	if !r.Rescue().Due() || !m.host.Leads() || m.node.Slots() == nil || m.registryLags() {
+	if !r.Rescue().Due() || !m.node.LeadsSystem() || m.node.Slots() == nil || m.registryLags() {
 		m.rescue = nil
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -15,7 +16,6 @@ import (
 
 // refusingHost has one tablet with stranded keys. Its coordinator refuses the key "large".
 type refusingHost struct {
-	Host
 	stranded []string
 	notes    []registry.NoteRescue
 }
@@ -49,7 +49,7 @@ func (h *refusingHost) Submit(r *request.Request) {
 // One key that cannot be brought back keeps no other one stranded. The operator learns of it, and the rescue does not end without it.
 func TestARefusedKeyHoldsUpNoOther(t *testing.T) {
 	h := &refusingHost{stranded: []string{"a", "large", "b", "c"}}
-	m := New(&serving.Host{Slots: func() *slot.Map { return slot.Uniform(1) }, Submit: h.Submit}, h)
+	m := New(&serving.Host{Slots: func() *slot.Map { return slot.Uniform(1) }, Submit: h.Submit, Change: h.Change, Log: new(eventlog.Log)})
 	due := registry.Rescue{Since: 5, End: slot.Count}
 	run := func() registry.NoteRescue {
 		for range 20 {

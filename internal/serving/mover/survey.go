@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -41,7 +42,11 @@ type survey struct {
 
 // Survey counts the keys of a move, and calls done once. The error is the refusal of the registry, or names a key that cannot move.
 func (m *Mover) Survey(begin registry.BeginMove, done func(Survey, error)) {
-	r := m.host.Registry()
+	r := m.node.Members.Registry()
+	if r == nil || m.node.Slots() == nil {
+		done(Survey{}, serving.ErrNoRing)
+		return
+	}
 	planned, refusal := r.Plan(&begin)
 	switch {
 	case refusal != nil:

@@ -1,6 +1,7 @@
 // Package outage tells an operator which nodes are missing and what to do next, and decides how long their voters stay in a group.
+// It also takes these steps: the removal of a dead node, and the choice of the replica with which a tablet goes on.
 //
-// Concurrency: One goroutine uses an Advice. The package is pure.
+// Concurrency: One goroutine uses an Advice and its Remedies. The package is pure.
 package outage
 
 import (
@@ -10,13 +11,11 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/serving"
-	"github.com/quorddb/quord/internal/serving/router"
 )
 
 // Advice explains the outages that a node sees.
 type Advice struct {
-	Node   *serving.Host
-	Router *router.Router
+	Node *serving.Host
 }
 
 // tablets returns the tablets that the node knows.
@@ -31,7 +30,7 @@ func (c *Advice) tablets() (all []uint32) {
 // group has a majority, or if this node holds no replica of it, since hints about other groups may be old.
 func (c *Advice) MissingVoters(t uint32) (away []ident.NodeID) {
 	g := c.Node.Replica(t)
-	if g == nil || !g.Initialized() || !c.Router.LacksMajority(t) {
+	if g == nil || !g.Initialized() || !c.Node.Router.LacksMajority(t) {
 		return nil
 	}
 	for _, r := range g.Descriptor().Replicas {
@@ -73,11 +72,7 @@ func (c *Advice) Majority() string {
 		groups = append(groups, "the system group, which records the members,")
 	}
 	if len(bereft) > 0 {
-		count := fmt.Sprintf("%d tablets", len(bereft))
-		if len(bereft) == 1 {
-			count = "1 tablet"
-		}
-		groups = append(groups, count+" ("+tabletList(bereft)+")")
+		groups = append(groups, serving.Plural(len(bereft), "tablet", "tablets")+" ("+tabletList(bereft)+")")
 	}
 	verb := "have"
 	if system && len(bereft) == 0 || !system && len(bereft) == 1 {

@@ -17,7 +17,7 @@ func (c *Reads) handleRead(from ident.NodeID, m *wire.ReplicaRead) {
 		return
 	}
 	commands, err := statemachine.DecodeCommands(m.Commands)
-	if err != nil || !c.host.Admit(m.Tablet, commands) || !executableHere(g, m.Known, commands) || c.host.VeryLong(g, commands) {
+	if err != nil || !c.host.Admit(m.Tablet, commands) || !executableHere(g, m.Known, commands) || c.long.VeryLong(g, commands) {
 		c.node.Out.Add(from, false, refuse)
 		return
 	}

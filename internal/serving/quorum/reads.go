@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/longread"
 )
 
 const (
@@ -30,8 +31,6 @@ const (
 type Host interface {
 	// ReadAlone passes a read to the replica, if it leads. If it returns request.Accepted, w receives the outcome.
 	ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
-	// VeryLong reports whether commands take so long that only the leader should evaluate them.
-	VeryLong(g *tablet.Group, commands []request.Command) bool
 	// Seen reports that w is about to get the replies of another node's replica, which had applied the log up to an index.
 	Seen(t uint32, applied uint64, w tablet.Waiter)
 	// Admit reports whether the commands of another node are valid reads, and whether this turn has room for their replies.
@@ -43,6 +42,7 @@ type Host interface {
 // Reads holds the quorum reads under way.
 type Reads struct {
 	host Host
+	long *longread.Reads
 	node *serving.Host
 
 	next uint64
@@ -53,8 +53,8 @@ type Reads struct {
 }
 
 // New returns a Reads without reads.
-func New(node *serving.Host, host Host) Reads {
-	return Reads{node: node, host: host, next: serving.FirstTicket(node.Boot), open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{}}
+func New(node *serving.Host, host Host, long *longread.Reads) Reads {
+	return Reads{node: node, host: host, long: long, next: serving.FirstTicket(node.Boot), open: map[uint64]*quorumRead{}, late: map[ident.NodeID]time.Duration{}}
 }
 
 // Len returns the number of reads that Tick has yet to look at.
@@ -91,7 +91,7 @@ func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []
 	if c.AnswersAlone(g, replicas) || !executableHere(g, known, commands) {
 		return c.host.ReadAlone(t, known, commands, w)
 	}
-	if c.host.VeryLong(g, commands) {
+	if c.long.VeryLong(g, commands) {
 		return request.NotLeader
 	}
 	if len(c.order) >= Limit {

@@ -37,16 +37,9 @@ const (
 	maxWait = router.MaxWait
 )
 
-// Host is the node in which the clients wait.
-type Host interface {
-	// Peek evaluates a read in the current state of a tablet. It returns request.NotLeader unless this node leads the tablet.
-	Peek(t uint32, commands []request.Command) (reply []byte, o request.Outcome)
-}
-
 // Waits holds the conditions that wait at this node.
 type Waits struct {
 	serving.Passive
-	host    Host
 	node    *serving.Host
 	keys    map[waitKey]*waitQueue
 	ends    waitHeap
@@ -57,8 +50,8 @@ type Waits struct {
 }
 
 // New returns a Waits without conditions.
-func New(node *serving.Host, host Host) Waits {
-	return Waits{node: node, host: host, tickets: map[string]*wait{}}
+func New(node *serving.Host) Waits {
+	return Waits{node: node, tickets: map[string]*wait{}}
 }
 
 // Len returns the number of conditions that wait.
@@ -169,7 +162,11 @@ func (q *wait) remember() {
 
 // check evaluates a condition.
 func (w *Waits) check(q *wait) (ready int, o request.Outcome) {
-	reply, o := w.host.Peek(q.tablet, q.commands)
+	g := w.node.Replica(q.tablet)
+	if g == nil || !g.Leading() {
+		return 0, request.NotLeader
+	}
+	reply, o := g.Peek(w.node.Now, q.commands)
 	if o != request.Done {
 		return 0, o
 	}

@@ -1,4 +1,4 @@
-package core
+package layouts
 
 import (
 	"strings"
@@ -15,7 +15,7 @@ func TestWarningsNameNoWritablePrefix(t *testing.T) {
 		l = l.WithPhase(slot.Keyspace{Prefix: prefix}, phase)
 	}
 	var status admin.Status
-	explainWritable(&status, l)
+	ExplainWritable(&status, l)
 	got := strings.Join(status.Warnings, "\n")
 	if strings.Contains(got, "secret") || !strings.Contains(got, "2 keyspaces are not always") || !strings.Contains(got, "1 keyspace takes no") {
 		t.Errorf("the warnings are %q", got)

@@ -1,4 +1,4 @@
-package core
+package outage
 
 import (
 	"errors"
@@ -8,7 +8,21 @@ import (
 
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/survey"
+	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/surveys"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
+
+// Remedies carries out the operator's steps after the loss of nodes.
+type Remedies struct {
+	Advice
+	Surveys *surveys.Surveys
+	Store   kv.Store
+	// Addr is the node's address for clients.
+	Addr string
+	// Damaged reports whether the node's replica of a tablet is too damaged to be opened.
+	Damaged func(t uint32) bool
+}
 
 // errNotDown is wrapped if a silent member is not marked down yet.
 var errNotDown = errors.New("not yet called down")
@@ -36,16 +50,16 @@ const (
 // not changed since the survey, so no other node was removed or marked down in between.
 type removal struct {
 	Removal
-	c     *Core
+	c     *Remedies
 	began time.Duration // time of the operator's request
 	done  func(string, error)
 }
 
 // Remove removes a dead node for good, unless tablets still need it. It calls done once, with a sentence that says what
 // was done, or would be done after a dry run.
-func (c *Core) Remove(wish Removal, done func(string, error)) {
-	r := &removal{Removal: wish, c: c, began: c.now.Mono, done: done}
-	r.survey(c.now.Mono)
+func (c *Remedies) Remove(wish Removal, done func(string, error)) {
+	r := &removal{Removal: wish, c: c, began: c.Node.Now, done: done}
+	r.survey(c.Node.Now)
 }
 
 // survey surveys the tablets at the given time and then decides.
@@ -54,7 +68,7 @@ func (r *removal) survey(at time.Duration) {
 		r.done("", err)
 		return
 	}
-	if err := r.c.surveys.Start(at, r.decide); err != nil {
+	if err := r.c.Surveys.Start(at, r.decide); err != nil {
 		r.done("", err)
 	}
 }
@@ -67,33 +81,33 @@ func (r *removal) decide(p *survey.Summary) {
 		r.done("", err)
 		return
 	}
-	loss := p.Without(m.ID, c.members.Members())
-	why := loss.Why(c.advice.Describe)
+	loss := p.Without(m.ID, c.Node.Members.Members())
+	why := loss.Why(c.Describe)
 	refused := why != "" && !r.Force
 	switch {
 	case (loss.System.Leaderless || err != nil || refused) && !r.late():
-		r.survey(c.now.Mono + removalAgain)
+		r.survey(c.Node.Now + removalAgain)
 	case loss.System.Leaderless: // even Force needs a leader of the system group to record the removal
-		r.done("", fmt.Errorf("%s cannot be removed: %s", c.advice.Describe(m.ID), why))
+		r.done("", fmt.Errorf("%s cannot be removed: %s", c.Describe(m.ID), why))
 	case err != nil:
 		r.done("", err)
 	case refused:
-		r.done("", fmt.Errorf("%s is not removed: %s. Force removes it all the same, and %s", c.advice.Describe(m.ID), why, loss.Cost()))
+		r.done("", fmt.Errorf("%s is not removed: %s. Force removes it all the same, and %s", c.Describe(m.ID), why, loss.Cost()))
 	case r.DryRun:
 		r.done("would do: "+r.outcome(&m, &loss), nil)
 	default:
-		cmd.RequireRevision(c.members.Registry().Revision())
-		c.Change(cmd, func(err error) { r.changed(err, r.outcome(&m, &loss)) })
+		cmd.RequireRevision(c.Node.Members.Registry().Revision())
+		c.Node.Change(cmd, func(err error) { r.changed(err, r.outcome(&m, &loss)) })
 	}
 }
 
 // late reports whether the removal must not be retried any more.
-func (r *removal) late() bool { return r.c.now.Mono >= r.began+removalTimeout }
+func (r *removal) late() bool { return r.c.Node.Now >= r.began+removalTimeout }
 
 // changed handles the registry's answer. If the registry has changed since the survey, the survey is repeated.
 func (r *removal) changed(err error, said string) {
 	if errors.Is(err, registry.ErrStale) && !r.late() {
-		r.survey(r.c.now.Mono + removalAgain)
+		r.survey(r.c.Node.Now + removalAgain)
 		return
 	}
 	r.done(said, err)
@@ -104,17 +118,17 @@ func (r *removal) outcome(m *registry.Member, loss *survey.Loss) string {
 	c := r.c
 	text := fmt.Sprintf("node %s (%s) removed for good; ", m.ID, m.Addresses.RESP)
 	if r.Replace {
-		text += fmt.Sprintf("node %s (%s) takes its place, and what it held is copied there", c.self, c.cfg.Addresses.RESP)
+		text += fmt.Sprintf("node %s (%s) takes its place, and what it held is copied there", c.Node.Self, c.Addr)
 	} else {
 		text += "what it held is copied to others"
 	}
-	if why := loss.Why(c.advice.Describe); why != "" {
+	if why := loss.Why(c.Describe); why != "" {
 		text += ", where there is a leader. By force, for " + why + ". With the node gone, " + loss.Cost()
 	}
-	if len(c.members.Registry().Layout().AllWritable()) > 0 {
+	if len(c.Node.Members.Registry().Layout().AllWritable()) > 0 {
 		text = strings.TrimSuffix(text, ".") + ". Hints that only its disk holds are lost: writes to always-writable keyspaces that it took without a leader"
 	}
-	if c.members.Registry().Authorities().Current != nil {
+	if c.Node.Members.Registry().Authorities().Current != nil {
 		text = strings.TrimSuffix(text, ".") + ". Its disk holds the key of the cluster's certificate authority: unless it is destroyed, run `quord ca rotate`"
 	}
 	return text
@@ -123,19 +137,19 @@ func (r *removal) outcome(m *registry.Member, loss *survey.Loss) string {
 // RemovalOf returns the member with the given identifier prefix and the command that removes it, or the reason why it
 // cannot be removed. A connected member is not dead and can leave by itself. With replace, this node takes the place of
 // the dead one.
-func (c *Core) RemovalOf(prefix string, replace bool) (registry.Member, registry.Command, error) {
+func (c *Remedies) RemovalOf(prefix string, replace bool) (registry.Member, registry.Command, error) {
 	var cmd registry.Command
-	if c.members.Registry() == nil {
-		return registry.Member{}, cmd, errNoRing
+	if c.Node.Members.Registry() == nil {
+		return registry.Member{}, cmd, serving.ErrNoRing
 	}
-	m, err := c.members.Registry().Find(prefix)
+	m, err := c.Node.Members.Registry().Find(prefix)
 	if err != nil {
 		return m, cmd, err
 	}
-	if !c.members.Live(m.ID) && len(c.advice.MissingVoters(System)) > 0 {
-		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.advice.Majority())
+	if !c.Node.Members.Live(m.ID) && len(c.MissingVoters(serving.System)) > 0 {
+		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.Majority())
 	}
-	if m.ID == c.self || c.members.Live(m.ID) {
+	if m.ID == c.Node.Self || c.Node.Members.Live(m.ID) {
 		return m, cmd, fmt.Errorf("node %s answers: it is not dead; `quord leave --addr %s` lets it hand over its replicas and leave", m.ID, m.Addresses.RESP)
 	}
 	if m.State != registry.Down {
@@ -143,9 +157,9 @@ func (c *Core) RemovalOf(prefix string, replace bool) (registry.Member, registry
 	}
 	cmd.Remove = &registry.Remove{ID: m.ID}
 	if replace {
-		cmd = registry.Command{Replace: &registry.Replace{Dead: m.ID, By: c.self}}
+		cmd = registry.Command{Replace: &registry.Replace{Dead: m.ID, By: c.Node.Self}}
 	}
-	if err := c.members.Registry().Clone().Apply(cmd, c.now.Wall).Err(); err != nil {
+	if err := c.Node.Members.Registry().Clone().Apply(cmd, c.Node.Clock.Wall).Err(); err != nil {
 		if replace {
 			err = fmt.Errorf("%w (start a new node with `quord serve --join ...`, then `quord replace %s --addr` and its address)", err, m.ID.Short())
 		}

@@ -1,4 +1,4 @@
-package core
+package layouts
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 // An always-writable keyspace goes through three phases, each with a version of the layout:
@@ -37,26 +38,26 @@ const (
 	removeStampsAgain = 100 * time.Millisecond
 )
 
-func (w *writableKeyspaces) tick(c *Core) {
-	l := c.members.Registry().Layout()
+func (c *Changes) tickWritable() {
+	w, l := &c.writable, c.node.Members.Registry().Layout()
 	if l == nil {
 		return
 	}
 	if w.version != l.Version {
-		w.version, w.revision = l.Version, c.members.Registry().Revision()
+		w.version, w.revision = l.Version, c.node.Members.Registry().Revision()
 	}
-	if c.now.Mono >= w.removeAt {
-		w.removeStamps(c)
+	if c.node.Now >= w.removeAt {
+		w.removeStamps(c.node)
 	}
-	if g := c.system.group; len(l.Writable) == 0 || l.Changing || g == nil || !g.Serving() || c.now.Mono < w.settleAt {
+	if len(l.Writable) == 0 || l.Changing || !c.node.LeadsSystem() || c.node.Now < w.settleAt {
 		return
 	}
-	w.settleAt = c.now.Mono + settleWritableEvery
+	w.settleAt = c.node.Now + settleWritableEvery
 	has := func(p slot.Phase) bool {
 		return slices.ContainsFunc(l.Writable, func(k slot.Writable) bool { return k.Phase == p })
 	}
 	settle := func(p slot.Phase, busy *bool) {
-		c.Change(registry.Command{SettleWritable: &registry.SettleWritable{Version: l.Version, Phase: p}}, func(error) { *busy = false })
+		c.node.Change(registry.Command{SettleWritable: &registry.SettleWritable{Version: l.Version, Phase: p}}, func(error) { *busy = false })
 	}
 	if !w.opening && has(slot.Starting) {
 		w.opening = true
@@ -67,16 +68,16 @@ func (w *writableKeyspaces) tick(c *Core) {
 			}
 		})
 	}
-	if !w.closing && has(slot.Draining) && holdNoHints(c, w.revision) {
+	if !w.closing && has(slot.Draining) && c.holdNoHints(w.revision) {
 		w.closing = true
 		settle(slot.Draining, &w.closing)
 	}
 }
 
 // holdNoHints reports whether each member has said that it holds no hints, while it knew a revision of the registry.
-func holdNoHints(c *Core, revision uint64) bool {
-	for _, m := range c.members.Registry().Members() {
-		if s := c.statusOf(m.ID); s.Revision < revision || s.Hints.Own+s.Hints.Copies > 0 {
+func (c *Changes) holdNoHints(revision uint64) bool {
+	for _, m := range c.node.Members.Registry().Members() {
+		if s := c.status(m.ID); s.Revision < revision || s.Hints.Own+s.Hints.Copies > 0 {
 			return false
 		}
 	}
@@ -84,25 +85,25 @@ func holdNoHints(c *Core, revision uint64) bool {
 }
 
 // removeStamps takes the next step of each removal of old stamps that is due in a tablet led here.
-func (w *writableKeyspaces) removeStamps(c *Core) {
-	w.removeAt = c.now.Mono + removeStampsEvery
-	for _, p := range c.tablets {
-		if p.group != nil && p.group.RemoveStamps(c.now.Mono) {
-			w.removeAt = c.now.Mono + removeStampsAgain
-			c.touch(p)
+func (w *writableKeyspaces) removeStamps(node *serving.Host) {
+	w.removeAt = node.Now + removeStampsEvery
+	for t := range node.Slots().Tablets() {
+		if g := node.Replica(t); g != nil && g.RemoveStamps(node.Now) {
+			w.removeAt = node.Now + removeStampsAgain
+			node.Touch(t)
 		}
 	}
 }
 
-// explainWritable adds warnings about rejected hints, and about keyspaces that have not reached the end of a change. It names no
+// ExplainWritable adds warnings about rejected hints, and about keyspaces that have not reached the end of a change. It names no
 // prefix, because all users get the same warnings.
-func explainWritable(out *admin.Status, l *slot.Layout) {
+func ExplainWritable(out *admin.Status, l *slot.Layout) {
 	if out.RejectedHints > 0 {
-		out.Warnings = append(out.Warnings, plural(int(out.RejectedHints), "hint was", "hints were")+
+		out.Warnings = append(out.Warnings, serving.Plural(int(out.RejectedHints), "hint was", "hints were")+
 			" acknowledged, and could not be merged: see `quord hints list`, then `export` or `drop` them")
 	}
 	if out.LostHints > 0 {
-		out.Warnings = append(out.Warnings, plural(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
+		out.Warnings = append(out.Warnings, serving.Plural(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
 			" lost, because a tablet had no room for more")
 	}
 	inPhase := map[slot.Phase]int{}
@@ -110,11 +111,11 @@ func explainWritable(out *admin.Status, l *slot.Layout) {
 		inPhase[w.Phase]++
 	}
 	if n := inPhase[slot.Starting]; n > 0 {
-		out.Warnings = append(out.Warnings, plural(n, "keyspace is", "keyspaces are")+
+		out.Warnings = append(out.Warnings, serving.Plural(n, "keyspace is", "keyspaces are")+
 			" not always writable yet, because some tablets have not confirmed the setting: see `quord keyspace list`")
 	}
 	if n := inPhase[slot.Draining]; n > 0 {
-		out.Warnings = append(out.Warnings, plural(n, "keyspace takes", "keyspaces take")+
+		out.Warnings = append(out.Warnings, serving.Plural(n, "keyspace takes", "keyspaces take")+
 			" no new hints, and not every member has reported yet that it holds none: see `quord keyspace list`")
 	}
 }

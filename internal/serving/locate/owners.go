@@ -1,4 +1,4 @@
-package core
+package locate
 
 import (
 	"slices"
@@ -21,24 +21,24 @@ type SlotOwner struct {
 // replica, this node is the owner. A wrong owner costs time only, because every node serves every key.
 //
 // follows has the other nodes of this kind that the placement gives a tablet, each with the owner of its first one.
-func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.NodeID) {
-	reg := c.members.Registry()
+func (c *Locator) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.NodeID) {
+	reg := c.node.Members.Registry()
 	if reg == nil {
 		return nil, nil
 	}
-	c.updatePlacement()
+	placed := c.node.Placement()
 	follows = map[ident.NodeID]ident.NodeID{}
-	for _, p := range c.tablets {
-		leader, _ := c.router.Leader(p.id)
+	for t := range c.node.Slots().Tablets() {
+		leader, _ := c.node.Router.Leader(t)
 		candidates := []ident.NodeID{leader}
-		if c.balance.placement != nil {
-			candidates = c.balance.placement.AppendTargets(candidates, p.id)
+		if placed != nil {
+			candidates = placed.AppendTargets(candidates, t)
 		}
 		candidates = slices.DeleteFunc(candidates, func(id ident.NodeID) bool {
 			m, known := reg.Member(id)
-			return !known || m.Addresses.Cluster == "" || stateOf(c.members, &m) != registry.Up.String()
+			return !known || m.Addresses.Cluster == "" || m.State != registry.Up || !c.node.Live(id)
 		})
-		owner := c.self
+		owner := c.node.Self
 		if len(candidates) > 0 {
 			owner = candidates[0]
 		}
@@ -47,7 +47,7 @@ func (c *Core) SlotOwners() (owners []SlotOwner, follows map[ident.NodeID]ident.
 				follows[id] = owner
 			}
 		}
-		slots := c.Slots().Range(p.id)
+		slots := c.node.Slots().Range(t)
 		if n := len(owners); n > 0 && owners[n-1].Node == owner && owners[n-1].Leads == (owner == leader) {
 			owners[n-1].Slots.End = slots.End
 			continue
