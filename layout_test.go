@@ -98,7 +98,7 @@ var layout = map[string]struct {
 	"internal/redis/types/bf":        {pure, "bloom codec collection eval format parts rdb record resp"},
 	"internal/redis/command":         {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset"},
 	"internal/redis/command/memview": {pure, "collection command eval format record script slot"},
-	"internal/redis/command/manual":  {pure, "command eval format"},
+	"internal/redis/command/manual":  {pure, "command eval"},
 	"internal/redis/command/gen":     {pure, "hyperloglog rdb resp"},
 	"internal/redis/hint":            {pure, "codec command eval ident record request resp slot"},
 	"internal/redis/request":         {pure, "command eval"},

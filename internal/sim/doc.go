@@ -14,6 +14,21 @@
 // order matters. Each link, machine, client and fault has its own generator, so one more message on a link changes
 // nothing elsewhere.
 //
+// The checkers demand:
+//   - after every turn: one cluster; one leader in a term; no lease beside a later leader; one descriptor for an epoch; the same
+//     entry at one index of every log; no two replicas of a node with a common slot; no version given twice; no replica that
+//     differs
+//   - when a pipeline ends: each reply is the expected one; no error asks for a retry beside an applied write
+//   - when a process ends: the first failure in five seconds leaves the ring whole
+//   - periodically: Zave's invariant, while her operating assumption holds; the bounds of queues, caches and logs
+//   - at the end: within --replace-after and 100 s, all nodes are in one ring, all tablets in their places, and all requests
+//     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
+//   - with --transactions: the history across tablets is strictly serializable
+//   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
+//     cluster
+//   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
+//     stands against those that are 3 s older
+//
 // The parts, a file each:
 //   - world and event_queue: the events, in order of time; chance: the random generators
 //   - machine, disk: a computer with clocks, a disk and power

@@ -290,10 +290,19 @@ func setInt(into *int, v string, lo, hi int) error {
 func setDuration(into *time.Duration, v string, lo, hi time.Duration) error {
 	d, err := duration.Parse(v)
 	if err != nil || d < lo || d > hi {
-		return fmt.Errorf("want a duration from %s to %s, with a unit: ms, s, m, h or d", lo, hi)
+		return fmt.Errorf("want a duration from %s to %s, with a unit: ms, s, m, h or d", shortDuration(lo), shortDuration(hi))
 	}
 	*into = d
 	return nil
+}
+
+// shortDuration returns a duration as a user writes it: 30d instead of 720h0m0s.
+func shortDuration(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d > 0 && d%day == 0 {
+		return fmt.Sprint(int64(d/day), "d")
+	}
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }
 
 // setSize parses a size; hi = 0 means no upper limit.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -15,10 +14,10 @@ const introduction = `# Commands
 
 Quord follows the commands, options and error texts of Redis 7.2, and has what Redis 8.8 and Valkey 9.1 have added for the same types.
 This page is generated from the command table; COMMAND DOCS and
-COMMAND INFO return the same at run time, for tools.
+COMMAND INFO return the same at run time, for tools. A cluster that was upgraded lacks [some of them](upgrading.md#what-each-format-changes) until its format is raised.
 
 Commands, transactions and scripts are atomic on any keys. They are faster if the keys lie in one tablet; otherwise they need the
-[coordinator](consistency.md#across-tablets), and format 2. Keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `,
+[coordinator](consistency.md#across-tablets). Keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `,
 always lie together. So do all keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `.
 
 [limits.md](limits.md#commands) has the bounds of commands, for example of COPY and LREM on millions of elements.
@@ -84,9 +83,6 @@ func writeRow(b *strings.Builder, s *eval.Spec) {
 	notes := differences[s.FullName()]
 	if s.ReplacedBy != "" {
 		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
-	}
-	if s.Format > format.Oldest && s.Eval != nil {
-		notes = strings.TrimSpace(fmt.Sprintf("Needs format %d. %s", s.Format, notes))
 	}
 	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
 	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, s.Summary, strings.TrimSuffix(s.Complexity, "."), notes)
