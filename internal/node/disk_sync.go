@@ -33,9 +33,12 @@ type syncer struct {
 	task, worker *loop.Task
 	times        syncTimes
 	state        atomic.Uint32
-	number       waitNumber // of the syncs
+	number       waitNumber  // of the syncs
+	queue        *loop.Disk  // belongs to the syncer; nil until a sync needs it
+	noQueue      atomic.Bool // the system has refused one
 	// These belong to the syncer in the state syncWanted, and otherwise to the worker.
-	pending kv.Pending // nil between two syncs
+	pending kv.Pending          // nil between two syncs
+	queued  kv.QueueablePending // pending, if it goes through the queue
 	err     error
 	took    time.Duration
 }
@@ -47,6 +50,7 @@ func (s *syncer) start(l *loop.Loop, worker *loop.Task) {
 }
 
 func (s *syncer) run() {
+	defer func() { s.queue.Close() }()
 	for state := s.state.Load(); state != syncClosed; state = s.state.Load() {
 		if state != syncWanted {
 			s.task.Park()
@@ -54,7 +58,7 @@ func (s *syncer) run() {
 		}
 		begun := elapsed()
 		s.number.Add(1)
-		s.err = s.pending.Wait()
+		s.err = s.wait()
 		s.number.Add(1)
 		s.took = elapsed() - begun
 		s.times.add(s.took)
@@ -62,6 +66,23 @@ func (s *syncer) run() {
 			s.worker.WakeSoon()
 		}
 	}
+}
+
+// wait returns at the end of the current sync.
+func (s *syncer) wait() error {
+	p := s.queued
+	if s.queued = nil; p == nil {
+		return s.pending.Wait()
+	}
+	if s.queue == nil {
+		s.queue = s.task.NewDisk()
+	}
+	if s.queue == nil {
+		s.noQueue.Store(true)
+		s.task.Leave()
+		return p.Wait()
+	}
+	return p.WaitThrough(s.queue)
 }
 
 // begin begins the sync of pending, unless it has begun.
@@ -101,11 +122,24 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	return nil
 }
 
-// syncBeside begins the sync on another thread, unless it has begun.
+// syncBeside begins the sync in the kernel's queue or on another thread, unless it has begun.
 func (w *worker) syncBeside() {
-	w.sync.task.SlowOnce()
+	if w.sync.state.Load() != syncIdle {
+		return
+	}
+	if p, ok := w.sync.pending.(kv.QueueablePending); ok && w.queues() && p.Queueable() {
+		w.sync.queued = p
+	} else {
+		w.sync.task.SlowOnce()
+	}
 	w.sync.begin()
 	w.task.Flush()
+}
+
+// queues reports whether a sync beside the loop goes through the kernel's queue. That saves the wake-up of a thread, which counts only for
+// short syncs. A node without others needs a thread's exact times, because it gains more by bringing quick syncs back to the loop.
+func (w *worker) queues() bool {
+	return w.loop != nil && len(w.members) > 0 && w.commits.syncTime < overlapSync && !w.sync.noQueue.Load()
 }
 
 const (

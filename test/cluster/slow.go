@@ -12,7 +12,7 @@ func WithSlowSyncs(delay time.Duration, command ...string) []string {
 	if delay == 0 {
 		return command
 	}
-	const syncs = "fsync,fdatasync"
+	const syncs = "fsync,fdatasync,io_submit" // a node submits only writes that include their sync
 	return append([]string{
 		"strace", "--daemonize", "--follow-forks", "--seccomp-bpf", "--output", os.DevNull,
 		"-e", "trace=" + syncs, "-e", "signal=none", "-e", fmt.Sprintf("inject=%s:delay_exit=%d", syncs, delay.Microseconds()),

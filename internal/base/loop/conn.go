@@ -51,16 +51,24 @@ func (l *Loop) Adopt(conn net.Conn) net.Conn {
 		l.dropUser()
 		return conn
 	}
+	if l.watchConn(c) != nil {
+		return conn // it still works
+	}
+	_ = conn.Close() // c keeps the socket open
+	return c
+}
+
+// watchConn makes the loop poll c, or closes c.
+func (l *Loop) watchConn(c *Conn) error {
 	l.mu.Lock()
 	l.conns = append(l.conns, make([]*Conn, max(c.fd+1-len(l.conns), 0))...)
 	l.conns[c.fd] = c
 	l.mu.Unlock()
-	if l.poller.add(c.fd) != nil {
-		_ = c.Close() // conn still works
-		return conn
+	err := l.poller.add(c.fd)
+	if err != nil {
+		_ = c.Close()
 	}
-	_ = conn.Close() // c keeps the socket open
-	return c
+	return err
 }
 
 // Of returns the loop that has adopted a connection, or nil.

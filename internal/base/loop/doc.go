@@ -10,6 +10,8 @@
 // worker the last time does not wait for the steps of all other clients. If the steps of many clients take long and a processor is idle,
 // it takes some of them.
 //
+// A task can wait for the disk in the same way (Disk).
+//
 // # Nothing blocks the loop
 //
 // A task may block or compute like any goroutine. If it keeps the loop for longer than Patience, a new goroutine takes over the loop, and

@@ -181,6 +181,23 @@ func (w *Write) Empty() bool { return len(w.Log) == 0 && len(w.State) == 0 }
 // fsync must not be retried.
 type Pending interface{ Wait() error }
 
+// QueueablePending is a Pending whose sync need not keep a thread.
+type QueueablePending interface {
+	Pending
+	// Queueable reports whether the store's files can use a Queue.
+	Queueable() bool
+	// WaitThrough replaces Wait. It uses q if that makes all earlier Writes durable, too.
+	WaitThrough(q Queue) error
+}
+
+// Queue passes writes to the kernel, and lets the caller's thread do other work meanwhile.
+type Queue interface {
+	// WriteDurably returns when b is on disk. Other writes to the file need not be. After errors.ErrUnsupported, nothing is written.
+	WriteDurably(fd uintptr, b []byte, offset int64) error
+	// Leave is called before a wait that keeps the thread.
+	Leave()
+}
+
 // Store is the disk of one node.
 type Store interface {
 	Salvager

@@ -111,9 +111,15 @@ type pending struct {
 
 // Wait implements kv.Pending. It returns an error if the store has failed, even if the sync of this Write succeeded. It
 // also fails if the directory was removed, because then the synced file is lost when the process ends.
-func (p *pending) Wait() error {
+func (p *pending) Wait() error { return p.WaitThrough(nil) }
+
+// Queueable implements kv.QueueablePending.
+func (p *pending) Queueable() bool { return p.store.journal.Queueable() }
+
+// WaitThrough implements kv.QueueablePending. q may be nil.
+func (p *pending) WaitThrough(q kv.Queue) error {
 	s := p.store
-	if err := s.journal.Sync(p.number); err != nil {
+	if err := s.journal.SyncThrough(q, p.number); err != nil {
 		return s.fail("sync", err)
 	}
 	if s.Err() == nil && s.removed() {

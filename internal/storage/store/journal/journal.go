@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Config configures a journal.
@@ -32,6 +34,8 @@ type Journal struct {
 	// spilling is set if the buffer exceeds spillBytes. needsFile is set if a new file will soon be needed and none is
 	// prepared.
 	spilling, needsFile atomic.Bool
+	// queueable is set if the current file can bypass the page cache.
+	queueable atomic.Bool
 	// liveBytes and total are the fields of Stats. They need no lock, because a sync that hangs holds fileMu.
 	liveBytes, total atomic.Uint64
 
@@ -98,26 +102,43 @@ func (j *Journal) Durable() uint64 { return j.durable.Load() }
 func (j *Journal) Torn() bool { return j.torn }
 
 // Sync returns when all records up to number are durable.
-func (j *Journal) Sync(number uint64) error {
+func (j *Journal) Sync(number uint64) error { return j.SyncThrough(nil, number) }
+
+// Queueable reports whether SyncThrough can use a queue for most syncs.
+func (j *Journal) Queueable() bool { return j.queueable.Load() }
+
+// SyncThrough is like Sync, but passes its write to q if that is all that the sync needs. q may be nil.
+func (j *Journal) SyncThrough(q kv.Queue, number uint64) error {
 	if j.durable.Load() >= number {
 		return nil
 	}
-	j.fileMu.Lock()
+	if !j.fileMu.TryLock() {
+		leave(q)
+		j.fileMu.Lock()
+	}
 	defer j.fileMu.Unlock()
 	if j.durable.Load() >= number { // another goroutine has synced it
 		return nil
 	}
-	last, err := j.write(true)
+	last, err := j.write(true, q)
 	if err != nil {
 		return err
 	}
-	if j.file != nil { // nil if nothing was written since Open
+	if j.file != nil && j.file.unsynced { // nil if nothing was written since Open
+		leave(q)
 		if err := j.file.SyncData(); err != nil {
 			return j.fail("sync", err)
 		}
 	}
 	j.durable.Store(last)
 	return nil
+}
+
+// leave tells a queue that the caller is about to wait on its thread.
+func leave(q kv.Queue) {
+	if q != nil {
+		q.Leave()
+	}
 }
 
 // Spill writes the buffer to the file, without a sync, if it exceeds spillBytes. It does not wait for a sync that is
@@ -127,12 +148,13 @@ func (j *Journal) Spill() error {
 		return nil
 	}
 	defer j.fileMu.Unlock()
-	_, err := j.write(false)
+	_, err := j.write(false, nil)
 	return err
 }
 
-// write writes the buffer to the file. It returns the number of the last written record. forSync says whether a sync follows.
-func (j *Journal) write(forSync bool) (last uint64, err error) {
+// write writes the buffer to the file. It returns the number of the last written record. forSync says whether a sync follows,
+// which may use q.
+func (j *Journal) write(forSync bool, q kv.Queue) (last uint64, err error) {
 	if j.err != nil {
 		return 0, j.err
 	}
@@ -142,13 +164,14 @@ func (j *Journal) write(forSync bool) (last uint64, err error) {
 	j.spilling.Store(false)
 	j.bufMu.Unlock()
 	if len(b) > 0 {
-		if err := j.ensureSpace(numberOf(b)); err != nil {
+		if err := j.ensureSpace(numberOf(b), q); err != nil {
 			return 0, err
 		}
 		seal(b, j.seed, j.durable.Load())
 		if forSync && len(b) <= maxSectorWrite {
-			err = j.file.appendSectors(b, &j.memory)
+			err = j.file.appendSectors(b, &j.memory, q)
 		} else {
+			leave(q)
 			err = j.file.appendCached(b)
 		}
 		if err != nil {
@@ -168,10 +191,11 @@ func (j *Journal) write(forSync bool) (last uint64, err error) {
 }
 
 // ensureSpace makes sure that the current file has room, or starts a new one with first as its first record.
-func (j *Journal) ensureSpace(first uint64) error {
+func (j *Journal) ensureSpace(first uint64, q kv.Queue) error {
 	if j.file != nil && j.file.end < j.cfg.FileBytes {
 		return nil
 	}
+	leave(q)
 	if j.file != nil {
 		// Sync the old file first, because some of its records may not be durable. The next file must not survive a
 		// crash without them.
@@ -211,6 +235,7 @@ func (j *Journal) begin(first uint64) error {
 		return j.fail("stat", errors.Join(err, f.Close()))
 	}
 	j.file, j.seed = newWriter(f, info.Size(), j.cfg.FileBytes), seed(number, j.cfg.Secret)
+	j.queueable.Store(j.file.canBypass)
 	if err := j.file.appendCached(encodeHeader(number, first)); err != nil {
 		return j.fail("write", err)
 	}

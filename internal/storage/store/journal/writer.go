@@ -1,9 +1,13 @@
 package journal
 
 import (
+	"errors"
+	"io"
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // writer appends to the current file.
@@ -18,6 +22,7 @@ type writer struct {
 	tail   []byte // the bytes of the sector in which the last record ends, up to there
 
 	canBypass, bypasses bool // the page cache
+	unsynced            bool // something was written that may not be on disk
 }
 
 const (
@@ -33,6 +38,19 @@ func newWriter(f vfs.File, length, limit int64) *writer {
 	return &writer{File: f, length: length, limit: limit, canBypass: canBypassCache(f.Fd())}
 }
 
+// WriteAt implements vfs.File.
+func (w *writer) WriteAt(b []byte, offset int64) (int, error) {
+	w.unsynced = true
+	return w.File.WriteAt(b, offset)
+}
+
+// SyncData implements vfs.File.
+func (w *writer) SyncData() error {
+	err := w.File.SyncData()
+	w.unsynced = err != nil
+	return err
+}
+
 // appendCached appends b through the page cache. It may wait while the kernel reads a page that b covers only in part.
 func (w *writer) appendCached(b []byte) error {
 	if err := w.bypass(false); err != nil {
@@ -45,9 +63,9 @@ func (w *writer) appendCached(b []byte) error {
 	return nil
 }
 
-// appendSectors appends b, which has at most maxSectorWrite bytes, and zeros up to the end of a sector. It may wait for the disk, but
-// it is no sync.
-func (w *writer) appendSectors(b []byte, memory *sectors) error {
+// appendSectors appends b, which has at most maxSectorWrite bytes, and zeros up to the end of a sector. It may wait for the disk. A sync
+// has to follow if unsynced is set afterwards. q may be nil.
+func (w *writer) appendSectors(b []byte, memory *sectors, q kv.Queue) error {
 	from, end := w.end-int64(len(w.tail)), w.end+int64(len(b))
 	to := (end + sectorBytes - 1) &^ (sectorBytes - 1)
 	if to > w.length && len(b) <= extendBytes/8 {
@@ -59,12 +77,27 @@ func (w *writer) appendSectors(b []byte, memory *sectors) error {
 	if err := w.bypass(w.canBypass); err != nil {
 		return err
 	}
-	if _, err := w.WriteAt(out, from); err != nil {
+	if err := w.writeSectors(out, from, q); err != nil {
 		return err
 	}
 	w.length = max(w.length, to)
 	w.advance(b)
 	return nil
+}
+
+// writeSectors uses q if the rest of the file is on disk, because a queue syncs only the bytes that it writes. A write that makes the file
+// longer would keep the thread there, too.
+func (w *writer) writeSectors(b []byte, offset int64, q kv.Queue) error {
+	if q != nil && !w.unsynced && offset+int64(len(b)) <= w.length {
+		// The file system may free space for a second try. That repeats every byte that is not known to be on disk.
+		err := q.WriteDurably(w.Fd(), b, offset)
+		if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, io.ErrShortWrite) && !vfs.IsNoSpaceError(err) {
+			return err
+		}
+	}
+	leave(q)
+	_, err := w.WriteAt(b, offset)
+	return err
 }
 
 // advance notes that b was appended.
