@@ -47,6 +47,9 @@ const (
 	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
 	coldAfter = 20 * time.Millisecond
 	warmUp    = 4
+	// yieldEvery is how long the driver runs until it calls Go's scheduler. After 10 ms, the scheduler's monitor thread would take its
+	// processor away, often during a wait, and then wake up every 20 us for a while.
+	yieldEvery = 8 * time.Millisecond
 )
 
 // Loop is one thread's tasks and sockets.
@@ -63,6 +66,8 @@ type Loop struct {
 	hot  bool // the latest wait was short
 	cold int  // number of waits until it can be hot
 	next Kind // of the round
+	// scheduled is when Go's scheduler last resumed the driver.
+	scheduled time.Time
 	// promptLeft is the number of rounds for which prompt clients are expected.
 	promptLeft int
 
@@ -129,7 +134,7 @@ func (l *Loop) dropUser() {
 // drive runs rounds until the loop ends, or another goroutine has taken over. A new driver goes on with the next kind, so that slow tasks
 // of one kind starve no other.
 func (l *Loop) drive() {
-	for l.poll() {
+	for l.scheduled = time.Now(); l.poll(); l.yield() {
 		for l.next < kinds {
 			if l.next++; !l.serve(l.next-1, l.due(l.next-1)) {
 				return
@@ -140,6 +145,14 @@ func (l *Loop) drive() {
 	l.setIdle(true)
 	l.stacks.close()
 	l.poller.close()
+}
+
+// yield calls Go's scheduler, if that is due.
+func (l *Loop) yield() {
+	if time.Since(l.scheduled) >= yieldEvery {
+		runtime.Gosched()
+		l.scheduled = time.Now()
+	}
 }
 
 // serve runs the steps of one kind in a round. It returns false if another goroutine has taken over.
@@ -218,7 +231,8 @@ func (l *Loop) poll() bool {
 		l.setIdle(true)
 		begun := time.Now()
 		events = l.poller.park()
-		l.waited(time.Since(begun))
+		l.scheduled = time.Now()
+		l.waited(l.scheduled.Sub(begun))
 		l.setIdle(false)
 	}
 	l.notify(events)

@@ -79,10 +79,8 @@ func (p *poller) poll() []event {
 }
 
 // wait is like poll, but blocks the thread until there is an event. early is false if the limit has ended the wait.
-//
-// Go's scheduler is not told, or its monitor thread would pass the processor on. The signal by which it stops a goroutine ends the wait.
 func (p *poller) wait(limit time.Duration) (events []event, early bool) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.epoll), uintptr(unsafe.Pointer(&p.ready[0])), uintptr(len(p.ready)),
+	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.epoll), uintptr(unsafe.Pointer(&p.ready[0])), uintptr(len(p.ready)),
 		uintptr(limit.Milliseconds()), 0, 0)
 	return p.decode(n, errno), n != 0
 }
