@@ -4,11 +4,14 @@ package node
 
 import (
 	"errors"
-	"strconv"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -17,6 +20,7 @@ import (
 type queueingStore struct {
 	kv.Store
 	writes atomic.Int64
+	before atomic.Pointer[func() error] // replaces a write if it returns an error
 }
 
 func (s *queueingStore) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
@@ -44,6 +48,11 @@ type countingQueue struct {
 }
 
 func (q countingQueue) WriteDurably(fd uintptr, b []byte, offset int64) error {
+	if before := q.store.before.Load(); before != nil {
+		if err := (*before)(); err != nil {
+			return err
+		}
+	}
 	err := q.Queue.WriteDurably(fd, b, offset)
 	if err == nil {
 		q.store.writes.Add(1)
@@ -51,25 +60,92 @@ func (q countingQueue) WriteDurably(fd uintptr, b []byte, offset int64) error {
 	return err
 }
 
-// In a cluster, syncs of a millisecond go through the kernel's queue. The node stops and starts as usual afterwards.
-func TestShortSyncsOfAClusterGoThroughTheQueue(t *testing.T) {
-	t.Parallel()
-	ms := []*machine{newMachine(t), newMachine(t)}
-	ms[0].start("--init")
-	ms[1].start("--join", ms[0].peer)
-	ms[0].healthy(2)
-	w, store := ms[0].node.worker, &queueingStore{Store: ms[0].node.store}
-	c, written := ms[0].client(), 0
-	eventually(t, "writes go through the queue", func() error {
+// queueing starts two nodes. write sends a write to the first, whose syncs seem to take a millisecond.
+func queueing(t *testing.T) (m *machine, store *queueingStore, write func()) {
+	t.Helper()
+	m, other := newMachine(t), newMachine(t)
+	m.start("--init", "--tablets", "1")
+	other.start("--join", m.peer)
+	m.healthy(2)
+	w, c := m.node.worker, m.client()
+	store = &queueingStore{Store: m.node.store}
+	return m, store, func() {
 		w.do(t.Context(), func(*core.Core) { w.store, w.commits.syncTime = store, time.Millisecond })
-		written++
-		if c.must(":"+strconv.Itoa(written), "INCR", "n"); store.writes.Load() < 3 {
+		_, _ = c.do("SET", "k", "v") // the tests look at the node
+	}
+}
+
+// In a cluster, syncs of a millisecond go through the kernel's queue. One that hangs there is noticed, and the node goes on after it.
+func TestASyncHangsInTheQueue(t *testing.T) {
+	t.Parallel()
+	m, store, write := queueing(t)
+	eventually(t, "writes go through the queue", func() error {
+		if write(); store.writes.Load() < 3 {
 			return errors.New("too few have")
 		}
 		return nil
 	})
-	ms[0].stop()
-	ms[0].start()
-	ms[0].healthy(2)
-	ms[0].client().must(strconv.Itoa(written), "GET", "n")
+	resumed, hangs := make(chan struct{}), atomic.Bool{}
+	resume, hang := sync.OnceFunc(func() { close(resumed) }), func() error { hangs.Store(true); <-resumed; return nil }
+	t.Cleanup(resume)
+	store.before.Store(&hang)
+	eventually(t, "a write hangs", func() error {
+		if write(); !hangs.Load() {
+			return errors.New("it has used a thread")
+		}
+		return nil
+	})
+	m.unready("the disk of this node hangs")
+	resume()
+	m.healthy(2)
+	m.stop()
+	m.start()
+	m.client().must("v", "GET", "k")
+}
+
+// A write that fails in the queue ends the node.
+func TestASyncFailsInTheQueue(t *testing.T) {
+	t.Parallel()
+	m, store, write := queueing(t)
+	var failed atomic.Bool
+	fail := func() error { failed.Store(true); return syscall.EIO }
+	store.before.Store(&fail)
+	eventually(t, "a write fails", func() error {
+		if write(); !failed.Load() {
+			return errors.New("it has used a thread")
+		}
+		return nil
+	})
+	if err := m.node.Wait(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the node ends with %v", err)
+	}
+	_ = m.node.Close(t.Context()) // it reports the same error
+	m.node = nil
+}
+
+// Only short syncs of a cluster use the queue, but for those that tell how long the disk takes. If the system refuses it, none does.
+func TestWhichSyncsUseTheQueue(t *testing.T) {
+	w := worker{commits: groupCommit{syncTime: time.Millisecond}}
+	expect := func(what string, want int) {
+		t.Helper()
+		queued := 0
+		for range timeEvery {
+			if w.queues() {
+				queued++
+			}
+		}
+		if queued != want {
+			t.Errorf("%s: %d syncs use the queue, want %d", what, queued, want)
+		}
+	}
+	expect("one node", 0)
+	w.members = map[ident.NodeID]bool{{2}: true}
+	expect("a cluster", timeEvery-1)
+	w.commits.syncTime = overlapSync
+	expect("a slow disk", 0)
+	w.commits.syncTime, w.sync.queue.task = time.Millisecond, (*loop.Loop)(nil).NewTask(loop.Writer)
+	if err := w.sync.queue.WriteDurably(0, []byte("x"), 0); !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("a write without a queue gets %v", err)
+	}
+	expect("after a refusal", 0)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // quickSync is the time of syncs below which they run on the worker's loop, which saves two changes of threads. Slower ones run
-// beside it, so that reads and messages go on. So does a quick one that turns out to be slow (loop.Patience).
+// beside it, on a thread or in the kernel's queue, so that reads and messages go on. So does a quick one that turns out to be slow (loop.Patience).
 const quickSync = 300 * time.Microsecond
 
 // syncsBeside reports whether the next sync runs beside the loop from its beginning. On a quick disk, a sync that makes the journal's file
@@ -33,12 +33,11 @@ type syncer struct {
 	task, worker *loop.Task
 	times        syncTimes
 	state        atomic.Uint32
-	number       waitNumber  // of the syncs
-	queue        *loop.Disk  // belongs to the syncer; nil until a sync needs it
-	noQueue      atomic.Bool // the system has refused one
+	number       waitNumber // of the syncs
 	// These belong to the syncer in the state syncWanted, and otherwise to the worker.
 	pending kv.Pending          // nil between two syncs
 	queued  kv.QueueablePending // pending, if it goes through the queue
+	queue   syncQueue
 	err     error
 	took    time.Duration
 }
@@ -46,11 +45,12 @@ type syncer struct {
 // start starts the task, which runs until close.
 func (s *syncer) start(l *loop.Loop, worker *loop.Task) {
 	s.task, s.worker = l.NewTask(loop.Writer), worker
+	s.queue.task = s.task
 	s.task.Start(s.run)
 }
 
 func (s *syncer) run() {
-	defer func() { s.queue.Close() }()
+	defer func() { s.queue.disk.Close() }()
 	for state := s.state.Load(); state != syncClosed; state = s.state.Load() {
 		if state != syncWanted {
 			s.task.Park()
@@ -58,7 +58,11 @@ func (s *syncer) run() {
 		}
 		begun := elapsed()
 		s.number.Add(1)
-		s.err = s.wait()
+		if s.queued != nil {
+			s.err = s.queued.WaitThrough(&s.queue)
+		} else {
+			s.err = s.pending.Wait()
+		}
 		s.number.Add(1)
 		s.took = elapsed() - begun
 		s.times.add(s.took)
@@ -66,23 +70,6 @@ func (s *syncer) run() {
 			s.worker.WakeSoon()
 		}
 	}
-}
-
-// wait returns at the end of the current sync.
-func (s *syncer) wait() error {
-	p := s.queued
-	if s.queued = nil; p == nil {
-		return s.pending.Wait()
-	}
-	if s.queue == nil {
-		s.queue = s.task.NewDisk()
-	}
-	if s.queue == nil {
-		s.noQueue.Store(true)
-		s.task.Leave()
-		return p.Wait()
-	}
-	return p.WaitThrough(s.queue)
 }
 
 // begin begins the sync of pending, unless it has begun.
@@ -127,19 +114,13 @@ func (w *worker) syncBeside() {
 	if w.sync.state.Load() != syncIdle {
 		return
 	}
-	if p, ok := w.sync.pending.(kv.QueueablePending); ok && w.queues() && p.Queueable() {
+	if p, ok := w.sync.pending.(kv.QueueablePending); ok && w.loop != nil && p.Queueable() && w.queues() {
 		w.sync.queued = p
 	} else {
 		w.sync.task.SlowOnce()
 	}
 	w.sync.begin()
 	w.task.Flush()
-}
-
-// queues reports whether a sync beside the loop goes through the kernel's queue. That saves the wake-up of a thread, which counts only for
-// short syncs. A node without others needs a thread's exact times, because it gains more by bringing quick syncs back to the loop.
-func (w *worker) queues() bool {
-	return w.loop != nil && len(w.members) > 0 && w.commits.syncTime < overlapSync && !w.sync.noQueue.Load()
 }
 
 const (
@@ -193,8 +174,12 @@ func (w *worker) syncEnded(now, idle time.Duration) error {
 	if w.holdsWrites() {
 		w.inbox.holdWrites(&w.commits)
 	}
-	w.commits.ended(now, w.sync.took, idle, w.core.Syncs().Needed())
-	w.sync.pending = nil
+	took := w.sync.took
+	if w.sync.queued != nil {
+		took = w.commits.syncTime // see timeEvery
+	}
+	w.commits.ended(now, took, idle, w.core.Syncs().Needed())
+	w.sync.pending, w.sync.queued = nil, nil
 	return w.sync.err
 }
 

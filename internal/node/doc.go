@@ -39,8 +39,9 @@
 // # Lock order
 //
 // A goroutine holds no lock during a callback, or a wait for the network or the disk. The exceptions are the store's
-// applyMu, which orders the writes, and topologyCache.mu, so that one session asks the node for all. The comments of
-// server, store, peer and loop give the order of their locks. All other locks are leaves, except these:
+// applyMu, which orders the writes, the journal's fileMu, with which the syncer parks until its loop wakes it, and topologyCache.mu, so
+// that one session asks the node for all. The comments of server, store, peer and loop give the order of their locks.
+// All other locks are leaves, except these:
 //
 //   - publisher.mu is held while taking the locks of the transport's Send, so that frames keep their order.
 //   - Seats.mu in input is held while taking Loop.mu.

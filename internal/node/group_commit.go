@@ -15,8 +15,9 @@ import (
 // pause in vain, the worker pauses less often.
 //
 // In a cluster, a node does not know whom to expect. Clients return through other nodes, and the entries of a transaction come from several
-// leaders at almost the same time. Each one that just misses a sync waits for two. So if a write has lately come just after a sync was due, the
-// node begins its syncs a moment later. It runs turns meanwhile, so the pauses of a leader and of its followers pass at the same time.
+// leaders at almost the same time. Each one that just misses a sync waits for two. So if syncs are slow (overlapSync), and a write has lately
+// come just after one was due, the node begins its syncs a moment later. It runs turns meanwhile, so the pauses of a leader and of its
+// followers pass at the same time.
 
 // groupCommit holds the writes for the next sync.
 type groupCommit struct {
@@ -73,7 +74,7 @@ func (g *groupCommit) alternates() bool {
 }
 
 const (
-	// minSyncTime is how long syncs have to take so that a node without others pauses or alternates.
+	// minSyncTime is how long syncs have to take so that a node without others pauses or alternates, and so that none runs on the loop.
 	minSyncTime = 500 * time.Microsecond
 	// overlapSync is how long syncs have to take so that a node of a cluster runs turns during them, and delays them. During shorter ones, the
 	// smaller turns and their messages cost more time than they save.

@@ -54,6 +54,6 @@ func (s *syncTimes) metrics(e httpd.Emitter) {
 	s.mu.Lock()
 	counts, sum := s.counts, s.sum
 	s.mu.Unlock()
-	e.Histogram("quord_fsync_seconds", "Time to write a batch to the journal and sync it.",
+	e.Histogram("quord_fsync_seconds", "Time to write a batch to the journal and sync it, until the node notices the end.",
 		httpd.Histogram{Bounds: syncBounds[:], Counts: counts[:], Sum: sum.Seconds()})
 }

@@ -12,9 +12,10 @@ func WithSlowSyncs(delay time.Duration, command ...string) []string {
 	if delay == 0 {
 		return command
 	}
-	const syncs = "fsync,fdatasync,io_submit" // a node submits only writes that include their sync
+	const syncs = "fsync,fdatasync"
 	return append([]string{
 		"strace", "--daemonize", "--follow-forks", "--seccomp-bpf", "--output", os.DevNull,
-		"-e", "trace=" + syncs, "-e", "signal=none", "-e", fmt.Sprintf("inject=%s:delay_exit=%d", syncs, delay.Microseconds()),
+		"-e", "trace=io_setup," + syncs, "-e", "signal=none", "-e", fmt.Sprintf("inject=%s:delay_exit=%d", syncs, delay.Microseconds()),
+		"-e", "inject=io_setup:error=ENOSYS", // strace cannot delay a sync in the kernel's queue, so the command gets none
 	}, command...)
 }

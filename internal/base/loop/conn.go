@@ -145,7 +145,7 @@ func (c *Conn) failure(s *side) error {
 	return nil
 }
 
-// await waits until a side is ready, and takes that mark. t is the calling task, or nil. side.use is held.
+// await waits until a side is ready, and takes that mark. t is the calling task, or nil. One caller waits at a time.
 func (c *Conn) await(s *side, t *Task) error {
 	for {
 		if err := c.failure(s); err != nil {

@@ -72,14 +72,11 @@ func (t *Task) NewDisk() *Disk {
 // Close releases the Disk, which may be nil. No write may be under way.
 func (d *Disk) Close() {
 	if d != nil {
-		d.Leave() // the kernel takes milliseconds
+		d.task.Leave() // the kernel takes milliseconds
 		_, _, _ = unix.Syscall(unix.SYS_IO_DESTROY, d.context, 0, 0)
 		_ = d.ended.Close()
 	}
 }
-
-// Leave is Task.Leave.
-func (d *Disk) Leave() { d.task.Leave() }
 
 // WriteDurably writes b, which must not be empty, and parks the task until these bytes are on disk. Other writes to the file need not be.
 // If the kernel does not accept the request, the error is errors.ErrUnsupported, and nothing is written.
@@ -99,7 +96,7 @@ func (d *Disk) WriteDurably(fd uintptr, b []byte, offset int64) error {
 	}
 	d.await()
 	switch n := d.result.written; {
-	case n < 0:
+	case n < 0 && n != -int64(unix.EINTR):
 		return os.NewSyscallError("io_submit", unix.Errno(-n))
 	case n < int64(len(b)):
 		return io.ErrShortWrite

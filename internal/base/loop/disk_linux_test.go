@@ -20,7 +20,7 @@ func TestADiskReportsTheResultOfEachWrite(t *testing.T) {
 	_, done := start(newTestLoop(t), Writer, func(task *Task) {
 		d := task.NewDisk()
 		if d == nil {
-			t.Error("this system has no asynchronous I/O")
+			t.Error("this system refuses io_setup, so the test cannot run; the build tag portable leaves it out")
 			return
 		}
 		defer d.Close()

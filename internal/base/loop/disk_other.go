@@ -13,8 +13,5 @@ func (*Task) NewDisk() *Disk { return nil }
 // Close does nothing.
 func (*Disk) Close() {}
 
-// Leave does nothing.
-func (*Disk) Leave() {}
-
 // WriteDurably writes nothing.
 func (*Disk) WriteDurably(uintptr, []byte, int64) error { return errors.ErrUnsupported }
