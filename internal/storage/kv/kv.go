@@ -78,9 +78,12 @@ type Op struct {
 	Kind OpKind
 	// New may be set for a Set whose key does not exist after all earlier changes. If the key is deleted soon, the store then need not
 	// keep the deletion. It is wrong for a key that exists: a deletion could bring the old value back.
-	New   bool
-	Key   []byte
-	Value []byte
+	New bool
+	// Loaded may be set for a change that is one of very many, which come about in the order of their keys and are not read soon. It is only
+	// a hint of how to store them best.
+	Loaded bool
+	Key    []byte
+	Value  []byte
 	// If Make is not nil, the Value of a Set is a recipe: Make returns the value for it, on any goroutine. A store calls it only if it
 	// needs the value, which is worth it for a key that is soon set again. The caller may append to a recipe, so its capacity counts as
 	// memory. All operations of a store have the same function.

@@ -6,7 +6,8 @@
 // stay in memory until a checkpoint moves them to Pebble in one batch. Pebble has no write-ahead log of its own: after a
 // crash, Open replays the journal from the last checkpoint. So a Write costs one append and a few updates of hash tables. A key
 // that is overwritten often reaches the disk once per checkpoint, and most log entries never reach the tables. Reclaim
-// frees the space of deleted data (space.go). Large amounts of sorted pairs become tables at once (bulk.go, ingest.go).
+// frees the space of deleted data (space.go). Large amounts of sorted pairs become tables at once (bulk.go, ingest.go), and so does a
+// checkpoint of loaded changes (load.go).
 //
 // Open returns an error that describes the problem if the directory has a newer format or format 0, holds other files,
 // or if its database or journal is missing or damaged. The package does not interpret keys and entries.
@@ -57,7 +58,7 @@
 //	            size of the table (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
 //	            sector, CRC32C (4) of all before it
 //	N.damaged   empty: a read has found N.sst damaged, so the next Open mends it
-//	temporary.N.dbtmp  a table of a Bulk, perhaps with a parity; Open removes both
+//	temporary.N.dbtmp  a table of a Bulk or a load, perhaps with a parity; Open removes both
 //	...         Pebble's files
 //
 // # Keys and values in Pebble, format 1

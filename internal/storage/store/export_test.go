@@ -15,6 +15,13 @@ func (s *Store) ShortRuns() {
 	s.minRun = 2
 }
 
+// ShortTables makes the tables of Bulks and loads hold a few pairs.
+func (s *Store) ShortTables() {
+	s.checkpointer.running.Lock()
+	defer s.checkpointer.running.Unlock()
+	s.bulks.tableBytes = 16 << 10
+}
+
 // BeginCheckpoint captures the store for a checkpoint that never ends. The store must not take another one.
 func (s *Store) BeginCheckpoint() { s.capture(s.journal.Last) }
 

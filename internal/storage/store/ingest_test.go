@@ -67,10 +67,16 @@ func headOf(generation byte) *kv.Write {
 }
 
 // write stores a generation and an entry with a Write.
-func (s copied) write(generation byte) {
+func (s copied) write(generation byte) { s.store(generation, false) }
+
+// store is like write. loaded is kv.Op.Loaded.
+func (s copied) store(generation byte, loaded bool) {
 	w := headOf(generation)
 	w.Log[0].Append = []kv.Entry{{Index: w.Log[0].Reset.Index + 1, Term: 1}}
 	w.State = slices.Concat([]kv.Op{{Kind: kv.DeleteRange, Key: []byte("key"), Value: []byte("kez")}}, pairsOf(generation), w.State)
+	for i := range w.State {
+		w.State[i].Loaded = loaded && w.State[i].Key[0] == 'k'
+	}
 	p, err := s.Apply(w, true)
 	s.must(err)
 	s.must(p.Wait())
@@ -150,10 +156,8 @@ func (s copied) flip(path string, content []byte) {
 	s.must(errors.Join(err, f.Close()))
 }
 
-// The power fails before any one write, sync, link or removal of a copy. The next start has the old replica or the whole new one, and
-// no files of the copy besides.
-func TestPowerCutDuringAnIngestion(t *testing.T) {
-	t.Parallel()
+// openForCuts opens a store. cutDuring returns its disk after a power failure before each write, sync, link or removal of fn.
+func openForCuts(t *testing.T) (_ copied, _ *vfs.MemFS, cutDuring func(fn func()) []*vfs.MemFS) {
 	random, mem := rand.New(rand.NewPCG(3, 3)), vfs.NewCrashableMem()
 	var mu sync.Mutex
 	var cuts []*vfs.MemFS
@@ -169,12 +173,23 @@ func TestPowerCutDuringAnIngestion(t *testing.T) {
 		}
 		return nil
 	})))
+	return s, mem, func(fn func()) []*vfs.MemFS {
+		cut(true)
+		fn()
+		cut(false)
+		return cuts
+	}
+}
+
+// The power fails before any one write, sync, link or removal of a copy. The next start has the old replica or the whole new one, and
+// no files of the copy besides.
+func TestPowerCutDuringAnIngestion(t *testing.T) {
+	t.Parallel()
+	s, mem, cutDuring := openForCuts(t)
 	s.write(1)
 	s.must(s.Checkpoint())
 	s.write(2) // only in the journal
-	cut(true)
-	s.must(s.ingest(3))
-	cut(false)
+	cuts := cutDuring(func() { s.must(s.ingest(3)) })
 	if g := openCopied(t, mem.CrashClone(vfs.CrashCloneCfg{})).generation(); g != 3 {
 		t.Fatalf("generation %d after the ingestion", g)
 	}
@@ -309,6 +324,12 @@ func TestDamageTakesNoIngestionBack(t *testing.T) {
 	s := openCopied(t, mem)
 	s.write(1)
 	s.must(s.ingest(2))
+	s.wantAfterDamagedManifest(mem, 2)
+}
+
+// wantAfterDamagedManifest flips bits all over the manifest. Each start is refused, or has a generation.
+func (s copied) wantAfterDamagedManifest(mem *vfs.MemFS, generation byte) {
+	t := s.t
 	manifests := slices.DeleteFunc(s.files("MANIFEST"), func(path string) bool { return strings.Contains(path, markerPrefix) })
 	path := manifests[len(manifests)-1]
 	info, err := mem.Stat(path)
@@ -326,7 +347,7 @@ func TestDamageTakesNoIngestionBack(t *testing.T) {
 			refused++
 			continue
 		}
-		if g := (copied{opened, t, fs}).generation(); g != 2 {
+		if g := (copied{opened, t, fs}).generation(); g != generation {
 			t.Fatalf("damage at %d brings generation %d back", at, g)
 		}
 		s.must(opened.Close())

@@ -28,6 +28,7 @@ type harness struct {
 	fail  *atomic.Bool
 	store *store.Store
 	short bool // see store.ShortRuns
+	loads bool // all changes are loaded ones
 }
 
 func newHarness(t testing.TB, cfg store.Config) *harness {
@@ -60,9 +61,27 @@ func (h *harness) open(t testing.TB) {
 	if h.short {
 		h.store.ShortRuns()
 	}
+	if h.loads {
+		h.store.ShortTables()
+	}
 }
 
-func (h *harness) Store() kv.Store { return h.store }
+func (h *harness) Store() kv.Store {
+	if h.loads {
+		return loading{h.store}
+	}
+	return h.store
+}
+
+// loading sets kv.Op.Loaded in all changes.
+type loading struct{ kv.Store }
+
+func (s loading) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
+	for i := range w.State {
+		w.State[i].Loaded = true
+	}
+	return s.Store.Apply(w, sync)
+}
 
 // Exact implements storetest.Harness. With small checkpoints, an unsynced Write may become durable by a checkpoint.
 func (h *harness) Exact() bool { return h.cfg.CheckpointBytes == 0 }
@@ -132,16 +151,26 @@ func TestStore(t *testing.T) {
 	// Small sizes, so that checkpoints run all the time and most reads go to Pebble.
 	small := store.Config{ValueCacheBytes: 2000, CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, CacheBytes: 64 << 10}
 	for _, c := range []struct {
-		name string
-		cfg  store.Config
-		runs bool // most pairs are in runs
-	}{{name: "default"}, {name: "small", cfg: small}, {name: "runs", runs: true}, {name: "small with runs", cfg: small, runs: true}} {
+		name  string
+		cfg   store.Config
+		runs  bool // most pairs are in runs
+		loads bool
+	}{
+		{name: "default"},
+		{name: "small", cfg: small},
+		{name: "runs", runs: true},
+		{name: "small with runs", cfg: small, runs: true},
+		{name: "small with loads", cfg: small, loads: true},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			storetest.Run(t, func(t testing.TB) storetest.Harness {
 				h := newHarness(t, c.cfg)
 				if h.short = c.runs; h.short {
 					h.store.ShortRuns()
+				}
+				if h.loads = c.loads; h.loads {
+					h.store.ShortTables()
 				}
 				return h
 			})

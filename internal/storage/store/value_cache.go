@@ -216,8 +216,8 @@ func (c *valueCache) maybeLong(hash uint64) bool {
 
 // hide marks the entry of a key as pending and sets its new value; nil means that the key is deleted. The caller must call
 // it before the commit, and end afterwards. The cache refers to key and value if they are long. It copies short ones, because they may
-// share their memory with many others.
-func (c *valueCache) hide(key string, value []byte) {
+// share their memory with many others. A key without an entry gets one only with admit.
+func (c *valueCache) hide(key string, value []byte, admit bool) {
 	if c == nil {
 		return
 	}
@@ -240,7 +240,7 @@ func (c *valueCache) hide(key string, value []byte) {
 		}
 		s.bytes += int64(len(value) - len(e.value))
 		e.value, e.reader, e.size, e.gone = value, weak.Pointer[byte]{}, 0, !keep
-	case keep && s.bytes+int64(len(key)+len(value))+entryCost <= s.limit:
+	case admit && keep && s.bytes+int64(len(key)+len(value))+entryCost <= s.limit:
 		if short {
 			key, value = strings.Clone(key), bytes.Clone(value)
 		}

@@ -46,7 +46,7 @@ func (c *valueCache) begin(ops ...kv.Op) {
 		if op := &ops[i]; op.Kind == kv.DeleteRange {
 			c.hideRanges([]keyRange{{lower: string(op.Key), upper: string(op.Value)}})
 		} else {
-			c.hide(string(op.Key), op.Value)
+			c.hide(string(op.Key), op.Value, true)
 		}
 	}
 }

@@ -1,0 +1,172 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A checkpoint whose changes are mostly a load (kv.Op.Loaded) writes its tables itself, and Pebble ingests them in one record of its
+// manifest, as it would add those of a flush. That needs no batch. Tables that overlap no others go to the last level at once, so no
+// compaction rewrites them.
+//
+// In any checkpoint, the cache of values takes no new keys of a kind that has loaded ones. Each would cost fresh memory, and time in every
+// garbage collection.
+
+// loadTables is the number of tables of a load that are together as large as one of a Bulk. They are small, because the first one of a
+// checkpoint usually overlaps the last one of the checkpoint before.
+const loadTables = 4
+
+// load describes the loaded changes of memtables.
+type load struct {
+	bytes int64     // their part of memtable.bytes
+	kinds [256]bool // the first bytes of their keys
+}
+
+func (l *load) add(key []byte, bytes int64) {
+	l.bytes += bytes
+	l.kinds[firstByte(key)] = true
+}
+
+// load returns the load of captured memtables.
+func (ls memtables) load() *load {
+	all := new(load)
+	for _, l := range ls {
+		all.bytes += l.loaded.bytes
+		for kind, loaded := range l.loaded.kinds {
+			all.kinds[kind] = all.kinds[kind] || loaded
+		}
+	}
+	return all
+}
+
+// writeLoad is like writeBatch, with tables.
+func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, value []byte)) error {
+	w := loadWriter{store: s}
+	defer func() { s.removeTables(w.tables) }()
+	if err := w.addOwn(s.ownBatch(c, 0)); err != nil {
+		return err
+	}
+	if err := w.addState(changed, each); err != nil {
+		return err
+	}
+	if err := w.tables[len(w.tables)-1].close(); err != nil {
+		return err
+	}
+	var paths []string
+	for _, t := range w.tables {
+		paths = append(paths, t.path)
+	}
+	s.pebbleVersion.Store(c.number)
+	err := s.unlessWedged(func() error {
+		return guard(func() error { return s.db.Ingest(context.Background(), paths) })
+	})
+	switch {
+	case err == nil:
+		s.valueCache.end()
+	case s.Err() == nil && pebble.IsCorruptionError(err):
+		// Pebble reads the tables that the new ones overlap, before it changes anything. A batch can write over their damage.
+		return s.writeBatch(c, c.memtables.between(ascending, nil, nil, now), func(string, []byte) {})
+	}
+	return err
+}
+
+// loadWriter writes changes with ascending keys of Pebble to tables that do not overlap. Each has one kind of keys, because a compaction
+// rewrites all data between the keys of a table. A deleted range does not cover the keys of its own table.
+type loadWriter struct {
+	store  *Store
+	tables []*looseTable // the last one is being written
+	bytes  int           // of the changes in that
+	first  []byte        // its first key
+	end    []byte        // of the last deleted range
+}
+
+// add adds a change. A range comes before the keys in it, and overlaps no other.
+func (w *loadWriter) add(kind kv.OpKind, key, value []byte) error {
+	full := w.bytes >= w.store.bulks.tableBytes/loadTables
+	if len(w.tables) == 0 || (full || !sameKind(w.first, key)) && bytes.Compare(key, w.end) >= 0 {
+		if err := w.beginTable(key); err != nil {
+			return err
+		}
+	}
+	w.bytes += len(key) + len(value) + kv.OpCost
+	writer := w.tables[len(w.tables)-1].writer
+	switch kind {
+	case kv.Set:
+		return writer.Set(key, value)
+	case kv.Delete:
+		return writer.Delete(key)
+	}
+	w.end = value
+	return writer.DeleteRange(key, value)
+}
+
+func (w *loadWriter) beginTable(first []byte) error {
+	if len(w.tables) > 0 {
+		if err := w.tables[len(w.tables)-1].close(); err != nil {
+			return err
+		}
+	}
+	t, err := w.store.newLooseTable()
+	if err == nil {
+		w.tables, w.bytes, w.first = append(w.tables, t), 0, bytes.Clone(first)
+	}
+	return err
+}
+
+// addOwn adds the changes of a result of ownBatch, and closes that. No two of them have a key in common.
+func (w *loadWriter) addOwn(b *pebble.Batch) error {
+	kinds := map[pebble.InternalKeyKind]kv.OpKind{
+		pebble.InternalKeyKindSet: kv.Set, pebble.InternalKeyKindDelete: kv.Delete, pebble.InternalKeyKindRangeDelete: kv.DeleteRange,
+	}
+	var ops []kv.Op
+	r := b.Reader()
+	kind, key, value, ok, err := r.Next()
+	for ; ok; kind, key, value, ok, err = r.Next() {
+		ops = append(ops, kv.Op{Kind: kinds[kind], Key: key, Value: value})
+	}
+	slices.SortFunc(ops, func(a, b kv.Op) int { return bytes.Compare(a.Key, b.Key) })
+	for i := 0; i < len(ops) && err == nil; i++ {
+		err = w.add(ops[i].Kind, ops[i].Key, ops[i].Value)
+	}
+	w.end = bytes.Clone(w.end)
+	return errors.Join(err, b.Close())
+}
+
+// addState is like fillState.
+func (w *loadWriter) addState(c *changes, each func(key string, value []byte)) error {
+	var all rangeTombstones
+	for _, r := range slices.Concat(c.deletedRanges()...) {
+		all.add(keyRange{lower: r.lower, upper: r.upper}, 0)
+	}
+	deleted := all.between("", "", false, now)
+	var stored []byte
+	for n := 1; ; n++ {
+		key, value, ok := c.next()
+		for ; len(deleted) > 0 && (!ok || deleted[0].lower <= key); deleted = deleted[1:] {
+			if err := w.add(kv.DeleteRange, stateKey([]byte(deleted[0].lower)), stateKey([]byte(deleted[0].upper))); err != nil {
+				return err
+			}
+		}
+		if !ok {
+			return nil
+		}
+		kind := kv.Set
+		if value == nil {
+			kind = kv.Delete
+		}
+		stored = append(append(stored[:0], statePrefix), key...)
+		if err := w.add(kind, stored, value); err != nil {
+			return err
+		}
+		each(key, value)
+		if n%yieldEvery == 0 {
+			runtime.Gosched()
+		}
+	}
+}
