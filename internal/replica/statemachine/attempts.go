@@ -53,12 +53,25 @@ func (v *writeView) BeginAttempt(job []byte, attempt uint32) {
 	key := hintPrefix(v.data.first, storedAttempts)
 	v.m.Tx.Set(key, kv.Seal(key, list))
 	v.written += len(list)
+	v.attempt = latestAttempt{}
+}
+
+// latestAttempt is an attempt that an earlier command of the entry has found in the list, with the work for that.
+type latestAttempt struct {
+	number          uint32
+	work, rollbacks int // see lookup
 }
 
 // superseded reports whether an attempt is not the latest one of any job.
 func (v *writeView) superseded(attempt uint32) bool {
+	if a := &v.attempt; a.number == attempt && a.rollbacks == v.m.Tx.rollbacks {
+		v.work += a.work
+		return false
+	}
+	before := v.work
 	for list := v.attempts(); len(list) >= attemptSize; list = list[attemptSize:] {
 		if binary.BigEndian.Uint32(list[jobSize:]) == attempt {
+			v.attempt = latestAttempt{attempt, v.work - before, v.m.Tx.rollbacks}
 			return false
 		}
 	}

@@ -40,6 +40,18 @@ func TestASupersededAttemptChangesNothing(t *testing.T) {
 	write(3, "append k !", ":8")
 }
 
+// An entry looks an attempt up once. That must not let a write pass which follows the next attempt in the same entry.
+func TestAnAttemptEndsWithinAnEntry(t *testing.T) {
+	c := newCarts(t)
+	c.lead(0, "_attempt restore 7")
+	write := line("incr k")
+	write.Attempt = 7
+	got := c.submit(write, write, line("_attempt restore 3"), write).Replies
+	if len(got) != 4 || string(got[1]) != ":2\r\n" || !bytes.HasPrefix(got[3], []byte("-SUPERSEDED")) {
+		t.Errorf("the replies are %q", got)
+	}
+}
+
 // A node may stall after it has checked the attempt of a FUNCTION LOAD, so the coordinator checks it again.
 func TestTheCoordinatorRefusesASupersededAttempt(t *testing.T) {
 	c := newCarts(t)
