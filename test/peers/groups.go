@@ -37,7 +37,7 @@ var groups = []group{
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "benchmarks.md", func(o options) []system { return systems(o.work, false) }, writePeers},
 	{"users", "security.md", userSystems, asUser.write},
-	{"history", "history.md", historySystems, withHistory.write},
+	{"history", "history.md", historySystems, writeHistory},
 	{"collections", "performance-collections.md", func(o options) []system { return systems(o.work, true) }, writeCollections},
 }
 

@@ -41,6 +41,7 @@ type measurement struct {
 	grown          grown         // only of the group growth
 	copy           copyTimes     // only of the group copies
 	verbCPU        time.Duration // of the command; only of the group archive
+	offAndOn       [2]float64    // like cpu, for each node; only of the group history
 	changes        changes       // only of the groups changes and hash
 }
 

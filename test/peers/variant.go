@@ -51,16 +51,25 @@ func (n variantNode) Run(ctx context.Context, o options, l load) (measurement, e
 	return measurementOf(&report), err
 }
 
-// write writes the processor times. Each round gives one ratio, so a machine whose speed changes distorts little.
 func (v variant) write(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s. One node, values of %d B, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.connections, o.duration, o.rounds)
+	v.writeTimes(out, o, "One node", func(l load) (plain, changed []float64) {
+		for round, m := range r.of[quordOne][v.of(l)] {
+			plain, changed = append(plain, r.of[quordOne][l][round].cpu), append(changed, m.cpu)
+		}
+		return plain, changed
+	})
+}
+
+// writeTimes writes the processor times that each round has for a load. Each round gives one ratio, so a machine whose speed changes distorts little.
+func (v variant) writeTimes(out io.Writer, o options, nodes string, times func(load) (plain, changed []float64)) {
+	fmt.Fprintf(out, "%s. %s, values of %d B, %d connections, %s a measurement, median of %d.\n\n", machine(), nodes, o.size, o.connections, o.duration, o.rounds)
 	fmt.Fprintf(out, "| server CPU us/op | %s | more | wanted | |\n|---|--:|--:|--:|--:|---|\n", v.columns)
 	middle := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 	for _, l := range variantLoads {
-		var plain, changed, more []float64
-		for round, m := range r.of[quordOne][v.of(l)] {
-			plain, changed = append(plain, r.of[quordOne][l][round].cpu), append(changed, m.cpu)
-			more = append(more, 100*(m.cpu/plain[round]-1))
+		var more []float64
+		plain, changed := times(l)
+		for round := range changed {
+			more = append(more, 100*(changed[round]/plain[round]-1))
 		}
 		if more == nil {
 			continue
