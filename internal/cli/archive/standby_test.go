@@ -1,6 +1,8 @@
 package archive
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -34,6 +37,27 @@ func (c *fakeCluster) hide(filesAfter, backupsAfter int64) (show func()) {
 		for _, path := range paths {
 			must(c.t, os.Rename(path+".hidden", path))
 		}
+	}
+}
+
+// brokenMirror fails to copy.
+type brokenMirror struct{ Mirror }
+
+func (brokenMirror) HasRestarted(context.Context) (bool, error) { return false, nil }
+
+func (brokenMirror) Compare(context.Context, func(int) keycopy.Ask) error { return io.ErrClosedPipe }
+
+// A standby whose first copy fails leaves keys for which the same command would be refused. So it tells how to go on, and names no moment.
+func TestAFailedFirstCopy(t *testing.T) {
+	c := inCluster(t, func(c *fakeCluster) {
+		defer c.follow(FollowOptions{})()
+		c.count(2)
+	})
+	p, err := c.archive().Plan(t.Context(), Moment{}, io.Discard)
+	must(t, err)
+	at, err := p.Standby(t.Context(), brokenMirror{}, false, quiet)
+	if !at.IsZero() || !errors.Is(err, io.ErrClosedPipe) || !strings.Contains(err.Error(), "repeat the command with --replace") {
+		t.Errorf("the moment %v, and the error %v", at, err)
 	}
 }
 
