@@ -175,29 +175,3 @@ func TestAnAlwaysWritableDatabaseIsNamed(t *testing.T) {
 		t.Errorf("the status is %+v", s)
 	}
 }
-
-// Families whose tablets happen to lie on one node would make it the busiest one. So other nodes take some of these replicas.
-func TestNodesShareFamilies(t *testing.T) {
-	w := newCluster(t, sim.Config{Seed: 967, Tablets: 16}, 6)
-	first := w.nodes[0]
-	var prefixes []string
-	var tablets []uint32
-	for i := 0; len(prefixes) < 4; i++ {
-		prefix := "queue" + strconv.Itoa(i) + ":"
-		if at := first.Core().Slots().Tablet(slot.Keyspace{Prefix: prefix}.Slot()); first.Core().Replica(at) != nil && !slices.Contains(tablets, at) {
-			prefixes, tablets = append(prefixes, prefix), append(tablets, at)
-			w.client(first, "SET", prefix+"id", "7")
-		}
-	}
-	w.beginMove(first, registry.BeginMove{Learn: prefixes})
-	w.endOfMove()
-	w.settled(time.Minute)
-	for _, n := range w.nodes {
-		if held := slices.DeleteFunc(slices.Clone(tablets), func(at uint32) bool { return n.Core().Replica(at) == nil }); len(held) == 0 || len(held) == len(tablets) {
-			t.Errorf("%s holds the tablets %v of %v, want some but not all", n.Name(), held, tablets)
-		}
-	}
-	for _, prefix := range prefixes {
-		w.want("GET", w.client(first, "GET", prefix+"id"), "$1\r\n7\r\n")
-	}
-}

@@ -68,7 +68,7 @@ func (w *World) Unsettled() string {
 	if l := members.Layout(); l != nil && l.Changing {
 		return fmt.Sprintf("the keyspaces are being changed to version %d", l.Version)
 	}
-	targets, err := placement.NewMap(tokens, w.slots, w.cfg.Replicas, w.zoneOf, members.Together()...)
+	targets, err := placement.NewMap(tokens, w.slots, w.cfg.Replicas, w.zoneOf)
 	if err != nil {
 		return err.Error()
 	}

@@ -140,8 +140,7 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	var first, last cpuSample
-	var sampling, asking error
-	var ring admin.Ring
+	var sampling error
 	lift, err := g.capNodes(o.cores)
 	if err != nil {
 		return m, fmt.Errorf("%w; -cap 0 measures without a cap", err)
@@ -154,14 +153,12 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 			first = last
 		}
 		if sampling != nil || last.done > first.done && last.at.Sub(first.at).Round(time.Second) >= o.duration {
-			ring, asking = g.c.Ring(ctx, g.c.Nodes[0])
 			stop()
 		}
 	})
-	if err := errors.Join(err, lift(), sampling, asking, ctx.Err()); err != nil {
+	if err := errors.Join(err, lift(), sampling, ctx.Err()); err != nil {
 		return m, err
 	}
-	g.printNodes(&ring, first, last)
 	after, err := g.requests(ctx)
 	if err != nil {
 		return m, err

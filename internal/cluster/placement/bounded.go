@@ -28,7 +28,7 @@ type spreader struct {
 	zones        int       // number of zones in which each tablet has targets
 }
 
-func (m *Map) spread(start []int32, together []uint16) {
+func (m *Map) spread(start []int32) {
 	s := spreader{
 		Map: m, start: start, order: bySplits(m.slots), next: make([]int32, len(m.circle.at)),
 		fair: m.fair(m.width), zones: min(m.width, m.circle.zones),
@@ -44,7 +44,6 @@ func (m *Map) spread(start []int32, together []uint16) {
 			s.assign(i, t)
 		}
 	}
-	s.even(together)
 }
 
 // bySplits returns the indices of the tablets in an order that a split hardly changes: the new tablet comes after those of

@@ -17,7 +17,6 @@
 //     proportion to the node's tokens, as far as its zone allows.
 //   - With few tablets, a join copies at most 1.5 times the fair share of the new node on average.
 //   - With 64 tablets per node, hardly any node is full. A join then copies the fair share of the new node.
-//   - The slots of keyspaces and families that are kept together are shared as evenly as their tablets allow (together.go).
 //   - The result does not depend on the order in which tokens are given.
 //   - The targets include as many zones as possible.
 //

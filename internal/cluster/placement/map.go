@@ -28,8 +28,8 @@ type Load struct {
 
 // NewMap computes the targets of all tablets on the ring of the given tokens, which may be in any order. It returns an
 // error for an invalid shape, for too large a ring, and for an identifier that occurs twice. On a ring without tokens
-// the tablets have no targets. together has the slot of each keyspace and family that is kept together.
-func NewMap(tokens []ring.Token, slots *slot.Map, replicas int, zone ZoneOf, together ...uint16) (*Map, error) {
+// the tablets have no targets.
+func NewMap(tokens []ring.Token, slots *slot.Map, replicas int, zone ZoneOf) (*Map, error) {
 	if err := checkReplicas(replicas); err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func NewMap(tokens []ring.Token, slots *slot.Map, replicas int, zone ZoneOf, tog
 		}
 	}
 	if len(sorted) > 0 {
-		m.spread(start, together)
+		m.spread(start)
 	}
 	return m, nil
 }

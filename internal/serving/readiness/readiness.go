@@ -143,12 +143,13 @@ func (r *Progress) checkReplicas(picture *survey.Summary) (missing int, err erro
 // keep their replicas for now.
 func (r *Progress) upTargets() (targets *placement.Map, away []ident.NodeID, err error) {
 	reg := r.node.Members.Registry()
-	targets, err = reg.Placement(func(m *registry.Member) bool {
+	tokens := reg.Tokens(func(m *registry.Member) bool {
 		holds, up := r.node.Members.CanHold(m), r.before || r.node.Members.IsUp(m)
 		if holds && !up {
 			away = append(away, m.ID)
 		}
 		return holds && up
 	})
+	targets, err = placement.NewMap(tokens, reg.Slots(), reg.Settings().Replicas, reg.Zone)
 	return targets, away, err
 }
