@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -173,6 +174,24 @@ func TestRestoreToAMoment(t *testing.T) {
 	if found, err := db.Exists(ctx, "\x1b[2Jlast", "fixed:zset").Result(); err != nil || found != 1 {
 		t.Errorf("the latest moment has %d of two keys, want the last one: %v", found, err)
 	}
+	continueAsAdvised(ctx, t, n, dest)
+}
+
+// continueAsAdvised lets a restore of the latest moment fail for lack of memory. Without --replace, a cluster with keys takes only the same restore.
+func continueAsAdvised(ctx context.Context, t *testing.T, n *cluster.Node, dest string) {
+	db := client(t, n)
+	must(t, db.Del(ctx, "\x1b[2Jlast").Err())
+	fillBlobs(ctx, t, db, "other:", 2)
+	must(t, db.ConfigSet(ctx, "maxmemory", "1mb").Err())
+	until(ctx, t, func() bool { return redis.IsOOMError(db.Set(ctx, "\x1b[2Jlast", "", time.Millisecond).Err()) }, func() string { return "the cluster is not full" })
+	_, errs, code, err := cluster.Run(ctx, "restore", dest, "--at", "latest", "--match", "*last", "--replace", "--addr", n.Addr)
+	advice := regexp.MustCompile(`give it the same moment: --at "(.*)"`).FindSubmatch(errs)
+	if err != nil || code != 1 || advice == nil {
+		t.Fatalf("a restore into a full cluster: exit code %d, %v: %s", code, err, errs)
+	}
+	must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
+	until(ctx, t, func() bool { return db.Set(ctx, "\x1b[2Jlast", "", time.Millisecond).Err() == nil }, func() string { return "the cluster stays full" })
+	expect(ctx, t, n, 0, "restored 1 key", "restore", dest, "--at", string(advice[1]), "--match", "*last")
 }
 
 // A Redis and a cluster follow an archive, also through a gap: the follower stalls for longer than the cluster keeps its history.
