@@ -13,9 +13,13 @@ import (
 // The group history gives a load to a node without history and to one with it, in short turns. So both meet the same changes of the
 // machine's speed, and each pays for its own checkpoints.
 
-const historyTurn = 200 * time.Millisecond
+const (
+	historyTurn = 200 * time.Millisecond
+	// historyBytes is the size of the values that each node stores at least. It is that of three checkpoints, which write the history to tables.
+	historyBytes = 3 * 128 << 20
+)
 
-var withHistory = variant{columns: "history off | on", change: func(*bench.Config) {}, wanted: map[load]float64{{"SET", 16}: 25}}
+var withHistory = variant{columns: "history off | on", wanted: map[load]float64{{"SET", 16}: 25}}
 
 func historySystems(options) []system {
 	node := func() variantNode {
@@ -49,7 +53,7 @@ func (r recording) Fill(ctx context.Context, o options) error {
 		patiently(ctx, &r.on.resp, "QUORD.CHANGES", "$")) // it waits until all tablets have followed
 }
 
-// Run gives each node the load for the time of a measurement.
+// Run gives each node the load for the time of a measurement, and writes until historyBytes.
 func (r recording) Run(ctx context.Context, o options, l load) (m measurement, err error) {
 	nodes, turns := []variantNode{r.variantNode, r.on}, max(o.duration/historyTurn, 1)
 	var before [2]time.Duration
@@ -61,8 +65,11 @@ func (r recording) Run(ctx context.Context, o options, l load) (m measurement, e
 	}
 	begun := time.Now()
 	o.duration /= turns
-	for turn := range 2 * turns {
-		one, err := nodes[turn%2].Run(ctx, o, l)
+	more := func() bool { return l.verb == "SET" && min(operations[0], operations[1])*int64(o.size) < historyBytes }
+	for turn := 0; turn < 2*int(turns) || turn%2 == 1 || more(); turn++ {
+		n := nodes[turn%2]
+		n.variant.change = func(c *bench.Config) { c.Seed = uint64(1 + turn/2) } // each turn has other keys
+		one, err := n.Run(ctx, o, l)
 		if err != nil {
 			return m, err
 		}
@@ -84,7 +91,7 @@ func (r recording) Run(ctx context.Context, o options, l load) (m measurement, e
 }
 
 func writeHistory(out io.Writer, o options, r *results) {
-	withHistory.writeTimes(out, o, fmt.Sprintf("Two single nodes in turns of %s", historyTurn), func(l load) (off, on []float64) {
+	withHistory.writeTimes(out, o, fmt.Sprintf("Two single nodes in turns of %s, SET until each has taken %d MiB", historyTurn, historyBytes>>20), func(l load) (off, on []float64) {
 		for _, m := range r.of[quordOne][l] {
 			off, on = append(off, m.offAndOn[0]), append(on, m.offAndOn[1])
 		}

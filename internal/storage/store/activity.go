@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// calmAfter is how far apart two calls with the same version have to be, so that a store is not busy. One step of a scrub has many calls.
-const calmAfter = 100 * time.Millisecond
+// calmAfter is how far apart two calls with the same version have to be, so that a store is not busy. It is longer than the pauses
+// between bursts of writes, because the next burst would wait while the scrub sorts the keys of the last.
+const calmAfter = 10 * time.Second
 
 // activity detects recent Writes by comparing the versions of the store at two calls, so Apply needs no extra work.
 type activity struct {

@@ -69,8 +69,11 @@ func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, va
 	switch {
 	case err == nil:
 		s.valueCache.end()
+	case errors.As(err, new(*panicked)): // Pebble may still hold its locks
 	case s.Err() == nil && pebble.IsCorruptionError(err):
 		// Pebble reads the tables that the new ones overlap, before it changes anything. A batch can write over their damage.
+		s.removeTables(w.tables)
+		w.tables = nil
 		return s.writeBatch(c, c.memtables.between(ascending, nil, nil, now), func(string, []byte) {})
 	}
 	return err

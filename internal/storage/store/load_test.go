@@ -80,6 +80,9 @@ func TestDamageTakesNoLoadBack(t *testing.T) {
 	s := openCopied(t, mem)
 	s.load(1)
 	s.load(2)
+	if s.db.Metrics().Ingest.Count != 2 {
+		t.Fatal("the checkpoints are no loads: the test proves nothing")
+	}
 	s.wantAfterDamagedManifest(mem, 2)
 }
 
