@@ -61,7 +61,7 @@ func (c *Core) Layouts() *layouts.Changes { return c.layouts }
 // Locator returns what finds the nodes of keys.
 func (c *Core) Locator() *locate.Locator { return c.locator }
 
-// Notices returns the messages for subscribers. Any goroutine may call it.
+// Notices returns the messages for subscribers. Any goroutine may call it, and Watch and Watched of the result.
 func (c *Core) Notices() *notices.Notices { return &c.notices }
 
 // Removal is an operator's request to remove a dead node.

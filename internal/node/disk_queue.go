@@ -41,6 +41,9 @@ func (w *worker) queues() bool {
 	if len(w.members) == 0 || w.commits.syncTime >= overlapSync || q.refused {
 		return false
 	}
+	if w.commits.quick&1 != 0 { // the last one was quick, so the next ones are timed: they may return to the loop
+		return false
+	}
 	q.turn++
 	return q.turn%timeEvery != 0
 }

@@ -20,7 +20,7 @@ import (
 type queueingStore struct {
 	kv.Store
 	writes atomic.Int64
-	before atomic.Pointer[func() error] // replaces a write if it returns an error
+	before atomic.Pointer[func(*loop.Task) error] // replaces a write if it returns an error
 }
 
 func (s *queueingStore) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
@@ -49,7 +49,7 @@ type countingQueue struct {
 
 func (q countingQueue) WriteDurably(fd uintptr, b []byte, offset int64) error {
 	if before := q.store.before.Load(); before != nil {
-		if err := (*before)(); err != nil {
+		if err := (*before)(q.Queue.(*syncQueue).task); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,15 @@ func TestASyncHangsInTheQueue(t *testing.T) {
 		return nil
 	})
 	resumed, hangs := make(chan struct{}), atomic.Bool{}
-	resume, hang := sync.OnceFunc(func() { close(resumed) }), func() error { hangs.Store(true); <-resumed; return nil }
+	resume, hang := sync.OnceFunc(func() { close(resumed) }), func(task *loop.Task) error {
+		hangs.Store(true)
+		var ended atomic.Bool
+		go func() { <-resumed; ended.Store(true); task.Wake() }()
+		for !ended.Load() {
+			task.Park() // as for a write that the kernel does not end
+		}
+		return nil
+	}
 	t.Cleanup(resume)
 	store.before.Store(&hang)
 	eventually(t, "a write hangs", func() error {
@@ -108,7 +116,7 @@ func TestASyncFailsInTheQueue(t *testing.T) {
 	t.Parallel()
 	m, store, write := queueing(t)
 	var failed atomic.Bool
-	fail := func() error { failed.Store(true); return syscall.EIO }
+	fail := func(*loop.Task) error { failed.Store(true); return syscall.EIO }
 	store.before.Store(&fail)
 	eventually(t, "a write fails", func() error {
 		if write(); !failed.Load() {
@@ -141,7 +149,9 @@ func TestWhichSyncsUseTheQueue(t *testing.T) {
 	expect("one node", 0)
 	w.members = map[ident.NodeID]bool{{2}: true}
 	expect("a cluster", timeEvery-1)
-	w.commits.syncTime = overlapSync
+	w.commits.quick = 1
+	expect("after a quick sync", 0)
+	w.commits.syncTime, w.commits.quick = overlapSync, 0
 	expect("a slow disk", 0)
 	w.commits.syncTime, w.sync.queue.task = time.Millisecond, (*loop.Loop)(nil).NewTask(loop.Writer)
 	if err := w.sync.queue.WriteDurably(0, []byte("x"), 0); !errors.Is(err, errors.ErrUnsupported) {

@@ -79,7 +79,8 @@ func (d *Disk) Close() {
 }
 
 // WriteDurably writes b, which must not be empty, and parks the task until these bytes are on disk. Other writes to the file need not be.
-// If the kernel does not accept the request, the error is errors.ErrUnsupported, and nothing is written.
+// If the kernel does not accept the request, the error is errors.ErrUnsupported, and nothing is written. After an interruption it is
+// io.ErrShortWrite.
 //
 // The kernel keeps the thread unless the file has O_DIRECT, and already has blocks for all the bytes.
 func (d *Disk) WriteDurably(fd uintptr, b []byte, offset int64) error {

@@ -21,7 +21,7 @@
 //   - Pebble never contains a Write that the journal has not synced: the journal is synced before each checkpoint.
 //   - After a failed sync, or an error of Pebble's background work, every later Apply and Wait fails with the first
 //     cause (Err, Config.OnFailure). Nothing is retried, because the state of the disk after a failed fsync is unknown.
-//     Only a write that finds the disk full is repeated, whole, with its sync.
+//     Only a write that finds the disk full, or is cut short, is repeated: whole, and with its sync.
 //     Reads still work, but may return writes that are lost after a restart, so the node must stop serving. If Pebble
 //     cannot write its manifest, it may end the process soon afterwards; OnFailure has been called by then.
 //   - Damage is reported as an error, with one exception: damage to the records of the very last sync looks like the
