@@ -154,6 +154,7 @@ func TestRestoreToAMoment(t *testing.T) {
 	expect(ctx, t, n, 0, "\narchive  ", "status")
 	follower.interrupt()
 	expect(ctx, t, nil, 0, "the changes are intact from", "verify-backup", dest)
+	continueAsAdvised(ctx, t, n, dest)
 	c.Stop()
 
 	n = newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0]
@@ -174,7 +175,6 @@ func TestRestoreToAMoment(t *testing.T) {
 	if found, err := db.Exists(ctx, "\x1b[2Jlast", "fixed:zset").Result(); err != nil || found != 1 {
 		t.Errorf("the latest moment has %d of two keys, want the last one: %v", found, err)
 	}
-	continueAsAdvised(ctx, t, n, dest)
 }
 
 // continueAsAdvised lets a restore of the latest moment fail for lack of memory. Without --replace, a cluster with keys takes only the same restore.
