@@ -6,8 +6,8 @@ import (
 	"github.com/quorddb/quord/internal/base/loop"
 )
 
-// timeEvery says which syncs run on a thread although they could use the queue. Only these tell how long the disk takes, because the loop
-// may be busy when a queued one ends.
+// timeEvery is the number of syncs of which one runs on a thread instead of the queue. Only that one tells how long the disk takes,
+// because the loop may be busy when a queued one ends.
 const timeEvery = 16
 
 // syncQueue is the syncer's kv.Queue. It asks the system for a queue at its first write.
@@ -35,7 +35,7 @@ func (q *syncQueue) WriteDurably(fd uintptr, b []byte, offset int64) error {
 func (q *syncQueue) Leave() { q.task.Leave() }
 
 // queues reports whether the next sync that is too slow for the loop goes through the kernel's queue. That saves the wake-up of a thread,
-// which counts only for short syncs. A node without others gains nothing by it.
+// which counts only for short syncs. A node without others keeps the thread: with the queue, its scripts were no faster.
 func (w *worker) queues() bool {
 	q := &w.sync.queue
 	if len(w.members) == 0 || w.commits.syncTime >= overlapSync || q.refused {

@@ -66,7 +66,7 @@ func (l *Loop) watchConn(c *Conn) error {
 	l.mu.Unlock()
 	err := l.poller.add(c.fd)
 	if err != nil {
-		_ = c.Close()
+		_ = c.Close() // nothing was sent on it
 	}
 	return err
 }

@@ -73,6 +73,7 @@ func (t *Task) NewDisk() *Disk {
 func (d *Disk) Close() {
 	if d != nil {
 		d.task.Leave() // the kernel takes milliseconds
+		// No write is under way, so errors mean nothing.
 		_, _, _ = unix.Syscall(unix.SYS_IO_DESTROY, d.context, 0, 0)
 		_ = d.ended.Close()
 	}

@@ -223,8 +223,8 @@ func TestADamagedBulkIsNotIngested(t *testing.T) {
 	s.wantNoLooseTables()
 }
 
-// Pebble cannot ingest tables into the middle of a damaged one. Nothing changes then, and a Write can replace the replica.
-func TestAnIngestionOverDamage(t *testing.T) {
+// openDamaged returns a store whose first generation lies in a damaged table without a parity.
+func openDamaged(t *testing.T) copied {
 	s := openCopied(t, vfs.NewMem())
 	s.write(1)
 	_, err := s.Apply(&kv.Write{State: []kv.Op{setOp("i", strings.Repeat("v", 8<<10)), setOp("j", strings.Repeat("v", 8<<10)), setOp("z", "")}}, false)
@@ -235,7 +235,12 @@ func TestAnIngestionOverDamage(t *testing.T) {
 	for _, path := range s.files(tableSuffix) {
 		s.flip(path, pairsOf(1)[0].Value[10:90])
 	}
-	s = openCopied(t, s.fs)
+	return openCopied(t, s.fs)
+}
+
+// Pebble cannot ingest tables into the middle of a damaged one. Nothing changes then, and a Write can replace the replica.
+func TestAnIngestionOverDamage(t *testing.T) {
+	s := openDamaged(t)
 	if err := s.ingest(2); !errors.Is(err, kv.ErrCorrupt) || s.Err() != nil {
 		t.Fatalf("the ingestion: %v; the store: %v", err, s.Err())
 	}

@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -88,17 +87,7 @@ func TestDamageTakesNoLoadBack(t *testing.T) {
 
 // Pebble cannot ingest tables into the middle of a damaged one. A load writes over it all the same, so a restore can mend a lone node.
 func TestALoadOverDamage(t *testing.T) {
-	s := openCopied(t, vfs.NewMem())
-	s.write(1)
-	_, err := s.Apply(&kv.Write{State: []kv.Op{setOp("i", strings.Repeat("v", 8<<10)), setOp("j", strings.Repeat("v", 8<<10)), setOp("z", "")}}, false)
-	s.must(errors.Join(err, s.Checkpoint(), s.Close()))
-	for _, path := range s.files(paritySuffix) {
-		s.must(s.fs.Remove(path))
-	}
-	for _, path := range s.files(tableSuffix) {
-		s.flip(path, pairsOf(1)[0].Value[10:90])
-	}
-	s = openCopied(t, s.fs)
+	s := openDamaged(t)
 	s.load(2)
 	if s.db.Metrics().Ingest.Count != 0 {
 		t.Fatal("Pebble has not met the damage: the test proves nothing")
