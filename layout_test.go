@@ -62,6 +62,7 @@ var layout = map[string]struct {
 	"internal/storage/store/storetest": {support, "kv"},
 	"internal/storage/store/hungdisk":  {support, ""},
 	"internal/storage/store/badsector": {support, ""},
+	"internal/storage/store/powercut":  {support, ""},
 
 	"internal/redis/record":          {pure, "codec format kv slot"},
 	"internal/redis/resp":            {pure, ""},
@@ -215,7 +216,7 @@ var commands = []string{"cmd/quord", "cmd/quordsim"}
 
 // confined lists the dependencies that only the named packages may import, so that each can be replaced in one place.
 var confined = map[string][]string{
-	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk"}, // the others use its file systems
+	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk", "internal/storage/store/powercut"}, // the others use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/minio/minio-go":           {"internal/cli/bucket"},
 	"filippo.io/age":                      {"internal/cli/backup"},

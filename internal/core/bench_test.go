@@ -70,7 +70,7 @@ func benchmarkSet(b *testing.B, atOnce int) {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = s.Close() })
-	w := newWorld(b, sim.Config{Seed: 1, Tablets: tablets, NewDisk: func() sim.Disk { return realDisk{s, b, mem, nil} }})
+	w := newWorld(b, sim.Config{Seed: 1, Tablets: tablets, NewDisk: func() sim.Disk { return realDisk{s, b, nil, nil} }})
 	n := w.nodes[0]
 	w.settled(time.Minute)
 	load := &writers{core: n.Core(), store: s}

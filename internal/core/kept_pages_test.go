@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // newKeptList returns three replicas that keep the pages of a list. It lies in the upper half of their tablet.
@@ -133,7 +133,7 @@ func TestADroppedReplicaLeavesNoKeptPages(t *testing.T) {
 
 // A snapshot has the pages as they were when it was opened, also those that the production store has only as recipes.
 func TestASnapshotHasTheKeptPagesOfItsMoment(t *testing.T) {
-	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, NewDisk: func() sim.Disk { return openReal(t, vfs.NewCrashableMem(), nil) }})
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, NewDisk: func() sim.Disk { return openReal(t, powercut.New(), nil) }})
 	n := w.nodes[0]
 	defer n.Disk().Close()
 	w.settled(time.Minute)

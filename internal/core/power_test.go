@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 var (
@@ -31,17 +32,17 @@ var (
 type realDisk struct {
 	*store.Store
 	t   testing.TB
-	mem *vfs.MemFS
+	mem *powercut.Disk
 	rng *rand.Rand
 }
 
-func openReal(t testing.TB, mem *vfs.MemFS, rng *rand.Rand) realDisk {
+func openReal(t testing.TB, mem *powercut.Disk, rng *rand.Rand) realDisk {
 	t.Helper()
 	return openRealOn(t, mem, mem, rng)
 }
 
 // openRealOn opens the store of mem through fs.
-func openRealOn(t testing.TB, fs vfs.FS, mem *vfs.MemFS, rng *rand.Rand) realDisk {
+func openRealOn(t testing.TB, fs vfs.FS, mem *powercut.Disk, rng *rand.Rand) realDisk {
 	t.Helper()
 	s, err := store.Open(store.Config{
 		Dir: "data", FS: fs, MemTableBytes: 128 << 10, CheckpointBytes: 64 << 10, CacheBytes: 1 << 20, ValueCacheBytes: 64 << 10,
@@ -67,7 +68,7 @@ func (d realDisk) Tear(func(int) (whole, logs int)) sim.Disk {
 func newRealCluster(t *testing.T, seed uint64, nodes int) *world {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 3))
-	newDisk := func() sim.Disk { return openReal(t, vfs.NewCrashableMem(), rng) }
+	newDisk := func() sim.Disk { return openReal(t, powercut.New(), rng) }
 	w := newCluster(t, sim.Config{Seed: seed, NewDisk: newDisk, Anticipate: nodes == 1}, nodes)
 	t.Cleanup(func() {
 		for _, n := range w.nodes {
@@ -138,7 +139,7 @@ func powerLoss(t *testing.T, nodes, limit int) {
 // sector is unreadable.
 func TestDamagedTableIsMended(t *testing.T) {
 	t.Run("flipped", func(t *testing.T) {
-		damagedTable(t, func(mem *vfs.MemFS, at []spot) vfs.FS {
+		damagedTable(t, func(mem *powercut.Disk, at []spot) vfs.FS {
 			for _, p := range at {
 				if err := flipBit(mem, p); err != nil {
 					t.Fatal(err)
@@ -148,7 +149,7 @@ func TestDamagedTableIsMended(t *testing.T) {
 		})
 	})
 	t.Run("unreadable", func(t *testing.T) {
-		damagedTable(t, func(mem *vfs.MemFS, at []spot) vfs.FS {
+		damagedTable(t, func(mem *powercut.Disk, at []spot) vfs.FS {
 			disk := badsector.Wrap(mem)
 			for _, p := range at {
 				disk.MarkBad(p.file, p.offset)
@@ -158,7 +159,7 @@ func TestDamagedTableIsMended(t *testing.T) {
 	})
 }
 
-func damagedTable(t *testing.T, damage func(mem *vfs.MemFS, at []spot) vfs.FS) {
+func damagedTable(t *testing.T, damage func(mem *powercut.Disk, at []spot) vfs.FS) {
 	w := newRealCluster(t, 3, 3)
 	value := func(i int) string {
 		b := make([]byte, 2000)

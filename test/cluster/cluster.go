@@ -309,11 +309,15 @@ func (c *Cluster) Ring(ctx context.Context, n *Node) (admin.Ring, error) {
 	return r, err
 }
 
-// Lookup returns the location of a key, from `quord lookup --json`.
+// Lookup returns the location of a key, from `quord lookup --json`. It asks again while the ring is changing there, as after a restart.
 func (c *Cluster) Lookup(ctx context.Context, n *Node, key string) (admin.Lookup, error) {
-	var l admin.Lookup
-	err := c.ask(ctx, n, &l, "lookup", key)
-	return l, err
+	for {
+		var l admin.Lookup
+		err := c.ask(ctx, n, &l, "lookup", key)
+		if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "the ring is changing there") {
+			return l, err
+		}
+	}
 }
 
 // ask runs a subcommand with --json and decodes its output. The exit code is ignored, because some subcommands fail if

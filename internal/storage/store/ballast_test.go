@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // fullDisk is a file system that refuses all writes while it is full. Removing the ballast makes room.
@@ -24,7 +25,7 @@ type fullDisk struct {
 
 func newFullDisk() fullDisk {
 	full := new(atomic.Bool)
-	return fullDisk{full: full, FS: errorfs.Wrap(vfs.NewCrashableMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return fullDisk{full: full, FS: errorfs.Wrap(powercut.New(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpFileWrite, errorfs.OpFileWriteAt, errorfs.OpCreate, errorfs.OpRename, errorfs.OpReuseForWrite:
 			if full.Load() {
@@ -102,13 +103,13 @@ func TestFullDisk(t *testing.T) {
 // dyingDisk keeps a copy of the disk from the moment when the ballast is allocated, as if the process had ended there.
 // It also counts the allocations.
 type dyingDisk struct {
-	*vfs.MemFS
-	left *vfs.MemFS
+	*powercut.Disk
+	left *powercut.Disk
 	set  int
 }
 
 func (d *dyingDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := d.MemFS.Create(name, c)
+	f, err := d.Disk.Create(name, c)
 	if strings.HasPrefix(filepath.Base(name), "BALLAST") {
 		f = ballastOf{f, d}
 	}
@@ -138,14 +139,14 @@ func TestBallastIsWholeOrNone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first := &dyingDisk{MemFS: vfs.NewCrashableMem()}
+	first := &dyingDisk{Disk: powercut.New()}
 	keep(first)
-	second := &dyingDisk{MemFS: first.left}
+	second := &dyingDisk{Disk: first.left}
 	keep(second)
 	if first.set != 1 || second.set != 1 {
 		t.Fatalf("room was set aside %d times, and %d times after that was cut short", first.set, second.set)
 	}
-	third := &dyingDisk{MemFS: second.MemFS}
+	third := &dyingDisk{Disk: second.Disk}
 	keep(third)
 	if third.set != 0 {
 		t.Fatal("room was set aside beside that of an earlier process")

@@ -7,11 +7,12 @@ import (
 
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // A checkpoint contains no Write that the journal may lose. Otherwise the node could not start after a power cut.
 func TestACheckpointWaitsForTheSync(t *testing.T) {
-	disk := vfs.NewCrashableMem()
+	disk := powercut.New()
 	s, err := store.Open(store.Config{Dir: "data", FS: disk})
 	if err != nil {
 		t.Fatal(err)

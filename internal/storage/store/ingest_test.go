@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // copied is a store with a replica: the keys that begin with "key", the key "head", and the log of group 1. Its values begin with a
@@ -157,10 +158,10 @@ func (s copied) flip(path string, content []byte) {
 }
 
 // openForCuts opens a store. cutDuring returns its disk after a power failure before each write, sync, link or removal of fn.
-func openForCuts(t *testing.T) (_ copied, _ *vfs.MemFS, cutDuring func(fn func()) []*vfs.MemFS) {
-	random, mem := rand.New(rand.NewPCG(3, 3)), vfs.NewCrashableMem()
+func openForCuts(t *testing.T) (_ copied, _ *powercut.Disk, cutDuring func(fn func()) []*powercut.Disk) {
+	random, mem := rand.New(rand.NewPCG(3, 3)), powercut.New()
 	var mu sync.Mutex
-	var cuts []*vfs.MemFS
+	var cuts []*powercut.Disk
 	cutting := false
 	cut := func(on bool) { mu.Lock(); cutting = on; mu.Unlock() }
 	s := openCopied(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -173,7 +174,7 @@ func openForCuts(t *testing.T) (_ copied, _ *vfs.MemFS, cutDuring func(fn func()
 		}
 		return nil
 	})))
-	return s, mem, func(fn func()) []*vfs.MemFS {
+	return s, mem, func(fn func()) []*powercut.Disk {
 		cut(true)
 		fn()
 		cut(false)
@@ -325,7 +326,7 @@ func TestABulkLeavesRoom(t *testing.T) {
 
 // Pebble ends its manifest at a damaged record. Wherever that is, the old replica does not return.
 func TestDamageTakesNoIngestionBack(t *testing.T) {
-	mem := vfs.NewCrashableMem()
+	mem := powercut.New()
 	s := openCopied(t, mem)
 	s.write(1)
 	s.must(s.ingest(2))
@@ -333,7 +334,7 @@ func TestDamageTakesNoIngestionBack(t *testing.T) {
 }
 
 // wantAfterDamagedManifest flips bits all over the manifest. Each start is refused, or has a generation.
-func (s copied) wantAfterDamagedManifest(mem *vfs.MemFS, generation byte) {
+func (s copied) wantAfterDamagedManifest(mem *powercut.Disk, generation byte) {
 	t := s.t
 	manifests := slices.DeleteFunc(s.files("MANIFEST"), func(path string) bool { return strings.Contains(path, markerPrefix) })
 	path := manifests[len(manifests)-1]

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // load stores a generation as a load, and takes a checkpoint.
@@ -75,7 +76,7 @@ func TestPowerCutDuringALoad(t *testing.T) {
 // Pebble ends its manifest at a damaged record. Wherever that is, no load is lost unnoticed.
 func TestDamageTakesNoLoadBack(t *testing.T) {
 	t.Parallel()
-	mem := vfs.NewCrashableMem()
+	mem := powercut.New()
 	s := openCopied(t, mem)
 	s.load(1)
 	s.load(2)

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 func openStore(t *testing.T, dir string) *store.Store {
@@ -185,9 +186,9 @@ func TestRefusedDirectories(t *testing.T) {
 func TestInterruptedSetup(t *testing.T) {
 	for _, kept := range []int{0, 100} {
 		random := rand.New(rand.NewPCG(1, 1))
-		mem := vfs.NewCrashableMem()
+		mem := powercut.New()
 		var mu sync.Mutex
-		var crashed []*vfs.MemFS
+		var crashed []*powercut.Disk
 		fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 				mu.Lock()

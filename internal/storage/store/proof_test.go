@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // damageInJournal flips a bit of a text in the first file of the journal.
@@ -35,7 +36,7 @@ func damageInJournal(t *testing.T, fs vfs.FS, text string) {
 // Damage to the last acknowledged write is never silent. After a pause or an orderly stop it is an error, and otherwise a warning.
 func TestDamageToTheLastSyncIsReported(t *testing.T) {
 	for _, end := range []string{"pause", "stop", "crash"} {
-		disk := vfs.NewCrashableMem()
+		disk := powercut.New()
 		s, err := store.Open(store.Config{Dir: "data", FS: disk})
 		if err == nil {
 			err = errors.Join(put(s, "earlier"), put(s, "acknowledged"))

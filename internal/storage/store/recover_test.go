@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 const (
@@ -25,9 +26,9 @@ func replayedValue(i int) []byte {
 }
 
 // longJournal returns a disk with a journal much larger than replayBound, left by a process that was killed.
-func longJournal(t *testing.T) *vfs.MemFS {
+func longJournal(t *testing.T) *powercut.Disk {
 	t.Helper()
-	mem := vfs.NewCrashableMem()
+	mem := powercut.New()
 	s, err := store.Open(store.Config{Dir: "data", FS: mem, CheckpointBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +126,7 @@ func TestPowerCutDuringReplay(t *testing.T) {
 	cfg := store.Config{Dir: "data", CheckpointBytes: replayBound, MemTableBytes: replayBound, ValueCacheBytes: -1}
 	for cut := range 12 {
 		var mu sync.Mutex
-		var after *vfs.MemFS
+		var after *powercut.Disk
 		writes, seen := 1+random.IntN(400), 0
 		cfg.FS = errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -164,7 +165,7 @@ func TestPowerCutDuringReplay(t *testing.T) {
 // whichever are.
 func TestPowerCutWhileFilesAreCreated(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
-	mem := vfs.NewCrashableMem()
+	mem := powercut.New()
 	s, err := store.Open(store.Config{Dir: "data", FS: mem})
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +175,7 @@ func TestPowerCutWhileFilesAreCreated(t *testing.T) {
 		t.Fatal(err)
 	}
 	var mu sync.Mutex
-	var disks []*vfs.MemFS
+	var disks []*powercut.Disk
 	watched := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 			mu.Lock()

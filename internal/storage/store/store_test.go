@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 	"github.com/quorddb/quord/internal/storage/store/storetest"
 	"go.uber.org/goleak"
 )
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // harness is a store on a file system in memory that loses everything not synced, and whose syncs can fail.
 type harness struct {
 	cfg   store.Config
-	mem   *vfs.MemFS
+	mem   *powercut.Disk
 	disk  *badsector.Disk // around mem
 	fail  *atomic.Bool
 	store *store.Store
@@ -33,7 +34,7 @@ type harness struct {
 
 func newHarness(t testing.TB, cfg store.Config) *harness {
 	cfg.Dir = "data/store"
-	h := &harness{cfg: cfg, mem: vfs.NewCrashableMem()}
+	h := &harness{cfg: cfg, mem: powercut.New()}
 	h.open(t)
 	return h
 }

@@ -62,6 +62,9 @@ func (f *file) wait() {
 	}
 }
 
+// Fd hides the descriptor, because a durable write to that would not hang.
+func (f *file) Fd() uintptr { return vfs.InvalidFd }
+
 func (f *file) Sync() error {
 	f.wait()
 	return f.File.Sync()

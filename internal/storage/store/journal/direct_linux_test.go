@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
+	"github.com/quorddb/quord/internal/storage/store/hungdisk"
 	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
@@ -64,6 +65,26 @@ func TestSyncedRecordsBypassThePageCache(t *testing.T) {
 		}
 		if direct := flags&unix.O_DIRECT != 0; direct != synced {
 			t.Errorf("record %d is written with O_DIRECT: %t", i, direct)
+		}
+	}
+}
+
+// A queue writes to the file's descriptor. On the disk that tests let hang, such a sync would end.
+func TestAHungDiskHasNoQueue(t *testing.T) {
+	for fs, want := range map[vfs.FS]bool{vfs.Default: true, hungdisk.Wrap(vfs.Default, func(string) bool { return false }): false} {
+		cfg := journal.Config{FS: fs, Dir: directDir(t), FileBytes: 1 << 20}
+		if err := journal.Make(cfg.FS, cfg.Dir); err != nil {
+			t.Fatal(err)
+		}
+		j, err := journal.Open(cfg, 0, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := j.Sync(j.Append(func(dst []byte) []byte { return append(dst, "record"...) })); err != nil || j.Queueable() != want {
+			t.Errorf("on %T, Queueable is %v after a sync with the error %v", fs, j.Queueable(), err)
+		}
+		if err := j.Close(); err != nil {
+			t.Error(err)
 		}
 	}
 }

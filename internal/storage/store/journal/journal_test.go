@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/store/journal"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 	"pgregory.net/rapid"
 )
 
@@ -85,7 +86,7 @@ func add(j *journal.Journal) uint64 {
 // After any crash, all durable records are there. All other replayed records are those that were written, without gaps.
 func TestCrashes(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		mem := vfs.NewCrashableMem()
+		mem := powercut.New()
 		j, err := fresh(mem)
 		if err != nil {
 			rt.Fatal(err)

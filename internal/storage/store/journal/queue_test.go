@@ -12,12 +12,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorddb/quord/internal/storage/store/journal"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // memQueue is a kv.Queue for a journal in memory. It also checks what the journal does around it.
 type memQueue struct {
 	t      rapid.TB
-	mem    *vfs.MemFS
+	mem    *powercut.Disk
 	j      *journal.Journal
 	refuse error // of the next write, which then leaves garbage
 	onLoop bool  // the caller must not wait for the disk
@@ -25,7 +26,7 @@ type memQueue struct {
 }
 
 func newMemQueue(t rapid.TB) *memQueue {
-	q := &memQueue{t: t, mem: vfs.NewCrashableMem()}
+	q := &memQueue{t: t, mem: powercut.New()}
 	watched := errorfs.Wrap(q.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if q.onLoop {
 			t.Errorf("the journal keeps its thread for %s without saying so", op.Path)

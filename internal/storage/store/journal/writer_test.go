@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorddb/quord/internal/storage/store/journal"
+	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
 // Appends in whole sectors and through the page cache alternate in one file, also in one that is reused. No append damages an earlier record.
@@ -20,7 +21,7 @@ func TestSectorsKeepEarlierRecords(t *testing.T) {
 	for _, system := range []bool{false, true} {
 		root := t.TempDir()
 		rapid.Check(t, func(rt *rapid.T) {
-			mem := vfs.NewCrashableMem()
+			mem := powercut.New()
 			cfg := journal.Config{FS: mem, Dir: "journal", FileBytes: 400 << 10, Spares: 2}
 			if system {
 				cfg.FS, cfg.Dir = vfs.Default, filepath.Join(root, "journal")
