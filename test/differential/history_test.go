@@ -72,10 +72,11 @@ func parsed(t *testing.T, reply []byte) resp.Value {
 	return v
 }
 
-// replayChanges sends all changes after a cursor to Redis, and returns the next cursor. Database 0 stays selected.
+// replayChanges sends all acknowledged changes after a cursor to Redis, and returns the next cursor. Database 0 stays selected.
+// An empty reply is not the end: a batch is acknowledged before its tablets record it, and only the reply's until tells.
 func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 	t.Helper()
-	for {
+	for start := time.Now(); ; {
 		reply := parsed(t, do(t, quord, "QUORD.CHANGES", cursor))
 		next := string(reply.Elems[0].Text)
 		for _, transaction := range reply.Elems[2].Elems {
@@ -90,9 +91,11 @@ func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 				}
 			}
 		}
-		if next == cursor {
+		if until, _ := reply.Elems[1].Int(); until > start.UnixMilli() {
 			do(t, redis, "SELECT", "0")
-			return cursor
+			return next
+		} else if time.Since(start) > time.Minute {
+			t.Fatalf("until stays at %d, and the last write was before %d", until, start.UnixMilli())
 		}
 		cursor = next
 	}
