@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 	"errors"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -70,6 +72,78 @@ func TestPowerCutDuringALoad(t *testing.T) {
 		}
 		after.wantNoLooseTables()
 		after.must(after.Close())
+	}
+}
+
+// After its checkpoint, the tables are the only copy of a load.
+func TestPowerCutAfterALoadHasLeftTheJournal(t *testing.T) {
+	t.Parallel()
+	mem := powercut.New()
+	s := openCopied(t, mem)
+	inJournal := func() (found bool) {
+		names, err := mem.List("data/" + journalDir)
+		s.must(err)
+		for _, name := range names {
+			f, err := mem.Open("data/" + journalDir + "/" + name)
+			s.must(err)
+			b, err := io.ReadAll(f)
+			s.must(errors.Join(err, f.Close()))
+			found = found || bytes.Contains(b, pairsOf(2)[0].Value)
+		}
+		return found
+	}
+	s.write(1)
+	s.must(s.Checkpoint())
+	s.store(2, true)
+	for range 4 { // each fills a file of the journal
+		p, err := s.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: []byte("z"), Value: make([]byte, 128<<10), Loaded: true}}}, true)
+		s.must(err)
+		s.must(p.Wait())
+	}
+	before := inJournal()
+	s.must(errors.Join(s.Checkpoint(), s.journal.Trim(), s.cfg.FS.(watchedFS).syncDir("data/"+journalDir)))
+	if !before || inJournal() || s.db.Metrics().Ingest.Count != 1 {
+		t.Fatal("no load has left the journal: the test proves nothing")
+	}
+	if g := openCopied(t, mem.CrashClone(vfs.CrashCloneCfg{})).generation(); g != 2 {
+		t.Errorf("generation %d", g)
+	}
+}
+
+// Pebble refuses tables that overlap, and the store would fail. So a table goes on to the end of a deleted range, even if it is full or the
+// kind of keys changes.
+func TestALoadIsNotCutInsideADeletedRange(t *testing.T) {
+	s := openCopied(t, vfs.NewMem())
+	long := strings.Repeat("v", s.bulks.tableBytes)
+	apply := func(loaded bool, ops ...kv.Op) {
+		for i := range ops {
+			ops[i].Loaded = loaded
+		}
+		_, err := s.Apply(&kv.Write{State: ops}, false)
+		s.must(err)
+	}
+	deletion := func(lower, upper string) kv.Op {
+		return kv.Op{Kind: kv.DeleteRange, Key: []byte(lower), Value: []byte(upper)}
+	}
+	apply(false, setOp("a0", "old"), setOp("a3", "old"), setOp("b3", "old"), setOp("c3", "old"), setOp("c5", "old"), setOp("d3", "old"))
+	s.must(s.Checkpoint())
+	apply(true, deletion("a1", "b5"), setOp("a1", long), setOp("a2", long), setOp("b1", long), setOp("b4", long))
+	s.applyMu.Lock()
+	s.rotate() // the ranges of two memtables may overlap
+	s.applyMu.Unlock()
+	apply(true, deletion("b2", "c5"), setOp("c1", long), setOp("c2", long), setOp("c6", long), deletion("d1", "d5"))
+	s.must(s.Checkpoint())
+	var keys []string
+	s.must(s.Scan([]byte("a"), []byte("e"), func(key, _ []byte) bool { keys = append(keys, string(key)); return true }))
+	if got, want := strings.Join(keys, " "), "a0 a1 a2 b1 c1 c2 c5 c6"; got != want {
+		t.Errorf("the keys are %s, want %s", got, want)
+	}
+	var tables uint64
+	for _, level := range s.db.Metrics().Levels {
+		tables += level.TablesIngested
+	}
+	if tables != 5 {
+		t.Errorf("%d tables, want the store's own, and those from a1, b2, c6 and d1", tables)
 	}
 }
 
