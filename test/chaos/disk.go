@@ -128,6 +128,7 @@ func fullDisk(ctx context.Context, r *round, rng *rand.Rand) error {
 		return err
 	}
 	defer release()
+	r.trimmed.Store(true)
 	levels := []int64{smallDisk / 16 / 2, smallDisk / 64 / 2}
 	abrupt := rng.IntN(3) == 0
 	if abrupt {

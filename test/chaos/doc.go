@@ -9,7 +9,8 @@
 // The clients are those of package workload: histories of registers and counters, which porcupine checks key by key;
 // counters with a known sum; a ledger of keys that are written once; keys that one MSET writes together; and probes
 // that write a few keys all the time, to measure how long a key is unavailable. With --hostile, more clients never read
-// their replies, stop in the middle of commands, or send nothing.
+// their replies, stop in the middle of commands, or send nothing. A round with an odd seed keeps history, and one client
+// replays QUORD.CHANGES (feed.go).
 //
 // These are errors, whatever faults occurred:
 //
@@ -17,6 +18,7 @@
 //   - an acknowledged write that is missing at the end, at any of the nodes that are asked;
 //   - two replicas of a tablet with different bytes, although they have applied the same entries;
 //   - a client that reads one key after an MSET, and then another key from before it;
+//   - a replay of the changes that differs from the keys at the end, or a GAP before any wrong clock or full disk;
 //   - a reply that is invalid for its command;
 //   - a process that ended by itself, or a log with a panic, a data race, or a replica that differs from the others;
 //   - a cluster that is not healthy within a minute after the last fault was undone;

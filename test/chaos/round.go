@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -52,6 +53,7 @@ type round struct {
 	disks   []string                 // mount points of the small disks
 	hostile bool                     // run hostile clients beside the others
 	several bool                     // several faults may be active at once; set before they begin
+	trimmed atomic.Bool              // a wrong clock or a full disk may have made the tablets drop their history
 
 	mu      sync.Mutex
 	members []*cluster.Node          // guarded by mu; members of the cluster, running or not
@@ -166,6 +168,7 @@ func (r *round) equip(n *cluster.Node) error {
 
 // shift sets the offset of a node's clock.
 func (r *round) shift(n *cluster.Node, by time.Duration) error {
+	r.trimmed.Store(true)
 	r.mu.Lock()
 	name := r.clocks[n]
 	r.mu.Unlock()
@@ -232,6 +235,12 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	if r.carts, err = r.newCarts(ctx); err != nil {
 		return err
 	}
+	var changes *feed
+	if r.seed%2 == 1 { // not drawn, because that would change the plan of every seed
+		if changes, err = r.newFeed(ctx); err != nil {
+			return err
+		}
+	}
 	var keys []string
 	for i := range probeKeys {
 		keys = append(keys, fmt.Sprintf("p:%d", i))
@@ -247,6 +256,9 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	wg.Go(func() { r.across.Run(using, acrossClients) })
 	wg.Go(func() { r.carts.Run(using, cartClients) })
 	wg.Go(func() { r.probes.Run(using) })
+	if changes != nil {
+		wg.Go(func() { changes.follow(using) })
+	}
 	if r.hostile {
 		wg.Go(func() { workload.RunHostile(using, r.all) })
 	}
@@ -265,7 +277,10 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 		// The results are still checked: a cluster that does not recover may also have lost writes.
 		r.net.Heal()
 	}
-	if err = errors.Join(err, r.judge(ctx, history, ledger, sums)); err == nil {
+	if err = errors.Join(err, r.judge(ctx, history, ledger, sums)); err == nil && changes != nil {
+		err = r.judgeFeed(ctx, changes)
+	}
+	if err == nil {
 		err = r.compare(ctx)
 	}
 	if err != nil {
