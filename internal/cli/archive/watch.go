@@ -110,6 +110,9 @@ func (w *watch) run(ctx context.Context, c *backup.Cluster, log io.Writer) {
 				recorded, due = r, time.Now().Add(recordEvery)
 			}
 		}
+		if err != nil && limited.Err() != nil { // the calls would say that they were interrupted
+			err = fmt.Errorf("no node has answered within %s", readTimeout)
+		}
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			trouble.note(fmt.Errorf("read the keyspaces and users, or record the age of the archive: %w", err))
