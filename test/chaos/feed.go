@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/sim/mirror"
 	"github.com/quorddb/quord/test/workload"
+	"github.com/redis/go-redis/v9"
 )
 
 const feedPause = 100 * time.Millisecond
@@ -70,28 +71,40 @@ func (f *feed) follow(ctx context.Context) {
 	}
 }
 
-// compare reads on, and compares the replay with a copy of all keys. They differ while the feed lags, or keys expire.
+// compare reads to the end, and compares the replay with a copy of all keys. They differ while the feed lags, or keys expire.
 func (f *feed) compare(ctx context.Context) error {
-	if err := f.read(ctx); err != nil {
-		return err
+	for before := -1; before != f.transactions; {
+		before = f.transactions
+		if err := f.read(ctx); err != nil {
+			return err
+		}
 	}
 	client, copied := f.nodes.Random(), mirror.New(slot.All)
-	keys := client.Scan(ctx, 0, "*", 1000).Iterator()
-	for keys.Next(ctx) {
-		value, err := client.Dump(ctx, keys.Val()).Result()
-		at, err2 := client.Do(ctx, "PEXPIRETIME", keys.Val()).Int64()
-		if err = errors.Join(err, err2); err != nil {
+	keys, err := client.Keys(ctx, "*").Result()
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(keys, 100) {
+		pipe, restores := client.Pipeline(), history.Transaction{}
+		for _, key := range some {
+			pipe.Do(ctx, "PEXPIRETIME", key)
+			pipe.Do(ctx, "DUMP", key)
+		}
+		replies, err := pipe.Exec(ctx)
+		if err != nil {
 			return err
 		}
-		var restore history.Command
-		for _, word := range []string{"RESTORE", keys.Val(), strconv.FormatInt(max(at, 0), 10), value, "ABSTTL", "REPLACE"} {
-			restore.Args = append(restore.Args, []byte(word))
+		for i, key := range some {
+			at, _ := replies[2*i].(*redis.Cmd).Int64() // a wrong reply makes the keys differ
+			value, _ := replies[2*i+1].(*redis.Cmd).Text()
+			args := [][]byte{[]byte("RESTORE"), []byte(key), strconv.AppendInt(nil, max(at, 0), 10), []byte(value), []byte("ABSTTL")}
+			restores.Commands = append(restores.Commands, history.Command{Args: args})
 		}
-		if err := copied.Replay(&history.Transaction{Commands: []history.Command{restore}}); err != nil {
+		if err := copied.Replay(&restores); err != nil {
 			return err
 		}
 	}
-	return errors.Join(keys.Err(), f.replay.Compare(copied))
+	return f.replay.Compare(copied)
 }
 
 // judgeFeed waits until the replay equals the keys of the cluster, which no client writes any more.
