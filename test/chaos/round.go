@@ -302,6 +302,9 @@ func (r *round) compare(ctx context.Context) error {
 		}
 	}
 	slots, err := r.slots(ctx)
+	if err == nil {
+		err = workload.Sleep(ctx, quiet) // until the followers have applied those writes too
+	}
 	if err != nil {
 		return err
 	}
