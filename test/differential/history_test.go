@@ -73,12 +73,12 @@ func parsed(t *testing.T, reply []byte) resp.Value {
 }
 
 // replayChanges sends all acknowledged changes after a cursor to Redis, and returns the next cursor. Database 0 stays selected.
-// An empty reply is not the end: a batch is acknowledged before its tablets record it, and only the reply's until tells.
+// An empty reply is not the end: a batch is acknowledged before its tablets record it. So it reads until a reply's `until` has passed its start.
 func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 	t.Helper()
 	for start := time.Now(); ; {
 		reply := parsed(t, do(t, quord, "QUORD.CHANGES", cursor))
-		next := string(reply.Elems[0].Text)
+		cursor = string(reply.Elems[0].Text)
 		for _, transaction := range reply.Elems[2].Elems {
 			for _, c := range transaction.Elems[3].Elems {
 				var args []string
@@ -91,13 +91,14 @@ func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 				}
 			}
 		}
-		if until, _ := reply.Elems[1].Int(); until > start.UnixMilli() {
+		until, _ := reply.Elems[1].Int()
+		if until > start.UnixMilli() {
 			do(t, redis, "SELECT", "0")
-			return next
-		} else if time.Since(start) > time.Minute {
+			return cursor
+		}
+		if time.Since(start) > time.Minute {
 			t.Fatalf("until stays at %d, and the last write was before %d", until, start.UnixMilli())
 		}
-		cursor = next
 	}
 }
 
