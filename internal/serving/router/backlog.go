@@ -36,9 +36,10 @@ type backlog struct {
 
 type queuedWrite struct {
 	req   *request.Request
-	since time.Duration
-	size  int  // of the encoded commands
-	alone bool // must not be merged
+	since time.Duration // when its timeout began
+	spent time.Duration // of the timeout, before the write came here; no progress gives that back
+	size  int           // of the encoded commands
+	alone bool          // must not be merged
 }
 
 // Enqueue is like Submit for a write of a client, which begins with a later call of Admit.
@@ -51,7 +52,7 @@ func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 		return
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
-	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, size: size, alone: !mergeable(req, size) || r.delays(req)})
+	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: !mergeable(req, size) || r.delays(req)})
 	r.noteQueued(t)
 }
 
@@ -137,7 +138,7 @@ func (r *Router) deadlineOf(b *backlog, w *queuedWrite) time.Duration {
 	if w.req.Deadline > 0 {
 		return w.req.Deadline
 	}
-	return max(w.since, b.progressAt) + r.cfg.Timeout
+	return max(w.since, b.progressAt-w.spent) + r.cfg.Timeout
 }
 
 // endQueued ends the waiting writes for which failure returns one.

@@ -232,6 +232,22 @@ func TestTheBacklogEndsWithoutProgress(t *testing.T) {
 	}
 }
 
+// A write that has waited for the merge of hints gets no new timeout from the progress that its tablet has made meanwhile.
+func TestTimeSpentElsewhereStaysSpent(t *testing.T) {
+	n := newFollower(t)
+	n.At(timeoutOfRequests - time.Second)
+	n.enqueue(nil, "other")
+	sent, _ := n.admitted()
+	n.reply(sent[0], ":1\r\n")
+	late := &client{}
+	late.Request = request.Request{Write: true, Owner: late, Commands: []request.Command{request.NewCommand([]byte("INCR"), []byte("k"))}}
+	n.EnqueueSince(&late.Request, 0)
+	n.Admit(true)
+	if late.ends != 0 || late.Deadline != timeoutOfRequests {
+		t.Errorf("the write has ended %d times, and its deadline is %v, want %v", late.ends, late.Deadline, timeoutOfRequests)
+	}
+}
+
 // During a sync, writes for other nodes leave at once, and those for this node's replica wait for the others of the next turn.
 func TestOwnWritesWaitForTheTurn(t *testing.T) {
 	n := newFollower(t)
