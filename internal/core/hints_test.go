@@ -257,13 +257,53 @@ func lateCopy(t *testing.T, added int) {
 	w.script(second, fmt.Sprint("GET cart:n -> $", len(want), " ", want))
 }
 
-// After a restart, the origin's estimate of the time lags by as long as it was down. A copy that has come in time does not need it.
+// The node starts twice without a leader, so its hints keep the times that the first process has estimated.
+func TestAHintAfterARestartIsLaterThanTheWritesBeforeIt(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 18, Tablets: 1}, 3)
+	alone, other := w.nodes[1], w.nodes[2]
+	w.script(alone, "SET cart:v first -> +OK")
+	w.part(alone)
+	alone.Kill()
+	w.run(time.Minute)
+	w.script(other, "SET cart:v early -> +OK", "SADD cart:items a b -> :2")
+	w.run(time.Second)
+	alone.Start()
+	w.run(5 * time.Second)
+	w.script(alone, "SET cart:v late -> +OK", "SREM cart:items a -> :0", "SET cart:ttl v EX 50 -> +OK", "SET cart:w early -> +OK")
+	w.run(time.Second)
+	w.script(other, "SET cart:w late -> +OK")
+	alone.Kill()
+	alone.Start()
+	w.merged()
+	w.script(other, "GET cart:v -> $4 late", "SISMEMBER cart:items a -> :0", "GET cart:ttl -> $1 v", "GET cart:w -> $4 late")
+}
+
+// A clock that is ahead gives a hint no later time than the start of the process that merges it.
+func TestAHintIsNoLaterThanItsLoading(t *testing.T) {
+	w := newCarts(t, sim.Config{Seed: 19, Tablets: 1}, 3)
+	alone, other := w.nodes[1], w.nodes[2]
+	w.part(alone)
+	alone.Kill()
+	alone.SetClock(24*time.Hour, false)
+	alone.Start()
+	w.run(5 * time.Second)
+	w.script(alone, "SET cart:v early -> +OK")
+	alone.Kill()
+	alone.Start()
+	w.run(time.Second)
+	w.script(other, "SET cart:v late -> +OK")
+	w.merged()
+	w.script(other, "GET cart:v -> $4 late")
+}
+
+// After a restart with a clock that is behind, the origin's estimate of the time lags. A copy that has come in time does not need it.
 func TestATimelyCopyNeedsNoEstimate(t *testing.T) {
 	w := newCarts(t, sim.Config{Seed: 17}, 5)
 	origin, second := w.minority("cart:n", true)
 	w.part(origin, second)
 	origin.Kill()
 	w.run(time.Minute)
+	origin.SetClock(-time.Hour, false)
 	origin.Start()
 	w.run(5 * time.Second)
 	w.script(origin, "SET cart:n v EX 50 -> +OK")

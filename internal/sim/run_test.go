@@ -63,7 +63,7 @@ func TestWorlds(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d with %d nodes%s", opts.Seed, opts.Nodes, flags), func(t *testing.T) {
 			res := newRun(t, opts)
 			for _, v := range res.Violations {
-				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v%s", v, res.Faults, opts.Seed, opts.Nodes, *minutes, flags)
+				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --transactions 0%s", v, res.Faults, opts.Seed, opts.Nodes, *minutes, flags)
 			}
 			ringChecks += res.RingChecks
 			scripts, supplied, divided = scripts+res.Pipelines.Scripts, supplied+res.Pipelines.Supplied, divided+res.Pipelines.Divided

@@ -18,7 +18,7 @@ type held struct {
 	// notBefore is the latest time of the tablet that the origin's clients may have seen.
 	notBefore int64
 	position  uint64
-	// takenAt is when this process got the hint, unless it was loaded.
+	// takenAt is when this process got or loaded the hint.
 	takenAt time.Duration
 	loaded  bool
 	// timely is shared by the copies of a stream, and nil for other hints. Up to this number, the origin has waited for them.

@@ -42,8 +42,7 @@ type Host interface {
 	Holders() []ident.NodeID
 	// Refusal returns why this node can store no hints, or "".
 	Refusal() string
-	// TabletTime returns the latest time of a tablet that this node's clients may have seen, and an estimate of the present one. Each is 0
-	// if it is unknown.
+	// TabletTime returns the latest time of a tablet that this node's clients may have seen, or 0, and an estimate of the present one.
 	TabletTime(t uint32) (seen, estimate int64)
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.
 	Replicas(t uint32) []ident.NodeID

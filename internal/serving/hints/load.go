@@ -38,7 +38,7 @@ func (h *Hints) load(store kv.Salvager) error {
 	slices.SortFunc(l.hints, func(a, b *held) int { return cmp.Compare(a.position, b.position) })
 	slices.Sort(l.lost)
 	for _, e := range l.hints {
-		h.position = e.position
+		h.position, e.takenAt = e.position, h.node.Now
 		h.hold(e)
 		h.received[e.stream.Origin] = received{stream: e.stream}
 	}

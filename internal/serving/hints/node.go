@@ -72,20 +72,27 @@ func (h nodeHost) Refusal() string {
 }
 
 func (h nodeHost) TabletTime(t uint32) (seen, estimate int64) {
-	of := func(t uint32) (seen, estimate int64) {
-		if heard, at := h.node.Router.Heard(t); heard > 0 {
-			seen, estimate = heard, heard+(h.node.Now-at).Milliseconds()
-		}
-		if g := h.node.Replica(t); g != nil && g.Initialized() && g.Recorded() > 0 {
-			seen, estimate = max(seen, g.Recorded()), max(estimate, g.Time(h.node.Now))
-		}
-		return seen, estimate
+	seen, _ = h.node.Router.Heard(t)
+	if g := h.node.Replica(t); g != nil && g.Initialized() && g.Recorded() > 0 {
+		seen, estimate = max(seen, g.Recorded()), g.Time(h.node.Now)
 	}
-	seen, estimate = of(t)
-	for i, slots := 0, h.node.Slots(); estimate == 0 && i < slots.Len(); i++ { // all tablets have about the same time
-		_, estimate = of(slots.At(i).Tablet())
+	known := h.knownTime(t)
+	for i, slots := 0, h.node.Slots(); known == 0 && i < slots.Len(); i++ { // all tablets have about the same time
+		known = h.knownTime(slots.At(i).Tablet())
 	}
-	return seen, estimate
+	// Only the wall clock tells a process that has met no leader for how long the node was down.
+	return seen, max(estimate, cmp.Or(known, h.node.Clock.Wall))
+}
+
+// knownTime returns the present time of a tablet if this process has heard it or has led the tablet, and otherwise 0.
+func (h nodeHost) knownTime(t uint32) (now int64) {
+	if heard, at := h.node.Router.Heard(t); heard > 0 {
+		now = heard + (h.node.Now - at).Milliseconds()
+	}
+	if g := h.node.Replica(t); g != nil && g.KnowsTime() {
+		now = max(now, g.Time(h.node.Now))
+	}
+	return now
 }
 
 func (h nodeHost) Replicas(t uint32) []ident.NodeID {
@@ -119,5 +126,5 @@ func (h nodeHost) Peek(at uint16, read request.Command) []byte {
 // PreviewEmpty uses the wall clock if no tablet's time is known. Only a provisional reply depends on it.
 func (h nodeHost) PreviewEmpty(t uint32, p *hint.Preview) []byte {
 	_, now := h.TabletTime(t)
-	return statemachine.PreviewEmpty(p, cmp.Or(now, h.node.Clock.Wall), h.maxValue)
+	return statemachine.PreviewEmpty(p, now, h.maxValue)
 }
