@@ -131,7 +131,7 @@ func (b *Backup) readChunk(ctx context.Context, i int) ([]byte, error) {
 	case err != nil:
 	case int64(len(file)) != want.Size:
 		err = fmt.Errorf("it is damaged: it has %d bytes instead of %d", len(file), want.Size)
-	case checksum(file) != want.SHA256:
+	case !b.checked.has(file, want.SHA256):
 		err = errors.New("it is damaged: its checksum is wrong")
 	case !b.Locked():
 		items, err = unseal(file, b.keys, chunkDecoder)

@@ -75,6 +75,24 @@ func verify(place string, keys Identities) (*Content, error) {
 	return b.Verify(context.Background(), quiet)
 }
 
+// A restore reads each chunk twice. Damage is found whether it comes before the first time or after it.
+func TestDamageBetweenTwoReads(t *testing.T) {
+	b := newBackup(bucket.Dir(t.TempDir()), 0, ownCluster)
+	must(t, writeFiles(b, nil, threeChunks...))
+	b.checked = newChecked()
+	name := filepath.Join(b.Path(), chunkFile(2))
+	file, err := os.ReadFile(name)
+	must(t, err)
+	for read := range 4 {
+		file[len(file)/2] ^= 1
+		must(t, os.WriteFile(name, file, 0o600))
+		_, err := b.readChunk(t.Context(), 2)
+		if damaged := read%2 == 0; damaged != (err != nil) || damaged && !strings.Contains(err.Error(), "its checksum is wrong") {
+			t.Errorf("read %d: %v", read, err)
+		}
+	}
+}
+
 func TestDamageIsNamed(t *testing.T) {
 	edit := func(file string, change func([]byte) []byte) func(string) error {
 		return func(dir string) error {

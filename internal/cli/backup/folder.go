@@ -32,6 +32,8 @@ type Backup struct {
 	folder string
 	keys   Identities // empty unless it is encrypted
 	origin string     // the path of the backup from which a Draft is made
+
+	checked *checked // set by Restore
 }
 
 // Path returns the path or the URL of the backup's folder.

@@ -50,6 +50,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 		return nil, err
 	}
 	defer c.close()
+	b.checked = newChecked()
 	r := &restoring{RestoreOptions: o, backup: b, cluster: c}
 	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
 		return nil, err
