@@ -43,11 +43,11 @@ func (d *diskSpace) used(size uint64) uint8 {
 // even if a tablet has no leader because of that.
 const fullShare, lastShare = 4, 16
 
-// ReplicaBytes returns the size of the keys and values in all replicas of this node.
+// ReplicaBytes returns the size of the keys, values and history in all replicas of this node.
 func (c *Core) ReplicaBytes() (n int64) {
 	for _, p := range c.tablets {
 		if p.group != nil {
-			n += p.group.Sizes().Bytes.Total()
+			n += p.group.Sizes().Bytes.Total() + tablet.HistoryOf(p.group).Size()
 		}
 	}
 	return n

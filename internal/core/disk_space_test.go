@@ -75,6 +75,9 @@ func TestALowDiskTrimsHistory(t *testing.T) {
 	write()
 	keep("all changes", backlog.MaxBytes, 2*backlog.LowBytes, backlog.MaxBytes)
 	low := w.Follower(0)
+	if n := low.Core().ReplicaBytes(); n < 2*backlog.LowBytes {
+		t.Errorf("the replicas count %d bytes: the store would take their history for garbage, and rewrite it again and again", n)
+	}
 	setDiskFree(low, testMinFree-1)
 	keep("the trimming of an idle tablet", backlog.LowBytes, 1, backlog.LowBytes)
 	write()
