@@ -114,7 +114,8 @@ func TestLooksWhileTheClusterGrows(t *testing.T) {
 			w.split(w.nodes[0], tab)
 		}
 	}
-	w.repaired(time.Minute)
+	w.settled(time.Minute)
 	clients.Check()
+	w.repaired(time.Minute)
 	w.check()
 }

@@ -459,8 +459,10 @@ func TestFailuresDuringAMove(t *testing.T) {
 			w.storeOwnNames(w.nodes[0], k)
 			for i := range 4 {
 				w.beginMove(w.nodes[0], []registry.BeginMove{jobsTogether, jobsApart}[i%2])
-				w.run(time.Duration(5+i*12+w.rng.IntN(10)) * time.Millisecond)
-				if !w.nodes[0].Core().Slots().Layout().IsMoving() {
+				moving := func() bool { return w.nodes[0].Core().Slots().Layout().IsMoving() }
+				w.until(time.Second, "the beginning of the move", moving)
+				w.run(time.Duration(i*12+w.rng.IntN(10)) * time.Millisecond)
+				if !moving() {
 					t.Fatal("the move has ended: the test proves nothing")
 				}
 				c.failure(w)
