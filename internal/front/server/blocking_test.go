@@ -59,6 +59,19 @@ func TestCommandsThatWait(t *testing.T) {
 	}
 }
 
+// A mistake is reported at once, and not only when there is data.
+func TestAWrongCommandDoesNotWait(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	for _, line := range []string{
+		"BLMPOP 0.01 1 q LEFT COUNT 0", "BLMPOP 0.01 1 q UP", "BZMPOP 0.01 1 q MIN COUNT x", "BZMPOP 0.01 1 q LEFT", "BLMOVE q r UP LEFT 0.01",
+		"BLPOP q soon", "XREAD BLOCK 10 COUNT x STREAMS q 0", "XREAD BLOCK 10 STREAMS q x",
+	} {
+		if got := s.dial().do(strings.Fields(line)...); !strings.Contains(got, "ERR") {
+			t.Errorf("%s answers %s", line, got)
+		}
+	}
+}
+
 // In a transaction nothing can be added while it runs, so the commands do not wait.
 func TestTransactionsDoNotWait(t *testing.T) {
 	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()

@@ -102,6 +102,14 @@ func SecondsAt(i int) func(args [][]byte) (time.Duration, bool) {
 	}
 }
 
+// UnlessWrong is a Timeout for a command that does not wait if check finds a problem; see Waits.
+func UnlessWrong(check func(args [][]byte) (problem string), timeout func(args [][]byte) (time.Duration, bool)) func(args [][]byte) (time.Duration, bool) {
+	return func(args [][]byte) (time.Duration, bool) {
+		d, waits := timeout(args)
+		return d, waits && check(args) == ""
+	}
+}
+
 // Waits returns the evaluation of a command that waits: that of the same command without the timeout, which is the argument at
 // position i. check, which may be nil, returns the error for the other arguments; Redis looks at them first.
 func Waits(i int, check func(args [][]byte) (problem string), evaluate Func, without func(args [][]byte) [][]byte) Func {

@@ -118,7 +118,7 @@ var blockingListCommands = []eval.Spec{
 		Arity: 6, Flags: eval.Write | eval.DenyOOM | eval.WaitsForData, First: 1, Last: 2, Step: 1, KeyFlags: "RW access delete", OtherKeyFlags: "RW insert",
 		Arguments: []eval.Argument{eval.SourceArg, eval.TargetArg, endOf("wherefrom"), endOf("whereto"), eval.TimeoutArg},
 		Scope:     eval.SeveralRecords, Eval: eval.Waits(-1, checkEnds, evalLMove, eval.WithoutLast),
-		Blocking: &eval.Blocking{Timeout: eval.SecondsAt(-1), Question: eval.ElementsOf("list", firstKey)},
+		Blocking: &eval.Blocking{Timeout: eval.UnlessWrong(checkEnds, eval.SecondsAt(-1)), Question: eval.ElementsOf("list", firstKey)},
 	},
 	{
 		Name: "brpoplpush", Summary: "Moves an element from one list to another, and waits for one if there is none.", Since: "2.2.0", Complexity: eval.Constant,
@@ -132,6 +132,6 @@ var blockingListCommands = []eval.Spec{
 		Arity: -5, Flags: eval.Write | eval.MovableKeys | eval.WaitsForData, First: 3, Step: 1, Count: 2, KeyFlags: "RW access delete",
 		Arguments: []eval.Argument{eval.TimeoutArg, eval.KeyCountArg, eval.KeysArg, endOf("where"), eval.Optional(eval.After("COUNT", eval.CountArg))},
 		Scope:     eval.SeveralRecords, Eval: eval.Waits(1, eval.CheckPop("left", "right"), evalLMPop, eval.WithoutFirst),
-		Blocking: &eval.Blocking{Timeout: eval.SecondsAt(1), Question: eval.ElementsOf("list", eval.KeysAfterCount)},
+		Blocking: &eval.Blocking{Timeout: eval.UnlessWrong(eval.CheckPop("left", "right"), eval.SecondsAt(1)), Question: eval.ElementsOf("list", eval.KeysAfterCount)},
 	},
 }

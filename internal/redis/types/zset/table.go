@@ -163,6 +163,6 @@ var blockingSortedSetCommands = []eval.Spec{
 			eval.Optional(eval.After("COUNT", eval.CountArg)),
 		},
 		Scope: eval.SeveralRecords, Eval: eval.Waits(1, eval.CheckPop("min", "max"), evalZMPop, eval.WithoutFirst),
-		Blocking: &eval.Blocking{Timeout: eval.SecondsAt(1), Question: eval.ElementsOf("zset", eval.KeysAfterCount)},
+		Blocking: &eval.Blocking{Timeout: eval.UnlessWrong(eval.CheckPop("min", "max"), eval.SecondsAt(1)), Question: eval.ElementsOf("zset", eval.KeysAfterCount)},
 	},
 }
