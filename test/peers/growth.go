@@ -26,6 +26,9 @@ const (
 	settledFor = 4 * time.Second
 	// growsWithin bounds the time for the growth.
 	growsWithin = 10 * time.Minute
+	// A measurement begins after warmRounds operations for each that is under way, and has at least leastRounds. Capped nodes need
+	// seconds for one round of jobs, and the first rounds also pay for connections and scripts.
+	warmRounds, leastRounds = 3, 6
 )
 
 var onFew, onMany = load{"3 nodes", 1}, load{"12 nodes", 1}
@@ -131,7 +134,7 @@ func (g *growing) grow(ctx context.Context) error {
 	return err
 }
 
-// Run measures the program at all nodes, from its first report on. perSecond is for a second of processor time of the busiest node.
+// Run measures the program at all nodes. perSecond is for a second of processor time of the busiest node.
 func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, err error) {
 	requests, err := g.requests(ctx)
 	if err != nil {
@@ -145,14 +148,15 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	if err != nil {
 		return m, fmt.Errorf("%w; -cap 0 measures without a cap", err)
 	}
+	underWay := int64(o.each * len(g.c.Nodes))
 	m.operations, err = g.row.program(running, o, g.c.Addresses(), func(done int64) {
-		if running.Err() != nil {
+		if running.Err() != nil || done < warmRounds*underWay {
 			return
 		}
 		if last, sampling = sampleCPU(g.c, done); first.done == 0 {
 			first = last
 		}
-		if sampling != nil || last.done > first.done && last.at.Sub(first.at).Round(time.Second) >= o.duration {
+		if sampling != nil || last.done-first.done >= leastRounds*underWay && last.at.Sub(first.at).Round(time.Second) >= o.duration {
 			stop()
 		}
 	})
@@ -242,8 +246,8 @@ func growthConditions(o options) string {
 	if o.cores > 0 {
 		capped = fmt.Sprint("each node capped to ", o.cores, " core")
 	}
-	return fmt.Sprintf("%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, %s a measurement.",
-		machine(), capped, o.each, o.size, o.keys, o.duration)
+	return fmt.Sprintf("%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, at least %s and %d operations of each a measurement.",
+		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
 }
 
 func writeGrowth(out io.Writer, o options, r *results) {
