@@ -26,16 +26,6 @@ type Carts struct {
 	think   time.Duration
 	stopped bool
 	busy    int // clients that wait for a reply
-
-	met     map[*Process]bool // a leader has answered a write of this process
-	misled  map[*Machine]bool // has taken a hint with a wrong wall clock, in a process that had met no leader
-	guessed []guessedHint
-}
-
-// guessedHint is a hint of a misled machine. If its process ends, nothing tells its time.
-type guessedHint struct {
-	op *carts.Op
-	at *Process
 }
 
 // MakeWritable makes a keyspace always writable, and waits until all running nodes take hints for it. It reports whether they do.
@@ -58,7 +48,7 @@ func (w *World) MakeWritable(k slot.Keyspace) bool {
 
 // Carts starts clients in a settled cluster. Each pauses for think between two operations, on average.
 func (w *World) Carts(clients int, think time.Duration) *Carts {
-	c := &Carts{History: carts.New(cartTolerance), w: w, think: think, met: map[*Process]bool{}, misled: map[*Machine]bool{}}
+	c := &Carts{History: carts.New(cartTolerance), w: w, think: think}
 	if !w.MakeWritable(slot.Keyspace{Prefix: carts.Prefix}) {
 		w.violate("the keyspace of the carts has not become always writable")
 	}
@@ -99,18 +89,8 @@ func (c *Carts) record(o *carts.Op, call *Call) {
 	default:
 		c.History.Answered(o, strings.Join(texts(reply), ""), c.w.now)
 		if call.req.Hint != 0 {
-			c.hinted(o, call.p)
-		} else if call.req.Write {
-			c.met[call.p] = true
+			c.Hinted++
 		}
-	}
-}
-
-func (c *Carts) hinted(o *carts.Op, p *Process) {
-	c.Hinted++
-	ahead := time.Duration(p.m.now().Wall-epoch)*ms - c.w.now
-	if !c.met[p] && (c.misled[p.m] || ahead.Abs() > cartTolerance/2) { // no hint is earlier than the one before it
-		c.misled[p.m], c.guessed = true, append(c.guessed, guessedHint{o, p})
 	}
 }
 
@@ -133,11 +113,6 @@ func (c *Carts) Check() {
 	if !w.Until(4*replyTimeout, func() bool { return c.busy == 0 && w.waitingHints() == "" }) {
 		w.violate("%d clients of carts wait for a reply; hints: %q", c.busy, w.waitingHints())
 		return
-	}
-	for _, g := range c.guessed {
-		if g.at.m.proc != g.at {
-			c.History.Untimed(g.op)
-		}
 	}
 	chance := w.generator("audit of carts")
 	for _, audit := range c.History.Audits() {

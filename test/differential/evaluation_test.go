@@ -150,7 +150,7 @@ func compare(t *testing.T, redis *Redis, cfg gen.Config, protocol int) {
 		}
 		view.Time = time.Now().UnixMilli()
 		got := convert(t, evaluate(view, args), protocol)
-		if !gen.Same(args, want, got) && !sameButForTies(t, redis, args, want, got) {
+		if !gen.Same(args, want, got) {
 			t.Fatalf("command %d of seed %d differs from Redis:\n%s\nredis: %s\nquord: %s\nbefore that:\n%s",
 				i, cfg.Seed, gen.Format(args), shorten(want), shorten(got), concerning(history))
 		}

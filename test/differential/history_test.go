@@ -85,9 +85,6 @@ func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 				for _, word := range c.Elems[1:] {
 					args = append(args, string(word.Text))
 				}
-				if args[0] == "HPEXPIREAT" {
-					args[2] = fmt.Sprint(forRedis(c.Elems[3]))
-				}
 				do(t, redis, "SELECT", string(c.Elems[0].Text))
 				if answer := do(t, redis, args...); answer[0] == '-' {
 					t.Fatalf("Redis answers %.100q with %s", args, answer)
@@ -103,12 +100,6 @@ func replayChanges(t *testing.T, quord, redis *Redis, cursor string) string {
 			t.Fatalf("until stays at %d, and the last write was before %d", until, start.UnixMilli())
 		}
 	}
-}
-
-// forRedis limits the expiry of a field to the latest one that Redis can store. Quord and Valkey take later ones.
-func forRedis(expiry resp.Value) int64 {
-	at, _ := resp.ParseInt(expiry.Text)
-	return min(at, 1<<46-1)
 }
 
 // contentOf describes a key in a way that does not depend on how a server stores it.
@@ -137,7 +128,7 @@ func contentOf(t *testing.T, r *Redis, key string) string {
 		}
 	case "hash":
 		for pair := range slices.Chunk(ask("HGETALL", key).Elems, 2) {
-			lines = append(lines, fmt.Sprint(pair, forRedis(ask("HPEXPIRETIME", key, "FIELDS", "1", string(pair[0].Text)).Elems[0])))
+			lines = append(lines, fmt.Sprint(pair, ask("HPEXPIRETIME", key, "FIELDS", "1", string(pair[0].Text))))
 		}
 	case "stream":
 		lines = append(lines, ask("XRANGE", key, "-", "+").String())

@@ -152,7 +152,7 @@ func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config, com
 		if err != nil {
 			t.Fatalf("command %d, %s, node %d: %v", i, gen.Format(args), i%len(nodes), err)
 		}
-		if !gen.Same(args, want, got) && !sameButForTies(t, redis, args, want, got) {
+		if !gen.Same(args, want, got) {
 			t.Fatalf("command %d of seed %d differs from Redis:\n%s\nredis: %s\nring:  %s\nbefore that:\n%s",
 				i, cfg.Seed, gen.Format(args), shorten(want), shorten(got), concerning(history))
 		}

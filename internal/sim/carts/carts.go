@@ -39,7 +39,6 @@ type Op struct {
 	key          *key
 	begun, ended time.Duration
 	outcome      outcome
-	untimed      bool
 	removal      *Op // of the member that this operation adds
 }
 
@@ -129,9 +128,6 @@ func (h *History) Refused(o *Op) { o.outcome = refused }
 // Lost records that an operation may or may not have been applied.
 func (h *History) Lost(*Op) { h.Unknown++ }
 
-// Untimed records that only a wrong wall clock has told the time of an operation. It may take effect before or after any other.
-func (h *History) Untimed(o *Op) { o.untimed = true }
-
 // number returns the value of a counter, or -1.
 func number(reply string) int {
 	n, err := strconv.Atoi(reply)
@@ -156,7 +152,7 @@ func (k *key) increments() (least, most int) {
 
 // before reports whether a has to take effect before b.
 func (h *History) before(a, b *Op) bool {
-	return a.outcome == answered && !a.untimed && !b.untimed && a.ended+h.tolerance < b.begun
+	return a.outcome == answered && a.ended+h.tolerance < b.begun
 }
 
 // Audits returns a read for each key.
@@ -200,7 +196,7 @@ func (h *History) checkMembers(k *key, members []string) error {
 		switch {
 		case !has && o.outcome == answered && (r == nil || r.outcome == refused):
 			return fmt.Errorf("the member %s is missing, which was added at %v", o.Args[2], o.ended)
-		case has && r != nil && r.outcome == answered && h.before(o, r):
+		case has && r != nil && r.outcome == answered:
 			return fmt.Errorf("the member %s of %v is there, which was removed at %v", o.Args[2], o.ended, r.ended)
 		case has && o.outcome != refused:
 			explained++
