@@ -72,7 +72,7 @@ func (h nodeHost) Refusal() string {
 }
 
 func (h nodeHost) TabletTime(t uint32) (seen, estimate int64) {
-	seen, _ = h.node.Router.Heard(t)
+	seen, _ = h.node.Router.Heard(t) // when it was heard does not matter here
 	if g := h.node.Replica(t); g != nil && g.Initialized() && g.Recorded() > 0 {
 		seen, estimate = max(seen, g.Recorded()), g.Time(h.node.Now)
 	}
