@@ -278,22 +278,87 @@ func TestAHintAfterARestartIsLaterThanTheWritesBeforeIt(t *testing.T) {
 	w.script(other, "GET cart:v -> $4 late", "SISMEMBER cart:items a -> :0", "GET cart:ttl -> $1 v", "GET cart:w -> $4 late")
 }
 
-// A clock that is ahead gives a hint no later time than the start of the process that merges it.
+// If the wall clock is set while the node is down, before a hint and after it, nothing tells the time of the hint. It yields to no
+// earlier write, and to all that follow the start of the process that merges it.
 func TestAHintIsNoLaterThanItsLoading(t *testing.T) {
-	w := newCarts(t, sim.Config{Seed: 19, Tablets: 1}, 3)
-	alone, other := w.nodes[1], w.nodes[2]
-	w.part(alone)
-	alone.Kill()
-	alone.SetClock(24*time.Hour, false)
-	alone.Start()
-	w.run(5 * time.Second)
-	w.script(alone, "SET cart:v early -> +OK")
-	alone.Kill()
-	alone.Start()
-	w.run(time.Second)
-	w.script(other, "SET cart:v late -> +OK")
-	w.merged()
-	w.script(other, "GET cart:v -> $4 late")
+	for _, by := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		w := newCarts(t, sim.Config{Seed: 19, Tablets: 1}, 3)
+		alone, other := w.nodes[1], w.nodes[2]
+		w.script(alone, "SET cart:v first -> +OK")
+		w.part(alone)
+		alone.Kill()
+		alone.SetClock(by, false)
+		alone.Start()
+		w.run(5 * time.Second)
+		w.script(other, "SET cart:w early -> +OK")
+		w.run(time.Second)
+		w.script(alone, "SET cart:v early -> +OK", "SET cart:w late -> +OK")
+		alone.Kill()
+		alone.SetClock(0, false)
+		alone.Start()
+		w.run(time.Second)
+		w.script(other, "SET cart:v late -> +OK")
+		w.merged()
+		w.script(other, "GET cart:v -> $4 late", "GET cart:w -> $4 late")
+	}
+}
+
+// The node takes its hints in a process that meets no leader, and starts twice more. Its wall clock is set at one or two of the moments.
+func TestHintsKeepTheirTimeIfTheWallClockIsSet(t *testing.T) {
+	const (
+		connected = iota
+		downBefore
+		beforeHints
+		afterHints
+		downAfter
+		secondProcess
+		never
+	)
+	for _, by := range []time.Duration{-5000 * time.Hour, 5000 * time.Hour} {
+		for wrong := range never {
+			for right := wrong + 1; right <= never; right++ {
+				if wrong == downBefore && right == downAfter {
+					continue // TestAHintIsNoLaterThanItsLoading
+				}
+				t.Run(fmt.Sprint(by, wrong, right), func(t *testing.T) {
+					w := newCarts(t, sim.Config{Seed: 20, Tablets: 1}, 3)
+					alone, other := w.nodes[1], w.nodes[2]
+					at := func(moment int) {
+						switch moment {
+						case wrong:
+							alone.SetClock(by, false)
+						case right:
+							alone.SetClock(0, false)
+						}
+						w.run(2 * time.Second)
+					}
+					restart := func(moment int) {
+						alone.Kill()
+						at(moment)
+						w.run(10 * time.Second)
+						alone.Start()
+						w.run(3 * time.Second)
+					}
+					w.script(alone, "SET cart:v first -> +OK")
+					at(connected)
+					w.part(alone)
+					restart(downBefore)
+					at(beforeHints)
+					w.script(other, "SET cart:v early -> +OK")
+					w.run(time.Second)
+					w.script(alone, "SET cart:v late -> +OK", "SET cart:w early -> +OK")
+					w.run(time.Second)
+					w.script(other, "SET cart:w late -> +OK")
+					at(afterHints)
+					restart(downAfter)
+					at(secondProcess)
+					restart(-1)
+					w.merged()
+					w.script(other, "GET cart:v -> $4 late", "GET cart:w -> $4 late")
+				})
+			}
+		}
+	}
 }
 
 // After a restart with a clock that is behind, the origin's estimate of the time lags. A copy that has come in time does not need it.

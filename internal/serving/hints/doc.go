@@ -33,11 +33,11 @@
 //
 // A copy is a stream, and then for each hint its earliest possible time (uvarint) and the hint, as package hint encodes them. The stored key
 // of a hint is "nhint" and its position (8 bytes, big endian), which orders all hints of a node. The value is a copy with one hint, and a
-// checksum (kv.Seal).
+// checksum (kv.Seal). The key "nguess" has the three numbers of the type guessed (8 bytes each, big endian), and a checksum.
 //
 // The files: hints has the events; request the way of a client's request; preview its evaluation without a leader, and digest the short
 // form of a key's hints; held the hints on this node, load their reading at the start, and gap those that are damaged; stream the
-// second holder; merge the queues.
+// second holder; merge the queues, and guess the time in a process that has met no leader.
 //
 // Concurrency: One goroutine uses a Hints. Any goroutine may call Waits and Hides. The package is pure.
 package hints

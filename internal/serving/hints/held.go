@@ -67,6 +67,7 @@ type disk struct {
 	writing []ack  // for those in the turn under way
 	written uint64 // position of the last hint in a turn
 	synced  uint64 // position of the last hint on disk
+	urgent  bool   // ops need an fsync even without a new hint
 }
 
 type ack struct {
@@ -159,8 +160,8 @@ func (h *Hints) Write(w *kv.Write) (sync bool) {
 		return false
 	}
 	w.State = append(w.State, d.ops...)
-	sync = d.written < h.position
-	d.ops, d.acks, d.writing, d.written = nil, nil, d.acks, h.position
+	sync = d.written < h.position || d.urgent
+	d.ops, d.acks, d.writing, d.written, d.urgent = nil, nil, d.acks, h.position, false
 	return sync
 }
 

@@ -42,8 +42,11 @@ type Host interface {
 	Holders() []ident.NodeID
 	// Refusal returns why this node can store no hints, or "".
 	Refusal() string
-	// TabletTime returns the latest time of a tablet that this node's clients may have seen, or 0, and an estimate of the present one.
+	// TabletTime returns the latest time of a tablet that this node's clients may have seen, or 0, and an estimate of the present one. That
+	// is 0 if this process has met no leader.
 	TabletTime(t uint32) (seen, estimate int64)
+	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
+	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.
 	Replicas(t uint32) []ident.NodeID
 	// Peek evaluates a read on this node's replica of the tablet with a slot. It returns nil if there is none.
@@ -92,6 +95,7 @@ type Hints struct {
 	oldest   atomic.Uint64 // position of the oldest hint of this node's clients, or 0
 
 	damage damage // gap.go
+	guess  guess  // guess.go
 
 	// The streams (stream.go).
 	stream   stream
@@ -144,6 +148,7 @@ func (h *Hints) wake(at time.Duration) { h.stepAt = min(h.stepAt, at) }
 
 // Step sends copies and merges, and lets requests go on. The host calls it at the beginning of each turn.
 func (h *Hints) Step() {
+	h.stepGuess()
 	if h.node.Now < h.stepAt {
 		return
 	}

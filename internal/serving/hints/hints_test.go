@@ -51,7 +51,7 @@ func newNode(t testing.TB) *node {
 
 func (n *node) boot(number uint64) {
 	var err error
-	host := &serving.Host{Self: self, Boot: number, Out: n.out, Slots: func() *slot.Map { return n.tablets }}
+	host := &serving.Host{Self: self, Boot: number, Clock: &serving.Moment{Wall: start}, Out: n.out, Slots: func() *slot.Map { return n.tablets }}
 	if n.Hints, err = New(Config{Timeout: 4 * time.Second, Log: &n.log}, host, n, n.store); err != nil {
 		n.t.Fatal(err)
 	}
@@ -60,6 +60,7 @@ func (n *node) boot(number uint64) {
 func (n *node) Origin(ident.NodeID) (bool, bool) { return false, false }
 func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders) }
 func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
+func (n *node) KeepsGuesses() bool               { return true }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }
 func (n *node) TabletTime(uint32) (int64, int64) { return 0, start + n.node.Now.Milliseconds() }

@@ -32,7 +32,7 @@ type loader struct {
 // load reads the stored hints. Damage costs only the hints that it covers.
 func (h *Hints) load(store kv.Salvager) error {
 	l := loader{store: store}
-	if err := l.read(); err != nil {
+	if err := cmp.Or(l.read(), h.loadGuess(store)); err != nil {
 		return fmt.Errorf("read the stored hints: %w", err)
 	}
 	slices.SortFunc(l.hints, func(a, b *held) int { return cmp.Compare(a.position, b.position) })

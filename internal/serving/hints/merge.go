@@ -70,11 +70,9 @@ func (c *clock) observe(tabletTime int64, now, roundTrip time.Duration) {
 // timed returns a hint with its tablet time. After a restart, and for a late copy, the origin's estimate has to do.
 func (h *Hints) timed(q *queue, e *held) hint.Hint {
 	one := e.Hint
-	if arrived := e.takenAt.Milliseconds() + q.clock.offset; !e.loaded || arrived < one.Time {
-		one.Time = arrived
-	}
-	if e.late() && e.Time > 0 {
-		one.Time = min(one.Time, e.Time)
+	one.Time = e.takenAt.Milliseconds() + q.clock.offset
+	if e.loaded || e.late() {
+		one.Time = h.estimated(q, e, one.Time)
 	}
 	one.Time = max(one.Time, e.notBefore)
 	if e.stream.Origin == h.node.Self && one.Time > 0 {

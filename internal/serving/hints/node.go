@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -80,8 +81,14 @@ func (h nodeHost) TabletTime(t uint32) (seen, estimate int64) {
 	for i, slots := 0, h.node.Slots(); known == 0 && i < slots.Len(); i++ { // all tablets have about the same time
 		known = h.knownTime(slots.At(i).Tablet())
 	}
-	// Only the wall clock tells a process that has met no leader for how long the node was down.
-	return seen, max(estimate, cmp.Or(known, h.node.Clock.Wall))
+	if known == 0 {
+		return seen, 0
+	}
+	return seen, max(estimate, known)
+}
+
+func (h nodeHost) KeepsGuesses() bool {
+	return h.node.Members.Registry().Settings().Has(format.GuessedTimes)
 }
 
 // knownTime returns the present time of a tablet if this process has heard it or has led the tablet, and otherwise 0.
@@ -126,5 +133,5 @@ func (h nodeHost) Peek(at uint16, read request.Command) []byte {
 // PreviewEmpty uses the wall clock if no tablet's time is known. Only a provisional reply depends on it.
 func (h nodeHost) PreviewEmpty(t uint32, p *hint.Preview) []byte {
 	_, now := h.TabletTime(t)
-	return statemachine.PreviewEmpty(p, now, h.maxValue)
+	return statemachine.PreviewEmpty(p, cmp.Or(now, h.node.Clock.Wall), h.maxValue)
 }

@@ -73,7 +73,7 @@ func (h *Hints) take(t uint32, c request.Command) uint64 {
 	s.number++
 	own, _ := request.Clone([]request.Command{c})
 	e := &held{Hint: hint.Hint{Number: s.number, Command: own[0]}, stream: s.name}
-	e.notBefore, e.Time = h.host.TabletTime(t)
+	h.timeOf(t, e)
 	h.store(e)
 	s.last = e.position
 	h.stats.Taken++
