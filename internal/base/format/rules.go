@@ -29,6 +29,7 @@ var (
 	SettledExpiries    = define(three, "Across tablets, `expired` precedes the next event of its key, and RENAME, COPY and MOVE bring no expired field back.")
 	Strings3           = define(three, "DELEX, DIGEST, INCREX, `SET ... IFNE`, IFDEQ and IFDNE, and `BITOP DIFF`, DIFF1, ANDOR and ONE work.")
 	SortedSets3        = define(three, "`AGGREGATE COUNT` and `GEOSEARCH ... BYPOLYGON` work.")
+	TiedPlaces         = define(three, "A search of places with COUNT chooses the same of several members at one distance as Redis.")
 	Streams3           = define(three, "XACKDEL, XDELEX, XNACK, XCFGSET, XIDMPRECORD, `XREADGROUP ... CLAIM`, `XADD ... IDMP`, and trimming with KEEPREF, DELREF or ACKED work. RESTORE keeps their state.")
 	BloomFilters       = define(three, "The commands BF.* keep Bloom filters.")
 	Reports            = define(three, "Scripts know QUORD.SLOWLOG, QUORD.CLIENTS and QUORD.USAGE, and refuse them. Clients may use them in every format.")

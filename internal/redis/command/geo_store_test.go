@@ -20,3 +20,14 @@ func TestAStoredSearchOfPlacesKeepsScores(t *testing.T) {
 		}
 	}
 }
+
+func TestCountChoosesAmongEqualPlacesByTheFormat(t *testing.T) {
+	for rules, want := range map[format.Number]string{format.Number(2): "a", format.TiedPlaces.Since: "d"} {
+		v := &memview.View{Rules: rules}
+		run(v, split(t, "zadd from 10 a 10 b 10 c 10 d 10 e 10 f 10 g"))
+		run(v, split(t, "geosearchstore to from frommember a byradius 1 km count 1"))
+		if got := run(v, split(t, "zscore to "+want)); got != ",10\r\n" {
+			t.Errorf("format %d stores %q, want %s", rules, run(v, split(t, "zrange to 0 -1")), want)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package zset
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -18,10 +17,9 @@ type geoSearch struct {
 	// polygon takes the place of area, unless it is nil.
 	polygon *polygonSearch
 	// unit is the unit of lengths in metres.
-	unit float64
-	// order is 1 for the nearest places first, and -1 for the farthest.
-	order int
-	count int // 0: all
+	unit  float64
+	order placeOrder // 0: none
+	count int        // 0: all
 	any   bool
 
 	withDistance, withCell, withPoint bool
@@ -219,8 +217,12 @@ func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []found
 	case size > most:
 		return nil, eval.ResultTooLarge(v)
 	}
-	if s.order != 0 {
-		slices.SortStableFunc(places, func(a, b foundPlace) int { return s.order * cmp.Compare(a.distance, b.distance) })
+	switch {
+	case s.order == 0:
+	case 0 < s.count && s.count < len(places) && v.Format().Has(format.TiedPlaces):
+		s.order.sortFirst(places, s.count)
+	default:
+		slices.SortStableFunc(places, s.order.compare)
 	}
 	if s.count > 0 {
 		places = places[:min(s.count, len(places))]
