@@ -19,7 +19,27 @@ import (
 
 // A program that sends the feed to Redis gets the keys of the cluster there. The keys lie in several tablets, so many commands are batches.
 func TestTheFeedGivesRedisEqualKeys(t *testing.T) {
-	redis := newTestRedis8(t)
+	compareReplay(t, newTestRedis8(t), append(gen.Groups(), ""), func(c request.Command) bool {
+		return c.Spec.Group != "bf" && c.Spec.Group != "json" && !outlastsRedis(c) // Redis has these types in modules
+	})
+}
+
+// Valkey also stores the fields that expire too late for Redis.
+func TestTheFeedGivesValkeyEqualHashes(t *testing.T) {
+	compareReplay(t, newTestValkey(t), []string{"hash"}, func(c request.Command) bool { return c.Spec.Group == "hash" || c.Spec.Name == "del" })
+}
+
+// outlastsRedis reports whether a command may give a field an expiry beyond 46 bits, which Redis cannot store.
+func outlastsRedis(c request.Command) bool {
+	expires := strings.Contains(c.Spec.Name, "ex")
+	return c.Spec.Group == "hash" && expires && slices.ContainsFunc(c.Args, func(word []byte) bool {
+		n, _ := resp.ParseInt(word)
+		return n >= 1<<46
+	})
+}
+
+// compareReplay gives a cluster those generated writes of some groups that a server can take, and that server the feed.
+func compareReplay(t *testing.T, redis *Redis, groups []string, takes func(request.Command) bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 1, Tablets: 4})
@@ -40,11 +60,11 @@ func TestTheFeedGivesRedisEqualKeys(t *testing.T) {
 	must(t, quord, "HELLO 3")
 	must(t, quord, "QUORD.SETTING history 1h")
 	cursor := string(parsed(t, do(t, quord, "QUORD.CHANGES", "$")).Elems[0].Text)
-	for _, group := range append(gen.Groups(), "") {
+	for _, group := range groups {
 		s := gen.New(gen.Config{Seed: *seed, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000, Valkey: true, Format2: true, Format3: true})
 		for range 8 {
 			for range *commands / 60 {
-				if c := request.NewCommand(s.Next()...); c.Spec != nil && c.Spec.IsWrite() && c.Spec.Group != "bf" && c.Spec.Group != "json" { // Redis has these in modules
+				if c := request.NewCommand(s.Next()...); c.Spec != nil && c.Spec.IsWrite() && takes(c) {
 					do(t, quord, words(c.Args)...)
 				}
 			}
