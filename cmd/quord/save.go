@@ -15,9 +15,13 @@ import (
 	"github.com/quorddb/quord/internal/node/config"
 )
 
-// savePause passes before the backup of a BGSAVE. Tools for Redis Cluster send that to every master, and one backup then serves them all.
-// Otherwise --backup-keep would delete an earlier one for each node.
-const savePause = time.Second
+const (
+	// savePause passes before the backup of a BGSAVE. Tools for Redis Cluster send that to every master, and one backup then serves all that
+	// are asked within a second. Otherwise --backup-keep would delete an earlier one for each node.
+	savePause = time.Second + clocksDiffer
+	// clocksDiffer is by how much the clocks of two nodes may differ.
+	clocksDiffer = 500 * time.Millisecond
+)
 
 // backupOfNode returns what a node does for SAVE and BGSAVE: the work of `quord backup`. It returns nil without --backup-to.
 func backupOfNode(cfg config.Serve, log *slog.Logger) (node.Backup, error) {
@@ -36,7 +40,7 @@ func backupOfNode(cfg config.Serve, log *slog.Logger) (node.Backup, error) {
 	options := backup.TakeOptions{To: recipients, Version: thisBuild().Version, Queue: true, Progress: progress}
 	return func(ctx context.Context, connect func() net.Conn) error {
 		options := options
-		options.Since = time.Now().Add(savePause / 2) // the clocks of the nodes may differ a little
+		options.Since = time.Now().Add(clocksDiffer)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

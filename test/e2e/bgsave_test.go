@@ -45,6 +45,9 @@ func TestBGSAVEMakesABackup(t *testing.T) {
 
 	first, err := os.ReadDir(dest)
 	must(t, err)
+	for _, script := range scripts { // the first login at a node may take most of a second
+		must(t, script.LastSave(ctx).Err())
+	}
 	for _, script := range scripts {
 		must(t, script.BgSave(ctx).Err())
 	}
