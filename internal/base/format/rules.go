@@ -17,7 +17,7 @@ var (
 	CommitNotices      = define(three, "A follower that clients read learns of a commit at once, not with the next heartbeat.")
 	Attempts           = define(three, "Tablets, the coordinator and the registry refuse the writes of a restore or an import that has gone on through another node.")
 	OrderedStreams     = define(three, "A node's hints keep their order if different holders merge them.")
-	GuessedTimes       = define(three, "A node stores how wrong its wall clock is, for the hints that it takes after a start without a leader.")
+	GuessedTimes       = define(three, "A node stores how wrong its wall clock is, so that its hints keep their times across restarts without a leader.")
 	Payloads15         = define(three, "RESTORE takes the payloads of Redis 8.10.")
 	FatalDeliveries    = define(three, "The count of deliveries of a pending entry stays at its maximum, which XNACK FATAL of Redis has set. It became negative.")
 	GrowingBounds      = define(three, "RESTORE takes a collection above `--max-value`. Its bound, and those of BITOP and ZREMRANGE, follow `command-memory-limit`.")

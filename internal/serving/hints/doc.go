@@ -37,7 +37,7 @@
 //
 // The files: hints has the events; request the way of a client's request; preview its evaluation without a leader, and digest the short
 // form of a key's hints; held the hints on this node, load their reading at the start, and gap those that are damaged; stream the
-// second holder; merge the queues, and guess the time in a process that has met no leader.
+// second holder; merge the queues, and guess the time of hints across restarts.
 //
 // Concurrency: One goroutine uses a Hints. Any goroutine may call Waits and Hides. The package is pure.
 package hints

@@ -17,7 +17,7 @@ const (
 	guessKey  = "nguess"
 )
 
-// guess is the time of the tablets for a process that has met no leader. It runs with the monotonic clock. The wall clock only tells for
+// guess is the time of the tablets for a process that is not sure of it. It runs with the monotonic clock. The wall clock only tells for
 // how long the node was down, so it may be wrong, and may be set while the node runs.
 type guess struct {
 	offset    int64 // from the monotonic clock, in milliseconds
@@ -51,9 +51,13 @@ func (h *Hints) loadGuess(store kv.Reader) error {
 	return nil
 }
 
-// timeOf gives a new hint its estimated time.
+func agree(a, b int64) bool { return max(a-b, b-a) <= tolerated }
+
+// timeOf gives a new hint its estimated time. A time that the wall clock does not confirm is a guess too: a leader that has restarted lags
+// until it has heard a majority of right clocks.
 func (h *Hints) timeOf(t uint32, e *held) {
-	if e.notBefore, e.Time = h.host.TabletTime(t); e.Time > 0 {
+	e.notBefore, e.Time = h.host.TabletTime(t)
+	if e.Time > 0 && (agree(e.Time, h.node.Clock.Wall) || !h.host.KeepsGuesses()) {
 		return
 	}
 	g := &h.guess
@@ -81,7 +85,7 @@ func (h *Hints) stepGuess() {
 			g.offset = known - now.Milliseconds()
 		}
 	}
-	if lead := now.Milliseconds() + g.offset - h.node.Clock.Wall; max(lead-g.lead, g.lead-lead) > tolerated {
+	if lead := now.Milliseconds() + g.offset - h.node.Clock.Wall; !agree(lead, g.lead) {
 		g.lead = lead
 	}
 	h.storeGuess()
