@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"runtime/metrics"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -106,8 +106,8 @@ func (p *infoText) writeClients() {
 // used_memory, because programs divide the two. Otherwise used_memory is the live objects of Go's heap, as allocator_allocated always
 // is; the store's block cache may lie outside of it. used_memory_rss and used_memory_peak are the process's resident set size and its peak.
 func (p *infoText) writeMemory() {
-	heap := goMemory("/memory/classes/heap/objects:bytes")
-	rss, peak := resident()
+	heap := process.GoMemory("/memory/classes/heap/objects:bytes")
+	rss, peak := process.Resident()
 	f := p.srv.backend.Metrics()
 	m := p.srv.Metrics()
 	p.lines("mem_clients_normal", m.InputBytes+m.ReplyBytes, "mem_clients_slaves", 0, "mem_replication_backlog", 0, "mem_aof_buffer", 0)
@@ -120,27 +120,14 @@ func (p *infoText) writeMemory() {
 	if peak > 0 {
 		p.lines("used_memory_peak", peak, "used_memory_peak_human", human(peak))
 	}
-	if total := systemMemory(); total > 0 {
+	if total := process.SystemMemory(); total > 0 {
 		p.lines("total_system_memory", total, "total_system_memory_human", human(total))
 	}
-	p.lines("allocator_allocated", heap, "allocator_active", heapMapped(), "allocator_resident", rss)
+	p.lines("allocator_allocated", heap, "allocator_active", process.HeapMapped(), "allocator_resident", rss)
 	p.lines("used_memory_dataset", f.DataBytes, "cache_and_queue_limit", f.MaxMemory)
 	p.lines("maxmemory", limit.maxMemory, "maxmemory_human", human(limit.maxMemory), "maxmemory_policy", limit.policy,
 		"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(rss)/float64(max(1, heap))), "mem_allocator", "go",
 		"lazyfree_pending_objects", 0, "lazyfreed_objects", 0)
-}
-
-// goMemory returns a metric of package runtime/metrics, in bytes.
-func goMemory(name string) uint64 {
-	sample := []metrics.Sample{{Name: name}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
-}
-
-// heapMapped returns the memory that Go has obtained from the system and not returned. It approximates the resident set
-// size on systems that do not report it.
-func heapMapped() uint64 {
-	return goMemory("/memory/classes/total:bytes") - goMemory("/memory/classes/heap/released:bytes")
 }
 
 func human(n uint64) string {
@@ -206,7 +193,7 @@ func (p *infoText) writeReplication() {
 }
 
 func (p *infoText) writeCPU() {
-	user, system := cpuTime()
+	user, system := process.CPUTime()
 	p.lines("used_cpu_sys", seconds(system), "used_cpu_user", seconds(user))
 }
 

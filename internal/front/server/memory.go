@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -35,7 +36,7 @@ func (c *session) memoryMallocStats(_ [][]byte, out []byte) []byte {
 		"heap/objects", "heap/unused", "heap/free", "heap/released", "heap/stacks", "os-stacks", "metadata/other", "profiling/buckets",
 		"other", "total",
 	} {
-		fmt.Fprintf(&p, "%-20s %d\n", class, goMemory("/memory/classes/"+class+":bytes"))
+		fmt.Fprintf(&p, "%-20s %d\n", class, process.GoMemory("/memory/classes/"+class+":bytes"))
 	}
 	fmt.Fprintf(&p, "%-20s %d\n", "goroutines", runtime.NumGoroutine())
 	return resp.AppendVerbatim(out, p.String())
@@ -43,8 +44,8 @@ func (c *session) memoryMallocStats(_ [][]byte, out []byte) []byte {
 
 // memoryStats implements MEMORY STATS with those fields of Redis that have a meaning here.
 func (c *session) memoryStats(_ [][]byte, out []byte) []byte {
-	heap := goMemory("/memory/classes/heap/objects:bytes")
-	rss, peak := resident()
+	heap := process.GoMemory("/memory/classes/heap/objects:bytes")
+	rss, peak := process.Resident()
 	m := c.srv.Metrics()
 	fields := []struct {
 		name  string
@@ -57,7 +58,7 @@ func (c *session) memoryStats(_ [][]byte, out []byte) []byte {
 		{"clients.normal", m.InputBytes + m.ReplyBytes},
 		{"keys.count", c.srv.recentKeys().in(c.srv.tablets(c.clusterAware)).all()},
 		{"allocator.allocated", int64(heap)},
-		{"allocator.active", int64(heapMapped())},
+		{"allocator.active", int64(process.HeapMapped())},
 		{"allocator.resident", int64(rss)},
 	}
 	out = resp.AppendMap(out, len(fields)+1)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -175,7 +176,7 @@ func (m *Metrics) add(e *entry) {
 
 // Resident returns the process's resident set size in bytes.
 func (s *Server) Resident() uint64 {
-	now, _ := resident()
+	now, _ := process.Resident()
 	return now
 }
 

@@ -1,14 +1,14 @@
 //go:build unix
 
-package server
+package process
 
 import (
 	"syscall"
 	"time"
 )
 
-// cpuTime returns the CPU time of the process.
-func cpuTime() (user, system time.Duration) {
+// CPUTime returns the CPU time of the process.
+func CPUTime() (user, system time.Duration) {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
 		return 0, 0

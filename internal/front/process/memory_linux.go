@@ -1,4 +1,4 @@
-package server
+package process
 
 import (
 	"bytes"
@@ -6,21 +6,21 @@ import (
 	"strconv"
 )
 
-// resident returns the process's resident set size and its peak in bytes; 0 means unknown.
-func resident() (now, peak uint64) {
+// Resident returns the process's resident set size and its peak in bytes; 0 means unknown.
+func Resident() (now, peak uint64) {
 	b, err := os.ReadFile("/proc/self/status")
 	if err != nil {
-		return heapMapped(), 0
+		return HeapMapped(), 0
 	}
 	now, peak = statusBytes(b, "VmRSS:"), statusBytes(b, "VmHWM:")
 	if now == 0 {
-		now = heapMapped()
+		now = HeapMapped()
 	}
 	return now, peak
 }
 
-// systemMemory returns the memory of the machine in bytes; 0 means unknown.
-func systemMemory() uint64 {
+// SystemMemory returns the memory of the machine in bytes; 0 means unknown.
+func SystemMemory() uint64 {
 	b, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return 0
