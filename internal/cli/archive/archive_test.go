@@ -60,6 +60,21 @@ func TestEveryMomentHasEachChangeOnce(t *testing.T) {
 	}
 }
 
+func TestAFollowerNamesANodeThatStalls(t *testing.T) {
+	c := inCluster(t, func(c *fakeCluster) {
+		defer c.follow(FollowOptions{})()
+		c.locked(func() { c.stalled = true })
+		c.count(2)
+		time.Sleep(2 * readTimeout)
+		c.locked(func() { c.stalled = false })
+		time.Sleep(2 * readTimeout)
+	})
+	if !strings.Contains(c.log.String(), "no node has given any within 15s") {
+		t.Errorf("the follower has logged:\n%s", &c.log)
+	}
+	c.expect(Moment{}, "0:n=2")
+}
+
 // A key whose expiry was removed in time is there, however late the restore is.
 func TestReplayHasNoClock(t *testing.T) {
 	c := inCluster(t, func(c *fakeCluster) {

@@ -50,6 +50,7 @@ type fakeCluster struct {
 	cut     map[string]fakeKey
 	users   string
 	record  admin.Archive
+	stalled bool // QUORD.CHANGES gets no reply
 }
 
 type fakeKey struct {
@@ -209,6 +210,8 @@ func (c *fakeCluster) answer(args []string) []byte {
 		}
 	case name == "QUORD.USERS DUMP":
 		return resp.AppendBulk(nil, c.users)
+	case args[0] == "QUORD.CHANGES" && c.stalled:
+		return nil
 	case args[0] == "QUORD.CHANGES":
 		return c.changes(args[1])
 	}

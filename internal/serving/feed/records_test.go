@@ -392,6 +392,9 @@ func TestAnotherHistoryEndsCursors(t *testing.T) {
 	if s.keep(backlog.Settings{Revision: 6}); hasRecords(t, s.Store) {
 		t.Error("records stay while history is off")
 	}
+	if s.do("set a 1"); hasRecords(t, s.Store) {
+		t.Error("a write leaves a record while history is off")
+	}
 }
 
 // A transaction of any size arrives whole, in replies of a bounded size. MATCH leaves out other keys, but no flush.
