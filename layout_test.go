@@ -140,7 +140,7 @@ var layout = map[string]struct {
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script serving slot statemachine tablet txn"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
-	"internal/serving/hints":        {pure, "codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
+	"internal/serving/hints":        {pure, "clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
 	"internal/serving/acks":         {pure, "command eval request resp serving tablet"},
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},

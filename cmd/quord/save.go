@@ -18,9 +18,9 @@ import (
 const (
 	// savePause passes before the backup of a BGSAVE. Tools for Redis Cluster send that to every master, and one backup then serves all that
 	// are asked within a second. Otherwise --backup-keep would delete an earlier one for each node.
-	savePause = time.Second + clocksDiffer
+	savePause = time.Second + 2*clocksDiffer
 	// clocksDiffer is by how much the clocks of two nodes may differ.
-	clocksDiffer = 500 * time.Millisecond
+	clocksDiffer = 250 * time.Millisecond
 )
 
 // backupOfNode returns what a node does for SAVE and BGSAVE: the work of `quord backup`. It returns nil without --backup-to.

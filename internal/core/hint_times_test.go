@@ -121,6 +121,7 @@ func TestALoadedCopyOfAGuessYieldsToNoEarlierWrite(t *testing.T) {
 			w.script(other, "SET cart:v early -> +OK")
 			w.run(time.Second)
 			w.script(origin, "SET cart:v late -> +OK")
+			w.run(100 * time.Millisecond) // only now can the second holder tell a wrong time from a late copy
 			origin.Kill()
 			second.Kill()
 			second.Start()

@@ -15,8 +15,6 @@ type clock struct {
 	timeSets uint64 // value of State.TimeSets when this clock was last set
 	// adrift is set while no majority of wall clocks confirms the tablet time.
 	adrift bool
-	// observed is set once this replica has compared the time, as the leader, with a majority of wall clocks.
-	observed bool
 
 	sweep  sweep
 	merges merges
@@ -52,7 +50,6 @@ func (g *Group) ObserveClocks(now time.Duration, sample Sampler) tabletime.Corre
 	samples, voters := g.samples(sample, &space)
 	done := g.clock.Observe(now, voters, samples)
 	g.clock.adrift = !done.Majority || done.Unconfirmed
-	g.clock.observed = g.clock.observed || done.Majority
 	return done
 }
 
@@ -95,10 +92,6 @@ func (c *clock) follow(s *statemachine.State, now time.Duration) {
 
 // Time returns the tablet time in milliseconds since 1970. It is only meaningful on the leader.
 func (g *Group) Time(now time.Duration) int64 { return g.clock.Now(now) }
-
-// KnowsTime reports whether this process has kept the tablet time. Otherwise Time lags by the age that the last entry had when this
-// process applied or loaded it.
-func (g *Group) KnowsTime() bool { return g.clock.observed }
 
 // Recorded returns the tablet time of the last applied entry.
 func (g *Group) Recorded() int64 { return g.head.state.Time }

@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"time"
@@ -17,11 +18,12 @@ const (
 	guessKey  = "nguess"
 )
 
-// guess is the time of the tablets for a process that is not sure of it. It runs with the monotonic clock. The wall clock only tells for
+// guess is the time of the tablets as this node keeps it. It runs with the monotonic clock. The wall clock only tells for
 // how long the node was down, so it may be wrong, and may be set while the node runs.
 type guess struct {
 	offset    int64 // from the monotonic clock, in milliseconds
 	compareAt time.Duration
+	turn      int // index of the tablet that was compared last
 	guessed
 	stored guessed
 }
@@ -53,42 +55,47 @@ func (h *Hints) loadGuess(store kv.Reader) error {
 
 func agree(a, b int64) bool { return max(a-b, b-a) <= tolerated }
 
-// timeOf gives a new hint its estimated time. A time that the wall clock does not confirm is a guess too: a leader that has restarted lags
-// until it has heard a majority of right clocks.
+// timeOf gives a new hint its estimated time. That is a guess unless the tablet's time agrees with it.
 func (h *Hints) timeOf(t uint32, e *held) {
-	e.notBefore, e.Time = h.host.TabletTime(t)
-	if e.Time > 0 && (agree(e.Time, h.node.Clock.Wall) || !h.host.KeepsGuesses()) {
+	g := &h.guess
+	h.compare(t)
+	seen, least := h.host.TabletTime(t)
+	e.notBefore, e.Time = seen, max(h.node.Now.Milliseconds()+g.offset, 1)
+	if agree(e.Time, least) || !h.host.KeepsGuesses() {
+		e.Time = max(e.Time, least)
 		return
 	}
-	g := &h.guess
-	e.Time, g.last = max(h.node.Now.Milliseconds()+g.offset, 1), h.position+1
-	if g.first == 0 {
-		g.first = g.last
-	}
-	h.storeGuess()
+	g.last = h.position + 1
+	g.first = cmp.Or(g.first, g.last)
 }
 
-// stepGuess notes how wrong the wall clock is. While hints wait, the time is not corrected, because its error is also theirs.
+// stepGuess compares the time with that of each tablet in turn.
 func (h *Hints) stepGuess() {
-	g, now := &h.guess, h.node.Now
-	if now < g.compareAt {
+	g := &h.guess
+	if h.node.Now < g.compareAt {
 		return
 	}
-	g.compareAt = now + compareEvery
-	slots := h.node.Slots()
-	if slots == nil || len(slots.Layout().AllWritable()) == 0 {
-		return
+	g.compareAt = h.node.Now + compareEvery
+	if slots := h.node.Slots(); slots != nil && len(slots.Layout().AllWritable()) > 0 {
+		g.turn = (g.turn + 1) % slots.Len()
+		h.compare(slots.At(g.turn).Tablet())
+		h.storeGuess()
 	}
+}
+
+// compare takes the time of a tablet if a wall clock confirms it, and notes how wrong this node's is. While hints wait, the time is not
+// corrected, because its error is also theirs.
+func (h *Hints) compare(t uint32) {
+	g, now := &h.guess, h.node.Now.Milliseconds()
 	if h.stats.Own == 0 {
 		g.first, g.last = 0, 0
-		if _, known := h.host.TabletTime(slots.At(0).Tablet()); known > 0 {
-			g.offset = known - now.Milliseconds()
+		if _, least := h.host.TabletTime(t); !agree(least, now+g.offset) && h.host.ClockShows(least) {
+			g.offset = least - now
 		}
 	}
-	if lead := now.Milliseconds() + g.offset - h.node.Clock.Wall; !agree(lead, g.lead) {
+	if lead := now + g.offset - h.node.Clock.Wall; !agree(lead, g.lead) {
 		g.lead = lead
 	}
-	h.storeGuess()
 }
 
 // storeGuess adds a change for the next turn to write.
@@ -106,23 +113,25 @@ func (h *Hints) storeGuess() {
 	h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Set, Key: []byte(guessKey), Value: kv.Seal([]byte(guessKey), value)})
 }
 
-// estimated returns the time of a hint whose arrival has not been timed by this process. It was not taken after latest.
+// estimated returns the time of a hint whose arrival has not been timed by this process. It had arrived at the given time.
 //
 // If the guessed time proves wrong, the wall clock was set while the node was down: before the hint, which then has the same error, or
 // after it. The later of the possible times counts, so that the hint yields to no write that came before it.
-func (h *Hints) estimated(q *queue, e *held, latest int64) int64 {
+func (h *Hints) estimated(q *queue, e *held, arrived int64) int64 {
 	g, times := &h.guess, []int64{e.Time}
 	if e.stream.Origin == h.node.Self && g.first <= e.position && e.position <= g.last {
 		times = append(times, e.Time+q.clock.offset-g.offset)
 	}
 	best := int64(0)
 	for _, t := range times {
-		if e.notBefore-tolerated <= t && t <= latest+tolerated {
+		if e.notBefore-tolerated <= t && t <= arrived+tolerated {
 			best = max(best, t)
 		}
 	}
-	if best == 0 {
-		return latest
-	}
-	return min(best, latest)
+	return min(cmp.Or(best, arrived), arrived)
+}
+
+// doubts reports whether a copy that has just come is much older by its origin's estimate than a timely one can be.
+func (h *Hints) doubts(e *held) bool {
+	return e.Time < (h.node.Now-copyTimeout).Milliseconds()+h.guess.offset-tolerated
 }

@@ -21,6 +21,7 @@ type held struct {
 	// takenAt is when this process got or loaded the hint.
 	takenAt time.Duration
 	loaded  bool
+	deleted bool
 	// timely is shared by the copies of a stream, and nil for other hints. Up to this number, the origin has waited for them.
 	timely *uint64
 	// key lists the hint until it is known to be merged. It is nil for a copy.
@@ -99,9 +100,13 @@ func decodeCopy(b []byte) (hints []*held, _ error) {
 func (h *Hints) store(e *held) {
 	h.position++
 	e.position, e.takenAt = h.position, h.node.Now
-	key := storedKey(e.position)
-	h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Set, Key: key, Value: kv.Seal(key, e.append(e.stream.Append(nil)))})
+	h.disk.set(e)
 	h.hold(e)
+}
+
+func (d *disk) set(e *held) {
+	key := storedKey(e.position)
+	d.ops = append(d.ops, kv.Op{Kind: kv.Set, Key: key, Value: kv.Seal(key, e.append(e.stream.Append(nil)))})
 }
 
 // hold adds a hint to its queue, and to its key if a client of this node has written it.
@@ -144,6 +149,7 @@ func (h *Hints) unlist(e *held) {
 // release deletes a merged hint that has left its queue. If a crash brings it back, the mark still covers it.
 func (h *Hints) release(e *held) {
 	h.unlist(e)
+	e.deleted = true
 	h.disk.ops = append(h.disk.ops, kv.Op{Kind: kv.Delete, Key: storedKey(e.position)})
 	h.stats.Bytes -= costOf(&e.Hint)
 	if e.stream.Origin == h.node.Self {
@@ -159,6 +165,7 @@ func (h *Hints) Write(w *kv.Write) (sync bool) {
 	if len(d.ops) == 0 {
 		return false
 	}
+	h.storeGuess()
 	w.State = append(w.State, d.ops...)
 	sync = d.written < h.position || d.urgent
 	d.ops, d.acks, d.writing, d.written, d.urgent = nil, nil, d.acks, h.position, false

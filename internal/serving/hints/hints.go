@@ -42,9 +42,11 @@ type Host interface {
 	Holders() []ident.NodeID
 	// Refusal returns why this node can store no hints, or "".
 	Refusal() string
-	// TabletTime returns the latest time of a tablet that this node's clients may have seen, or 0, and an estimate of the present one. That
-	// is 0 if this process has met no leader.
-	TabletTime(t uint32) (seen, estimate int64)
+	// TabletTime returns the latest time of a tablet that this node's clients may have seen, and the least that it is now. That lags if this
+	// node or the leader was down. Both are 0 if the node knows nothing.
+	TabletTime(t uint32) (seen, least int64)
+	// ClockShows reports whether the wall clock of this node or of a connected one shows about this time.
+	ClockShows(now int64) bool
 	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
 	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.

@@ -36,6 +36,7 @@ type queue struct {
 	sent    *sentMerge
 	retryAt time.Duration
 	clock   clock
+	mayLag  bool  // no wall clock shows the leader's time, so it may leave out for how long the leader was down
 	merged  int64 // time of the latest merged hint of this node's clients; those of the next stream are not earlier
 }
 
@@ -71,6 +72,9 @@ func (c *clock) observe(tabletTime int64, now, roundTrip time.Duration) {
 func (h *Hints) timed(q *queue, e *held) hint.Hint {
 	one := e.Hint
 	one.Time = e.takenAt.Milliseconds() + q.clock.offset
+	if q.mayLag {
+		one.Time = max(one.Time, e.Time)
+	}
 	if e.loaded || e.late() {
 		one.Time = h.estimated(q, e, one.Time)
 	}
@@ -249,6 +253,7 @@ func (s *sentMerge) Ended(r *request.Request) {
 		return
 	}
 	q.clock.observe(m.Time, h.node.Now, h.node.Now-s.at)
+	q.mayLag = !h.host.ClockShows(h.node.Now.Milliseconds() + q.clock.offset)
 	h.cover(q.slots, s.stream, m.Mark)
 	if len(s.hints) == 0 {
 		return

@@ -12,7 +12,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/clocks"
 )
 
 // OnNode returns the Host of a real node, whose values have at most maxValue bytes.
@@ -72,34 +74,27 @@ func (h nodeHost) Refusal() string {
 	return ""
 }
 
-func (h nodeHost) TabletTime(t uint32) (seen, estimate int64) {
-	seen, _ = h.node.Router.Heard(t) // when it was heard does not matter here
+func (h nodeHost) TabletTime(t uint32) (seen, least int64) {
+	seen, at := h.node.Router.Heard(t)
+	if seen > 0 {
+		least = seen + (h.node.Now - at).Milliseconds()
+	}
 	if g := h.node.Replica(t); g != nil && g.Initialized() && g.Recorded() > 0 {
-		seen, estimate = max(seen, g.Recorded()), g.Time(h.node.Now)
+		seen, least = max(seen, g.Recorded()), max(least, g.Time(h.node.Now))
 	}
-	known := h.knownTime(t)
-	for i, slots := 0, h.node.Slots(); known == 0 && i < slots.Len(); i++ { // all tablets have about the same time
-		known = h.knownTime(slots.At(i).Tablet())
-	}
-	if known == 0 {
-		return seen, 0
-	}
-	return seen, max(estimate, known)
+	return seen, least
+}
+
+func (h nodeHost) ClockShows(now int64) bool {
+	all := clocks.Clocks{Node: h.node}
+	return slices.ContainsFunc(h.node.Members.Members(), func(id ident.NodeID) bool {
+		s, ok := all.Of(tablet.Replica{Node: id})
+		return ok && agree(now, s.Wall+(h.node.Now-s.At).Milliseconds())
+	})
 }
 
 func (h nodeHost) KeepsGuesses() bool {
 	return h.node.Members.Registry().Settings().Has(format.GuessedTimes)
-}
-
-// knownTime returns the present time of a tablet if this process has heard it or has led the tablet, and otherwise 0.
-func (h nodeHost) knownTime(t uint32) (now int64) {
-	if heard, at := h.node.Router.Heard(t); heard > 0 {
-		now = heard + (h.node.Now - at).Milliseconds()
-	}
-	if g := h.node.Replica(t); g != nil && g.KnowsTime() {
-		now = max(now, g.Time(h.node.Now))
-	}
-	return now
 }
 
 func (h nodeHost) Replicas(t uint32) []ident.NodeID {

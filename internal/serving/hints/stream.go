@@ -47,6 +47,8 @@ type received struct {
 	stream hint.Stream
 	next   uint64  // number of the next hint; 0 if this node takes no more
 	timely *uint64 // see held
+	// doubted are the copies that are late, or have a wrong time.
+	doubted []*held
 }
 
 // refusal returns why this node cannot store hints of this size, or "".
@@ -145,23 +147,35 @@ func (h *Hints) handleCopy(from ident.NodeID, m *wire.HintCopy) {
 		h.node.Out.Add(from, false, &wire.HintAck{Ticket: m.Ticket})
 		return
 	}
-	timely := h.received[from].timely
+	r := h.received[from]
 	if hints[0].Number == 1 {
-		timely = new(uint64)
+		r = received{stream: hints[0].stream, timely: new(uint64)}
 	}
 	for _, e := range hints {
-		e.timely = timely
-		h.store(e)
-		h.received[from] = received{stream: e.stream, next: e.Number + 1, timely: timely}
+		e.timely, r.next = r.timely, e.Number+1
+		if h.store(e); h.doubts(e) {
+			r.doubted = append(r.doubted, e)
+		}
 	}
+	h.received[from] = r
 	h.disk.acks = append(h.disk.acks, ack{to: from, ticket: m.Ticket})
 }
 
-// handleTimely notes that the origin has waited for the copies of a stream up to a number.
+// handleTimely notes that the origin has waited for the copies of a stream up to a number. If their times seem too early, they are stored
+// again with those of their arrival, which a restart would forget.
 func (h *Hints) handleTimely(from ident.NodeID, s hint.Stream, number uint64) {
-	if r := h.received[from]; r.stream == s && r.timely != nil {
-		*r.timely = max(*r.timely, number)
+	r := h.received[from]
+	if r.stream != s || r.timely == nil {
+		return
 	}
+	*r.timely = max(*r.timely, number)
+	for ; len(r.doubted) > 0 && r.doubted[0].Number <= number; r.doubted = r.doubted[1:] {
+		if e := r.doubted[0]; !e.deleted {
+			e.Time, h.disk.urgent = e.takenAt.Milliseconds()+h.guess.offset, true
+			h.disk.set(e)
+		}
+	}
+	h.received[from] = r
 }
 
 // late reports whether a hint is a copy that may have arrived after its client had the reply.
