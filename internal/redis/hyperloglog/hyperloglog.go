@@ -16,6 +16,7 @@
 package hyperloglog
 
 import (
+	"encoding/binary"
 	"errors"
 	"math"
 	"math/bits"
@@ -58,9 +59,11 @@ func (r *Registers) Decode(b []byte) error {
 	if b[4] == sparse {
 		return r.decodeSparse(b[header:])
 	}
-	for i, b := 0, b[header:]; i < count; i, b = i+4, b[3:] {
-		four := uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16
-		r[i], r[i+1], r[i+2], r[i+3] = uint8(four&63), uint8(four>>6&63), uint8(four>>12&63), uint8(four>>18)
+	for i, b := 0, b[header-2:]; i < count; i, b = i+8, b[6:] { // eight registers at a time: 48 bits are spread over 64
+		x := binary.LittleEndian.Uint64(b) >> 16
+		x = x&0xffffff | x>>24<<32
+		x = x&0x00000fff00000fff | x&0x00fff00000fff000<<4
+		binary.LittleEndian.PutUint64(r[i:], x&0x003f003f003f003f|x&0x0fc00fc00fc00fc0<<2)
 	}
 	return nil
 }
@@ -148,8 +151,11 @@ func (r *Registers) Add(element []byte) bool {
 
 // Merge adds the elements of another set.
 func (r *Registers) Merge(o *Registers) {
-	for i := range r {
-		r[i] = max(r[i], o[i])
+	const high = 0x8080808080808080 // no register has this bit, so eight subtractions do not borrow from each other
+	for i := 0; i < count; i += 8 {
+		a, b := binary.LittleEndian.Uint64(r[i:]), binary.LittleEndian.Uint64(o[i:])
+		keep := ((a | high) - b) & high >> 7 * 0xff
+		binary.LittleEndian.PutUint64(r[i:], a&keep|b&^keep)
 	}
 }
 

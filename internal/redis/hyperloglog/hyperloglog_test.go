@@ -83,3 +83,17 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestEveryPairOfValuesIsDecodedAndMerged(t *testing.T) {
+	var a, b, want, got Registers
+	for i := range a {
+		a[i], b[i] = uint8(i%64), uint8((i/64+i/4096)%64)
+		want[i] = max(a[i], b[i])
+	}
+	if err := got.Decode(a.Append(nil)); err != nil || got != a {
+		t.Fatalf("the registers do not come back: %v", err)
+	}
+	if got.Merge(&b); got != want {
+		t.Error("a merged register is not the higher one")
+	}
+}
