@@ -14,6 +14,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/quorddb/quord/internal/cli/bucket"
 )
 
 const (
@@ -124,6 +126,7 @@ func unseal(file []byte, keys Identities, decoder func() (*zstd.Decoder, error))
 func (b *Backup) readChunk(ctx context.Context, i int) ([]byte, error) {
 	name, want := path.Join(b.folder, chunkFile(i)), b.Chunks[i]
 	file, err := b.bucket.Get(ctx, name, maxChunk)
+	defer bucket.Recycle(file)
 	var items []byte
 	switch {
 	case ctx.Err() != nil:

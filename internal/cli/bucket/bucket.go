@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 )
 
 // ErrAbsent is returned by Get if there is no such file.
@@ -46,7 +47,17 @@ func readAtMost(r io.Reader, size, limit int64) ([]byte, error) {
 	if size < 0 || size > limit {
 		return nil, fmt.Errorf("the file has %d bytes, want at most %d", size, limit)
 	}
-	data := make([]byte, size)
+	var data []byte
+	if spare, ok := recycled.Get().(*[]byte); ok && int64(cap(*spare)) >= size && int64(cap(*spare)) <= 2*size {
+		data = (*spare)[:size]
+	} else {
+		data = make([]byte, size, size+size/64) // the next file may be a little longer
+	}
 	_, err := io.ReadFull(r, data)
 	return data, err
 }
+
+var recycled sync.Pool // of *[]byte
+
+// Recycle lets a later Get use the memory of a file, which the caller no longer uses.
+func Recycle(file []byte) { recycled.Put(&file) }
