@@ -71,3 +71,39 @@ func TestWritesWithoutAMajority(t *testing.T) {
 		t.Errorf("SCARD after the merge: %d, %v", n, err)
 	}
 }
+
+// A node misses a write while it is down. It starts alone, takes a later write, and starts again before the merge.
+func TestAWriteAfterARestartWithoutALeaderStands(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
+	ctx, alone, other := within(t, 3*time.Minute, "the test"), c.Nodes[0], c.Nodes[1]
+	if _, problem, code, err := c.Quord(ctx, alone, "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
+		t.Fatalf("keyspace set: exit code %d, %s, %v", code, problem, err)
+	}
+	set := func(at *cluster.Node, value string) {
+		t.Helper()
+		var err error
+		conn := redis.NewClient(&redis.Options{Addr: at.Addr})
+		defer conn.Close()
+		until(ctx, t, func() bool { err = conn.Set(ctx, "cart:v", value, 0).Err(); return err == nil }, func() string { return fmt.Sprint(err) })
+	}
+	set(alone, "first")
+	must(t, alone.Kill())
+	for down := time.Now(); time.Since(down) < 5*time.Second; { // longer than the node will run
+		set(other, "early")
+	}
+	must(t, other.Kill())
+	must(t, c.Nodes[2].Kill())
+	must(t, alone.Start())
+	set(alone, "late")
+	must(t, alone.Kill())
+	for _, n := range c.Nodes {
+		must(t, n.Start())
+	}
+	for _, n := range c.Nodes {
+		must(t, n.WaitReady(ctx))
+	}
+	if got, err := client(t, alone).Get(ctx, "cart:v").Result(); got != "late" {
+		t.Errorf("the key has %q, %v", got, err)
+	}
+}
