@@ -51,12 +51,24 @@ func twoKeys(ctx context.Context, o options, addrs []string, report func(int64))
 	return sets / 2, err
 }
 
-// manyQueues counts the jobs of BullMQ in 24 queues.
-func manyQueues(ctx context.Context, o options, addrs []string, report func(int64)) (done int64, err error) {
+const queues = 24
+
+// manyQueues gives each node as many connections as the other programs do. A worker has two.
+func manyQueues(ctx context.Context, o options, addrs []string, report func(int64)) (int64, error) {
+	return countJobs(ctx, o, max(o.each*len(addrs)/(2*queues), 1), addrs, report)
+}
+
+// singleWorkers has one worker for each queue. It fetches one job at a time, whatever its concurrency, so further nodes get smaller batches.
+func singleWorkers(ctx context.Context, o options, addrs []string, report func(int64)) (int64, error) {
+	return countJobs(ctx, o, 1, addrs, report)
+}
+
+// countJobs counts the jobs of BullMQ with so many workers for each queue.
+func countJobs(ctx context.Context, o options, workers int, addrs []string, report func(int64)) (done int64, err error) {
 	if err := installPrograms(ctx); err != nil {
 		return 0, err
 	}
-	cmd, err := inPrograms(ctx, "node", append([]string{"queue_rate.js", "24", strconv.Itoa(o.each * len(addrs))}, addrs...)...)
+	cmd, err := inPrograms(ctx, "node", append([]string{"queue_rate.js", strconv.Itoa(queues), strconv.Itoa(workers), strconv.Itoa(o.each * len(addrs))}, addrs...)...)
 	if err != nil {
 		return 0, err
 	}
