@@ -130,3 +130,31 @@ func TestALoadedCopyOfAGuessYieldsToNoEarlierWrite(t *testing.T) {
 		})
 	}
 }
+
+// The second holder starts without a leader, and with a clock that is ahead. It restarts, and merges the copy.
+func TestAHoldersWrongClockLeavesTheTimeOfACopy(t *testing.T) {
+	for _, format := range []uint32{2, 3} {
+		w := newCarts(t, sim.Config{Seed: 23, Tablets: 1, Format: format}, 5)
+		origin, other := w.Follower(0), w.Leader(0)
+		_, second := w.minority("cart:v", true)
+		w.script(origin, "SET cart:v first -> +OK")
+		w.part(origin, second)
+		second.Kill()
+		w.run(time.Minute)
+		second.SetClock(time.Hour, false)
+		second.Start()
+		w.run(5 * time.Second)
+		w.script(origin, "SET cart:v early -> +OK")
+		w.run(time.Second)
+		if held := second.Core().Hints().Held(); held != 1 {
+			t.Fatalf("the second holder has %d hints", held)
+		}
+		w.script(other, "SET cart:v late -> +OK")
+		w.run(time.Second)
+		origin.Kill()
+		second.Kill()
+		second.Start()
+		w.merged()
+		w.script(other, "GET cart:v -> $4 late")
+	}
+}

@@ -22,6 +22,7 @@ const (
 // how long the node was down, so it may be wrong, and may be set while the node runs.
 type guess struct {
 	offset    int64 // from the monotonic clock, in milliseconds
+	confirmed bool  // the time of a tablet, or two wall clocks, have agreed with it in this process
 	compareAt time.Duration
 	turn      int // index of the tablet that was compared last
 	guessed
@@ -87,12 +88,14 @@ func (h *Hints) stepGuess() {
 // corrected, because its error is also theirs.
 func (h *Hints) compare(t uint32) {
 	g, now := &h.guess, h.node.Now.Milliseconds()
+	_, least := h.host.TabletTime(t)
 	if h.stats.Own == 0 {
 		g.first, g.last = 0, 0
-		if _, least := h.host.TabletTime(t); !agree(least, now+g.offset) && h.host.ClockShows(least) {
+		if !agree(least, now+g.offset) && h.host.ClocksShow(least, 1) {
 			g.offset = least - now
 		}
 	}
+	g.confirmed = g.confirmed || agree(least, now+g.offset) || h.host.ClocksShow(now+g.offset, 2)
 	if lead := now + g.offset - h.node.Clock.Wall; !agree(lead, g.lead) {
 		g.lead = lead
 	}
@@ -131,7 +134,8 @@ func (h *Hints) estimated(q *queue, e *held, arrived int64) int64 {
 	return min(cmp.Or(best, arrived), arrived)
 }
 
-// doubts reports whether a copy that has just come is much older by its origin's estimate than a timely one can be.
+// doubts reports whether a copy that has just come is much older by its origin's estimate than a timely one can be. A node whose
+// own time may be wrong believes the origin.
 func (h *Hints) doubts(e *held) bool {
-	return e.Time < (h.node.Now-copyTimeout).Milliseconds()+h.guess.offset-tolerated
+	return h.guess.confirmed && e.Time < (h.node.Now-copyTimeout).Milliseconds()+h.guess.offset-tolerated
 }

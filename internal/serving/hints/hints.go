@@ -45,8 +45,8 @@ type Host interface {
 	// TabletTime returns the latest time of a tablet that this node's clients may have seen, and the least that it is now. That lags if this
 	// node or the leader was down. Both are 0 if the node knows nothing.
 	TabletTime(t uint32) (seen, least int64)
-	// ClockShows reports whether the wall clock of this node or of a connected one shows about this time.
-	ClockShows(now int64) bool
+	// ClocksShow reports whether the wall clocks of n members show about this time. This node is one of the members.
+	ClocksShow(now int64, n int) bool
 	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
 	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.

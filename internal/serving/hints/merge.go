@@ -253,7 +253,7 @@ func (s *sentMerge) Ended(r *request.Request) {
 		return
 	}
 	q.clock.observe(m.Time, h.node.Now, h.node.Now-s.at)
-	q.mayLag = !h.host.ClockShows(h.node.Now.Milliseconds() + q.clock.offset)
+	q.mayLag = !h.host.ClocksShow(h.node.Now.Milliseconds()+q.clock.offset, 1)
 	h.cover(q.slots, s.stream, m.Mark)
 	if len(s.hints) == 0 {
 		return

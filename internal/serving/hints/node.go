@@ -85,11 +85,13 @@ func (h nodeHost) TabletTime(t uint32) (seen, least int64) {
 	return seen, least
 }
 
-func (h nodeHost) ClockShows(now int64) bool {
+func (h nodeHost) ClocksShow(now int64, n int) bool {
 	all := clocks.Clocks{Node: h.node}
 	return slices.ContainsFunc(h.node.Members.Members(), func(id ident.NodeID) bool {
-		s, ok := all.Of(tablet.Replica{Node: id})
-		return ok && agree(now, s.Wall+(h.node.Now-s.At).Milliseconds())
+		if s, ok := all.Of(tablet.Replica{Node: id}); ok && agree(now, s.Wall+(h.node.Now-s.At).Milliseconds()) {
+			n--
+		}
+		return n == 0
 	})
 }
 
