@@ -194,7 +194,7 @@ func TestNodesLearnOfMovesInAdvance(t *testing.T) {
 	}
 }
 
-// A sender pauses between its reads while it has clients, even if these only read under a lease. Without any it does not.
+// A sender reads short chunks, and pauses between them, while it has clients, even if these only read under a lease. Without any it does not.
 func TestACopyLeavesTimeToClients(t *testing.T) {
 	const values, step = 200, 20 * time.Millisecond
 	for _, clients := range []bool{false, true} {
@@ -226,8 +226,11 @@ func TestACopyLeavesTimeToClients(t *testing.T) {
 				begun = w.Now()
 			}
 		}
-		if share := float64(values/2*step) / float64(w.Now()-begun); clients && share > 0.55 || !clients && share < 0.8 {
+		if share := float64(reads-values/2) * float64(step) / float64(w.Now()-begun); clients && share > 0.55 || !clients && share < 0.8 {
 			t.Errorf("clients: %v; the sender reads for %.2f of the time", clients, share)
+		}
+		if short := reads > 2*values; short != clients {
+			t.Errorf("clients: %v; %d values take %d chunks", clients, values, reads)
 		}
 	}
 }
@@ -298,4 +301,40 @@ func TestFollowersTakeCheckpointsBeforeAPromotion(t *testing.T) {
 	check("with a learner", 1<<20, 2, 6)
 	check("with few changes", 1<<10, 0, 0)
 	resume()
+}
+
+// The link breaks while the receiver has chunks that it has not written, and the sender's clients have gone since it has read them.
+func TestChunksThatAreSentAgainAreTheSame(t *testing.T) {
+	const values = 500
+	var held []func()
+	slow := true
+	w := newWorld(t, sim.Config{Seed: 1321, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		background := cfg.Background
+		cfg.Background = func(work func(time.Duration), done func()) {
+			if slow && m.Name() != "n0" {
+				held = append(held, func() { background(work, done) })
+			} else {
+				background(work, done)
+			}
+		}
+	}})
+	first := w.nodes[0]
+	for i := range values {
+		w.must(first, "SET", fmt.Sprint(i), strings.Repeat("v", 12<<10))
+	}
+	n := w.join()
+	w.until(time.Minute, "the first chunk", func() bool { return len(held) > 0 })
+	w.run(2 * time.Second)
+	w.Disconnect(first, n)
+	w.run(4 * time.Second)
+	slow = false
+	for _, write := range held {
+		write()
+	}
+	w.until(5*time.Second, "the rest of this copy", func() bool { g := n.Core().Replica(0); return g != nil && g.Keys() == values })
+	size := 0
+	if err := n.Disk().Scan(nil, nil, func(_, v []byte) bool { size += len(v); return true }); err != nil || size < values*12<<10 {
+		t.Fatalf("the new replica lacks data: it has %d bytes (%v)", size, err)
+	}
+	w.settled(time.Minute)
 }

@@ -117,6 +117,8 @@ type outgoing struct {
 	offered      bool          // the receiver has yet to answer the offer, at the beginning or after a lost connection
 	repairs      bool          // it repairs a damaged replica, so a follower may send it
 	long         bool          // see isLong
+	bulky        bool          // it is long, and probably received in bulk, where a chunk costs no turn
+	sizes        []int         // that were chosen for the chunks after stored
 	at           time.Duration // when the receiver last answered, or the snapshot was last offered
 }
 
@@ -174,6 +176,7 @@ func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
 		id: c.transfers.next<<16 | c.cfg.Boot&bootMask, tablet: p, group: p.group, to: r.Node, boot: c.members.Boot(r.Node),
 		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p),
 	}
+	o.bulky = o.long && !mends && p.group.Sizes().Bytes.Total() >= c.cfg.BulkBytes
 	c.transfers.out[o.id] = o
 	c.offer(o)
 }
@@ -203,10 +206,10 @@ func (c *Core) readChunk() {
 	}
 	o := m.sending[0]
 	m.sending, m.reading = m.sending[1:], o
-	from, seq, begun := o.next, o.sent+1, c.now.Mono
+	from, seq, size, begun := o.next, o.sent+1, o.nextSize(inUse(c)), c.now.Mono
 	var chunk tablet.Chunk
 	var err error
-	c.inBackground(func() { chunk, err = o.snapshot.Read(from, chunkSize) }, func() {
+	c.inBackground(func() { chunk, err = o.snapshot.Read(from, size) }, func() {
 		m.reading = nil
 		if o.long && inUse(c) {
 			m.reads.rest(begun, c.now.Mono, clientsShare)
@@ -214,6 +217,20 @@ func (c *Core) readChunk() {
 		c.sendChunk(o, seq, &chunk, err)
 		c.readChunk()
 	})
+}
+
+// nextSize returns the size for the chunk after sent. One that is sent again keeps its size: the receiver may have the first version, and
+// would miss the keys between the two ends.
+func (o *outgoing) nextSize(clients bool) int {
+	i := int(o.sent - o.stored)
+	if i == len(o.sizes) {
+		size := chunkSize
+		if o.bulky && clients {
+			size = shortChunk
+		}
+		o.sizes = append(o.sizes, size)
+	}
+	return o.sizes[i]
 }
 
 // enqueueChunk queues a snapshot if its next chunk may be sent.
@@ -274,7 +291,7 @@ func (c *Core) handleSnapshotAck(from ident.NodeID, m *wire.SnapshotAck) {
 				o.storedBytes += int64(e.size)
 				c.transfers.sent.add(c.now.Mono, e.size)
 			}
-			o.unacked = o.unacked[n:]
+			o.unacked, o.sizes = o.unacked[n:], o.sizes[n:]
 		}
 		if again {
 			o.offered = false

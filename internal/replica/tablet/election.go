@@ -98,7 +98,7 @@ const campaignTransfer = "CampaignTransfer"
 // succession among the replicas on live nodes.
 func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) (next time.Duration) {
 	e, t := &g.elect, &g.cfg.Timing
-	g.plan.checkpoint.prepare(&g.cfg, &g.head.descriptor, now)
+	g.plan.checkpoint.prepare(&g.cfg, &g.head.descriptor, g.head.state.Sizes.Bytes.Total(), now)
 	if g.leading {
 		if g.quiesce.on {
 			return Never

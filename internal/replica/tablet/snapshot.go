@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
@@ -23,15 +24,16 @@ import (
 // followed by the large results of writes. The sender keeps its view of the store while the connection is broken, and
 // resumes where the receiver stopped.
 
-// OutgoingSnapshot is a snapshot that a leader sends. It holds a view of the store, so it must be closed. Any goroutine may read
-// it.
+// OutgoingSnapshot is a snapshot that a leader sends. It holds a view of the store, so it must be closed. Any one goroutine at a
+// time may read it.
 type OutgoingSnapshot struct {
 	Head     []byte
 	Position kv.Position
 
 	view   kv.Snapshot
 	ranges [][2][]byte
-	size   int64 // about that of all pairs
+	size   int64  // about that of all pairs
+	buffer []byte // of the latest chunk
 }
 
 // Chunk is a part of a snapshot.
@@ -73,10 +75,11 @@ func (g *Group) KeptForTransfer() uint64 {
 // Close releases the view of the store.
 func (s *OutgoingSnapshot) Close() error { return s.view.Close() }
 
-// Read returns the chunk that begins at from. It has about size bytes, or maxPairs pairs.
+// Read returns the chunk that begins at from. It has about size bytes, or maxPairs pairs. Its Data is valid until the next call.
 func (s *OutgoingSnapshot) Read(from Cursor, size int) (Chunk, error) {
 	const room = 1 + binary.MaxVarintLen16 // for the flags and the number of pairs
-	data := make([]byte, room, room+min(size, int(max(s.size, 0)))*9/8)
+	s.buffer = slices.Grow(s.buffer, room+min(size, int(max(s.size, 0)))*9/8)
+	data := s.buffer[:room] // a long value gets memory of its own
 	n := 0
 	end, last, err := from.read(s.view.Scan, s.ranges, size, func(k, v []byte) bool {
 		data = codec.AppendBlob(codec.AppendBlob(data, k), v)

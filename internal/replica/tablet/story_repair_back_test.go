@@ -1,6 +1,7 @@
 package tablet
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 	"testing"
@@ -69,7 +70,7 @@ func TestAMendThatCannotGoBack(t *testing.T) {
 		var err error
 		chunk, err = src.Read(chunk.End, 500)
 		n.must(err)
-		w, _, err := sink.Receive(chunk.Data, n.group)
+		w, _, err := sink.Receive(bytes.Clone(chunk.Data), n.group)
 		switch {
 		case chunk.Last && !errors.Is(err, kv.ErrCorrupt):
 			t.Fatalf("it is taken: %v", err)

@@ -1,6 +1,7 @@
 package tablet
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 	"strings"
@@ -19,7 +20,7 @@ func (n *node) stage(src *OutgoingSnapshot, sink *IncomingSnapshot, size int) *k
 		var err error
 		chunk, err = src.Read(chunk.End, size)
 		n.must(err)
-		w, whole, err := sink.Receive(chunk.Data, n.group)
+		w, whole, err := sink.Receive(bytes.Clone(chunk.Data), n.group)
 		n.must(err)
 		if whole {
 			return w

@@ -18,6 +18,9 @@ const (
 	afterCheckpoint = time.Second
 	// learnerCheckpoints is the least time between the checkpoints that a replica asks for while its tablet has a learner.
 	learnerCheckpoints = time.Second
+	// The copy of a large tablet takes long, and every few checkpoints cost a compaction, however small they are. So one withheldShare of
+	// its size may stay withheld, up to maxWithheld.
+	withheldShare, maxWithheld = 256, 4 << 20
 )
 
 // checkpointWait is a replica's part in the checkpoints before a change of the members.
@@ -47,12 +50,12 @@ func (w *checkpointWait) holds(cfg *Config, now time.Duration) bool {
 	return w.waiting
 }
 
-// prepare keeps the withheld changes few while the tablet has a learner.
-func (w *checkpointWait) prepare(cfg *Config, d *Descriptor, now time.Duration) {
+// prepare keeps the withheld changes few while the tablet has a learner. size is that of its data.
+func (w *checkpointWait) prepare(cfg *Config, d *Descriptor, size int64, now time.Duration) {
 	if cfg.Withheld == nil || now < w.prepareAt || !slices.ContainsFunc(d.Replicas, func(r Replica) bool { return r.Role == Learner }) {
 		return
 	}
-	if withheld, _ := cfg.Withheld(cfg.Tablet); withheld > fewWithheld {
+	if withheld, _ := cfg.Withheld(cfg.Tablet); withheld > min(max(size/withheldShare, fewWithheld), maxWithheld) {
 		w.prepareAt = now + learnerCheckpoints
 		cfg.CheckpointSoon()
 	}

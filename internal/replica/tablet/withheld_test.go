@@ -24,3 +24,21 @@ func TestRareTriesEndTheWaitForACheckpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestALongCopyTakesFewCheckpoints(t *testing.T) {
+	for _, c := range []struct {
+		size, perSecond int64
+		want            int
+	}{{1 << 20, 200 << 10, 30}, {1 << 30, 200 << 10, 1}, {1 << 40, 200 << 10, 1}, {1 << 40, 5 << 20, 30}} {
+		withheld, asked := int64(0), 0
+		cfg := Config{Withheld: func(uint32) (int64, uint64) { return withheld, 0 }, CheckpointSoon: func() { withheld, asked = 0, asked+1 }}
+		var w checkpointWait
+		for second := range time.Duration(30) {
+			withheld += c.perSecond
+			w.prepare(&cfg, &Descriptor{Replicas: []Replica{{Role: Learner}}}, c.size, second*time.Second)
+		}
+		if asked != c.want {
+			t.Errorf("%d bytes, and %d more each second: %d checkpoints in 30 s, want %d", c.size, c.perSecond, asked, c.want)
+		}
+	}
+}
