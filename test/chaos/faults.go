@@ -45,6 +45,7 @@ func init() {
 		{name: "remove", does: "a node dies for good, is removed, and joins again with an empty directory", run: remove},
 		{name: "divide", does: "an operator splits tablets under load", run: divide},
 		{name: "relocate", does: "an operator moves the keys of a load together and apart, and may cancel that", run: relocate},
+		{name: "backup", does: "an operator takes a backup, which must have each key once", run: backUp},
 		{name: "storm", does: "two other faults at once", run: storm},
 	}
 }

@@ -17,7 +17,7 @@ var pairs = []string{
 	"leave+pause-1s", "leave+slow-all", "leave+deaf", "leave+join",
 	"replace+slow-one", "replace+loss", "remove+pause-1s", "remove+flap",
 	"divide+kill", "divide+isolate", "divide+pause-1s", "divide+leave", "divide+join",
-	"relocate+kill", "relocate+isolate", "relocate+divide", "relocate+pause-1s",
+	"relocate+kill", "relocate+isolate", "relocate+divide", "relocate+pause-1s", "relocate+backup", "divide+backup",
 	"kill+slow-one", "kill+clock", "kill+mute", "kill+pause-20s", "kill+loss", "slow-all+isolate",
 }
 

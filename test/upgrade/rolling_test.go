@@ -82,6 +82,8 @@ func rollOut(t *testing.T, from release) {
 	}
 	r.restart(c.Nodes[4], r.today)
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
+	quord(t, c, c.Nodes[1], "keyspace", "set", "ledger:", "--together") // moves keys of both releases, which the load still writes
+	quord(t, c, c.Nodes[1], "keyspace", "set", "count:", "--together")
 	r.awaitNextStep("")
 	if ca := quord(t, c, c.Nodes[2], "ca"); !strings.Contains(ca, "BEGIN CERTIFICATE") {
 		t.Errorf("the upgraded cluster has no certificate authority: %s", ca)

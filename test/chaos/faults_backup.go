@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/test/workload"
+)
+
+// backUp takes a backup, which must have no key twice, and all counters from before. Nobody deletes these.
+func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
+	ctx, cancel := within(ctx, "taking a backup")
+	defer cancel()
+	asked, release, err := r.claim(rng, 1)
+	if err != nil {
+		return err
+	}
+	defer release()
+	client := workload.NewClient(asked[0].Addr, 1)
+	defer client.Close()
+	counters, err := client.Keys(ctx, "c:*").Result()
+	if err != nil { // a tablet does not answer
+		return errNotNow
+	}
+	dir, err := os.MkdirTemp(r.cluster.Dir, "backup")
+	if err != nil {
+		return err
+	}
+	if err := r.insist(ctx, asked[0], []string{"backup", dir}); err != nil {
+		return err
+	}
+	keys, err := keysOfBackup(ctx, dir)
+	if err != nil {
+		return fmt.Errorf("the backup in %s: %w", dir, err)
+	}
+	for _, key := range counters {
+		if !keys[key] {
+			return fmt.Errorf("the backup in %s lacks the key %q", dir, key)
+		}
+	}
+	r.say("           the backup has %d keys once, with all %d counters", len(keys), len(counters))
+	return os.RemoveAll(dir)
+}
+
+func keysOfBackup(ctx context.Context, dir string) (map[string]bool, error) {
+	files, err := bucket.Open(dir, os.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	b, err := backup.Open(ctx, files, nil, io.Discard)
+	if err != nil {
+		return nil, err
+	}
+	keys := map[string]bool{}
+	return keys, b.Each(ctx, backup.Progress{Log: io.Discard, Show: func(string) {}}, func(item parts.Item) error {
+		if item.Kind != parts.KeyItem {
+			return nil
+		}
+		key, err := item.Key()
+		if err != nil {
+			return err
+		}
+		if part, err := parts.Parse(key.Part); err != nil || !part.Last {
+			return err
+		}
+		if keys[string(key.Name)] {
+			return fmt.Errorf("it has the key %q twice", key.Name)
+		}
+		keys[string(key.Name)] = true
+		return nil
+	})
+}
