@@ -57,10 +57,10 @@ func TestCoreStaysSmall(t *testing.T) {
 // A package with more files holds several features. Three older ones are larger.
 func TestPackagesStaySmall(t *testing.T) {
 	const maxFiles = 60
-	larger := []string{"internal/front/server", "internal/replica/statemachine", "internal/sim"}
+	larger := map[string]int{"internal/front/server": 67, "internal/replica/statemachine": 66}
 	for dir, pkg := range packages(t, ".") {
-		if len(pkg.files) > maxFiles && !slices.Contains(larger, dir) {
-			t.Errorf("%s has %d source files, the limit is %d: move a feature to a package of its own", dir, len(pkg.files), maxFiles)
+		if limit := max(maxFiles, larger[dir]); len(pkg.files) > limit && dir != "internal/sim" {
+			t.Errorf("%s has %d source files, the limit is %d: move a feature to a package of its own", dir, len(pkg.files), limit)
 		}
 	}
 }
