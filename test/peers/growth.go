@@ -48,7 +48,7 @@ var growthRows = []growthRow{
 	{"SET of one key", singleKeys(0, 1), false, time.Minute, 2.6},
 	{tenKeysRow, tenKeys, true, time.Minute, 1.5},
 	{"24 BullMQ queues", manyQueues, false, 100 * time.Second, 2.5},
-	{"24 queues, a worker each", singleWorkers, false, 100 * time.Second, 1.0},
+	{"24 queues, a worker each", singleWorkers, false, 100 * time.Second, 2.5},
 	{"MULTI of two random keys", twoKeys, false, 0, 1.0},
 }
 

@@ -58,7 +58,7 @@ func manyQueues(ctx context.Context, o options, addrs []string, report func(int6
 	return countJobs(ctx, o, max(o.each*len(addrs)/(2*queues), 1), addrs, report)
 }
 
-// singleWorkers has one worker for each queue. It fetches one job at a time, whatever its concurrency, so further nodes get smaller batches.
+// singleWorkers has one worker for each queue. A worker fetches its jobs one by one, so each of twelve nodes gets small batches.
 func singleWorkers(ctx context.Context, o options, addrs []string, report func(int64)) (int64, error) {
 	return countJobs(ctx, o, 1, addrs, report)
 }

@@ -118,12 +118,12 @@ func TestTablesOfSyncsAndOfTheRelease(t *testing.T) {
 // The group growth judges a row by its multiple, its failures and, for MGET, its requests. The picture needs all rows.
 func TestTableOfGrowth(t *testing.T) {
 	r := newResults()
-	for i, many := range []grown{{32, 1, 0}, {32, 1, 7}, {32, 16, 0}, {32, 3, 0}, {1, 1, 0}} {
+	for i, many := range []grown{{32, 1, 0}, {32, 1, 7}, {32, 16, 0}, {32, 3, 0}, {32, 1, 0}, {1, 1, 0}} {
 		if growthPicture(r) != nil {
 			t.Errorf("there is a picture of %d rows", i)
 		}
 		r.add(growthRows[i].name, onFew, measurement{perSecond: 1000, grown: grown{tablets: 1, requests: 0.7}})
-		r.add(growthRows[i].name, onMany, measurement{perSecond: []float64{3200, 2700, 1600, 900, 1500}[i], grown: many})
+		r.add(growthRows[i].name, onMany, measurement{perSecond: []float64{3200, 2700, 1600, 900, 2600, 1500}[i], grown: many})
 	}
 	var out strings.Builder
 	writeGrowth(&out, options{}, r)
