@@ -19,6 +19,7 @@
 //   - two replicas of a tablet with different bytes, although they have applied the same entries;
 //   - a client that reads one key after an MSET, and then another key from before it;
 //   - a replay of the changes that differs from the keys at the end, or a GAP before any wrong clock or full disk;
+//   - a backup with a key twice, or without an earlier key of the counters or the ledger;
 //   - a reply that is invalid for its command;
 //   - a process that ended by itself, or a log with a panic, a data race, or a replica that differs from the others;
 //   - a cluster that is not healthy within a minute after the last fault was undone;

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// backUp takes a backup, which must have no key twice, and all counters from before. Nobody deletes these.
+// backUp takes a backup, which must have no key twice, and all earlier keys of the counters and the ledger. No client deletes these.
 func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
 	ctx, cancel := within(ctx, "taking a backup")
 	defer cancel()
@@ -24,8 +24,9 @@ func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
 	defer release()
 	client := workload.NewClient(asked[0].Addr, 1)
 	defer client.Close()
-	counters, err := client.Keys(ctx, "c:*").Result()
-	if err != nil { // a tablet does not answer
+	lasting, err := client.Keys(ctx, "[cl]:*").Result()
+	if err != nil {
+		r.say("           no backup, because KEYS has failed: %v", err)
 		return errNotNow
 	}
 	dir, err := os.MkdirTemp(r.cluster.Dir, "backup")
@@ -39,12 +40,12 @@ func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
 	if err != nil {
 		return fmt.Errorf("the backup in %s: %w", dir, err)
 	}
-	for _, key := range counters {
+	for _, key := range lasting {
 		if !keys[key] {
 			return fmt.Errorf("the backup in %s lacks the key %q", dir, key)
 		}
 	}
-	r.say("           the backup has %d keys once, with all %d counters", len(keys), len(counters))
+	r.say("           the backup has %d keys once, with all %d earlier ones of the counters and the ledger", len(keys), len(lasting))
 	return os.RemoveAll(dir)
 }
 
