@@ -118,7 +118,7 @@ type outgoing struct {
 	repairs      bool          // it repairs a damaged replica, so a follower may send it
 	long         bool          // see isLong
 	bulky        bool          // it is long, and probably received in bulk, where a chunk costs no turn
-	sizes        []int         // that were chosen for the chunks after stored
+	sizes        []int         // the size limit of each chunk after stored; see nextSize
 	at           time.Duration // when the receiver last answered, or the snapshot was last offered
 }
 

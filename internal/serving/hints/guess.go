@@ -134,8 +134,8 @@ func (h *Hints) estimated(q *queue, e *held, arrived int64) int64 {
 	return min(cmp.Or(best, arrived), arrived)
 }
 
-// doubts reports whether a copy that has just come is much older by its origin's estimate than a timely one can be. A node whose
-// own time may be wrong believes the origin.
+// doubts reports whether a copy that has just come is much older by its origin's estimate than a timely one can be. The result is
+// false until the time of this node is confirmed.
 func (h *Hints) doubts(e *held) bool {
 	return h.guess.confirmed && e.Time < (h.node.Now-copyTimeout).Milliseconds()+h.guess.offset-tolerated
 }
