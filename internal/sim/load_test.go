@@ -10,7 +10,7 @@ import (
 func TestLongValues(t *testing.T) {
 	t.Parallel()
 	opts := Options{
-		Config: Config{Seed: 11, Tablets: 2, Bandwidth: 8 << 20, Quiet: true}, Nodes: 4, Length: 90 * time.Second, Fill: 4 << 20,
+		Config: Config{Seed: 13, Tablets: 2, Bandwidth: 8 << 20, Quiet: true}, Nodes: 4, Length: 90 * time.Second, Fill: 4 << 20,
 		Mix: newMix(t, "join,replace,midway,power"), ValueBytes: 500_000, Collections: true,
 	}.withDefaults()
 	r := prepare(opts)
