@@ -34,11 +34,10 @@ const (
 
 // OpenList returns the list at key. ok is false if the key holds a value of another kind.
 func OpenList(s Store, key []byte) (l List, ok bool) {
-	h, ok := open(s, key, record.List)
-	if !ok {
+	h := &l.head
+	if !h.open(s, key, record.List) {
 		return List{}, false
 	}
-	l = List{head: h}
 	if h.large == nil {
 		l.packed = packed{b: h.record.Value}
 		return l, true

@@ -23,11 +23,10 @@ type Map struct {
 
 // OpenMap returns the map at key. ok is false if the key holds a value of another kind.
 func OpenMap(s Store, key []byte, kind record.Kind) (m Map, ok bool) {
-	h, ok := open(s, key, kind)
-	if !ok {
+	h := &m.head
+	if !h.open(s, key, kind) {
 		return Map{}, false
 	}
-	m = Map{head: h}
 	if h.large == nil {
 		m.packed = packed{b: h.record.Value}
 		return m, true

@@ -39,11 +39,10 @@ const (
 
 // OpenSortedSet returns the sorted set at key. ok is false if the key holds a value of another kind.
 func OpenSortedSet(s Store, key []byte) (z SortedSet, ok bool) {
-	h, ok := open(s, key, record.SortedSet)
-	if !ok {
+	h := &z.head
+	if !h.open(s, key, record.SortedSet) {
 		return SortedSet{}, false
 	}
-	z = SortedSet{head: h}
 	if h.large == nil {
 		z.packed = packed{b: h.record.Value}
 		return z, true

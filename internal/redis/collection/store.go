@@ -73,15 +73,15 @@ type head struct {
 	paged *paged
 }
 
-// open reads the record of key. ok is false if the key holds another kind of value. If there is no key, the record is
+// open reads the record of key into a new head. ok is false if the key holds another kind of value. If there is no key, the record is
 // empty.
-func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
+func (h *head) open(s Store, key []byte, kind record.Kind) (ok bool) {
 	r, found := s.Get(key)
 	if found && r.Kind != kind {
-		return head{}, false
+		return false
 	}
 	r.Kind = kind
-	h = head{store: s, key: key, record: r}
+	h.store, h.key, h.record = s, key, r
 	if r.Elements.Number != 0 {
 		h.large, h.bytes = s.Elements(r.Elements), ElementBytes(&r)
 		roots, value := cutRoots(r.Value)
@@ -92,7 +92,7 @@ func open(s Store, key []byte, kind record.Kind) (h head, ok bool) {
 		_, size := binary.Uvarint(value)
 		h.record.Value = value[max(size, 0):]
 	}
-	return h, true
+	return true
 }
 
 // grow makes the collection large. The caller moves its entries to h.large.

@@ -40,11 +40,10 @@ const entryElement = 'e'
 // OpenStream returns the stream at key. found is false if there is none. ok is false if the key holds a value of another
 // kind.
 func OpenStream(s Store, key []byte) (x Stream, found, ok bool) {
-	h, ok := open(s, key, record.Stream)
-	if !ok {
+	h := &x.head
+	if !h.open(s, key, record.Stream) {
 		return Stream{}, false, false
 	}
-	x = Stream{head: h}
 	if h.large == nil {
 		return x, false, true
 	}
