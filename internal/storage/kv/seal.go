@@ -9,8 +9,11 @@ import (
 )
 
 // Seal returns value with a checksum over the stored key and the value appended.
-func Seal(key, value []byte) []byte {
-	return binary.BigEndian.AppendUint32(slices.Clip(value), codec.KeyedChecksum(key, value))
+func Seal(key, value []byte) []byte { return SealOwned(key, slices.Clip(value)) }
+
+// SealOwned is like Seal, but may use the memory of value and the room after it.
+func SealOwned(key, value []byte) []byte {
+	return binary.BigEndian.AppendUint32(value, codec.KeyedChecksum(key, value))
 }
 
 // Unseal verifies and removes the checksum that Seal appended. The error wraps ErrCorrupt.
