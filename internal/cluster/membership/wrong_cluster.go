@@ -93,7 +93,7 @@ func (m *Membership) WrongCluster() error {
 		switch at := m.wrongCluster.seeds[addr]; {
 		case !at.other.IsZero() && at.other != m.Cluster():
 			strangers, other = append(strangers, addr), at.other
-		case m.hasMemberAt(addr) || m.IsMember(at.node):
+		case m.IsMember(at.node) || m.hasMemberAt(addr):
 			own++
 		}
 	}
