@@ -158,3 +158,29 @@ func TestAHoldersWrongClockLeavesTheTimeOfACopy(t *testing.T) {
 		w.script(other, "GET cart:v -> $4 late")
 	}
 }
+
+// The origin has no replica, and has never asked the leader. The replies to its merges are slow.
+func TestSlowRepliesLetNoWrongClockDecide(t *testing.T) {
+	for seed := range uint64(3) {
+		w := newCluster(t, sim.Config{Seed: 24 + seed, Tablets: 1, ReplaceAfter: time.Hour}, 5)
+		origin, other := w.minority("cart:v", false)
+		origin.SetClock(time.Hour, false)
+		w.run(time.Second)
+		origin.Kill()
+		origin.Start()
+		w.run(5 * time.Second)
+		if !w.MakeWritable(carts) {
+			t.Fatal("the carts are not always writable")
+		}
+		w.run(time.Second)
+		w.part(origin)
+		w.script(origin, "SET cart:v early -> +OK")
+		w.run(10 * time.Second)
+		w.script(other, "SET cart:v late -> +OK")
+		for _, n := range w.nodes {
+			n.SlowDisk(time.Second)
+		}
+		w.merged()
+		w.script(other, "GET cart:v -> $4 late")
+	}
+}

@@ -85,7 +85,7 @@ func (h *Hints) stepGuess() {
 }
 
 // compare takes the time of a tablet if a wall clock confirms it, and notes how wrong this node's is. While hints wait, the time is not
-// corrected, because its error is also theirs.
+// corrected, because its error is also theirs. A node that knows nothing of the tablet takes the time of the members.
 func (h *Hints) compare(t uint32) {
 	g, now := &h.guess, h.node.Now.Milliseconds()
 	_, least := h.host.TabletTime(t)
@@ -93,6 +93,11 @@ func (h *Hints) compare(t uint32) {
 		g.first, g.last = 0, 0
 		if !agree(least, now+g.offset) && h.host.ClocksShow(least, 1) {
 			g.offset = least - now
+		}
+		if least == 0 && !g.confirmed && agree(now+g.offset, h.node.Clock.Wall) { // only its own clock speaks for the guess
+			if median := h.host.MedianClock(); h.host.ClocksShow(median, 2) {
+				g.offset = median - now
+			}
 		}
 	}
 	g.confirmed = g.confirmed || agree(least, now+g.offset) || h.host.ClocksShow(now+g.offset, 2)

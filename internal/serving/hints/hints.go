@@ -47,6 +47,8 @@ type Host interface {
 	TabletTime(t uint32) (seen, least int64)
 	// ClocksShow reports whether the wall clocks of n members show about this time. This node is one of the members.
 	ClocksShow(now int64, n int) bool
+	// MedianClock returns the median of the members' wall clocks.
+	MedianClock() int64
 	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
 	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.

@@ -61,6 +61,7 @@ func (n *node) Origin(ident.NodeID) (bool, bool) { return false, false }
 func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders) }
 func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
 func (n *node) ClocksShow(int64, int) bool       { return true }
+func (n *node) MedianClock() int64               { return n.node.Clock.Wall }
 func (n *node) KeepsGuesses() bool               { return true }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }

@@ -95,6 +95,8 @@ func (h nodeHost) ClocksShow(now int64, n int) bool {
 	})
 }
 
+func (h nodeHost) MedianClock() int64 { return (&clocks.Clocks{Node: h.node}).Median() }
+
 func (h nodeHost) KeepsGuesses() bool {
 	return h.node.Members.Registry().Settings().Has(format.GuessedTimes)
 }
