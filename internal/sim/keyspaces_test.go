@@ -18,13 +18,13 @@ func TestKeyspacesChange(t *testing.T) {
 	}
 }
 
-// Keys move while clients use them in commands, transactions and scans, tablets are split and nodes die. All histories are strictly
+// Keys move while clients use them in commands, transactions and scans, tablets are split, nodes die and the format is raised. All histories are strictly
 // serializable, SCAN misses no key, and each is stored once.
 func TestKeysMove(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range uint64(4) {
 		opts := Options{
-			Config: Config{Seed: 9400 + seed, Quiet: true, Tablets: []int{1, 4, 16}[seed]}, Nodes: 4, Length: 40 * time.Second, Transactors: 4, Collections: true,
-			Mix: newMix(t, "relocate,relocate,relocate,kill,pause,divide"),
+			Config: Config{Seed: 9399 + *firstSeed + seed, Quiet: true, Tablets: []int{1, 4, 16, 4}[seed]}, Nodes: 4, Length: 40 * time.Second, Transactors: 4, Collections: true,
+			Mix: newMix(t, "relocate,relocate,relocate,kill,pause,divide"), Upgrade: seed == 3,
 		}
 		res := newRun(t, opts)
 		for _, v := range res.Violations {
