@@ -188,11 +188,13 @@ aging: ## queues, sliding windows and expiring sessions: CPU time, memory and di
 upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
+	go -C test run ./chaos --seed $(SEED) --duration 30s --upgrade --faults relocate+kill,relocate+divide,relocate+backup
 
 .PHONY: portable
-portable: ## the tests of the journal, of tasks and of hung syncs, chaos, the upgrade and the main job on nodes without a loop, as on macOS
+portable: ## the tests of the journal, of tasks, hung syncs and power cuts, chaos, the upgrade and the main job on nodes without a loop, as on macOS
 	$(GOTEST) -count 1 -tags portable ./internal/storage/store/journal ./internal/base/loop
 	$(GOTEST) -count 1 -tags portable ./internal/node -run 'Hidden|OnlyDiskHangs'
+	$(GOTEST) -count 1 -tags portable ./internal/core -run PowerLoss -power-seed $(SEED)
 	@QUORD_BINARY= QUORD_TAGS=portable $(MAKE) --no-print-directory --keep-going chaos upgrade job
 
 .PHONY: s3
@@ -263,7 +265,7 @@ seeds: packages valkey ## property tests (CHECKS cases each), stories and SEQUEN
 
 .PHONY: worlds
 worlds: ## WORLDS simulated clusters under faults, with fresh seeds
-	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run Worlds -seed $(SEED) -seeds $(WORLDS)
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run 'Worlds|TestKeysMove' -seed $(SEED) -seeds $(WORLDS)
 
 .PHONY: footprint
 footprint: ## a real node: disk space returns, memory stays within its bound, expiry keeps up
@@ -314,7 +316,7 @@ idle: ## what a ring of three costs that nobody uses, with 1, 1024 and 16384 tab
 
 .PHONY: scale
 scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc/scale.md; takes about ten minutes and 4 GB
-	bin/lab scale --format 2,1 --figures doc/figures $(ARGS)
+	bin/lab scale --figures doc/figures $(ARGS)
 
 .PHONY: many
 many: ## what 30 real processes cost: idle, at a join and at a death; takes minutes

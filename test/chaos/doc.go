@@ -10,7 +10,7 @@
 // counters with a known sum; a ledger of keys that are written once; keys that one MSET writes together; and probes
 // that write a few keys all the time, to measure how long a key is unavailable. With --hostile, more clients never read
 // their replies, stop in the middle of commands, or send nothing. A round with an odd seed keeps history, and one client
-// replays QUORD.CHANGES (feed.go).
+// replays QUORD.CHANGES (feed.go). With --upgrade, a round begins on the last release instead, which has no history (upgrade.go).
 //
 // These are errors, whatever faults occurred:
 //
@@ -20,6 +20,7 @@
 //   - a client that reads one key after an MSET, and then another key from before it;
 //   - a replay of the changes that differs from the keys at the end, or a GAP before any wrong clock or full disk;
 //   - a backup with a key twice, or without an earlier key of the counters or the ledger;
+//   - a SCAN that misses a key which was there all the time;
 //   - a reply that is invalid for its command;
 //   - a process that ended by itself, or a log with a panic, a data race, or a replica that differs from the others;
 //   - a cluster that is not healthy within a minute after the last fault was undone;

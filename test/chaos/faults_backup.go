@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
@@ -25,9 +26,11 @@ func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
 	client := workload.NewClient(asked[0].Addr, 1)
 	defer client.Close()
 	lasting, err := client.Keys(ctx, "[cl]:*").Result()
+	for err != nil && workload.Sleep(ctx, time.Second) == nil {
+		lasting, err = client.Keys(ctx, "[cl]:*").Result()
+	}
 	if err != nil {
-		r.say("           no backup, because KEYS has failed: %v", err)
-		return errNotNow
+		return fmt.Errorf("KEYS before a backup: %w", err)
 	}
 	dir, err := os.MkdirTemp(r.cluster.Dir, "backup")
 	if err != nil {

@@ -26,6 +26,7 @@ type options struct {
 	more            string // the flags that a replay needs besides --seed and --duration
 	keep, wait      bool
 	hostile         bool
+	upgrade         bool
 	debug           bool
 }
 
@@ -66,6 +67,7 @@ func parse(args []string) (options, error) {
 	fs.BoolVar(&o.wait, "wait", false, "let the nodes of a round that went wrong run on, to be looked at, until interrupted")
 	fs.BoolVar(&o.debug, "debug", false, "let the nodes log all that they can")
 	fs.BoolVar(&o.hostile, "hostile", false, "have clients that do not read or do not finish their commands beside the others")
+	fs.BoolVar(&o.upgrade, "upgrade", false, "begin each round on the last release, and upgrade it under load")
 	names := fs.String("faults", "", "kinds of faults, separated by commas, those at once joined by +; when empty all but those off by default")
 	list := fs.Bool("list", false, "list the kinds of faults and stop")
 	if err := fs.Parse(args); err != nil {
@@ -96,6 +98,9 @@ func parse(args []string) (options, error) {
 	}
 	if o.hostile {
 		o.more += " --hostile"
+	}
+	if o.upgrade {
+		o.more += " --upgrade"
 	}
 	if o.nodes != 0 {
 		o.more += fmt.Sprintf(" --nodes %d", o.nodes)

@@ -52,6 +52,7 @@ type round struct {
 	damaged *cluster.Node            // guarded by mu: the node that was started again with an unreadable sector, or nil
 	disks   []string                 // mount points of the small disks
 	hostile bool                     // run hostile clients beside the others
+	upgrade *fault                   // comes before all others; nil without --upgrade
 	several bool                     // several faults may be active at once; set before they begin
 	trimmed atomic.Bool              // a wrong clock or a full disk may have made the tablets drop their history
 
@@ -107,6 +108,11 @@ func runRound(ctx context.Context, o options, seed uint64, length time.Duration)
 			}
 		}
 		if err := r.equip(n); err != nil {
+			return result, err
+		}
+	}
+	if o.upgrade {
+		if r.upgrade, err = r.beginWithRelease(cfg.Tags); err != nil {
 			return result, err
 		}
 	}
@@ -231,15 +237,19 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	r.batches.Pause = batchPause
 	r.across = workload.NewTransactions(r.all, "t")
 	r.across.Pause = acrossPause
-	var err error
+	var err, missed error
 	if r.carts, err = r.newCarts(ctx); err != nil {
 		return err
 	}
 	var changes *feed
-	if r.seed%2 == 1 { // not drawn, because that would change the plan of every seed
+	if r.seed%2 == 1 && r.upgrade == nil { // not drawn, because that would change the plan of every seed
 		if changes, err = r.newFeed(ctx); err != nil {
 			return err
 		}
+	}
+	scans, err := r.newScans(ctx)
+	if err != nil {
+		return err
 	}
 	var keys []string
 	for i := range probeKeys {
@@ -256,6 +266,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	wg.Go(func() { r.across.Run(using, acrossClients) })
 	wg.Go(func() { r.carts.Run(using, cartClients) })
 	wg.Go(func() { r.probes.Run(using) })
+	wg.Go(func() { missed = r.scan(using, scans) })
 	if changes != nil {
 		wg.Go(func() { changes.follow(using) })
 	}
@@ -277,7 +288,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 		// The results are still checked: a cluster that does not recover may also have lost writes.
 		r.net.Heal()
 	}
-	if err = errors.Join(err, r.judge(ctx, history, ledger, sums)); err == nil && changes != nil {
+	if err = errors.Join(err, missed, r.judge(ctx, history, ledger, sums)); err == nil && changes != nil {
 		err = r.judgeFeed(ctx, changes)
 	}
 	if err == nil {
@@ -331,6 +342,11 @@ func (r *round) compare(ctx context.Context) error {
 // injectFaults injects faults in random order until the time is over. Splits come first: even a short round has some, and the
 // other faults meet several tablets.
 func (r *round) injectFaults(ctx context.Context, rng *rand.Rand, kinds []*fault, length time.Duration) error {
+	if r.upgrade != nil {
+		if err := r.inject(ctx, r.upgrade, rng); err != nil {
+			return fmt.Errorf("upgrade: %w", err)
+		}
+	}
 	end := time.Now().Add(length)
 	var deck []*fault
 	for first := true; time.Now().Before(end); first = false {
