@@ -139,17 +139,11 @@ func (w *World) settings() registry.Settings {
 	}
 }
 
-// Machines returns all machines, in the order of their creation.
-func (w *World) Machines() []*Machine { return w.machines }
-
 // Now returns the virtual time since the world's start.
 func (w *World) Now() time.Duration { return w.now }
 
 // Wall returns the exact wall time, in milliseconds since 1970.
 func (w *World) Wall() int64 { return epoch + w.now.Milliseconds() }
-
-// Steps returns the number of events so far.
-func (w *World) Steps() uint64 { return w.steps }
 
 // Trace returns the hash of the run: of each frame as it arrived, each fault, and each request's end.
 func (w *World) Trace() uint64 { return w.trace.Sum64() }

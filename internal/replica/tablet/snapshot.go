@@ -384,9 +384,6 @@ func AllStagesRange() (lower, upper []byte) { return kv.PrefixRange([]byte{prefi
 
 func stageRange(tablet uint32) (lower, upper []byte) { return kv.PrefixRange(stageKey(tablet, nil)) }
 
-// Hard returns the replica's hard state.
-func (g *Group) Hard() kv.HardState { return g.log.hard }
-
 // NeedsSnapshot reports whether a snapshot at p helps this replica. It does not if the log contains the position:
 // installing it could lose later entries that this replica has acknowledged. A damaged replica wants any snapshot from
 // which its log continues.
