@@ -18,7 +18,6 @@ type cutHost struct{ core *Core }
 
 func (h cutHost) PauseBatches(until time.Duration) { h.core.txn.coordinator.Pause(until) }
 func (h cutHost) BetweenBatches() bool             { return h.core.txn.coordinator.Idle() }
-func (h cutHost) DiskLow() bool                    { return h.core.disk.low }
 func (h cutHost) InUse() bool                      { return h.core.now.Mono < h.core.usedAt+idleAfter }
 
 // keepHistory makes the tablets that a node leads follow the setting of history, and trim their changes while they are idle.

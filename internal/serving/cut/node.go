@@ -17,8 +17,6 @@ type Host interface {
 	// whether none is under way.
 	PauseBatches(until time.Duration)
 	BetweenBatches() bool
-	// DiskLow reports whether the node's disk is almost full.
-	DiskLow() bool
 	// InUse reports whether clients have used the node or its replicas recently.
 	InUse() bool
 }
@@ -48,7 +46,7 @@ func New(node *serving.Host, host Host, store kv.Store) *Node {
 // Tick ends the holds, snapshots and reads whose time is over.
 func (n *Node) Tick() {
 	n.holds.expire(n.node.Now)
-	n.shelf.expire(n.node.Now, n.host.DiskLow())
+	n.shelf.expire(n.node.Now, n.node.DiskLow)
 	for _, done := range n.readers.asked.Expired(n.node.Now) {
 		done(&wire.BackupPage{Problem: "the node has not answered"})
 	}
@@ -88,7 +86,7 @@ func (n *Node) Step() {
 
 // Open opens the snapshots of Cuts. The store must show the Write that they have ended, and no later one.
 func (n *Node) Open(cuts []*tablet.Cut) {
-	if len(cuts) > 0 && !n.host.DiskLow() {
+	if len(cuts) > 0 && !n.node.DiskLow {
 		n.shelf.open(n.node.Now, cuts)
 	}
 }

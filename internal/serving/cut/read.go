@@ -54,7 +54,7 @@ func (n *Node) readHere(q *wire.BackupRead, done func(*wire.BackupPage)) {
 	switch {
 	case err != nil:
 		page.Problem = err.Error()
-	case s == nil && n.host.DiskLow():
+	case s == nil && n.node.DiskLow:
 		page.Problem = "the node keeps no snapshots, because its disk is almost full"
 	case s == nil:
 		page.Problem = "the node has no snapshot of this cut"
