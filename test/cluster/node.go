@@ -280,6 +280,18 @@ func (n *Node) CPU() (time.Duration, error) {
 	return ProcessCPU(pid)
 }
 
+// TotalCPU returns the processor time that the processes of the nodes have used together.
+func TotalCPU(nodes []*Node) (sum time.Duration, _ error) {
+	for _, n := range nodes {
+		cpu, err := n.CPU()
+		if err != nil {
+			return 0, err
+		}
+		sum += cpu
+	}
+	return sum, nil
+}
+
 // Memory returns the memory of the node's process that is in RAM, in bytes.
 func (n *Node) Memory() (int64, error) {
 	kb, err := ProcessField(filepath.Join("/proc", strconv.Itoa(n.PID()), "status"), "VmRSS:")

@@ -43,18 +43,6 @@ func (r *report) until(send func() error) error {
 	}
 }
 
-// used returns the processor time of all nodes.
-func used(c *cluster.Cluster) (all time.Duration, err error) {
-	for _, n := range c.Nodes {
-		cpu, err := n.CPU()
-		if err != nil {
-			return 0, err
-		}
-		all += cpu
-	}
-	return all, nil
-}
-
 // measureVictim runs the attackers while a client writes and reads small values, in the attacked tablet and in others,
 // through each node in turn. It ends when the victim has received enough answers, and each attack at least one.
 func measureVictim(ctx context.Context, c *cluster.Cluster, a attack, enough int) (r report, err error) {
@@ -69,7 +57,7 @@ func measureVictim(ctx context.Context, c *cluster.Cluster, a attack, enough int
 			return r, fmt.Errorf("prepare %s: %w", a.name, err)
 		}
 	}
-	before, err := used(c)
+	before, err := cluster.TotalCPU(c.Nodes)
 	if err != nil {
 		return r, err
 	}
@@ -130,7 +118,7 @@ func measureVictim(ctx context.Context, c *cluster.Cluster, a attack, enough int
 		}
 	}
 	slices.Sort(r.times)
-	after, err := used(c)
+	after, err := cluster.TotalCPU(c.Nodes)
 	r.cpu = after - before
 	return r, err
 }

@@ -61,13 +61,9 @@ func measure(ctx context.Context, out io.Writer, tablets int, duration time.Dura
 		return err
 	}
 	took := time.Since(begun)
-	var used time.Duration
-	for _, n := range c.Nodes {
-		cpu, err := n.CPU()
-		if err != nil {
-			return err
-		}
-		used += cpu
+	used, err := cluster.TotalCPU(c.Nodes)
+	if err != nil {
+		return err
 	}
 	// These pauses are part of the measurement. They do not wait for an event.
 	if err := workload.Sleep(ctx, settle); err != nil {

@@ -128,11 +128,8 @@ func write(t *testing.T, c *cluster.Cluster, writers []writer, total int) float6
 
 func processorTime(t *testing.T, c *cluster.Cluster) (sum time.Duration) {
 	t.Helper()
-	for _, n := range c.Nodes {
-		used, err := n.CPU()
-		must(t, err)
-		sum += used
-	}
+	sum, err := cluster.TotalCPU(c.Nodes)
+	must(t, err)
 	return sum
 }
 

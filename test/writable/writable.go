@@ -89,25 +89,14 @@ func median(all []cost) cost {
 func (r *run) measure(ctx context.Context, c *cluster.Cluster, command string) (cost, error) {
 	host, port, _ := net.SplitHostPort(c.Nodes[0].Addr) // the harness has built it
 	args := append([]string{"-h", host, "-p", port, "-q", "-P", "16", "-r", "100000", "-n", strconv.Itoa(r.writes)}, strings.Fields(command)...)
-	before, err := cpuOf(c)
+	before, err := cluster.TotalCPU(c.Running())
 	begun := time.Now()
 	if out, err := exec.CommandContext(ctx, "redis-benchmark", args...).CombinedOutput(); err != nil {
 		return cost{}, fmt.Errorf("redis-benchmark: %w: %s", err, out)
 	}
 	took := time.Since(begun)
-	after, err2 := cpuOf(c)
+	after, err2 := cluster.TotalCPU(c.Running())
 	return cost{float64(r.writes) / took.Seconds(), (after - before) / time.Duration(r.writes)}, errors.Join(err, err2)
-}
-
-func cpuOf(c *cluster.Cluster) (sum time.Duration, _ error) {
-	for _, n := range c.Running() {
-		cpu, err := n.CPU()
-		if err != nil {
-			return 0, err
-		}
-		sum += cpu
-	}
-	return sum, nil
 }
 
 // measureHints kills two nodes, lets the third one take hints, and starts the two again.
