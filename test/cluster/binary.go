@@ -87,6 +87,15 @@ func Cleanup() error {
 	return os.RemoveAll(dir)
 }
 
+// RunTests is for TestMain. It calls run and then Cleanup, and returns the exit code of run.
+func RunTests(run func() int) int {
+	code := run()
+	if err := Cleanup(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	return code
+}
+
 func withStderr(err error) error {
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && len(exit.Stderr) > 0 {

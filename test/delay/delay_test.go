@@ -2,7 +2,6 @@ package delay
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -13,11 +12,7 @@ import (
 
 func TestMain(m *testing.M) {
 	workload.Quiet()
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 // A client with expensive but allowed commands must not block other clients: all their small writes and reads succeed.

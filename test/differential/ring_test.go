@@ -3,7 +3,6 @@ package differential
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -18,11 +17,7 @@ import (
 const ringCommands = 1500
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 // A cluster must reply like Redis too: sessions, forwarding, the log and the conversion of replies may all add errors

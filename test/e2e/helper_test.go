@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -23,11 +22,7 @@ const tablets = 64
 func TestMain(m *testing.M) {
 	resume.Main(func() int {
 		workload.Quiet()
-		code := m.Run()
-		if err := cluster.Cleanup(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-		}
-		return code
+		return cluster.RunTests(m.Run)
 	})
 }
 

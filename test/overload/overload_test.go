@@ -36,11 +36,7 @@ const (
 const memoryBound int64 = memory*5/4 + 64e6
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 func must(t *testing.T, err error) {

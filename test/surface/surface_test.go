@@ -2,7 +2,6 @@ package surface
 
 import (
 	"flag"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -20,11 +19,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 // surface is a set of lines of the list. The value tells whether every run shows the line; only such lines are listed.

@@ -4,7 +4,6 @@ package watched
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -15,11 +14,7 @@ import (
 
 func TestMain(m *testing.M) {
 	workload.Quiet()
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 func must(t *testing.T, err error) {
