@@ -144,6 +144,9 @@ func compare(t *testing.T, redis *Redis, cfg gen.Config, protocol int) {
 	for i := range *commands {
 		args := sequence.Next()
 		history = append(history, args)
+		if bytes.HasPrefix(bytes.ToLower(args[0]), []byte("sort")) {
+			clearErrno(t, redis)
+		}
 		want, err := redis.Do(args)
 		if err != nil {
 			t.Fatalf("command %d, %s: %v", i, gen.Format(args), err)

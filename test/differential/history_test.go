@@ -2,6 +2,7 @@ package differential
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -19,9 +20,26 @@ import (
 
 // A program that sends the feed to Redis gets the keys of the cluster there. The keys lie in several tablets, so many commands are batches.
 func TestTheFeedGivesRedisEqualKeys(t *testing.T) {
-	compareReplay(t, newTestRedis8(t), append(gen.Groups(), ""), func(c request.Command) bool {
-		return c.Spec.Group != "bf" && c.Spec.Group != "json" && !outlastsRedis(c) // Redis has these types in modules
-	})
+	compareReplay(t, newTestRedis8(t), append(gen.Groups(), ""), redisTakes)
+}
+
+// redisTakes reports whether Redis can store what a generated command writes. A script runs the command after its key.
+func redisTakes(c request.Command) bool {
+	if c.Spec == nil {
+		return true
+	}
+	if c.Spec.Group == "scripting" && len(c.Args) > 4 {
+		return redisTakes(request.NewCommand(c.Args[4:]...))
+	}
+	return c.Spec.Group != "bf" && c.Spec.Group != "json" && !outlastsRedis(c) // Redis has these types in modules
+}
+
+func TestScriptsWriteNoTypesOfModulesForRedis(t *testing.T) {
+	for line, want := range map[string]bool{"EVAL s 1 k BF.ADD k x": false, "FCALL f 1 k JSON.SET k $ 1": false, "EVAL s 1 k SADD k x": true} {
+		if got := redisTakes(request.NewCommand(bytes.Fields([]byte(line))...)); got != want {
+			t.Errorf("%s is sent: %t", line, got)
+		}
+	}
 }
 
 // Valkey also stores the fields that expire too late for Redis.

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -24,6 +25,21 @@ func TestSortByTextsAgreesWithRedis(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := evaluate(view, args); string(got) != string(want) {
+			t.Errorf("%s\nredis: %q\nquord: %q", line, want, got)
+		}
+	}
+}
+
+// clearErrno has Redis parse a number, without an effect. Its SORT refuses all numbers while errno is ERANGE from an earlier command.
+func clearErrno(t *testing.T, redis *Redis) {
+	do(t, redis, "ZADD", "no such key", "XX", "1.5", "member")
+}
+
+func TestSortAfterANumberOutOfRange(t *testing.T) {
+	redis, view := newTestRedis(t), &memview.View{Max: maxValue}
+	for _, line := range []string{"RPUSH huge 1.19e4932", "RPUSH l 2.5 1.5", "SORT huge", "SORT l"} {
+		clearErrno(t, redis)
+		if want, got := do(t, redis, strings.Fields(line)...), evaluate(view, bytes.Fields([]byte(line))); string(got) != string(want) {
 			t.Errorf("%s\nredis: %q\nquord: %q", line, want, got)
 		}
 	}

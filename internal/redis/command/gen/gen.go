@@ -191,7 +191,9 @@ func (s *Sequence) spoil(args [][]byte) [][]byte {
 		return args[:last]
 	default:
 		i := 1 + s.rand.IntN(last)
-		args[i], args[last] = args[last], args[i]
+		if name != "zadd" || !s.keepsOrder(args[1]) {
+			args[i], args[last] = args[last], args[i]
+		}
 		return args
 	}
 }

@@ -178,6 +178,11 @@ var lexKey = one(func(s *Sequence) []byte { return append(Key(s.cfg.Tag, 2), "le
 
 var orderedKey = one(func(s *Sequence) []byte { return append(Key(s.cfg.Tag, 2), "ordered"...) })
 
+// keepsOrder reports whether a key is lexKey or orderedKey.
+func (s *Sequence) keepsOrder(key []byte) bool {
+	return string(key) == string(lexKey(s, nil)[0]) || string(key) == string(orderedKey(s, nil)[0])
+}
+
 // ordered appends a few members, or very many, whose scores have the order of their names.
 func ordered(s *Sequence, args [][]byte) [][]byte {
 	n := 1 + s.rand.IntN(5)
