@@ -93,11 +93,11 @@ func idle(ctx context.Context, out io.Writer, c *cluster.Cluster, duration time.
 	}
 	nodes, seconds := float64(len(c.Nodes)), after.at.Sub(before.at).Seconds()
 	rate = (sent.sum - sentBefore.sum) / sent.at.Sub(sentBefore.at).Seconds()
-	writes, cpu := float64(after.writes-before.writes), after.cpu-before.cpu
-	fmt.Fprintf(out, "| connections of a node | %.1f |\n| its write calls a second | %.0f |\n| its kB sent a second | %.1f |\n",
-		connections.sum/nodes, writes/nodes/seconds, rate/nodes/1e3)
-	fmt.Fprintf(out, "| its share of a core | %.2f %% |\n| µs of CPU for each write call | %.0f |\n| its resident memory | %.0f MB |\n",
-		100*cpu.Seconds()/nodes/seconds, float64(cpu.Microseconds())/writes, float64(after.memory)/nodes/1e6)
+	cpu := after.cpu - before.cpu
+	fmt.Fprintf(out, "| connections of a node | %.1f |\n| its kB sent a second | %.1f |\n",
+		connections.sum/nodes, rate/nodes/1e3)
+	fmt.Fprintf(out, "| its share of a core | %.2f %% |\n| its resident memory | %.0f MB |\n",
+		100*cpu.Seconds()/nodes/seconds, float64(after.memory)/nodes/1e6)
 	return rate, nil
 }
 
@@ -186,7 +186,6 @@ func set(ctx context.Context, via *cluster.Node, key string) error {
 type usage struct {
 	at     time.Time
 	cpu    time.Duration
-	writes int64 // system calls; an idle node makes one for each frame
 	memory int64 // resident, in bytes
 }
 
@@ -195,11 +194,10 @@ func usageOf(c *cluster.Cluster) (usage, error) {
 	for _, n := range c.Nodes {
 		cpu, err := n.CPU()
 		memory, err2 := n.Memory()
-		writes, err3 := cluster.ProcessField(fmt.Sprintf("/proc/%d/io", n.PID()), "syscw:")
-		if err := errors.Join(err, err2, err3); err != nil {
+		if err := errors.Join(err, err2); err != nil {
 			return u, err
 		}
-		u.cpu, u.memory, u.writes = u.cpu+cpu, u.memory+memory, u.writes+writes
+		u.cpu, u.memory = u.cpu+cpu, u.memory+memory
 	}
 	return u, nil
 }
