@@ -113,7 +113,7 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 	t.Setenv("AHEAD", "1") // see story.js
 	for _, p := range jobPrograms {
 		t.Run(p.name, func(t *testing.T) {
-			cost := map[int]float64{}
+			cost, spread := map[int]float64{}, 0.0
 			for _, tablets := range []int{1, 16} {
 				c := newCluster(t, cluster.Config{Nodes: 3, Tablets: tablets})
 				ctx := within(t, 5*time.Minute, "the jobs")
@@ -122,7 +122,7 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 				}
 				q := p.start(ctx, t, c.Nodes[0])
 				if tablets > 1 {
-					entriesPerJob(ctx, t, c, "on 16 tablets, spread", q)
+					spread = entriesPerJob(ctx, t, c, "on 16 tablets, spread", q)
 					s, err := c.WaitStatus(ctx, c.Nodes[1], func(s admin.Status) bool { return s.Families != nil && len(s.Families.Proposed) > 0 })
 					must(t, err)
 					if said := verb(t, c, c.Nodes[1], 0, "status"); s.Families.Learned > 0 || !strings.Contains(said, "quord set together manual") {
@@ -135,6 +135,7 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 				q.finish(t)
 				c.Stop()
 			}
+			t.Attr("row", fmt.Sprintf("| %s | %.1f | %.1f | %.1f |", p.name, cost[1], spread, cost[16]))
 			if cost[16] > 1.2*cost[1] {
 				t.Errorf("a job takes %.1f log entries on 16 tablets, and %.1f on one: want at most 1.2 times as many", cost[16], cost[1])
 			}

@@ -27,9 +27,14 @@ type soloGroup struct {
 
 var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
+	{"balance", "paper.md", bindBalance},
 	{"delay", "benchmarks.md", delay.Bind},
+	{"families", "benchmarks.md", families.bind},
 	{"idle", "benchmarks.md", idle.Bind},
-	{"many", "", many.Bind},
+	{"json", "json.md", documents.bind},
+	{"many", "scale.md", many.Bind},
+	{"misses", "benchmarks.md", misses.bind},
+	{"scale", "scale.md", bindScale},
 	{"steady", "benchmarks.md", steady.Bind},
 	{"writable", "benchmarks.md", writable.Bind},
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 )
 
 // writeCollections writes a row for each goal of scripts and collections: first those beside Redis, then those that compare a large
@@ -14,7 +15,10 @@ func writeCollections(out io.Writer, o options, r *results) {
 	for _, g := range collectionGoals() {
 		_, wanted[g.load], _ = g.reached(r)
 	}
-	writeShares(out, r, quordOne, redisSync, collections(false), func(l load) float64 { return wanted[l] })
+	plain := []load{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}}
+	others := slices.DeleteFunc(collections(false), func(l load) bool { return slices.Contains(plain, l) })
+	goalOf := func(l load) float64 { return wanted[l] }
+	writeShares(out, r, quordOne, redisSync, others, goalOf)
 
 	fmt.Fprintln(out, "\n| requests/s (server CPU us/op) | Quord, 1 node | share of a small collection's rate | wanted | |\n|---|--:|--:|--:|---|")
 	for _, g := range collectionGoals() {
@@ -28,4 +32,6 @@ func writeCollections(out io.Writer, o options, r *results) {
 	for _, l := range serverTimeLimits(r) {
 		fmt.Fprintln(out, l.String())
 	}
+	fmt.Fprint(out, details)
+	writeShares(out, r, quordOne, redisSync, plain, goalOf)
 }

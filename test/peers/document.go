@@ -13,8 +13,12 @@ const (
 	figuresEnd   = "<!-- end of figures -->\n"
 )
 
-// withoutGoals returns Markdown whose tables end before their column "wanted". The manual has figures; goals stay in bench-results.
+// details begins the end of a group's figures, which is not for the manual: rates that other groups have too, or those of old releases.
+const details = "\n<!-- not for the manual -->\n\n"
+
+// withoutGoals returns Markdown without the details, whose tables end before their column "wanted". The manual has figures; goals stay in bench-results.
 func withoutGoals(figures string) string {
+	figures, _, _ = strings.Cut(figures, details)
 	var out strings.Builder
 	goals := -1 // the column "wanted" of the current table
 	for line := range strings.Lines(figures) {

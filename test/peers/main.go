@@ -1,5 +1,5 @@
 // Command peers compares Quord with other databases on one machine: Valkey, Kvrocks and Debian's redis-server for one node, Valkey and
-// Redis with replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started alone, filled, measured and stopped. The result is the
+// Redis with replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started, filled, measured and stopped. The result is the
 // median of all rounds, so that changes in the machine's speed affect all systems alike.
 //
 // `quord bench` generates the load for Quord and Redis, which share a protocol. etcd is driven through its own Go
@@ -143,14 +143,16 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 	if slices.Contains([]string{"growth", "syncs", "copies", "archive", "changes", "hash"}, g.name) {
 		rounds = 1
 	}
+	atATime := 1
+	if g.name == "valkey" { // its cases take a minute, in which the machine's speed changes
+		atATime = 2
+	}
 	for round := range rounds {
-		for _, s := range g.systems(o) {
-			if !strings.Contains(s.Name(), o.only) {
-				continue
-			}
-			fmt.Printf("%s, round %d of %d: %s\n", g.name, round+1, rounds, s.Name())
-			if err := turn(ctx, o, s, round, r); err != nil {
-				return nil, fmt.Errorf("%s: %w", s.Name(), err)
+		chosen := slices.DeleteFunc(g.systems(o), func(s system) bool { return !strings.Contains(s.Name(), o.only) })
+		for together := range slices.Chunk(chosen, atATime) {
+			fmt.Printf("%s, round %d of %d\n", g.name, round+1, rounds)
+			if err := turn(ctx, o, together, round, r); err != nil {
+				return nil, err
 			}
 		}
 	}
@@ -191,30 +193,6 @@ func store(o options, root, name, page, figures string) error {
 		err = errors.Join(err, update(filepath.Join(root, "doc", page), name, withoutGoals(figures)))
 	}
 	return err
-}
-
-// turn starts a system with empty directories, fills it, measures every case and stops it.
-func turn(ctx context.Context, o options, s system, round int, results *results) (err error) {
-	if err := s.Start(ctx, round); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.Stop()) }()
-	if err := s.Fill(ctx, o); err != nil {
-		return fmt.Errorf("fill: %w", err)
-	}
-	for _, c := range s.Cases() {
-		m, err := measurePasses(ctx, o, s, c)
-		if err != nil {
-			return err
-		}
-		results.add(s.Name(), c, m)
-		fmt.Printf(" %-12s %9.0f/s %6.1f us CPU/op", c, m.perSecond, m.cpu)
-		if m.p50 > 0 { // not every generator measures latencies
-			fmt.Printf(" p50 %7s p99 %8s p99.9 %8s", m.p50, m.p99, m.p999)
-		}
-		fmt.Println()
-	}
-	return nil
 }
 
 // measurePasses prepares and measures a case as often as it asks for. All passes have the same number of operations.

@@ -32,6 +32,7 @@ const (
 var (
 	nothing       = load{"nothing", 1}
 	besideWriters = load{"GET beside writers", 1}
+	leaderKilled  = load{"SET while the leader is killed", 1}
 )
 
 // setting is a way to run one node, with the figures that are compared.
@@ -68,9 +69,9 @@ var settings = []setting{
 	{
 		"data beyond memory", func(o options, q *quord) system {
 			q.flags = []string{"--memory", fmt.Sprint(o.memory, "MiB")}
-			return driven{q, &q.resp, beyondMemory{}}
+			return weighedNode{driven{q, &q.resp, beyondMemory{}}}
 		},
-		rates(diskLoads...),
+		append(rates(diskLoads...), figure{diskLoads[len(diskLoads)-1], "MB of memory at the peak", func(m measurement) float64 { return m.memory }, true}),
 	},
 	{
 		"TLS", func(_ options, q *quord) system { return variantNode{q, withTLS} },
@@ -82,6 +83,10 @@ var settings = []setting{
 			return &crowdedNode{quord: q}
 		},
 		append(rates(load{"GET", 1}, load{"SET", 1}), figure{load{"GET", 1}, "MB of memory", func(m measurement) float64 { return m.memory }, true}),
+	},
+	{
+		"one of three", func(_ options, q *quord) system { q.nodes = 3; return killedNode{q} },
+		[]figure{{leaderKilled, "pause in ms", func(m measurement) float64 { return float64(m.pause.Milliseconds()) }, true}},
 	},
 }
 
@@ -183,6 +188,31 @@ func (n writtenNode) Run(ctx context.Context, o options, _ load) (measurement, e
 	}()
 	report, err := n.run(ctx, bench.Config{Addrs: n.addrs, Clients: 10, Duration: o.duration, Keys: uint64(o.keys), Gets: 1, Rate: readsBesideWriters})
 	return measurementOf(&report), errors.Join(err, <-written)
+}
+
+// weighedNode is a node whose measurements have the most memory that it has used so far.
+type weighedNode struct{ system }
+
+func (n weighedNode) Run(ctx context.Context, o options, l load) (measurement, error) {
+	m, err1 := n.system.Run(ctx, o, l)
+	kb, err2 := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", n.PIDs()[0]), "VmHWM:")
+	m.memory = float64(kb<<10) / megabyte
+	return m, errors.Join(err1, err2)
+}
+
+// killedNode is a cluster whose leader is killed, and started again.
+type killedNode struct{ *quord }
+
+func (n killedNode) Run(ctx context.Context, _ options, _ load) (measurement, error) {
+	victim, through, err := leaderOf(ctx, n.c, "probe")
+	if err != nil {
+		return measurement{}, err
+	}
+	g, err := measureGap(ctx, n.c, victim, through)
+	if err == nil {
+		err = victim.Start()
+	}
+	return measurement{operations: 1, pause: g.longest}, err
 }
 
 // crowdedNode is a node with idleConnections, each of which has sent one command.

@@ -36,7 +36,8 @@ type measurement struct {
 	p50, p99, p999 time.Duration
 	cpu            float64       // microseconds of processor time of the servers per operation
 	idleCPU        float64       // microseconds of processor time in a second; only of an idle node
-	memory         float64       // MB; only of a node with idle connections
+	memory         float64       // MB; only of the group release
+	pause          time.Duration // of writes after a kill; only of the group release
 	passes         int           // how many such runs make up the measurement, if more than one
 	grown          grown         // only of the group growth
 	copy           copyTimes     // only of the group copies

@@ -115,6 +115,27 @@ func collectionGoals() (all []goal) {
 func write(out io.Writer, o options, r *results, limits []limit) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections over all nodes, %s a measurement, median of %d.\n\n",
 		machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
+	fmt.Fprintln(out, "| figure | measured | wanted | |")
+	fmt.Fprintln(out, "|---|--:|--:|---|")
+	for _, g := range goals {
+		if ratio, wanted, ok := g.reached(r); ok {
+			fmt.Fprintf(out, "| %s: %s / %s | %.2f | %.2f | %s |\n", g.load, g.system, g.against(), ratio, wanted, verdict(ratio >= wanted))
+		}
+	}
+	for _, l := range []load{{"SET", 1}, {"SET", 16}} {
+		if ratio, _, ok := (&goal{system: quordOne, load: l, peer: redisPlain}).reached(r); ok {
+			fmt.Fprintf(out, "| %s: %s / %s | %.2f | | |\n", l, quordOne, redisPlain, ratio)
+		}
+	}
+	for _, name := range []string{quordOne, quordThree} {
+		if m, ok := r.median(name, load{"GET", 1}); ok {
+			fmt.Fprintf(out, "| GET P1: %s: p50; p99 | %s; %s | | |\n", name, m.p50, m.p99)
+		}
+	}
+	for _, l := range slices.Concat(latencyLimits(r), limits) {
+		fmt.Fprintln(out, l.String())
+	}
+	fmt.Fprint(out, details)
 	fmt.Fprintln(out, "| system | work | requests/s | p50 | p99 | p99.9 | server CPU us/op |")
 	fmt.Fprintln(out, "|---|---|--:|--:|--:|--:|--:|")
 	for _, s := range systems("", false) {
@@ -123,16 +144,6 @@ func write(out io.Writer, o options, r *results, limits []limit) {
 				fmt.Fprintf(out, "| %s | %s | %.0f | %s | %s | %s | %.1f |\n", s.Name(), l, m.perSecond, m.p50, m.p99, m.p999, m.cpu)
 			}
 		}
-	}
-	fmt.Fprintln(out, "\n| figure | measured | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|---|")
-	for _, g := range goals {
-		if ratio, wanted, ok := g.reached(r); ok {
-			fmt.Fprintf(out, "| %s: %s / %s | %.2f | %.2f | %s |\n", g.load, g.system, g.against(), ratio, wanted, verdict(ratio >= wanted))
-		}
-	}
-	for _, l := range slices.Concat(latencyLimits(r), limits) {
-		fmt.Fprintln(out, l.String())
 	}
 }
 

@@ -22,10 +22,12 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The group tablets measures work on the keys of several tablets, beside the same work on one tablet of the release before.
+// The group tablets measures work on the keys of several tablets, beside the same work on one tablet. Its goals are shares of one tablet
+// of the last release without a coordinator.
 
 const (
 	quordSixteen = "Quord, 3 nodes, 16 tablets"
+	quordWhole   = "Quord, 3 nodes, 1 tablet"
 	releaseOne   = format.VersionOfOne + ", 3 nodes, 1 tablet"
 )
 
@@ -42,12 +44,15 @@ var (
 
 func tabletSystems(options) []system {
 	now := &quord{resp: resp{name: quordSixteen, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "16"}}
+	whole := &quord{resp: resp{name: quordWhole, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "1"}}
 	before := &quord{resp: resp{name: releaseOne, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "1"}, release: format.VersionOfOne}
-	return []system{driven{now, &now.resp, acrossTablets{}}, driven{before, &before.resp, acrossTablets{}}}
+	return []system{driven{now, &now.resp, acrossTablets{}}, driven{whole, &whole.resp, acrossTablets{}}, driven{before, &before.resp, acrossTablets{}}}
 }
 
 func writeTablets(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
+	writeShares(out, r, quordSixteen, quordWhole, tabletLoads, func(load) float64 { return 0 })
+	fmt.Fprint(out, details)
 	writeShares(out, r, quordSixteen, releaseOne, tabletLoads, func(l load) float64 { return tabletGoals[l] })
 }
 

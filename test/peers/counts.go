@@ -1,0 +1,132 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// A test, a benchmark of Go or the lab takes some figures anyway. Their groups run that program, and write the table.
+
+var (
+	families = countingTest{"-C test ./e2e -run TestJobQueuesOnManyTablets", `Three nodes, the programs' default names, at least 300 jobs a figure.
+
+| log entries for a job | one tablet | 16 tablets, spread | 16 tablets, in families |
+|---|--:|--:|--:|`}
+	misses = countingTest{"-C test ./misses -run TestMissesAreWithinOnePointOfRedis", `One node.
+
+| misses | Quord | Redis |
+|---|--:|--:|`}
+	documents = countingTest{"./internal/redis/types -run ^$ -bench ^BenchmarkJSON$ -benchtime 15x", `One node and its client, pipelines of 64.
+
+| commands | CPU us/op |
+|---|--:|`}
+)
+
+// countingTest is a test or benchmark that reports the rows of a table as attributes with the key "row".
+type countingTest struct {
+	args string // of go test
+	head string // of the table
+}
+
+func (c countingTest) bind(*flag.FlagSet) func(context.Context, io.Writer) error {
+	return func(ctx context.Context, out io.Writer) error {
+		log, err := runGo(ctx, strings.Fields("test "+c.args+" -count 1 -timeout 1h -v -tags soak")...)
+		if err != nil {
+			return err
+		}
+		return c.write(out, string(log))
+	}
+}
+
+func (c countingTest) write(out io.Writer, log string) error {
+	var rows []string
+	for line := range strings.Lines(log) {
+		if _, row, ok := strings.Cut(line, " row "); ok && strings.HasPrefix(line, "=== ATTR") {
+			rows = append(rows, row)
+		}
+	}
+	if rows == nil {
+		return fmt.Errorf("go test %s has reported no figures:\n%s", c.args, log)
+	}
+	slices.Sort(rows)
+	_, err := fmt.Fprint(out, c.head, "\n", strings.Join(rows, ""))
+	return err
+}
+
+// bindScale simulates large clusters. With -doc, the lab draws their pictures.
+func bindScale(flags *flag.FlagSet) func(context.Context, io.Writer) error {
+	nodes := flags.String("nodes", "30,100,300", "the sizes of the clusters")
+	return func(ctx context.Context, out io.Writer) error {
+		args := []string{"-C", "lab", "run", ".", "scale", "--json", "--nodes", *nodes}
+		if flags.Lookup("doc").Value.String() == "true" {
+			args = append(args, "--figures", "../doc/figures")
+		}
+		lines, err := runGo(ctx, args...)
+		if err != nil {
+			return err
+		}
+		fmt.Fprint(out, "The mean idle node.\n\n| nodes | pinged members | frames/s | kB/s | CPU ms/s | memory MB |\n|--:|--:|--:|--:|--:|--:|\n")
+		for line := range bytes.Lines(lines) {
+			var r sim.ScaleResult
+			if err := json.Unmarshal(line, &r); err != nil {
+				return fmt.Errorf("the result of the lab: %w", err)
+			}
+			fmt.Fprintf(out, "| %d | %.0f | %.0f | %.0f | %.1f | %.1f |\n",
+				r.Nodes, r.Idle.Watched, r.Idle.Frames, r.Idle.Bytes/1e3, r.Idle.CPUMicros/1e3, float64(r.MemoryBytes)/1e6)
+		}
+		return nil
+	}
+}
+
+// bindBalance places tablets on the rings of the lab. The published figures are those of Dynamo (SOSP 2007), figure 8.
+func bindBalance(*flag.FlagSet) func(context.Context, io.Writer) error {
+	return func(ctx context.Context, out io.Writer) error {
+		fmt.Fprint(out, "Max/mean is the worst of all rings.\n\n| tokens of a node | max/mean | efficiency | Dynamo, figure 8 |\n|---|--:|--:|---|\n")
+		for _, row := range []struct{ name, flags, published string }{
+			{"16 random ones; 30 nodes, 16384 tablets", "--tokens 16", "0.76 (strategy 2)"},
+			{"64 random ones", "--tokens 64", "0.85"},
+			{"512 random ones", "--tokens 512", "0.85"},
+			{"64 chosen ones, as in Quord; 16 nodes, 1024 tablets", "--preset quord --rings 10", "0.94 (strategy 3)"},
+		} {
+			line, err := runGo(ctx, strings.Fields("-C lab run . balance --json "+row.flags)...)
+			if err != nil {
+				return err
+			}
+			var r struct {
+				Worst      float64 `json:"max_over_mean"`
+				Efficiency float64 `json:"efficiency"`
+			}
+			if err := json.Unmarshal(line, &r); err != nil {
+				return fmt.Errorf("the result of the lab: %w", err)
+			}
+			fmt.Fprintf(out, "| %s | %.2f | %.2f | %s |\n", row.name, r.Worst, r.Efficiency, row.published)
+		}
+		return nil
+	}
+}
+
+// runGo runs the go command in the repository's root, and returns its output.
+func runGo(ctx context.Context, args ...string) ([]byte, error) {
+	root, err := cluster.Root()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Stderr = root, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return out, nil
+}
