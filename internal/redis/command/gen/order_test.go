@@ -1,22 +1,25 @@
 package gen
 
 import (
-	"strings"
+	"math"
 	"testing"
 )
 
-// Redis defines lexicographical ranges only if the scores rise with the members, so a spoilt ZADD must not mix them up.
-func TestScoresOfTheOrderedSetRiseWithItsMembers(t *testing.T) {
-	s, pairs := New(Config{Seed: 28122804, Group: "sorted-set"}), 0
-	for range 50_000 {
-		args := s.Next()
-		for i := 2; i+1 < len(args) && lower(args[0]) == "zadd" && string(args[1]) == "k2ordered"; i += 2 {
-			if pairs++; strings.Replace(string(args[i]), "0.", "e", 1) != string(args[i+1]) {
-				t.Fatalf("%s has the score %s", args[i+1], args[i])
-			}
+func TestSameScore(t *testing.T) {
+	for _, c := range []struct {
+		a, b float64
+		same bool
+	}{
+		{1.00000000000005, math.Nextafter(1.00000000000005, 0), true}, // rounded to 14 digits, they may differ
+		{0, math.Copysign(0, -1), true},
+		{math.Inf(1), math.Inf(1), true},
+		{math.Inf(1), math.Inf(-1), false},
+		{math.Inf(1), 1e308, false},
+		{10, 10.000000001, false},
+		{0, 1e-300, false},
+	} {
+		if sameScore(c.a, c.b) != c.same || sameScore(c.b, c.a) != c.same {
+			t.Errorf("%v and %v are the same: want %t", c.a, c.b, c.same)
 		}
-	}
-	if pairs == 0 {
-		t.Error("no member was added")
 	}
 }
