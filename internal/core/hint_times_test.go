@@ -15,15 +15,21 @@ func cartsWithAWrongFollower(t *testing.T, cfg sim.Config, n int, by time.Durati
 	cfg.Tablets, cfg.ReplaceAfter = 1, time.Hour
 	w := newCluster(t, cfg, n)
 	follower := w.Follower(0)
-	follower.SetClock(by, false)
+	cartsAfterAWrongClock(t, w, follower, by)
+	return w, follower
+}
+
+// cartsAfterAWrongClock restarts a node with a wrong wall clock, and then makes the carts always writable.
+func cartsAfterAWrongClock(t *testing.T, w *world, n *sim.Machine, by time.Duration) {
+	t.Helper()
+	n.SetClock(by, false)
 	w.run(time.Second)
-	follower.Kill()
-	follower.Start()
+	n.Kill()
+	n.Start()
 	w.run(5 * time.Second)
 	if !w.MakeWritable(carts) {
 		t.Fatal("the carts are not always writable")
 	}
-	return w, follower
 }
 
 // A follower has applied the entries of its leader, so it knows the tablet's time although none of its clients has asked that leader.
@@ -164,14 +170,7 @@ func TestSlowRepliesLetNoWrongClockDecide(t *testing.T) {
 	for seed := range uint64(3) {
 		w := newCluster(t, sim.Config{Seed: 24 + seed, Tablets: 1, ReplaceAfter: time.Hour}, 5)
 		origin, other := w.minority("cart:v", false)
-		origin.SetClock(time.Hour, false)
-		w.run(time.Second)
-		origin.Kill()
-		origin.Start()
-		w.run(5 * time.Second)
-		if !w.MakeWritable(carts) {
-			t.Fatal("the carts are not always writable")
-		}
+		cartsAfterAWrongClock(t, w, origin, time.Hour)
 		w.run(time.Second)
 		w.part(origin)
 		w.script(origin, "SET cart:v early -> +OK")
