@@ -13,7 +13,7 @@ const (
 	figuresEnd   = "<!-- end of figures -->\n"
 )
 
-// details begins the end of a group's figures, which is not for the manual: rates that other groups have too, or those of old releases.
+// details is a marker. The figures after it are not for the manual: rates that other groups have too, or those of old releases.
 const details = "\n<!-- not for the manual -->\n\n"
 
 // withoutGoals returns Markdown without the details, whose tables end before their column "wanted". The manual has figures; goals stay in bench-results.
