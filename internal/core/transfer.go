@@ -212,7 +212,7 @@ func (c *Core) readChunk() {
 	c.inBackground(func() { chunk, err = o.snapshot.Read(from, size) }, func() {
 		m.reading = nil
 		if o.long && inUse(c) {
-			m.reads.rest(begun, c.now.Mono, clientsShare)
+			m.reads.rest(begun, c.now.Mono)
 		}
 		c.sendChunk(o, seq, &chunk, err)
 		c.readChunk()
