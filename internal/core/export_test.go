@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -81,3 +82,6 @@ func TakePosition(c *Core, p txn.Position) { routerView{c}.Prepared(nil, p) }
 
 // Ahead reports whether the node has evaluated entries whose sync has not ended.
 func Ahead(c *Core) bool { return c.syncs.ahead }
+
+// Host returns what the services know of the node.
+func (c *Core) Host() *serving.Host { return &c.node }

@@ -85,9 +85,9 @@ func (r *Progress) Tick() {
 	}
 	r.surveying = true
 	err := r.surveys.Start(r.node.Now, func(p *survey.Summary) {
-		var missing int
-		missing, r.why = r.checkReplicas(p)
-		r.surveying, r.at = false, r.node.Now+max(readyEvery, time.Duration(missing)*leastCopyTime)
+		var copies int
+		copies, r.why = r.checkReplicas(p)
+		r.surveying, r.at = false, r.node.Now+max(readyEvery, time.Duration(copies)*leastCopyTime)
 		if r.why == nil {
 			r.becomeReady()
 		}
@@ -105,20 +105,22 @@ func (r *Progress) becomeReady() {
 }
 
 // checkReplicas returns an error that counts the replicas that this node does not hold yet or that have not caught up,
-// or nil. missing is the number of the former.
-func (r *Progress) checkReplicas(picture *survey.Summary) (missing int, err error) {
+// or nil. copies is the number of the former, without those that only wait for an election.
+func (r *Progress) checkReplicas(picture *survey.Summary) (copies int, err error) {
 	targets, away, err := r.upTargets()
 	if err != nil {
 		return 0, fmt.Errorf("find the replicas that this node is to hold: %w", err)
 	}
 	waits := r.node.Now < r.since+electionWait
-	behind := 0
+	missing, behind := 0, 0
 	for id := range r.node.Slots().Tablets() {
 		switch t := picture.Tablet(id); {
 		case t.Lags(r.node.Self):
 			behind++
 		case !slices.Contains(targets.Targets(id), r.node.Self) || t.Holds(r.node.Self):
-		case t.Leads || !r.before:
+		case t.Leads:
+			missing, copies = missing+1, copies+1
+		case !r.before:
 			missing++
 		case waits && r.node.Replica(id) != nil:
 			behind++
@@ -129,10 +131,10 @@ func (r *Progress) checkReplicas(picture *survey.Summary) (missing int, err erro
 	}
 	switch {
 	case missing > 0 && len(away) > 0:
-		return missing, fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
+		return copies, fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
 			serving.Plural(missing, "replica is", "replicas are"), (&outage.Advice{Node: r.node}).Describe(away[0]), r.node.Members.Registry().Settings().ReplaceAfter)
 	case missing > 0:
-		return missing, fmt.Errorf("%s still to be copied to this node", serving.Plural(missing, "replica is", "replicas are"))
+		return copies, fmt.Errorf("%s still to be copied to this node", serving.Plural(missing, "replica is", "replicas are"))
 	case behind > 0:
 		return 0, fmt.Errorf("%s yet to catch up", serving.Plural(behind, "replica of this node has", "replicas of this node have"))
 	}
