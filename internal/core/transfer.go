@@ -53,7 +53,7 @@ type transfers struct {
 	sendQueue []*tabletState
 	ended     bool        // a transfer has ended since the last call of startQueued
 	sending   []*outgoing // snapshots of out with chunks that may be sent now, each once
-	reading   *outgoing   // the one of which a chunk is being read, or nil
+	reading   bool        // chunks are being read
 	// queuedBytes is the number of bytes in the queues of in. It includes dropped transfers that are still in ready.
 	queuedBytes int
 	unsynced    int // written since the last turn that waited for the disk
@@ -80,7 +80,7 @@ func (m *transfers) dueAt() time.Duration {
 	if len(m.ready) > 0 {
 		next = min(next, m.resumeAt)
 	}
-	if len(m.sending) > 0 && m.reading == nil {
+	if len(m.sending) > 0 && !m.reading {
 		next = min(next, m.reads.resumeAt)
 	}
 	if len(m.sendQueue) > 0 && m.ended {
@@ -116,6 +116,8 @@ type outgoing struct {
 	last         bool          // the last chunk has been sent
 	offered      bool          // the receiver has yet to answer the offer, at the beginning or after a lost connection
 	repairs      bool          // it repairs a damaged replica, so a follower may send it
+	reading      bool          // one of its chunks is being read
+	bytes        int64         // the size of the tablet at the beginning
 	long         bool          // see isLong
 	bulky        bool          // it is long, and probably received in bulk, where a chunk costs no turn
 	sizes        []int         // the size limit of each chunk after stored; see nextSize
@@ -174,9 +176,9 @@ func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
 	c.transfers.next++
 	o := &outgoing{
 		id: c.transfers.next<<16 | c.cfg.Boot&bootMask, tablet: p, group: p.group, to: r.Node, boot: c.members.Boot(r.Node),
-		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p),
+		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p), bytes: p.group.Sizes().Bytes.Total(),
 	}
-	o.bulky = o.long && !mends && p.group.Sizes().Bytes.Total() >= c.cfg.BulkBytes
+	o.bulky = o.long && !mends && o.bytes >= c.cfg.BulkBytes
 	c.transfers.out[o.id] = o
 	c.offer(o)
 }
@@ -197,24 +199,51 @@ func (c *Core) offer(o *outgoing) {
 	c.out.Add(o.to, false, &wire.SnapshotOffer{Transfer: o.id, Tablet: o.tablet.id, Replica: o.replica, Head: o.snapshot.Head})
 }
 
-// readChunk begins to read the next chunk, of each snapshot in turn. Another goroutine reads it, one at a time, because all tablets
-// would wait for the disk.
+// chunkRead is a chunk that another goroutine reads.
+type chunkRead struct {
+	of    *outgoing
+	from  tablet.Cursor
+	seq   uint64
+	size  int
+	chunk tablet.Chunk
+	err   error
+}
+
+// takeReads removes the next snapshot from sending, and further ones while all of them together fit into a chunk.
+func (m *transfers) takeReads(clients bool) (reads []chunkRead) {
+	room := int64(chunkSize)
+	for _, o := range m.sending {
+		if room -= o.bytes; room < 0 && len(reads) > 0 {
+			break
+		}
+		o.reading = true
+		reads = append(reads, chunkRead{of: o, from: o.next, seq: o.sent + 1, size: o.nextSize(clients)})
+	}
+	m.sending, m.reading = m.sending[len(reads):], true
+	return reads
+}
+
+// readChunk begins to read the next chunk, of each snapshot in turn. One other goroutine reads, because all tablets would wait for
+// the disk.
 func (c *Core) readChunk() {
 	m := &c.transfers
-	if m.reading != nil || len(m.sending) == 0 || c.now.Mono < m.reads.resumeAt {
+	if m.reading || len(m.sending) == 0 || c.now.Mono < m.reads.resumeAt {
 		return
 	}
-	o := m.sending[0]
-	m.sending, m.reading = m.sending[1:], o
-	from, seq, size, begun := o.next, o.sent+1, o.nextSize(inUse(c)), c.now.Mono
-	var chunk tablet.Chunk
-	var err error
-	c.inBackground(func() { chunk, err = o.snapshot.Read(from, size) }, func() {
-		m.reading = nil
-		if o.long && inUse(c) {
+	reads, begun := m.takeReads(inUse(c)), c.now.Mono
+	c.inBackground(func() {
+		for i, r := range reads {
+			reads[i].chunk, reads[i].err = r.of.snapshot.Read(r.from, r.size)
+		}
+	}, func() {
+		if reads[0].of.long && inUse(c) {
 			m.reads.rest(begun, c.now.Mono)
 		}
-		c.sendChunk(o, seq, &chunk, err)
+		for _, r := range reads {
+			r.of.reading = false
+			c.sendChunk(r.of, r.seq, &r.chunk, r.err)
+		}
+		m.reading = false
 		c.readChunk()
 	})
 }
@@ -236,7 +265,7 @@ func (o *outgoing) nextSize(clients bool) int {
 // enqueueChunk queues a snapshot if its next chunk may be sent.
 func (m *transfers) enqueueChunk(o *outgoing) {
 	open := o.sent == o.stored || o.sent-o.stored < chunkWindow && o.unackedBytes < windowBytes
-	if open && !o.last && m.reading != o && !slices.Contains(m.sending, o) {
+	if open && !o.last && !o.reading && !slices.Contains(m.sending, o) {
 		m.sending = append(m.sending, o)
 	}
 }
@@ -321,7 +350,7 @@ func (c *Core) endTransfer(o *outgoing) {
 	delete(m.out, o.id)
 	m.sending = slices.DeleteFunc(m.sending, func(other *outgoing) bool { return other == o })
 	m.ended = true
-	if m.reading != o { // otherwise sendChunk closes it
+	if !o.reading { // otherwise sendChunk closes it
 		c.closeSnapshot(o)
 	}
 	for _, other := range m.out {

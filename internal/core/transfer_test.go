@@ -182,3 +182,26 @@ func TestAReceiverWritesLittleAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// A change of goroutines for each of thousands of small tablets would take longer than to read them.
+func TestSmallSnapshotsAreReadTogether(t *testing.T) {
+	const tablets = 256
+	reads := 0
+	w := newWorld(t, sim.Config{Seed: 1322, Tablets: tablets, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		if background := cfg.Background; m.Name() == "n0" {
+			cfg.Background = func(read func(time.Duration), done func()) { reads++; background(read, done) }
+		}
+	}})
+	for i := range tablets {
+		w.must(w.nodes[0], "SET", fmt.Sprint(i), "v")
+	}
+	n := w.join()
+	w.settled(time.Minute)
+	keys := 0
+	for id := range n.Core().Slots().Tablets() {
+		keys += int(n.Core().Replica(id).Keys())
+	}
+	if keys != tablets || reads > tablets/4 {
+		t.Errorf("%d of %d keys were copied in %d reads", keys, tablets, reads)
+	}
+}
