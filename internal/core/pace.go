@@ -10,7 +10,7 @@ type pace struct {
 const (
 	// clientsShare is the pause after a step of a copy while clients use the node, as a multiple of the step's time. A longer one
 	// prolongs the copy in proportion, and hardly lowers the p99: more than one request in a hundred still meets a step.
-	clientsShare = 0.25
+	clientsShare = 1
 	// shortChunk is the size of a large snapshot's chunks while clients use the node. A request may wait for several chunks.
 	shortChunk = windowBytes / chunkWindow
 	// paceCredit is how much of a pause that was too long is made up for. The worker may sleep until its next tick.
@@ -21,7 +21,7 @@ const (
 // rest adds the pause after a step.
 func (p *pace) rest(begun, ended time.Duration) {
 	took := ended - begun
-	p.resumeAt = min(max(p.resumeAt, begun-paceCredit)+time.Duration((1+clientsShare)*float64(took)), ended+maxPause)
+	p.resumeAt = min(max(p.resumeAt, begun-paceCredit)+(1+clientsShare)*took, ended+maxPause)
 }
 
 // inUse reports whether clients have lately used the node or its replicas, be it only for reads under a lease.

@@ -92,7 +92,7 @@ func (m *transfers) dueAt() time.Duration {
 // left returns about how many bytes the receivers of this node's snapshots have yet to store.
 func (m *transfers) left() (bytes int64) {
 	for _, o := range m.out {
-		bytes += max(o.group.Sizes().Bytes.Total()-o.storedBytes, 0)
+		bytes += max(o.bytes-o.storedBytes, 0)
 	}
 	return bytes
 }
@@ -117,7 +117,7 @@ type outgoing struct {
 	offered      bool          // the receiver has yet to answer the offer, at the beginning or after a lost connection
 	repairs      bool          // it repairs a damaged replica, so a follower may send it
 	reading      bool          // one of its chunks is being read
-	bytes        int64         // the size of the tablet at the beginning
+	bytes        int64         // about the size of all chunks
 	long         bool          // see isLong
 	bulky        bool          // it is long, and probably received in bulk, where a chunk costs no turn
 	sizes        []int         // the size limit of each chunk after stored; see nextSize
@@ -164,7 +164,7 @@ func (m *transfers) maySend(p *tabletState, limit int) bool {
 }
 
 // isLong reports whether a snapshot of a tablet probably has more than one chunk.
-func isLong(p *tabletState) bool { return p.group.Sizes().Bytes.Total() > chunkSize }
+func isLong(p *tabletState) bool { return tablet.SnapshotBytes(p.group) > chunkSize }
 
 // sendSnapshot starts sending a snapshot to a replica.
 func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
@@ -176,7 +176,7 @@ func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
 	c.transfers.next++
 	o := &outgoing{
 		id: c.transfers.next<<16 | c.cfg.Boot&bootMask, tablet: p, group: p.group, to: r.Node, boot: c.members.Boot(r.Node),
-		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p), bytes: p.group.Sizes().Bytes.Total(),
+		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p), bytes: tablet.SnapshotBytes(p.group),
 	}
 	o.bulky = o.long && !mends && o.bytes >= c.cfg.BulkBytes
 	c.transfers.out[o.id] = o
@@ -423,7 +423,7 @@ func (c *Core) startQueued() {
 	}
 }
 
-// stepTransfers starts queued transfers, sends a chunk and adds received chunks to the next Write.
+// stepTransfers starts queued transfers, sends chunks and adds received chunks to the next Write.
 func (c *Core) stepTransfers() {
 	c.startQueued()
 	c.readChunk()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -203,5 +204,56 @@ func TestSmallSnapshotsAreReadTogether(t *testing.T) {
 	}
 	if keys != tablets || reads > tablets/4 {
 		t.Errorf("%d of %d keys were copied in %d reads", keys, tablets, reads)
+	}
+}
+
+// A drained queue has no keys, but its history makes a long snapshot.
+func TestHistoryMakesASnapshotLong(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1}, 1)
+	first := w.nodes[0]
+	w.change(first, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{registry.HistoryParameter: "3600000"}}})
+	w.run(5 * time.Second)
+	for range 200 {
+		w.must(first, "RPUSH", "queue", strings.Repeat("v", 10<<10))
+		w.must(first, "DEL", "queue")
+	}
+	n := w.join()
+	n.SlowDisk(50 * time.Millisecond)
+	w.until(time.Minute, "a long snapshot", func() bool { return first.Core().LongSnapshots() == 1 })
+	w.settled(time.Minute)
+}
+
+// The receiver dies while several snapshots are being read for it. They have to stay open until the end of that read.
+func TestSnapshotsEndDuringTheirRead(t *testing.T) {
+	var held []func()
+	hold := true
+	w := newWorld(t, sim.Config{Seed: 1325, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		background := cfg.Background
+		cfg.Background = func(read func(time.Duration), done func()) {
+			if hold && m.Name() == "n0" {
+				held = append(held, func() { background(read, done) })
+			} else {
+				background(read, done)
+			}
+		}
+	}})
+	first := w.nodes[0]
+	for tab := range slots.Tablets() {
+		w.must(first, "SET", key(tab), "v")
+	}
+	n := w.join()
+	w.until(time.Minute, "snapshots behind the first", func() bool { return first.Core().ChunksWait() > 5 })
+	held[0]()
+	w.until(time.Second, "their read", func() bool { return len(held) == 2 && first.Core().ChunksWait() == 0 })
+	n.Kill()
+	w.run(40 * time.Second)
+	hold = false
+	held[1]()
+	n.Start()
+	w.settled(2 * time.Minute)
+	for tab := range slots.Tablets() {
+		if keys := n.Core().Replica(tab).Keys(); keys != 1 {
+			t.Errorf("the copy of tablet %d has %d keys", tab, keys)
+		}
 	}
 }

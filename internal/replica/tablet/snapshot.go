@@ -57,9 +57,12 @@ func (g *Group) Snapshot() (*OutgoingSnapshot, error) {
 	}
 	return &OutgoingSnapshot{
 		Head: g.head.append(nil), Position: g.head.applied, view: view,
-		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size: g.head.state.Sizes.Bytes.Total() + g.head.state.History().Size(),
+		ranges: statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size: SnapshotBytes(g),
 	}, nil
 }
+
+// SnapshotBytes returns about the size of a snapshot of g.
+func SnapshotBytes(g *Group) int64 { return g.Sizes().Bytes.Total() + HistoryOf(g).Size() }
 
 // ReleaseLog ends the log retention for snapshots. No snapshot of this replica is being sent any more.
 func (g *Group) ReleaseLog() { g.retention.transferIndex = 0 }
