@@ -52,13 +52,12 @@ var layout = map[string]struct {
 	"internal/base/eventlog":   {pure, ""},
 	"internal/base/loop":       {shell, "slowmotion"},
 	"internal/base/slowmotion": {pure, ""},
-	"internal/base/yield":      {shell, ""},
 	"internal/base/freeport":   {support, ""},
 	"internal/base/seed":       {support, ""},
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
-	"internal/storage/store":           {shell, "codec kv prefetch yield store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
+	"internal/storage/store":           {shell, "codec kv prefetch store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
 	"internal/storage/store/journal":   {shell, "codec kv"},
 	"internal/storage/store/storetest": {support, "kv"},
 	"internal/storage/store/hungdisk":  {support, ""},
@@ -187,7 +186,7 @@ var layout = map[string]struct {
 		shell,
 		`acl admin audit authority config core eval failover family format hints hot httpd ident jointoken kv layouts ledger loop membership mover
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot slowmotion statemachine store topology web
-		wire yield`,
+		wire`,
 	},
 
 	"internal/sim/carts":  {pure, ""},

@@ -18,7 +18,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/loop"
-	"github.com/quorddb/quord/internal/base/yield"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -219,7 +218,6 @@ func (n *Node) spawn(fn func()) {
 // readInBackground implements core.Config.Background.
 func (n *Node) readInBackground(read func(now time.Duration), done func()) {
 	n.spawn(func() {
-		yield.Processor() // this thread may have displaced the one that woke it
 		read(monotonic())
 		n.worker.inbox.call(func(c *core.Core) {
 			if c != nil { // otherwise the worker has ended

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"runtime"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/quorddb/quord/internal/base/yield"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -23,8 +23,6 @@ const (
 	// bulkStepBytes is the number of bytes after which a Bulk has the disk begin to write, so that a sync of the journal does not wait for
 	// much of it, and looks at the free space.
 	bulkStepBytes = 1 << 20
-	// yieldBytes is the size of the pairs, with kv.OpCost for each, after which a Bulk gives way to requests.
-	yieldBytes = 32 << 10
 	// firstTemporary is above the numbers that Pebble gives its own files.
 	firstTemporary = 1 << 50
 )
@@ -130,9 +128,6 @@ func (b *bulk) add(key, value []byte) error {
 		c.noteLong(hash)
 	}
 	s.firstBytes.add(key)
-	if b.bytes%yieldBytes+size+kv.OpCost >= yieldBytes {
-		yield.Processor()
-	}
 	b.bytes += size + kv.OpCost
 	b.key = append(append(b.key[:0], statePrefix), key...)
 	return b.tables[len(b.tables)-1].writer.Set(b.key, value)
@@ -283,7 +278,7 @@ func (s *Store) sumOf(path string, buffer []byte) (sum uint32, err error) {
 		return 0, err
 	}
 	defer f.Close() // read only
-	for at := int64(0); err == nil; yield.Processor() {
+	for at := int64(0); err == nil; runtime.Gosched() {
 		var n int
 		n, err = f.ReadAt(buffer, at)
 		sum, at = crc32.Update(sum, castagnoli, buffer[:n]), at+int64(n)
