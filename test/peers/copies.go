@@ -7,7 +7,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
@@ -159,13 +161,23 @@ func (c copier) beside(ctx context.Context, o options, server *resp, fn func() e
 	return measurementOf(&report).p99, errors.Join(err, <-ended)
 }
 
+// atRest returns the lowest p99 of three measurements. A disk that still writes the data would make the copy look harmless.
+func (c copier) atRest(ctx context.Context, o options, server *resp) (time.Duration, error) {
+	syscall.Sync()
+	var p99 [3]time.Duration
+	var err error
+	for i := 0; i < len(p99) && err == nil; i++ {
+		p99[i], err = c.beside(ctx, o, server, func() error { return workload.Sleep(ctx, o.duration) })
+	}
+	return slices.Min(p99[:]), err
+}
+
 func (c copier) run(ctx context.Context, o options, server *resp, _ load) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Hour)
 	defer cancel()
 	t := &m.copy
 	m.operations = int64(c.count(o))
-	wait := func() error { return workload.Sleep(ctx, o.duration) }
-	if t.before, err = c.beside(ctx, o, server, wait); err != nil {
+	if t.before, err = c.atRest(ctx, o, server); err != nil {
 		return m, err
 	}
 	t.during, err = c.beside(ctx, o, server, func() error {
@@ -178,7 +190,7 @@ func (c copier) run(ctx context.Context, o options, server *resp, _ load) (m mea
 		return errors.Join(err, unknown)
 	})
 	if err == nil {
-		t.after, err = c.beside(ctx, o, server, wait)
+		t.after, err = c.atRest(ctx, o, server)
 	}
 	return m, err
 }
