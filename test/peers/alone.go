@@ -27,10 +27,12 @@ type soloGroup struct {
 
 var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
-	{"balance", "paper.md", bindBalance},
+	{"balance", "paper.md", labTable("balance").bind},
+	{"claims", "paper.md", labTable("claims").bind},
 	{"delay", "benchmarks.md", delay.Bind},
 	{"families", "benchmarks.md", families.bind},
 	{"idle", "benchmarks.md", idle.Bind},
+	{"invariants", "paper.md", labTable("invariants").bind},
 	{"json", "json.md", documents.bind},
 	{"many", "scale.md", many.Bind},
 	{"misses", "benchmarks.md", misses.bind},

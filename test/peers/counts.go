@@ -89,33 +89,6 @@ func bindScale(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 	}
 }
 
-// bindBalance places tablets on the rings of the lab. The published figures are those of Dynamo (SOSP 2007), figure 8.
-func bindBalance(*flag.FlagSet) func(context.Context, io.Writer) error {
-	return func(ctx context.Context, out io.Writer) error {
-		fmt.Fprint(out, "Max/mean is the worst of all rings.\n\n| tokens of a node | max/mean | efficiency | Dynamo, figure 8 |\n|---|--:|--:|---|\n")
-		for _, row := range []struct{ name, flags, published string }{
-			{"16 random ones; 30 nodes, 16384 tablets", "--tokens 16", "0.76 (strategy 2)"},
-			{"64 random ones", "--tokens 64", "0.85"},
-			{"512 random ones", "--tokens 512", "0.85"},
-			{"64 chosen ones, as in Quord; 16 nodes, 1024 tablets", "--preset quord --rings 10", "0.94 (strategy 3)"},
-		} {
-			line, err := runGo(ctx, strings.Fields("-C lab run . balance --json "+row.flags)...)
-			if err != nil {
-				return err
-			}
-			var r struct {
-				Worst      float64 `json:"max_over_mean"`
-				Efficiency float64 `json:"efficiency"`
-			}
-			if err := json.Unmarshal(line, &r); err != nil {
-				return fmt.Errorf("the result of the lab: %w", err)
-			}
-			fmt.Fprintf(out, "| %s | %.2f | %.2f | %s |\n", row.name, r.Worst, r.Efficiency, row.published)
-		}
-		return nil
-	}
-}
-
 // runGo runs the go command in the repository's root, and returns its output.
 func runGo(ctx context.Context, args ...string) ([]byte, error) {
 	root, err := cluster.Root()
