@@ -56,9 +56,11 @@ func watched(reply string) (versions [2]uint64, values string) {
 		return versions, ""
 	}
 	for i := range versions {
-		if _, err := fmt.Sscanf(lines[2+i], ":%d", &versions[i]); err != nil {
+		var signed int64 // RESP has no other integers
+		if _, err := fmt.Sscanf(lines[2+i], ":%d", &signed); err != nil {
 			return versions, ""
 		}
+		versions[i] = uint64(signed)
 	}
 	return versions, lines[4]
 }
