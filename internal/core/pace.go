@@ -12,7 +12,7 @@ const (
 	// prolongs the copy in proportion, and hardly lowers the p99: more than one request in a hundred still meets a step.
 	clientsShare = 1
 	// shortChunk is the size of a large snapshot's chunks while clients use the node. A request may wait for several chunks. With half
-	// the size, the p99 is a quarter lower, and the copy takes half as long again.
+	// the size, the p99 is a quarter lower, and the copy takes 1.5 times as long.
 	shortChunk = chunkSize / 2
 	// paceCredit is how much of a pause that was too long is made up for. The worker may sleep until its next tick.
 	paceCredit = 10 * time.Millisecond

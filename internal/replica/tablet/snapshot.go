@@ -62,7 +62,9 @@ func (g *Group) Snapshot() (*OutgoingSnapshot, error) {
 }
 
 // SnapshotBytes returns about the size of a snapshot of g.
-func SnapshotBytes(g *Group) int64 { return g.Sizes().Bytes.Total() + HistoryOf(g).Size() }
+func SnapshotBytes(g *Group) int64 { return g.head.snapshotBytes() }
+
+func (h *head) snapshotBytes() int64 { return h.state.Sizes.Bytes.Total() + h.state.History().Size() }
 
 // ReleaseLog ends the log retention for snapshots. No snapshot of this replica is being sent any more.
 func (g *Group) ReleaseLog() { g.retention.transferIndex = 0 }
@@ -169,7 +171,7 @@ func NewIncomingSnapshot(tablet uint32, node ident.NodeID, m statemachine.Machin
 	}
 	return &IncomingSnapshot{
 		tablet: tablet, machine: h.state.MachineFor(m), created: m, store: store, head: bytes.Clone(head),
-		position: h.applied, size: h.state.Sizes.Bytes.Total() + h.state.History().Size(), moveSize: moveBytes,
+		position: h.applied, size: h.snapshotBytes(), moveSize: moveBytes,
 	}, nil
 }
 

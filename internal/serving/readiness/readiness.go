@@ -33,7 +33,7 @@ import (
 
 const (
 	readyEvery = 500 * time.Millisecond
-	// leastCopyTime is the time for each replica to copy that passes before the next survey, which costs all nodes work for each tablet.
+	// leastCopyTime delays the next survey for each replica that has to be copied. A survey costs all nodes work for each tablet.
 	leastCopyTime = 250 * time.Microsecond
 	// electionWait is how long a restarted node waits for its tablets to elect leaders. Only a leader can tell
 	// whether a replica has caught up.
