@@ -27,10 +27,7 @@ func keepHistory(c *Core) {
 	if !used {
 		return
 	}
-	low := func(replica tablet.Replica) bool {
-		n, live := c.members.Node(replica.Node)
-		return replica.Node == c.self && c.disk.low || live && n.Status.DiskLow
-	}
+	low := func(replica tablet.Replica) bool { return diskIsLow(c, replica) }
 	for _, p := range c.tablets {
 		if !p.led || p.group == nil {
 			continue

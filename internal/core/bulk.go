@@ -78,7 +78,7 @@ func (b *bulks) write() {
 			in.writing = false
 			b.writers--
 			if inUse(c) {
-				b.writes.rest(begun, c.now.Mono)
+				b.writes.rest(begun, c.now.Mono, clientsShare)
 			}
 			b.wrote(in, len(chunks), last, err)
 			b.write()
@@ -165,7 +165,7 @@ func (b *bulks) ingest() {
 		c.inBackground(func() { err = c.store.Ingest(&all, tables) }, func() {
 			b.ingesting, b.open = false, b.open-len(tables)
 			if inUse(c) {
-				b.ingests.rest(begun, c.now.Mono)
+				b.ingests.rest(begun, c.now.Mono, clientsShare)
 			}
 			for i, in := range taken {
 				if err == nil {

@@ -1,6 +1,11 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
 
 // pace leaves clients their share of the processors and the disk, beside work that comes in steps.
 type pace struct {
@@ -8,9 +13,14 @@ type pace struct {
 }
 
 const (
-	// clientsShare is the pause after a step of a copy while clients use the node, as a multiple of the step's time. A longer one
-	// prolongs the copy in proportion, and hardly lowers the p99: more than one request in a hundred still meets a step.
+	// clientsShare is the pause after a step of a copy while clients use the node, as a multiple of the step's time.
 	clientsShare = 1
+	// balancingShare takes its place at a sender whose copies only spread the data (transfers.mayWait).
+	balancingShare = 7
+	// logShare is the part of a snapshot's size that the log may keep for it, before the copy has to hurry.
+	logShare = 4
+	// judgeEvery is the interval of mayWait, which may look at thousands of tablets.
+	judgeEvery = time.Second
 	// shortChunk is the size of a large snapshot's chunks while clients use the node. A request may wait for several chunks. With half
 	// the size, the p99 is a quarter lower, and the copy takes 1.5 times as long.
 	shortChunk = chunkSize / 2
@@ -19,10 +29,31 @@ const (
 	maxPause   = time.Second
 )
 
-// rest adds the pause after a step.
-func (p *pace) rest(begun, ended time.Duration) {
+// rest adds the pause after a step, share times as long as it.
+func (p *pace) rest(begun, ended time.Duration, share int) {
 	took := ended - begun
-	p.resumeAt = min(max(p.resumeAt, begun-paceCredit)+(1+clientsShare)*took, ended+maxPause)
+	p.resumeAt = min(max(p.resumeAt, begun-paceCredit)+time.Duration(1+share)*took, ended+maxPause)
+}
+
+// mayWait reports whether nothing is at risk if the snapshots of this node take longer, queued ones included: each tablet has all its
+// voters without the new replica, on nodes that stay and have room, and the log that waits for the copy is short.
+func (m *transfers) mayWait(c *Core) bool {
+	lacks := func(g *tablet.Group, hasData func(replica uint64) bool) bool {
+		safe := 0
+		for _, r := range g.Descriptor().Replicas {
+			member, known := c.members.Registry().Member(r.Node)
+			if r.Role == tablet.Voter && known && c.members.CanHold(&member) && c.node.Live(r.Node) && !diskIsLow(c, r) && hasData(r.ID) {
+				safe++
+			}
+		}
+		return safe < c.Replicas()
+	}
+	for _, o := range m.out {
+		if o.repairs || o.long && int64(o.group.KeptForTransfer()) > o.bytes/logShare || lacks(o.group, func(id uint64) bool { return id != o.replica }) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(m.sendQueue, func(p *tabletState) bool { return p.led && p.group != nil && lacks(p.group, p.group.UpToDate) })
 }
 
 // inUse reports whether clients have lately used the node or its replicas, be it only for reads under a lease.

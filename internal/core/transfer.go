@@ -62,6 +62,9 @@ type transfers struct {
 	answerAt time.Duration // when the next answers to all senders are due
 	bulks    bulks
 	reads    pace // of chunks
+	// balancing is the result of mayWait. It is renewed at judgeAt.
+	balancing bool
+	judgeAt   time.Duration
 	// lookups is the number of keys that reads had looked up at readAt, when it was last seen to grow.
 	lookups uint64
 	readAt  time.Duration
@@ -236,8 +239,15 @@ func (c *Core) readChunk() {
 			reads[i].chunk, reads[i].err = r.of.snapshot.Read(r.from, r.size)
 		}
 	}, func() {
-		if reads[0].of.long && inUse(c) {
-			m.reads.rest(begun, c.now.Mono)
+		if o := reads[0].of; o.long && inUse(c) {
+			if c.now.Mono >= m.judgeAt {
+				m.balancing, m.judgeAt = m.mayWait(c), c.now.Mono+judgeEvery
+			}
+			share := clientsShare
+			if o.bulky && m.balancing {
+				share = balancingShare
+			}
+			m.reads.rest(begun, c.now.Mono, share)
 		}
 		for _, r := range reads {
 			r.of.reading = false

@@ -33,8 +33,8 @@ var someSplits, oneJoin = load{"splits", 1}, load{"a join", 1}
 
 // changes is the part of a measurement that only the groups changes and hash have.
 type changes struct {
-	splits         []splitGap
-	before, during noticed
+	splits                []splitGap
+	before, during, after noticed
 }
 
 // splitGap has the longest time without a successful write to a key, during a split and before it.
@@ -147,6 +147,9 @@ func measureJoin(ctx context.Context, c *cluster.Cluster, others *bystanders) (m
 	if err == nil {
 		m.during, err = others.during(fmt.Sprintf("a fourth node joins %d MiB of data", s.Tablets.Bytes>>20), func() error { return joinOne(ctx, c) })
 	}
+	if err == nil {
+		m.after, err = others.during("nothing, with four nodes", func() error { return workload.Sleep(ctx, beforeChange) })
+	}
 	return m, err
 }
 
@@ -177,7 +180,7 @@ func writeChanges(out io.Writer, _ options, r *results) {
 	if m, ok := r.median(changingName, oneJoin); ok {
 		before, during := m.changes.before, m.changes.during
 		fmt.Fprintln(out)
-		writeNoticed(out, "change", []noticed{before, during})
+		writeNoticed(out, "change", []noticed{before, during, m.changes.after})
 		rise := limit{"p99 during the join, of that before", float64(during.p99) / float64(before.p99), 2, "times"}
 		fmt.Fprintf(out, "\n| figure | measured | wanted | |\n|---|--:|--:|---|\n%s\n", rise.String())
 	}

@@ -1,0 +1,67 @@
+package core_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/sim"
+)
+
+// A copy to a fourth node takes little time from clients, until something depends on it.
+func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
+	const values, step = 80, 20 * time.Millisecond
+	write := func(w *world, count int) {
+		for i := range count {
+			w.must(w.Leader(0), "SET", fmt.Sprint(i), strings.Repeat("v", 128<<10))
+		}
+	}
+	for name, event := range map[string]func(w *world, voter *sim.Machine){
+		"a voter dies":   func(_ *world, voter *sim.Machine) { voter.Kill() },
+		"a voter leaves": func(_ *world, voter *sim.Machine) { voter.Leave(func(error) {}) },
+		"a disk is low":  func(_ *world, voter *sim.Machine) { setDiskFree(voter, testMinFree-1) },
+		"the log grows":  func(w *world, _ *sim.Machine) { write(w, values/3) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			var sender *sim.Machine
+			var held []func()
+			w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
+				background := cfg.Background
+				cfg.MinFree, cfg.BulkBytes = testMinFree, 1<<20
+				cfg.Background = func(work func(time.Duration), done func()) {
+					if m == sender {
+						held = append(held, func() { background(work, done) })
+					} else {
+						background(work, done)
+					}
+				}
+			}}, 3)
+			// read lets the sender read some chunks, and returns the part of the time that it spends so.
+			read := func(chunks int) float64 {
+				begun := w.Now()
+				for range chunks {
+					w.until(time.Minute, "the next chunk", func() bool { return len(held) > 0 })
+					sender.Ask("SET", "other", "1")
+					w.run(step)
+					held[0]()
+					held = held[1:]
+				}
+				return float64(chunks) * float64(step) / float64(w.Now()-begun)
+			}
+			write(w, values)
+			sender, voters := w.nodesOf(0)
+			w.join()
+			read(2)
+			if share := read(10); share > 0.14 {
+				t.Errorf("the sender reads for %.2f of the time", share)
+			}
+			event(w, voters[0])
+			read(30)
+			if share := read(20); share < 0.4 || share > 0.55 {
+				t.Errorf("afterwards the sender reads for %.2f of the time", share)
+			}
+		})
+	}
+}
