@@ -78,6 +78,9 @@ type Config struct {
 	Behind func() bool
 	// MovesSoon is called when a member has come or gone, so that replicas will move after Settle. It must not wait, and may be nil.
 	MovesSoon func()
+	// Yield is called about every second while copies leave most of their time to clients, so that the store's own work does the same.
+	// It must not wait, and may be nil.
+	Yield func()
 	// Withheld is that of tablet.Config. It may be nil, and needs MovesSoon, which begins the checkpoint.
 	Withheld func(group uint32) (bytes int64, checkpoints uint64)
 	// AccessBytes is the size of the table of accesses for the policies LRU and LFU; 0 means a small one.

@@ -27,9 +27,10 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var sender *sim.Machine
 			var held []func()
+			yields := 0
 			w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
 				background := cfg.Background
-				cfg.MinFree, cfg.BulkBytes = testMinFree, 1<<20
+				cfg.MinFree, cfg.BulkBytes, cfg.Yield = testMinFree, 1<<20, func() { yields++ }
 				cfg.Background = func(work func(time.Duration), done func()) {
 					if m == sender {
 						held = append(held, func() { background(work, done) })
@@ -41,6 +42,7 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 			// read lets the sender read some chunks, and returns the part of the time that it spends so.
 			read := func(chunks int) float64 {
 				begun := w.Now()
+				yields = 0
 				for range chunks {
 					w.until(time.Minute, "the next chunk", func() bool { return len(held) > 0 })
 					sender.Ask("SET", "other", "1")
@@ -54,13 +56,13 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 			sender, voters := w.nodesOf(0)
 			w.join()
 			read(2)
-			if share := read(10); share > 0.14 {
-				t.Errorf("the sender reads for %.2f of the time", share)
+			if share := read(10); share > 0.14 || yields == 0 {
+				t.Errorf("the sender reads for %.2f of the time, and lets the store yield %d times", share, yields)
 			}
 			event(w, voters[0])
 			read(30)
-			if share := read(20); share < 0.4 || share > 0.55 {
-				t.Errorf("afterwards the sender reads for %.2f of the time", share)
+			if share := read(30); share < 0.4 || share > 0.55 || yields > 0 {
+				t.Errorf("afterwards the sender reads for %.2f of the time, and lets the store yield %d times", share, yields)
 			}
 		})
 	}

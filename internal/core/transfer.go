@@ -242,6 +242,9 @@ func (c *Core) readChunk() {
 		if o := reads[0].of; o.long && inUse(c) {
 			if c.now.Mono >= m.judgeAt {
 				m.balancing, m.judgeAt = m.mayWait(c), c.now.Mono+judgeEvery
+				if m.balancing && c.cfg.Yield != nil {
+					c.cfg.Yield()
+				}
 			}
 			share := clientsShare
 			if o.bulky && m.balancing {

@@ -256,7 +256,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
-		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld,
+		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield,
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)

@@ -121,7 +121,8 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		LBaseMaxBytes:               64 << 20,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
-	o.Experimental.CompactionScheduler = newScheduler()
+	s.compactions = newScheduler()
+	o.Experimental.CompactionScheduler = s.compactions
 	// The values that an open snapshot keeps would go to blocks of their own. These wait in memory for the end of their table, each
 	// with 32 KiB however well it is compressed.
 	o.Experimental.SpanPolicyFunc = func([]byte) (pebble.SpanPolicy, []byte, error) {

@@ -10,6 +10,18 @@ import (
 // grantEvery is the interval at which postponed compactions are retried.
 const grantEvery = 100 * time.Millisecond
 
+const (
+	// yieldFor is how long a call of Yield lasts.
+	yieldFor = 10 * time.Second
+	// A compaction that yields works for yieldStep or a little more, and then pauses yieldShare times as long, up to maxYield.
+	yieldStep  = time.Millisecond
+	yieldShare = 5
+	maxYield   = 100 * time.Millisecond
+)
+
+// Yield makes compactions leave most of their time to other work, for some seconds. They do not if they have fallen behind.
+func (s *Store) Yield() { s.compactions.yield() }
+
 // scheduler decides when compactions run: as many at a time as the database allows without permission. It works like
 // Pebble's own scheduler, but without a ticker that wakes an idle process ten times a second.
 type scheduler struct {
@@ -21,6 +33,7 @@ type scheduler struct {
 	idle     *sync.Cond  // signalled when granting becomes false; uses mu
 	timer    *time.Timer // set while a retry is planned
 	closed   bool
+	yielded  time.Time // the last call of yield
 }
 
 var _ pebble.CompactionScheduler = (*scheduler)(nil)
@@ -56,7 +69,7 @@ func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	}
 	if s.db.GetAllowedWithoutPermission() > s.running {
 		s.running++
-		return true, grant{s}
+		return true, &grant{s: s}
 	}
 	s.planRetry(grantEvery)
 	return false, nil
@@ -98,7 +111,7 @@ func (s *scheduler) grant() {
 		s.granting = true
 		s.mu.Unlock()
 		waiting, _ := s.db.GetWaitingCompaction()
-		begun := waiting && s.db.Schedule(grant{s})
+		begun := waiting && s.db.Schedule(&grant{s: s})
 		s.mu.Lock()
 		s.granting = false
 		s.idle.Broadcast()
@@ -110,20 +123,45 @@ func (s *scheduler) grant() {
 	s.planRetry(grantEvery)
 }
 
+func (s *scheduler) yield() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.yielded = time.Now()
+}
+
+// yields reports whether compactions pause. Pebble allows more than one at a time when they are behind.
+func (s *scheduler) yields() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.closed && time.Since(s.yielded) < yieldFor && s.db.GetAllowedWithoutPermission() <= 1
+}
+
 // grant is the permission to run one compaction.
-type grant struct{ s *scheduler }
+type grant struct {
+	s       *scheduler
+	resumed time.Time // the beginning of its current step
+}
 
 // Started implements pebble.CompactionGrantHandle.
-func (grant) Started() {}
+func (g *grant) Started() { g.resumed = time.Now() }
 
 // MeasureCPU implements pebble.CompactionGrantHandle.
-func (grant) MeasureCPU(pebble.CompactionGoroutineKind) {}
+func (*grant) MeasureCPU(pebble.CompactionGoroutineKind) {}
 
-// CumulativeStats implements pebble.CompactionGrantHandle.
-func (grant) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+// CumulativeStats implements pebble.CompactionGrantHandle. The compaction calls it after every few keys, and holds no lock.
+func (g *grant) CumulativeStats(pebble.CompactionGrantHandleStats) {
+	took := time.Since(g.resumed)
+	if took < yieldStep {
+		return
+	}
+	if g.s.yields() {
+		time.Sleep(min(yieldShare*took, maxYield))
+	}
+	g.resumed = time.Now()
+}
 
 // Done implements pebble.CompactionGrantHandle.
-func (g grant) Done() {
+func (g *grant) Done() {
 	g.s.mu.Lock()
 	g.s.running--
 	g.s.mu.Unlock()

@@ -91,3 +91,33 @@ func TestCompactionsThatWaitAreBegun(t *testing.T) {
 		}
 	})
 }
+
+func TestCompactionsYieldUnlessTheyAreBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, s := &backlog{allowed: 1}, newScheduler()
+		s.Register(2, db)
+		_, compaction := s.TrySchedule()
+		compaction.Started()
+		work := func(when string, took, pause time.Duration) {
+			t.Helper()
+			time.Sleep(took)
+			begun := time.Now()
+			compaction.CumulativeStats(pebble.CompactionGrantHandleStats{})
+			if got := time.Since(begun); got != pause {
+				t.Errorf("%s, the pause after %v is %v, want %v", when, took, got, pause)
+			}
+		}
+		work("at first", time.Millisecond, 0)
+		s.yield()
+		work("within a step", time.Millisecond/2, 0)
+		work("at its end", time.Millisecond/2, 5*time.Millisecond)
+		work("on a slow disk", time.Second, maxYield)
+		db.set(2, 0)
+		work("with a backlog", time.Millisecond, 0)
+		db.set(1, 0)
+		work("long after the last call", yieldFor, 0)
+		s.yield()
+		s.Unregister()
+		work("while the store closes", time.Millisecond, 0)
+	})
+}
