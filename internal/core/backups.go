@@ -27,7 +27,10 @@ func keepHistory(c *Core) {
 	if !used {
 		return
 	}
-	low := func(replica tablet.Replica) bool { return diskIsLow(c, replica) }
+	low := func(replica tablet.Replica) bool {
+		n, live := c.members.Node(replica.Node)
+		return replica.Node == c.self && c.disk.low || live && n.Status.DiskLow
+	}
 	for _, p := range c.tablets {
 		if !p.led || p.group == nil {
 			continue

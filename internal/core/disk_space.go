@@ -177,12 +177,6 @@ func (c *Core) restartTransfers() {
 	}
 }
 
-// diskIsLow reports whether the disk with a replica is known to be almost full.
-func diskIsLow(c *Core, r tablet.Replica) bool {
-	n, live := c.members.Node(r.Node)
-	return r.Node == c.self && c.disk.low || live && n.Status.DiskLow
-}
-
 // cancelAllIncoming cancels incomplete incoming snapshots and deletes their data.
 func (c *Core) cancelAllIncoming() {
 	for _, p := range c.all() {

@@ -74,6 +74,7 @@ func (f *growthFacts) gather(c *Core) {
 		LowerLimits: !reg.Settings().Has(format.CommandMemory),
 	}
 	f.disks = f.disks[:0]
+	moving := len(c.transfers.out) > 0
 	for _, m := range reg.Members() {
 		if m.State != registry.Up && m.State != registry.Joining {
 			continue
@@ -83,6 +84,7 @@ func (f *growthFacts) gather(c *Core) {
 		if m.ID != c.self {
 			s := c.statusOf(m.ID)
 			lanes, idle, disk = int(s.Lanes), float64(s.Idle)/100, s.Growth.DiskUsed
+			moving = moving || s.Moving > 0
 		}
 		all.Lanes, all.Idle = all.Lanes+lanes, max(all.Idle, idle)
 		if disk > 0 {
@@ -90,6 +92,9 @@ func (f *growthFacts) gather(c *Core) {
 		}
 	}
 	slices.SortStableFunc(f.disks, func(a, b nodeDisk) int { return a.used - b.used })
+	if moving {
+		f.census.Prolong(c.now.Mono, c.cfg.Growth.Probation)
+	}
 	all.Grown = f.census.Count(c.now.Mono, all.Nodes)
 	f.cluster = all
 }

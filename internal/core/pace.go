@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
@@ -17,8 +18,8 @@ const (
 	clientsShare = 1
 	// balancingShare takes its place at a sender whose copies only spread the data (transfers.mayWait).
 	balancingShare = 7
-	// logShare is the part of a snapshot's size that the log may keep for it, before the copy has to hurry.
-	logShare = 4
+	// Such copies hurry after all if the log since a snapshot has longLog of its size, or if a disk is used to fillingDisk percent.
+	longLog, fillingDisk = 0.25, 85
 	// judgeEvery is the interval of mayWait, which may look at thousands of tablets.
 	judgeEvery = time.Second
 	// shortChunk is the size of a large snapshot's chunks while clients use the node. A request may wait for several chunks. With half
@@ -35,25 +36,38 @@ func (p *pace) rest(begun, ended time.Duration, share int) {
 	p.resumeAt = min(max(p.resumeAt, begun-paceCredit)+time.Duration(1+share)*took, ended+maxPause)
 }
 
-// mayWait reports whether nothing is at risk if the snapshots of this node take longer, queued ones included: each tablet has all its
-// voters without the new replica, on nodes that stay and have room, and the log that waits for the copy is short.
+// mayWait reports whether nothing is at risk if the snapshots of this node take longer. They must be for further replicas of complete
+// tablets, and outpace the writes. All nodes count, because a copy that is needed may have to wait for the end of these.
 func (m *transfers) mayWait(c *Core) bool {
-	lacks := func(g *tablet.Group, hasData func(replica uint64) bool) bool {
-		safe := 0
-		for _, r := range g.Descriptor().Replicas {
-			member, known := c.members.Registry().Member(r.Node)
-			if r.Role == tablet.Voter && known && c.members.CanHold(&member) && c.node.Live(r.Node) && !diskIsLow(c, r) && hasData(r.ID) {
-				safe++
-			}
-		}
-		return safe < c.Replicas()
-	}
 	for _, o := range m.out {
-		if o.repairs || o.long && int64(o.group.KeptForTransfer()) > o.bytes/logShare || lacks(o.group, func(id uint64) bool { return id != o.replica }) {
+		d := o.group.Descriptor()
+		r, _ := d.Replica(o.replica)
+		if o.repairs || r.Role != tablet.Learner || d.CountVoters() < c.Replicas() || o.bulky && float64(o.group.KeptForTransfer()) > longLog*float64(o.bytes) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.sendQueue, func(p *tabletState) bool { return p.led && p.group != nil && lacks(p.group, p.group.UpToDate) })
+	voterLags := func(p *tabletState) bool {
+		return p.led && p.group != nil && slices.ContainsFunc(p.group.Descriptor().Voters(), func(r tablet.Replica) bool { return !p.group.UpToDate(r.ID) })
+	}
+	needsCopies := func(member registry.Member) bool {
+		s := c.statusOf(member.ID)
+		return member.State == registry.Leaving || s.UnderReplicated+s.Corrupt > 0 || s.DiskLow || s.Growth.DiskUsed >= fillingDisk
+	}
+	return !slices.ContainsFunc(m.sendQueue, voterLags) && !slices.ContainsFunc(c.members.Registry().Members(), needsCopies)
+}
+
+// readShare returns the pause after a chunk of a snapshot while clients use the node, as a multiple of the time for reading it.
+func (m *transfers) readShare(c *Core, o *outgoing) int {
+	if o.bulky && c.now.Mono >= m.judgeAt {
+		m.balancing, m.judgeAt = m.mayWait(c), c.now.Mono+judgeEvery
+		if m.balancing && c.cfg.Yield != nil {
+			c.cfg.Yield()
+		}
+	}
+	if o.bulky && m.balancing {
+		return balancingShare
+	}
+	return clientsShare
 }
 
 // inUse reports whether clients have lately used the node or its replicas, be it only for reads under a lease.

@@ -12,7 +12,7 @@ import (
 
 // A copy to a fourth node takes little time from clients, until something depends on it.
 func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
-	const values, step = 80, 20 * time.Millisecond
+	const values, step, diskSize = 80, 20 * time.Millisecond, 100 * testMinFree
 	write := func(w *world, count int) {
 		for i := range count {
 			w.must(w.Leader(0), "SET", fmt.Sprint(i), strings.Repeat("v", 128<<10))
@@ -22,6 +22,7 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 		"a voter dies":   func(_ *world, voter *sim.Machine) { voter.Kill() },
 		"a voter leaves": func(_ *world, voter *sim.Machine) { voter.Leave(func(error) {}) },
 		"a disk is low":  func(_ *world, voter *sim.Machine) { setDiskFree(voter, testMinFree-1) },
+		"a disk fills":   func(_ *world, voter *sim.Machine) { setDiskFree(voter, diskSize/10) },
 		"the log grows":  func(w *world, _ *sim.Machine) { write(w, values/3) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -30,7 +31,7 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 			yields := 0
 			w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
 				background := cfg.Background
-				cfg.MinFree, cfg.BulkBytes, cfg.Yield = testMinFree, 1<<20, func() { yields++ }
+				cfg.MinFree, cfg.DiskSize, cfg.BulkBytes, cfg.Yield = testMinFree, diskSize, 1<<20, func() { yields++ }
 				cfg.Background = func(work func(time.Duration), done func()) {
 					if m == sender {
 						held = append(held, func() { background(work, done) })
@@ -66,4 +67,40 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// However long the new machine needs for its data, the operator has the whole probation to take the old one away.
+func TestTheProbationBeginsAfterTheCopies(t *testing.T) {
+	const probation = 20 * time.Second
+	var held []func()
+	slow := false
+	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+		background := cfg.Background
+		cfg.Growth = core.Growth{PerNode: 2, Probation: probation}
+		cfg.Background = func(work func(time.Duration), done func()) {
+			if slow {
+				held = append(held, func() { background(work, done) })
+			} else {
+				background(work, done)
+			}
+		}
+	}}, 3)
+	for i := range 80 {
+		w.must(w.Leader(0), "SET", fmt.Sprint(i), strings.Repeat("v", 128<<10))
+	}
+	slow = true
+	fresh := w.join()
+	for end := w.Now() + 2*probation; slow; {
+		w.run(2 * time.Second)
+		due := held
+		held, slow = nil, w.Now() < end
+		for _, start := range due {
+			start()
+		}
+	}
+	w.run(probation / 2)
+	if n := fresh.Core().Slots().Len(); n != 1 {
+		t.Fatalf("%d tablets soon after the copy, want 1", n)
+	}
+	w.until(probation, "a split", func() bool { return fresh.Core().Slots().Len() > 1 })
 }

@@ -240,17 +240,7 @@ func (c *Core) readChunk() {
 		}
 	}, func() {
 		if o := reads[0].of; o.long && inUse(c) {
-			if c.now.Mono >= m.judgeAt {
-				m.balancing, m.judgeAt = m.mayWait(c), c.now.Mono+judgeEvery
-				if m.balancing && c.cfg.Yield != nil {
-					c.cfg.Yield()
-				}
-			}
-			share := clientsShare
-			if o.bulky && m.balancing {
-				share = balancingShare
-			}
-			m.reads.rest(begun, c.now.Mono, share)
+			m.reads.rest(begun, c.now.Mono, m.readShare(c, o))
 		}
 		for _, r := range reads {
 			r.of.reading = false

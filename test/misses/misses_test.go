@@ -47,11 +47,7 @@ var value = strings.Repeat("v", 1000)
 
 func TestMain(m *testing.M) {
 	workload.Quiet()
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 func TestMissesAreWithinOnePointOfRedis(t *testing.T) {

@@ -19,11 +19,7 @@ import (
 
 func TestMain(m *testing.M) {
 	workload.Quiet()
-	code := m.Run()
-	if err := cluster.Cleanup(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	}
-	os.Exit(code)
+	os.Exit(cluster.RunTests(m.Run))
 }
 
 // patience is the deadline of each step.

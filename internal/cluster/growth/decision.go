@@ -32,7 +32,7 @@ const (
 
 // Cluster is what a leader knows of all nodes.
 type Cluster struct {
-	// Nodes counts the members that are neither down nor leaving. Grown is the time since their number last rose.
+	// Nodes counts the members that are neither down nor leaving. Grown is the time since their number last rose, and the moves after that ended.
 	Nodes int
 	Grown time.Duration
 	// Replicas is the setting, and Tablets the current number.
@@ -196,6 +196,13 @@ func (l Limits) veto(n Need, c *Cluster, t *Tablet) Veto {
 type Census struct {
 	nodes int
 	rose  time.Duration
+}
+
+// Prolong begins the probation anew, unless it has ended. It is called while replicas move: a node replaces none before it has its data.
+func (c *Census) Prolong(now, probation time.Duration) {
+	if now-c.rose < probation {
+		c.rose = now
+	}
 }
 
 // Count takes the current number of nodes, and returns Cluster.Grown.
