@@ -124,6 +124,8 @@ race-live:
 
 # These take a minute each under the race detector. `make test` runs them without it, and `make soak` with it.
 LONG_RACES := TestKeysThatAreReadStay|TestSpaceReturns|TestTheNextOpenMendsADamagedTable|TestDamagedTableCanBeWrittenOver
+LONG_RACES := $(LONG_RACES)|TestLongReadsRunInTheBackground|TestPowerCutDuringReplay|TestPowerCutDuringAnIngestion
+LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable
 
 race-calm:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' -skip '^($(LONG_RACES))$$' ./internal/core

@@ -226,7 +226,7 @@ func TestACopyLeavesTimeToClients(t *testing.T) {
 				begun = w.Now()
 			}
 		}
-		if share := float64(reads-values/2) * float64(step) / float64(w.Now()-begun); clients && share > 0.55 || !clients && share < 0.8 {
+		if share := float64(reads-values/2) * float64(step) / float64(w.Now()-begun); clients && (share < 0.4 || share > 0.55) || !clients && share < 0.8 {
 			t.Errorf("clients: %v; the sender reads for %.2f of the time", clients, share)
 		}
 		if short := reads > 2*values; short != clients {

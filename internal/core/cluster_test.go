@@ -155,7 +155,7 @@ func (w *world) repaired(limit time.Duration) {
 func (w *world) must(n *sim.Machine, args ...string) string {
 	w.t.Helper()
 	c := n.Ask(args...)
-	w.until(6*time.Second, fmt.Sprintf("an answer to %q at %s", args, n.Name()), c.Over)
+	w.until(6*time.Second, fmt.Sprintf("an answer to %.100q at %s", args, n.Name()), c.Over)
 	if !c.OK() {
 		w.t.Fatalf("%q at %s: %s\n%s", args, n.Name(), c.Reply(), w.Standing())
 	}

@@ -198,12 +198,12 @@ func TestClientsThatReadAreServed(t *testing.T) {
 					}
 					c.send(stream)
 					for k := range 5 {
-						long, set, get := c.reply(), c.reply(), c.reply()
-						if len(long) != 1<<20+2 || set != `"OK"` || get != fmt.Sprintf("%q", fmt.Sprint(k)) {
+						long, set, get := c.value(), c.reply(), c.reply()
+						if len(long.Text) != 1<<20 || set != `"OK"` || get != fmt.Sprintf("%q", fmt.Sprint(k)) {
 							t.Errorf("round %d: %.80s, %s, %s", k, long, set, get)
 						}
-						if both := c.reply(); len(both) != 2<<20+7 {
-							t.Errorf("round %d: MGET: %d bytes, %.80s", k, len(both), both)
+						if both := c.value(); len(both.Elems) != 2 || len(both.Elems[0].Text) != 1<<20 || len(both.Elems[1].Text) != 1<<20 {
+							t.Errorf("round %d: MGET: %d values, %.80s", k, len(both.Elems), both)
 						}
 					}
 				})

@@ -126,11 +126,16 @@ func (c *client) send(b []byte) {
 // reply reads one reply and returns it in readable form.
 func (c *client) reply() string {
 	c.t.Helper()
+	return c.value().String()
+}
+
+func (c *client) value() resp.Value {
+	c.t.Helper()
 	v, err := c.in.Read()
 	if err != nil {
 		c.t.Fatalf("read a reply: %v", err)
 	}
-	return v.String()
+	return v
 }
 
 // do sends one command and returns its reply.
