@@ -209,6 +209,7 @@ func TestClientsThatReadAreServed(t *testing.T) {
 				})
 			}
 			all.Wait()
+			synctest.Wait() // a session gives the bytes back after its client has read them
 			if m := s.Metrics(); m.ReplyBytes != 0 || m.Dropped["slow"] != 0 {
 				t.Errorf("%d bytes were never given back, %d clients were dropped", m.ReplyBytes, m.Dropped["slow"])
 			}
