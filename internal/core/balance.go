@@ -149,6 +149,9 @@ func (c *Core) tickBalance() {
 		if !p.inProgress && !p.due {
 			c.checkPlacement(p, &adding)
 		}
+		if p.led && p.group.RaiseFormat(c.now.Mono, c.Format()) { // a quiescent tablet has no turn in which to try again
+			c.touch(p)
+		}
 	}
 }
 

@@ -177,3 +177,19 @@ func TestABatchFollowsTheOldestOfItsTablets(t *testing.T) {
 		t.Error("the tablets never had different formats: the test checks too little")
 	}
 }
+
+// A script may raise the format twice within a second. Tablets that nobody uses follow both times.
+func TestIdleTabletsFollowTwoQuickRaises(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Format: 1}, 3)
+	for _, to := range []uint32{2, 3} {
+		w.raiseFormat(w.nodes[0], to)
+		w.until(5*time.Second, fmt.Sprint("format ", to, " in all tablets"), func() bool {
+			for tab := range slots.Tablets() {
+				if uint32(w.nodes[0].Core().Replica(tab).Format()) != to {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
