@@ -149,7 +149,9 @@ func (c *Core) tickBalance() {
 		if !p.inProgress && !p.due {
 			c.checkPlacement(p, &adding)
 		}
-		if p.led && p.group.RaiseFormat(c.now.Mono, c.Format()) { // a quiescent tablet has no turn in which to try again
+		// A quiescent tablet has no turn in which to propose these again.
+		c.updateLayout(p)
+		if p.led && p.group.RaiseFormat(c.now.Mono, c.Format()) {
 			c.touch(p)
 		}
 	}
