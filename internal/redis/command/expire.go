@@ -9,24 +9,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-func evalExpire(v eval.View, args [][]byte, out []byte) []byte {
-	return expire(v, "expire", args, 1000, v.Now(), out)
-}
-
-func evalPExpire(v eval.View, args [][]byte, out []byte) []byte {
-	return expire(v, "pexpire", args, 1, v.Now(), out)
-}
-
-func evalExpireAt(v eval.View, args [][]byte, out []byte) []byte {
-	return expire(v, "expireat", args, 1000, 0, out)
-}
-
-func evalPExpireAt(v eval.View, args [][]byte, out []byte) []byte {
-	return expire(v, "pexpireat", args, 1, 0, out)
-}
-
-// expire implements the EXPIRE family. args[2] is the time since base, in units of the given number of milliseconds.
-func expire(v eval.View, name string, args [][]byte, unit, base int64, out []byte) []byte {
+// expire implements the EXPIRE family.
+func expire(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
+	unit, base := u.Scale(v)
 	o, problem := eval.ParseExpire(args[3:])
 	if problem != nil {
 		return resp.AppendError(out, string(problem))
@@ -36,7 +21,7 @@ func expire(v eval.View, name string, args [][]byte, unit, base int64, out []byt
 		return resp.AppendError(out, eval.ErrNotInteger)
 	}
 	if at > math.MaxInt64/unit || at < math.MinInt64/unit || at*unit > math.MaxInt64-base {
-		return resp.AppendError(out, eval.InvalidExpire(name))
+		return resp.AppendError(out, eval.InvalidExpire(u.Command()))
 	}
 	at = at*unit + base
 	r, found := v.Get(args[1])
@@ -67,25 +52,10 @@ func evalPersist(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, 1)
 }
 
-func evalTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return timeLeft(v, args[1], 1000, v.Now(), out)
-}
-
-func evalPTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return timeLeft(v, args[1], 1, v.Now(), out)
-}
-
-func evalExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return timeLeft(v, args[1], 1000, 0, out)
-}
-
-func evalPExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return timeLeft(v, args[1], 1, 0, out)
-}
-
-// timeLeft appends the key's expiry relative to base, rounded to units; -1 means no expiry and -2 no key.
-func timeLeft(v eval.View, key []byte, unit, base int64, out []byte) []byte {
-	r, found := eval.Peek(v, key)
+// timeLeft appends the key's expiry, rounded to the unit; -1 means no expiry and -2 no key.
+func timeLeft(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
+	unit, base := u.Scale(v)
+	r, found := eval.Peek(v, args[1])
 	switch {
 	case !found:
 		return resp.AppendInt(out, -2)

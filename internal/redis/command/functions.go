@@ -358,14 +358,6 @@ func evalSetLibraries(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-func evalFCall(v eval.View, args [][]byte, out []byte) []byte {
-	return callFunction(v, args, false, out)
-}
-
-func evalFCallRO(v eval.View, args [][]byte, out []byte) []byte {
-	return callFunction(v, args, true, out)
-}
-
 // callFunction executes a function.
 func callFunction(v eval.View, args [][]byte, readOnly bool, out []byte) []byte {
 	l, f := catalog{v}.find(args[1])

@@ -48,12 +48,6 @@ const (
 	errSortWork   = "ERR these are too many elements to sort at once"
 )
 
-func evalSort(v eval.View, args [][]byte, out []byte) []byte { return sortElements(v, args, true, out) }
-
-func evalSortRO(v eval.View, args [][]byte, out []byte) []byte {
-	return sortElements(v, args, false, out)
-}
-
 // sortElements implements SORT. If a pattern names a key of another tablet, the tablet refuses the command.
 func sortElements(v eval.View, args [][]byte, mayStore bool, out []byte) []byte {
 	s := sorting{view: v, count: -1, mostWork: v.Spend(0) + maxTransactionWork(v), mostBytes: v.Memory().Reply}

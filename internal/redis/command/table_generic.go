@@ -32,43 +32,43 @@ var genericCommands = []eval.Spec{
 	{
 		Name: "expire", Summary: "Lets a key expire after some seconds.", Since: "1.0.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.Fast | eval.PlainStore, Hint: eval.ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.SecondsArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: evalExpire,
+		Arguments: []eval.Argument{eval.KeyArg, eval.SecondsArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: eval.With(expire, eval.EX),
 	},
 	{
 		Name: "pexpire", Summary: "Lets a key expire after some milliseconds.", Since: "2.6.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.Fast | eval.PlainStore, Hint: eval.ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.MillisArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: evalPExpire,
+		Arguments: []eval.Argument{eval.KeyArg, eval.MillisArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: eval.With(expire, eval.PX),
 	},
 	{
 		Name: "expireat", Summary: "Lets a key expire at a Unix time.", Since: "1.2.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.Fast | eval.PlainStore, Hint: eval.ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.UnixArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: evalExpireAt,
+		Arguments: []eval.Argument{eval.KeyArg, eval.UnixArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: eval.With(expire, eval.EXAT),
 	},
 	{
 		Name: "pexpireat", Summary: "Lets a key expire at a Unix time in milliseconds.", Since: "2.6.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.Fast | eval.PlainStore, Hint: eval.ExpireHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.UnixMillisArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: evalPExpireAt,
+		Arguments: []eval.Argument{eval.KeyArg, eval.UnixMillisArg, eval.TTLChangeArg}, Scope: eval.OneRecord, Eval: eval.With(expire, eval.PXAT),
 	},
 	{
 		Name: "ttl", Summary: "Returns the seconds until a key expires.", Since: "1.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast | eval.UsesTime, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(evalTTL),
+		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(eval.With(timeLeft, eval.EX)),
 	},
 	{
 		Name: "pttl", Summary: "Returns the milliseconds until a key expires.", Since: "2.6.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast | eval.UsesTime, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(evalPTTL),
+		Arguments: []eval.Argument{eval.KeyArg}, Tips: eval.TipUnordered, Scope: eval.OneRecord, Eval: untouched(eval.With(timeLeft, eval.PX)),
 	},
 	{
 		Name: "expiretime", Summary: "Returns the Unix time at which a key expires.", Since: "7.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: untouched(evalExpireTime),
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: untouched(eval.With(timeLeft, eval.EXAT)),
 	},
 	{
 		Name: "pexpiretime", Summary: "Returns the Unix time in milliseconds at which a key expires.",
 		Since: "7.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: untouched(evalPExpireTime),
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: untouched(eval.With(timeLeft, eval.PXAT)),
 	},
 	{
 		Name: "move", Summary: "Moves a key to another database.", Since: "1.0.0", Complexity: eval.Constant,

@@ -33,12 +33,12 @@ func scriptCommand(name, summary, since string, what eval.Argument, readOnly boo
 
 // scriptingCommands holds the commands for scripts and function libraries.
 var scriptingCommands = []eval.Spec{
-	scriptCommand("eval", "Executes a script.", "2.6.0", scriptArg, false, evalEval),
-	scriptCommand("evalsha", "Executes a script that the server knows, by its SHA1.", "2.6.0", digestArg, false, evalEvalSHA),
-	scriptCommand("eval_ro", "Executes a script that only reads.", "7.0.0", scriptArg, true, evalEvalRO),
-	scriptCommand("evalsha_ro", "Executes a script that only reads, by its SHA1.", "7.0.0", digestArg, true, evalEvalSHARO),
-	scriptCommand("fcall", "Executes a function.", "7.0.0", functionArg, false, evalFCall),
-	scriptCommand("fcall_ro", "Executes a function that only reads.", "7.0.0", functionArg, true, evalFCallRO),
+	scriptCommand("eval", "Executes a script.", "2.6.0", scriptArg, false, eval.With(evalText, false)),
+	scriptCommand("evalsha", "Executes a script that the server knows, by its SHA1.", "2.6.0", digestArg, false, eval.With(evalDigest, false)),
+	scriptCommand("eval_ro", "Executes a script that only reads.", "7.0.0", scriptArg, true, eval.With(evalText, true)),
+	scriptCommand("evalsha_ro", "Executes a script that only reads, by its SHA1.", "7.0.0", digestArg, true, eval.With(evalDigest, true)),
+	scriptCommand("fcall", "Executes a function.", "7.0.0", functionArg, false, eval.With(callFunction, false)),
+	scriptCommand("fcall_ro", "Executes a function that only reads.", "7.0.0", functionArg, true, eval.With(callFunction, true)),
 	{
 		Name: "script", Summary: "Commands about the scripts that the cluster knows.", Since: "2.6.0",
 		Complexity: "Depends on the subcommand.", Arity: -2,

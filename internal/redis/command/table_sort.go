@@ -22,11 +22,11 @@ var sortCommands = []eval.Spec{
 		Arity: -2, Flags: eval.Write | eval.DenyOOM | eval.MovableKeys, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Derived: true, Target: &eval.Target{Keywords: []string{"store"}, From: 2}, OtherKeyFlags: "OW update",
 		Arguments: append(sortArgs[:len(sortArgs):len(sortArgs)], eval.Argument{Name: "destination", Type: "key", Token: "STORE", Optional: true, KeySpec: 2}),
-		Scope:     eval.SeveralRecords, Copies: true, Eval: evalSort,
+		Scope:     eval.SeveralRecords, Copies: true, Eval: eval.With(sortElements, true),
 	},
 	{
 		Name: "sort_ro", Summary: "Returns the elements of a list, set or sorted set in order.", Since: "7.0.0", Complexity: perSort,
 		Arity: -2, Flags: eval.ReadOnly | eval.MovableKeys, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Derived: true, Arguments: sortArgs, Scope: eval.SeveralRecords, Copies: true, Eval: evalSortRO,
+		Derived: true, Arguments: sortArgs, Scope: eval.SeveralRecords, Copies: true, Eval: eval.With(sortElements, false),
 	},
 }

@@ -68,6 +68,19 @@ const (
 
 var expireWords = [...]string{EX: "ex", PX: "px", EXAT: "exat", PXAT: "pxat"}
 
+// Command returns the name of the command that sets a key's expiry in this form.
+func (u ExpireUnit) Command() string {
+	return [...]string{EX: "expire", PX: "pexpire", EXAT: "expireat", PXAT: "pexpireat"}[u]
+}
+
+// Scale returns the milliseconds in a unit, and the time from which units count. Only the relative forms ask for the time.
+func (u ExpireUnit) Scale(v View) (unit, base int64) {
+	if u == EX || u == PX {
+		base = v.Now()
+	}
+	return [...]int64{EX: 1000, PX: 1, EXAT: 1000, PXAT: 1}[u], base
+}
+
 // ParseSet parses the options of SET, or the smaller set of GETEX. If an option is repeated, the last one counts. ok is
 // false for unknown options and for those that exclude each other.
 func ParseSet(words [][]byte, getex bool) (o SetOptions, ok bool) {

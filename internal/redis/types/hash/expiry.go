@@ -80,25 +80,9 @@ func expiryOfFields(o *eval.SetOptions, now int64, command string) (at int64, pr
 	return 0, ""
 }
 
-func evalHExpire(v eval.View, args [][]byte, out []byte) []byte {
-	return expireFields(v, "hexpire", args, 1000, v.Now(), out)
-}
-
-func evalHPExpire(v eval.View, args [][]byte, out []byte) []byte {
-	return expireFields(v, "hpexpire", args, 1, v.Now(), out)
-}
-
-func evalHExpireAt(v eval.View, args [][]byte, out []byte) []byte {
-	return expireFields(v, "hexpireat", args, 1000, 0, out)
-}
-
-func evalHPExpireAt(v eval.View, args [][]byte, out []byte) []byte {
-	return expireFields(v, "hpexpireat", args, 1, 0, out)
-}
-
-// expireFields implements HEXPIRE and its variants. args[2] is the time since base, in units of the given number of
-// milliseconds.
-func expireFields(v eval.View, name string, args [][]byte, unit, base int64, out []byte) []byte {
+// expireFields implements HEXPIRE and its variants.
+func expireFields(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
+	unit, base := u.Scale(v)
 	options, rest := splitAtFields(args[3:])
 	fields, problem := fieldList(rest, 1)
 	if problem != "" {
@@ -111,7 +95,7 @@ func expireFields(v eval.View, name string, args [][]byte, unit, base int64, out
 	if wrong != nil {
 		return resp.AppendError(out, string(wrong))
 	}
-	at, problem := fieldExpiryAt(name, args[2], unit, base)
+	at, problem := fieldExpiryAt("h"+u.Command(), args[2], unit, base)
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -161,29 +145,11 @@ func evalHPersist(v eval.View, args [][]byte, out []byte) []byte {
 	return out
 }
 
-func evalHTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1000, true, out)
-}
-
-func evalHPTTL(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1, true, out)
-}
-
-func evalHExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1000, false, out)
-}
-
-func evalHPExpireTime(v eval.View, args [][]byte, out []byte) []byte {
-	return fieldTime(v, args, 1, false, out)
-}
-
 // fieldTime appends the expiry of fields, or the time until then, rounded up to units.
-func fieldTime(v eval.View, args [][]byte, unit int64, fromNow bool, out []byte) []byte {
+func fieldTime(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
 	return eachField(v, args, out, func(_ *collection.Hash, _, _ []byte, expiry int64) int64 {
-		left := expiry
-		if fromNow {
-			left -= v.Now() // while the hash is open, that is the time of its tablet
-		}
+		unit, base := u.Scale(v) // while the hash is open, the time is that of its tablet
+		left := expiry - base
 		n := left / unit
 		if left%unit > 0 {
 			n++

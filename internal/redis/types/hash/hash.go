@@ -14,6 +14,8 @@ const (
 	errInfinity    = "ERR value is NaN or Infinity"
 )
 
+var onHash = eval.Opening(collection.OpenHash)
+
 func evalHSet(v eval.View, args [][]byte, out []byte) []byte { return setFields(v, "hset", args, out) }
 
 func evalHMSet(v eval.View, args [][]byte, out []byte) []byte {
@@ -43,11 +45,7 @@ func setFields(v eval.View, name string, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, added)
 }
 
-func evalHSetNX(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHSetNX(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	if _, _, found := h.Get(args[2]); found {
 		return resp.AppendInt(out, 0)
 	}
@@ -57,11 +55,7 @@ func evalHSetNX(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, 1)
 }
 
-func evalHGet(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHGet(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	value, _, found := h.Get(args[2])
 	if !found {
 		return resp.AppendNull(out)
@@ -69,11 +63,7 @@ func evalHGet(v eval.View, args [][]byte, out []byte) []byte {
 	return eval.AppendLong(v, out, value)
 }
 
-func evalHMGet(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHMGet(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	c := eval.Collect(v, out)
 	for _, field := range args[2:] {
 		value, _, found := h.Get(field)
@@ -87,11 +77,7 @@ func evalHMGet(v eval.View, args [][]byte, out []byte) []byte {
 	return c.End(resp.AppendArray)
 }
 
-func evalHDel(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHDel(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	deleted := int64(0)
 	for _, field := range args[2:] {
 		if h.Delete(field) {
@@ -105,28 +91,16 @@ func evalHDel(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, deleted)
 }
 
-func evalHLen(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHLen(_ eval.View, _ [][]byte, h collection.Hash, out []byte) []byte {
 	return resp.AppendInt(out, int64(h.Len()))
 }
 
-func evalHStrlen(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHStrlen(_ eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	value, _, _ := h.Get(args[2])
 	return resp.AppendInt(out, int64(len(value)))
 }
 
-func evalHExists(v eval.View, args [][]byte, out []byte) []byte {
-	h, ok := collection.OpenHash(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalHExists(_ eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	if _, _, found := h.Get(args[2]); found {
 		return resp.AppendInt(out, 1)
 	}

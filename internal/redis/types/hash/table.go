@@ -29,17 +29,17 @@ var hashCommands = []eval.Spec{
 	{
 		Name: "hsetnx", Summary: "Sets a field of a hash that does not exist yet.", Since: "2.0.0", Complexity: eval.Constant,
 		Arity: 4, Flags: eval.Write | eval.DenyOOM | eval.Fast | eval.PlainStore, First: 1, Last: 1, Step: 1, KeyFlags: "RW insert",
-		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg, eval.ValueArg}, Scope: eval.OneRecord, Eval: evalHSetNX,
+		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg, eval.ValueArg}, Scope: eval.OneRecord, Eval: onHash(evalHSetNX),
 	},
 	{
 		Name: "hget", Summary: "Returns the value of a field of a hash.", Since: "2.0.0", Complexity: eval.Constant,
 		Arity: 3, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: evalHGet,
+		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: onHash(evalHGet),
 	},
 	{
 		Name: "hmget", Summary: "Returns the values of fields of a hash.", Since: "2.0.0", Complexity: perField,
 		Arity: -3, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, fieldsArg}, Scope: eval.OneRecord, Copies: true, Eval: evalHMGet,
+		Arguments: []eval.Argument{eval.KeyArg, fieldsArg}, Scope: eval.OneRecord, Copies: true, Eval: onHash(evalHMGet),
 	},
 	{
 		Name: "hgetall", Summary: "Returns all fields and values of a hash.", Since: "2.0.0", Complexity: perField,
@@ -59,22 +59,22 @@ var hashCommands = []eval.Spec{
 	{
 		Name: "hdel", Summary: "Deletes fields of a hash.", Since: "2.0.0", Complexity: perField,
 		Arity: -3, Flags: eval.Write | eval.Fast, Hint: eval.EditMembersHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW delete",
-		Arguments: []eval.Argument{eval.KeyArg, fieldsArg}, Scope: eval.OneRecord, Eval: evalHDel,
+		Arguments: []eval.Argument{eval.KeyArg, fieldsArg}, Scope: eval.OneRecord, Eval: onHash(evalHDel),
 	},
 	{
 		Name: "hlen", Summary: "Returns the number of fields of a hash.", Since: "2.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO",
-		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: evalHLen,
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: onHash(evalHLen),
 	},
 	{
 		Name: "hstrlen", Summary: "Returns the length of the value of a field.", Since: "3.2.0", Complexity: eval.Constant,
 		Arity: 3, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO",
-		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: evalHStrlen,
+		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: onHash(evalHStrlen),
 	},
 	{
 		Name: "hexists", Summary: "Tells whether a field of a hash exists.", Since: "2.0.0", Complexity: eval.Constant,
 		Arity: 3, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO",
-		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: evalHExists,
+		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: onHash(evalHExists),
 	},
 	{
 		Name: "hincrby", Summary: "Adds to the integer in a field of a hash.", Since: "2.0.0", Complexity: eval.Constant,

@@ -33,14 +33,14 @@ func fieldTimeRead(name, summary string, tips []string, evaluate eval.Func) eval
 
 // hashExpiryCommands holds the commands for the expiry of single fields.
 var hashExpiryCommands = []eval.Spec{
-	fieldExpiry("hexpire", "Makes fields of a hash expire after some seconds.", eval.SecondsArg, evalHExpire),
-	fieldExpiry("hpexpire", "Makes fields of a hash expire after some milliseconds.", eval.MillisArg, evalHPExpire),
-	fieldExpiry("hexpireat", "Makes fields of a hash expire at a time in seconds since 1970.", eval.UnixArg, evalHExpireAt),
-	fieldExpiry("hpexpireat", "Makes fields of a hash expire at a time in milliseconds since 1970.", eval.UnixMillisArg, evalHPExpireAt),
-	fieldTimeRead("httl", "Returns after how many seconds fields of a hash expire.", eval.TipUnordered, evalHTTL),
-	fieldTimeRead("hpttl", "Returns after how many milliseconds fields of a hash expire.", eval.TipUnordered, evalHPTTL),
-	fieldTimeRead("hexpiretime", "Returns when fields of a hash expire, in seconds since 1970.", nil, evalHExpireTime),
-	fieldTimeRead("hpexpiretime", "Returns when fields of a hash expire, in milliseconds since 1970.", nil, evalHPExpireTime),
+	fieldExpiry("hexpire", "Makes fields of a hash expire after some seconds.", eval.SecondsArg, eval.With(expireFields, eval.EX)),
+	fieldExpiry("hpexpire", "Makes fields of a hash expire after some milliseconds.", eval.MillisArg, eval.With(expireFields, eval.PX)),
+	fieldExpiry("hexpireat", "Makes fields of a hash expire at a time in seconds since 1970.", eval.UnixArg, eval.With(expireFields, eval.EXAT)),
+	fieldExpiry("hpexpireat", "Makes fields of a hash expire at a time in milliseconds since 1970.", eval.UnixMillisArg, eval.With(expireFields, eval.PXAT)),
+	fieldTimeRead("httl", "Returns after how many seconds fields of a hash expire.", eval.TipUnordered, eval.With(fieldTime, eval.EX)),
+	fieldTimeRead("hpttl", "Returns after how many milliseconds fields of a hash expire.", eval.TipUnordered, eval.With(fieldTime, eval.PX)),
+	fieldTimeRead("hexpiretime", "Returns when fields of a hash expire, in seconds since 1970.", nil, eval.With(fieldTime, eval.EXAT)),
+	fieldTimeRead("hpexpiretime", "Returns when fields of a hash expire, in milliseconds since 1970.", nil, eval.With(fieldTime, eval.PXAT)),
 	{
 		Name: "hpersist", Summary: "Removes the expiry of fields of a hash.", Since: "7.4.0", Complexity: perField,
 		Arity: -5, Flags: eval.Write | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",

@@ -11,6 +11,8 @@ import (
 
 const errIndex = "ERR index out of range"
 
+var onList = eval.Opening(collection.OpenList)
+
 func evalLPush(v eval.View, args [][]byte, out []byte) []byte { return push(v, args, true, true, out) }
 
 func evalRPush(v eval.View, args [][]byte, out []byte) []byte { return push(v, args, false, true, out) }
@@ -62,14 +64,10 @@ func end(l *collection.List, left bool) int {
 	return l.Len()
 }
 
-func evalLPop(v eval.View, args [][]byte, out []byte) []byte { return pop(v, "lpop", args, true, out) }
-
-func evalRPop(v eval.View, args [][]byte, out []byte) []byte { return pop(v, "rpop", args, false, out) }
-
 // pop removes one element at one end of a list, or several with a count.
-func pop(v eval.View, name string, args [][]byte, left bool, out []byte) []byte {
+func pop(v eval.View, args [][]byte, left bool, out []byte) []byte {
 	if len(args) > 3 {
-		return resp.AppendError(out, eval.WrongArity(name))
+		return resp.AppendError(out, eval.WrongArity(popEvent(left)))
 	}
 	count := 1
 	if len(args) == 3 {
@@ -122,11 +120,7 @@ func take(l *collection.List, left bool, n int, fn func(value []byte) bool) {
 	l.Remove(l.Len()-n, n)
 }
 
-func evalLLen(v eval.View, args [][]byte, out []byte) []byte {
-	l, ok := collection.OpenList(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalLLen(_ eval.View, _ [][]byte, l collection.List, out []byte) []byte {
 	return resp.AppendInt(out, int64(l.Len()))
 }
 
@@ -139,11 +133,7 @@ func elementIndex(i int64, length int) (int, bool) {
 	return int(i), i >= 0 && i < int64(length)
 }
 
-func evalLIndex(v eval.View, args [][]byte, out []byte) []byte {
-	l, ok := collection.OpenList(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalLIndex(v eval.View, args [][]byte, l collection.List, out []byte) []byte {
 	if l.Len() == 0 {
 		return resp.AppendNull(out)
 	}
@@ -158,11 +148,7 @@ func evalLIndex(v eval.View, args [][]byte, out []byte) []byte {
 	return eval.AppendLong(v, out, l.Get(i))
 }
 
-func evalLSet(v eval.View, args [][]byte, out []byte) []byte {
-	l, ok := collection.OpenList(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalLSet(v eval.View, args [][]byte, l collection.List, out []byte) []byte {
 	if l.Len() == 0 {
 		return resp.AppendError(out, eval.ErrNoKey)
 	}

@@ -30,14 +30,6 @@ func evalLMPop(v eval.View, args [][]byte, out []byte) []byte {
 
 func firstKey(args [][]byte) [][]byte { return args[1:2] }
 
-func evalBLPop(v eval.View, args [][]byte, out []byte) []byte {
-	return popFirstList(v, args, true, out)
-}
-
-func evalBRPop(v eval.View, args [][]byte, out []byte) []byte {
-	return popFirstList(v, args, false, out)
-}
-
 // popFirstList removes an element of the first list that has one, and returns it with the key.
 func popFirstList(v eval.View, args [][]byte, left bool, out []byte) []byte {
 	for _, key := range args[1:] {

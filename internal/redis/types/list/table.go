@@ -43,27 +43,27 @@ var listCommands = []eval.Spec{
 	{
 		Name: "lpop", Summary: "Removes and returns elements at the left end of a list.", Since: "1.0.0", Complexity: eval.PerElement,
 		Arity: -2, Flags: eval.Write | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access delete",
-		Arguments: []eval.Argument{eval.KeyArg, eval.Optional(eval.CountArg)}, Scope: eval.OneRecord, Eval: evalLPop,
+		Arguments: []eval.Argument{eval.KeyArg, eval.Optional(eval.CountArg)}, Scope: eval.OneRecord, Eval: eval.With(pop, true),
 	},
 	{
 		Name: "rpop", Summary: "Removes and returns elements at the right end of a list.", Since: "1.0.0", Complexity: eval.PerElement,
 		Arity: -2, Flags: eval.Write | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RW access delete",
-		Arguments: []eval.Argument{eval.KeyArg, eval.Optional(eval.CountArg)}, Scope: eval.OneRecord, Eval: evalRPop,
+		Arguments: []eval.Argument{eval.KeyArg, eval.Optional(eval.CountArg)}, Scope: eval.OneRecord, Eval: eval.With(pop, false),
 	},
 	{
 		Name: "llen", Summary: "Returns the length of a list.", Since: "1.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO",
-		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: evalLLen,
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, Eval: onList(evalLLen),
 	},
 	{
 		Name: "lindex", Summary: "Returns the element of a list at an index.", Since: "1.0.0", Complexity: "O(log(N)) where N is the length of the list.",
 		Arity: 3, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, indexArg}, Scope: eval.OneRecord, Eval: evalLIndex,
+		Arguments: []eval.Argument{eval.KeyArg, indexArg}, Scope: eval.OneRecord, Eval: onList(evalLIndex),
 	},
 	{
 		Name: "lset", Summary: "Replaces the element of a list at an index.", Since: "1.0.0", Complexity: "O(log(N)) where N is the length of the list.",
 		Arity: 4, Flags: eval.Write | eval.DenyOOM, First: 1, Last: 1, Step: 1, KeyFlags: "RW update",
-		Arguments: []eval.Argument{eval.KeyArg, indexArg, elementArg}, Scope: eval.OneRecord, Eval: evalLSet,
+		Arguments: []eval.Argument{eval.KeyArg, indexArg, elementArg}, Scope: eval.OneRecord, Eval: onList(evalLSet),
 	},
 	{
 		Name: "lrange", Summary: "Returns elements of a list.", Since: "1.0.0", Complexity: eval.PerElement,
@@ -111,8 +111,8 @@ var listCommands = []eval.Spec{
 }
 
 var blockingListCommands = []eval.Spec{
-	eval.BlockingPop("blpop", "Removes the first element of a list, and waits for one if there is none.", "2.0.0", "list", 0, evalBLPop),
-	eval.BlockingPop("brpop", "Removes the last element of a list, and waits for one if there is none.", "2.0.0", "list", 0, evalBRPop),
+	eval.BlockingPop("blpop", "Removes the first element of a list, and waits for one if there is none.", "2.0.0", "list", 0, eval.With(popFirstList, true)),
+	eval.BlockingPop("brpop", "Removes the last element of a list, and waits for one if there is none.", "2.0.0", "list", 0, eval.With(popFirstList, false)),
 	{
 		Name: "blmove", Summary: "Moves an element from one list to another, and waits for one if there is none.", Since: "6.2.0", Complexity: eval.Constant,
 		Arity: 6, Flags: eval.Write | eval.DenyOOM | eval.WaitsForData, First: 1, Last: 2, Step: 1, KeyFlags: "RW access delete", OtherKeyFlags: "RW insert",

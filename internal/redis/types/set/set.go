@@ -10,17 +10,15 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-func openSet(v eval.View, key []byte) (collection.Map, bool) {
-	return collection.OpenMap(v, key, record.Set)
+var onSet = eval.Opening(openSet)
+
+func openSet(s collection.Store, key []byte) (collection.Map, bool) {
+	return collection.OpenMap(s, key, record.Set)
 }
 
 func endSet(c *eval.Collector) []byte { return c.End(resp.AppendSet) }
 
-func evalSAdd(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSAdd(v eval.View, args [][]byte, s collection.Map, out []byte) []byte {
 	added := int64(0)
 	for _, member := range args[2:] {
 		if _, has := s.Get(member); !has { // SADD of a present member changes nothing, also for WATCH
@@ -37,11 +35,7 @@ func evalSAdd(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, added)
 }
 
-func evalSRem(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSRem(v eval.View, args [][]byte, s collection.Map, out []byte) []byte {
 	removed := int64(0)
 	for _, member := range args[2:] {
 		if s.Delete(member) {
@@ -55,27 +49,15 @@ func evalSRem(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendInt(out, removed)
 }
 
-func evalSCard(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSCard(_ eval.View, _ [][]byte, s collection.Map, out []byte) []byte {
 	return resp.AppendInt(out, int64(s.Len()))
 }
 
-func evalSIsMember(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSIsMember(_ eval.View, args [][]byte, s collection.Map, out []byte) []byte {
 	return appendMembership(&s, args[2], out)
 }
 
-func evalSMIsMember(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSMIsMember(_ eval.View, args [][]byte, s collection.Map, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
 	for _, member := range args[2:] {
 		out = appendMembership(&s, member, out)
@@ -90,21 +72,13 @@ func appendMembership(s *collection.Map, member, out []byte) []byte {
 	return resp.AppendInt(out, 0)
 }
 
-func evalSMembers(v eval.View, args [][]byte, out []byte) []byte {
-	s, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSMembers(v eval.View, _ [][]byte, s collection.Map, out []byte) []byte {
 	c := eval.Collect(v, out)
 	Each(v, &s, c.Bulk)
 	return endSet(&c)
 }
 
-func evalSMove(v eval.View, args [][]byte, out []byte) []byte {
-	from, ok := openSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalSMove(v eval.View, args [][]byte, from collection.Map, out []byte) []byte {
 	if from.Len() == 0 {
 		return resp.AppendInt(out, 0)
 	}
@@ -162,30 +136,6 @@ func evalSScan(v eval.View, args [][]byte, out []byte) []byte {
 // valid during the call.
 type operation func(sets []collection.Map, fn func(member []byte) bool)
 
-func evalSUnion(v eval.View, args [][]byte, out []byte) []byte {
-	return combine(v, union, args[1:], out)
-}
-
-func evalSInter(v eval.View, args [][]byte, out []byte) []byte {
-	return combine(v, intersect, args[1:], out)
-}
-
-func evalSDiff(v eval.View, args [][]byte, out []byte) []byte {
-	return combine(v, subtract, args[1:], out)
-}
-
-func evalSUnionStore(v eval.View, args [][]byte, out []byte) []byte {
-	return combineInto(v, "sunionstore", union, args, out)
-}
-
-func evalSInterStore(v eval.View, args [][]byte, out []byte) []byte {
-	return combineInto(v, "sinterstore", intersect, args, out)
-}
-
-func evalSDiffStore(v eval.View, args [][]byte, out []byte) []byte {
-	return combineInto(v, "sdiffstore", subtract, args, out)
-}
-
 // openSets opens sets. ok is false if a key holds another kind of value.
 func openSets(v eval.View, keys [][]byte) (sets []collection.Map, ok bool) {
 	sets = make([]collection.Map, len(keys))
@@ -199,8 +149,8 @@ func openSets(v eval.View, keys [][]byte) (sets []collection.Map, ok bool) {
 }
 
 // combine replies with the result of an operation.
-func combine(v eval.View, o operation, keys [][]byte, out []byte) []byte {
-	sets, ok := openSets(v, keys)
+func combine(v eval.View, args [][]byte, o operation, out []byte) []byte {
+	sets, ok := openSets(v, args[1:])
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
@@ -209,8 +159,14 @@ func combine(v eval.View, o operation, keys [][]byte, out []byte) []byte {
 	return endSet(&c)
 }
 
+// stored is an operation whose result goes to a key.
+type stored struct {
+	each  operation
+	event string
+}
+
 // combineInto stores the result of an operation at the first key, and replies with the number of its members.
-func combineInto(v eval.View, name string, o operation, args [][]byte, out []byte) []byte {
+func combineInto(v eval.View, args [][]byte, o stored, out []byte) []byte {
 	sets, ok := openSets(v, args[2:])
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
@@ -219,7 +175,7 @@ func combineInto(v eval.View, name string, o operation, args [][]byte, out []byt
 	var members [][]byte
 	var c eval.Copies
 	size, most := 0, v.Memory().Reply
-	o(sets, func(member []byte) bool {
+	o.each(sets, func(member []byte) bool {
 		members = eval.AppendDoubling(members, c.Add(member))
 		size += len(member) + eval.ElementCost
 		return size <= most
@@ -231,7 +187,7 @@ func combineInto(v eval.View, name string, o operation, args [][]byte, out []byt
 	s, _ := openSet(v, args[1])
 	s.Fill(len(members), func(i int) []byte { return members[i] }, noValue)
 	s.Save()
-	eval.NotifyStored(v, eval.SetEvent, name, args[1], len(members), existed)
+	eval.NotifyStored(v, eval.SetEvent, o.event, args[1], len(members), existed)
 	return resp.AppendInt(out, int64(len(members)))
 }
 

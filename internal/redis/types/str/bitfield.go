@@ -198,14 +198,6 @@ func reachOfBitField(args [][]byte, f format.Number) int {
 	return size
 }
 
-func evalBitField(v eval.View, args [][]byte, out []byte) []byte {
-	return bitField(v, args, false, out)
-}
-
-func evalBitFieldRO(v eval.View, args [][]byte, out []byte) []byte {
-	return bitField(v, args, true, out)
-}
-
 func bitField(v eval.View, args [][]byte, readOnly bool, out []byte) []byte {
 	ops, size, problem := parseFieldOps(args[2:], v.MaxValue())
 	if problem == errBitOffset {

@@ -81,7 +81,7 @@ var bitmapCommands = []eval.Spec{
 				}},
 			},
 		}},
-		Scope: eval.OneRecord, Eval: evalBitField, Reach: reachOfBitField,
+		Scope: eval.OneRecord, Eval: eval.With(bitField, false), Reach: reachOfBitField,
 	},
 	{
 		Name: "bitfield_ro", Summary: "Reads integers of any width within the string at a key.",
@@ -91,7 +91,7 @@ var bitmapCommands = []eval.Spec{
 			Name: "get-block", Type: "block", Token: "GET", Optional: true, Multiple: true, RepeatToken: true,
 			Arguments: fieldArgs,
 		}},
-		Scope: eval.OneRecord, Eval: evalBitFieldRO,
+		Scope: eval.OneRecord, Eval: eval.With(bitField, true),
 	},
 }
 

@@ -12,12 +12,9 @@ import (
 const streamFullCount = 10
 
 func evalXInfoStream(v eval.View, args [][]byte, out []byte) []byte {
-	x, found, ok := collection.OpenStream(v, args[2])
-	switch {
-	case !ok:
-		return resp.AppendError(out, eval.ErrWrongType)
-	case !found:
-		return resp.AppendError(out, eval.ErrNoKey)
+	x, problem := openExisting(v, args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	count, full := int64(streamFullCount), len(args) > 3
 	switch {
@@ -25,8 +22,8 @@ func evalXInfoStream(v eval.View, args [][]byte, out []byte) []byte {
 	case !eval.EqualFold(args[3], "full"), len(args) != 4 && (len(args) != 6 || !eval.EqualFold(args[4], "count")):
 		return resp.AppendError(out, fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try XINFO HELP.", args[1]))
 	case len(args) == 6:
-		count, ok = resp.ParseInt(args[5])
-		if !ok {
+		var ok bool
+		if count, ok = resp.ParseInt(args[5]); !ok {
 			return resp.AppendError(out, eval.ErrNotInteger)
 		}
 		if count < 0 {
@@ -203,12 +200,9 @@ func (r *infoReply) consumers(g *collection.Group, count int64) {
 }
 
 func evalXInfoGroups(v eval.View, args [][]byte, out []byte) []byte {
-	x, found, ok := collection.OpenStream(v, args[2])
-	switch {
-	case !ok:
-		return resp.AppendError(out, eval.ErrWrongType)
-	case !found:
-		return resp.AppendError(out, eval.ErrNoKey)
+	x, problem := openExisting(v, args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	c := eval.Collect(v, out)
 	x.Groups(func(g collection.Group) {
@@ -226,12 +220,9 @@ func evalXInfoGroups(v eval.View, args [][]byte, out []byte) []byte {
 }
 
 func evalXInfoConsumers(v eval.View, args [][]byte, out []byte) []byte {
-	x, found, ok := collection.OpenStream(v, args[2])
-	switch {
-	case !ok:
-		return resp.AppendError(out, eval.ErrWrongType)
-	case !found:
-		return resp.AppendError(out, eval.ErrNoKey)
+	x, problem := openExisting(v, args[2])
+	if problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	g, found := x.Group(args[3])
 	if !found {

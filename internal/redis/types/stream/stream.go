@@ -336,14 +336,6 @@ func parseIntervalID(b []byte, seq uint64) (id collection.StreamID, exclusive, o
 	return id, exclusive, ok
 }
 
-func evalXRange(v eval.View, args [][]byte, out []byte) []byte {
-	return rangeOfStream(v, args, false, out)
-}
-
-func evalXRevRange(v eval.View, args [][]byte, out []byte) []byte {
-	return rangeOfStream(v, args, true, out)
-}
-
 func rangeOfStream(v eval.View, args [][]byte, reverse bool, out []byte) []byte {
 	from, to := args[2], args[3]
 	if reverse {

@@ -91,11 +91,7 @@ func cellOf(score float64) uint64 {
 	return uint64(int64(min(max(score, 0), cells-1)))
 }
 
-func evalGeoPos(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalGeoPos(v eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
 	for _, member := range args[2:] {
 		cell, found := placeOf(&z, member)
@@ -147,11 +143,7 @@ func evalGeoDist(v eval.View, args [][]byte, out []byte) []byte {
 	return appendDistance(out, geo.Distance(geo.Decode(a), geo.Decode(b))/unit)
 }
 
-func evalGeoHash(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalGeoHash(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
 	for _, member := range args[2:] {
 		if cell, found := placeOf(&z, member); found {

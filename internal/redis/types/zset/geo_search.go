@@ -300,24 +300,13 @@ func searchPlaces(v eval.View, form geoForm, target []byte, args, words [][]byte
 	return s.run(v, &z, out)
 }
 
-func evalGeoRadius(v eval.View, args [][]byte, out []byte) []byte {
-	return searchRadius(v, geoRadiusForm, false, args, out)
+// radiusCommand is GEORADIUS, or GEORADIUSBYMEMBER if byMember is set.
+type radiusCommand struct {
+	form     geoForm
+	byMember bool
 }
 
-func evalGeoRadiusRO(v eval.View, args [][]byte, out []byte) []byte {
-	return searchRadius(v, geoReadForm, false, args, out)
-}
-
-func evalGeoRadiusByMember(v eval.View, args [][]byte, out []byte) []byte {
-	return searchRadius(v, geoRadiusForm, true, args, out)
-}
-
-func evalGeoRadiusByMemberRO(v eval.View, args [][]byte, out []byte) []byte {
-	return searchRadius(v, geoReadForm, true, args, out)
-}
-
-// searchRadius executes GEORADIUS, or GEORADIUSBYMEMBER if byMember is set.
-func searchRadius(v eval.View, form geoForm, byMember bool, args [][]byte, out []byte) []byte {
+func searchRadius(v eval.View, args [][]byte, c radiusCommand, out []byte) []byte {
 	z, ok := collection.OpenSortedSet(v, args[1])
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
@@ -325,17 +314,17 @@ func searchRadius(v eval.View, form geoForm, byMember bool, args [][]byte, out [
 	s := geoSearch{event: "georadiusstore"}
 	var problem string
 	words := args[3:]
-	if byMember {
+	if c.byMember {
 		problem = s.around(&z, args[2])
 	} else {
 		s.area.Centre, problem = parsePoint(args[2], args[3])
 		words = args[4:]
 	}
-	if problem == "" && (!byMember || z.Len() > 0) {
+	if problem == "" && (!c.byMember || z.Len() > 0) {
 		problem = s.parseRadius(words[0], words[1])
 	}
 	if problem == "" {
-		problem = s.parse(v, &z, form, args[0], words[2:])
+		problem = s.parse(v, &z, c.form, args[0], words[2:])
 	}
 	if problem != "" {
 		return resp.AppendError(out, problem)

@@ -28,14 +28,6 @@ func evalZMPop(v eval.View, args [][]byte, out []byte) []byte {
 	return eval.AppendNone(v, out)
 }
 
-func evalBZPopMin(v eval.View, args [][]byte, out []byte) []byte {
-	return popFirstScored(v, args, false, out)
-}
-
-func evalBZPopMax(v eval.View, args [][]byte, out []byte) []byte {
-	return popFirstScored(v, args, true, out)
-}
-
 // popFirstScored removes a member of the first sorted set that has one, and returns it with the key and its score.
 func popFirstScored(v eval.View, args [][]byte, highest bool, out []byte) []byte {
 	for _, key := range args[1:] {

@@ -29,6 +29,7 @@ const (
 // sortedRange is a range of a sorted set.
 type sortedRange struct {
 	kind          rangeKind
+	anyKind       bool // options choose the kind and the order; the older commands only have WITHSCORES and LIMIT
 	reverse       bool // in descending order; the higher bound comes first unless the kind is byRank
 	withScores    bool
 	limited       bool  // LIMIT with a count other than -1
@@ -73,9 +74,8 @@ func (r *sortedRange) parseBounds(from, to []byte) (problem string) {
 	return ""
 }
 
-// parseOptions parses the options after the bounds. If any is false, only those of the older commands are allowed:
-// WITHSCORES and LIMIT. stores is set for ZRANGESTORE.
-func (r *sortedRange) parseOptions(words [][]byte, anyKind, stores bool) (problem string) {
+// parseOptions parses the options after the bounds. stores is set for ZRANGESTORE.
+func (r *sortedRange) parseOptions(words [][]byte, stores bool) (problem string) {
 	r.count = -1
 	for i := 0; i < len(words); i++ {
 		switch {
@@ -90,11 +90,11 @@ func (r *sortedRange) parseOptions(words [][]byte, anyKind, stores bool) (proble
 			}
 			r.limited = r.count != -1
 			i += 2
-		case anyKind && !r.reverse && eval.EqualFold(words[i], "rev"):
+		case r.anyKind && !r.reverse && eval.EqualFold(words[i], "rev"):
 			r.reverse = true
-		case anyKind && r.kind == byRank && eval.EqualFold(words[i], "byscore"):
+		case r.anyKind && r.kind == byRank && eval.EqualFold(words[i], "byscore"):
 			r.kind = byScore
-		case anyKind && r.kind == byRank && eval.EqualFold(words[i], "bylex"):
+		case r.anyKind && r.kind == byRank && eval.EqualFold(words[i], "bylex"):
 			r.kind = byMember
 		default:
 			return eval.ErrSyntax
@@ -186,8 +186,8 @@ func (r *sortedRange) reply(v eval.View, key, out []byte) []byte {
 }
 
 // evalRange evaluates a command with a key, two bounds and options.
-func evalRange(v eval.View, args [][]byte, r sortedRange, anyKind bool, out []byte) []byte {
-	problem := r.parseOptions(args[4:], anyKind, false)
+func evalRange(v eval.View, args [][]byte, r sortedRange, out []byte) []byte {
+	problem := r.parseOptions(args[4:], false)
 	if problem == "" {
 		problem = r.parseBounds(args[2], args[3])
 	}
@@ -197,33 +197,9 @@ func evalRange(v eval.View, args [][]byte, r sortedRange, anyKind bool, out []by
 	return r.reply(v, args[1], out)
 }
 
-func evalZRange(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{}, true, out)
-}
-
-func evalZRevRange(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{reverse: true}, false, out)
-}
-
-func evalZRangeByScore(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{kind: byScore}, false, out)
-}
-
-func evalZRevRangeByScore(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{kind: byScore, reverse: true}, false, out)
-}
-
-func evalZRangeByLex(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{kind: byMember}, false, out)
-}
-
-func evalZRevRangeByLex(v eval.View, args [][]byte, out []byte) []byte {
-	return evalRange(v, args, sortedRange{kind: byMember, reverse: true}, false, out)
-}
-
 func evalZRangeStore(v eval.View, args [][]byte, out []byte) []byte {
-	var r sortedRange
-	problem := r.parseOptions(args[5:], true, true)
+	r := sortedRange{anyKind: true}
+	problem := r.parseOptions(args[5:], true)
 	if problem == "" {
 		problem = r.parseBounds(args[3], args[4])
 	}
@@ -237,14 +213,6 @@ func evalZRangeStore(v eval.View, args [][]byte, out []byte) []byte {
 	result := scoredMembers{most: v.Memory().Reply}
 	r.each(v, &z, result.add)
 	return result.store(v, "zrangestore", args[1], out)
-}
-
-func evalZCount(v eval.View, args [][]byte, out []byte) []byte {
-	return count(v, args, sortedRange{kind: byScore}, out)
-}
-
-func evalZLexCount(v eval.View, args [][]byte, out []byte) []byte {
-	return count(v, args, sortedRange{kind: byMember}, out)
 }
 
 func count(v eval.View, args [][]byte, r sortedRange, out []byte) []byte {
@@ -262,18 +230,6 @@ func count(v eval.View, args [][]byte, r sortedRange, out []byte) []byte {
 	return resp.AppendInt(out, int64(z.Rank(to)-z.Rank(from)))
 }
 
-func evalZRemRangeByRank(v eval.View, args [][]byte, out []byte) []byte {
-	return removeRange(v, "zremrangebyrank", args, sortedRange{}, out)
-}
-
-func evalZRemRangeByScore(v eval.View, args [][]byte, out []byte) []byte {
-	return removeRange(v, "zremrangebyscore", args, sortedRange{kind: byScore}, out)
-}
-
-func evalZRemRangeByLex(v eval.View, args [][]byte, out []byte) []byte {
-	return removeRange(v, "zremrangebylex", args, sortedRange{kind: byMember}, out)
-}
-
 // The members of a range are deleted one by one, which takes seconds for millions, but all members of a set are deleted together. All
 // replicas must decide alike, so these values are part of the log format.
 const (
@@ -283,7 +239,8 @@ const (
 	manyMembers = 1 << 16
 )
 
-func removeRange(v eval.View, name string, args [][]byte, r sortedRange, out []byte) []byte {
+func removeRange(v eval.View, args [][]byte, r sortedRange, out []byte) []byte {
+	name := [...]string{byRank: "zremrangebyrank", byScore: "zremrangebyscore", byMember: "zremrangebylex"}[r.kind]
 	if problem := r.parseBounds(args[2], args[3]); problem != "" {
 		return resp.AppendError(out, problem)
 	}

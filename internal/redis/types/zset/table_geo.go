@@ -73,7 +73,7 @@ var geoCommands = []eval.Spec{
 	{
 		Name: "geopos", Summary: "Returns the coordinates of places.", Since: "3.2.0", Complexity: eval.PerElement,
 		Arity: -2, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, {Name: "member", Type: "string", Optional: true, Multiple: true}}, Scope: eval.OneRecord, Eval: evalGeoPos,
+		Arguments: []eval.Argument{eval.KeyArg, {Name: "member", Type: "string", Optional: true, Multiple: true}}, Scope: eval.OneRecord, Eval: onSortedSet(evalGeoPos),
 	},
 	{
 		Name: "geodist", Summary: "Returns the distance between two places.", Since: "3.2.0", Complexity: eval.Constant,
@@ -84,7 +84,7 @@ var geoCommands = []eval.Spec{
 	{
 		Name: "geohash", Summary: "Returns the geohashes of places.", Since: "3.2.0", Complexity: eval.PerElement,
 		Arity: -2, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, {Name: "member", Type: "string", Optional: true, Multiple: true}}, Scope: eval.OneRecord, Eval: evalGeoHash,
+		Arguments: []eval.Argument{eval.KeyArg, {Name: "member", Type: "string", Optional: true, Multiple: true}}, Scope: eval.OneRecord, Eval: onSortedSet(evalGeoHash),
 	},
 	{
 		Name: "geosearch", Summary: "Returns the places in a circle, a box or a polygon.", Since: "6.2.0", Complexity: perPlace,
@@ -102,8 +102,8 @@ var geoCommands = []eval.Spec{
 		},
 		Scope: eval.SeveralRecords, Eval: evalGeoSearchStore, OptionFormat: eval.OptionOf(format.SortedSets3, searchesPolygon(3)),
 	},
-	radiusSearch("georadius", "Returns or stores the places in a circle.", "3.2.0", true, -6, evalGeoRadius, longitudeArg, latitudeArg),
-	radiusSearch("georadius_ro", "Returns the places in a circle.", "3.2.10", false, -6, evalGeoRadiusRO, longitudeArg, latitudeArg),
-	radiusSearch("georadiusbymember", "Returns or stores the places in a circle around a place.", "3.2.0", true, -5, evalGeoRadiusByMember, eval.MemberArg),
-	radiusSearch("georadiusbymember_ro", "Returns the places in a circle around a place.", "3.2.10", false, -5, evalGeoRadiusByMemberRO, eval.MemberArg),
+	radiusSearch("georadius", "Returns or stores the places in a circle.", "3.2.0", true, -6, eval.With(searchRadius, radiusCommand{form: geoRadiusForm}), longitudeArg, latitudeArg),
+	radiusSearch("georadius_ro", "Returns the places in a circle.", "3.2.10", false, -6, eval.With(searchRadius, radiusCommand{form: geoReadForm}), longitudeArg, latitudeArg),
+	radiusSearch("georadiusbymember", "Returns or stores the places in a circle around a place.", "3.2.0", true, -5, eval.With(searchRadius, radiusCommand{form: geoRadiusForm, byMember: true}), eval.MemberArg),
+	radiusSearch("georadiusbymember_ro", "Returns the places in a circle around a place.", "3.2.10", false, -5, eval.With(searchRadius, radiusCommand{form: geoReadForm, byMember: true}), eval.MemberArg),
 }

@@ -16,6 +16,8 @@ const (
 	errScoreNaN = "ERR resulting score is not a number (NaN)"
 )
 
+var onSortedSet = eval.Opening(collection.OpenSortedSet)
+
 // scoreOptions holds the options of ZADD.
 type scoreOptions struct{ nx, xx, gt, lt, ch, incr bool }
 
@@ -131,27 +133,15 @@ func (o *scoreOptions) event() string {
 	return "zadd"
 }
 
-func evalZCard(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalZCard(_ eval.View, _ [][]byte, z collection.SortedSet, out []byte) []byte {
 	return resp.AppendInt(out, int64(z.Len()))
 }
 
-func evalZScore(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalZScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	return appendScore(&z, args[2], out)
 }
 
-func evalZMScore(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalZMScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
 	for _, member := range args[2:] {
 		out = appendScore(&z, member, out)
@@ -167,11 +157,7 @@ func appendScore(z *collection.SortedSet, member, out []byte) []byte {
 	return resp.AppendDouble(out, score)
 }
 
-func evalZRem(v eval.View, args [][]byte, out []byte) []byte {
-	z, ok := collection.OpenSortedSet(v, args[1])
-	if !ok {
-		return resp.AppendError(out, eval.ErrWrongType)
-	}
+func evalZRem(v eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	removed := int64(0)
 	for _, member := range args[2:] {
 		if z.Remove(member) {
@@ -184,10 +170,6 @@ func evalZRem(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	return resp.AppendInt(out, removed)
 }
-
-func evalZRank(v eval.View, args [][]byte, out []byte) []byte { return rank(v, args, false, out) }
-
-func evalZRevRank(v eval.View, args [][]byte, out []byte) []byte { return rank(v, args, true, out) }
 
 func rank(v eval.View, args [][]byte, reverse bool, out []byte) []byte {
 	withScore := len(args) == 4 && eval.EqualFold(args[3], "withscore")
@@ -217,12 +199,6 @@ func rank(v eval.View, args [][]byte, reverse bool, out []byte) []byte {
 	}
 	return resp.AppendInt(out, int64(n))
 }
-
-func evalZPopMin(v eval.View, args [][]byte, out []byte) []byte {
-	return popScored(v, args, false, out)
-}
-
-func evalZPopMax(v eval.View, args [][]byte, out []byte) []byte { return popScored(v, args, true, out) }
 
 // popScored removes and returns the members with the lowest or the highest scores.
 func popScored(v eval.View, args [][]byte, highest bool, out []byte) []byte {
