@@ -62,9 +62,8 @@ func TestNodesAreReplacedOneByOne(t *testing.T) {
 				t.Errorf("after the death of %s, %s is expendable: %s %v", old.Name, n.Name, body, err)
 			}
 		}
-		fresh, err := c.Add()
+		fresh, err := c.Grow()
 		must(t, err)
-		must(t, fresh.Start())
 		must(t, fresh.WaitReady(ctx))
 		stored(ctx, t, fresh, "k", 300)
 	}

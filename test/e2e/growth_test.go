@@ -71,9 +71,8 @@ func TestGrowth(t *testing.T) {
 // join adds a node, and waits until it is ready.
 func join(ctx context.Context, t *testing.T, c *cluster.Cluster) *cluster.Node {
 	t.Helper()
-	n, err := c.Add()
+	n, err := c.Grow()
 	must(t, err)
-	must(t, n.Start())
 	must(t, n.WaitReady(ctx))
 	return n
 }

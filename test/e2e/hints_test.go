@@ -17,9 +17,7 @@ func TestWritesWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4})
 	ctx, last := within(t, 3*time.Minute, "the test"), c.Nodes[0]
-	if _, problem, code, err := c.Quord(ctx, last, "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
-		t.Fatalf("keyspace set: exit code %d, %s, %v", code, problem, err)
-	}
+	must(t, c.Do(ctx, last, "keyspace", "set", "cart:", "--writable", "always"))
 	pool := redis.NewClient(&redis.Options{Addr: last.Addr})
 	defer pool.Close()
 	program := pool.Conn() // WAIT concerns one connection
@@ -77,9 +75,7 @@ func TestAWriteAfterARestartWithoutALeaderStands(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})
 	ctx, alone, other := within(t, 3*time.Minute, "the test"), c.Nodes[0], c.Nodes[1]
-	if _, problem, code, err := c.Quord(ctx, alone, "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
-		t.Fatalf("keyspace set: exit code %d, %s, %v", code, problem, err)
-	}
+	must(t, c.Do(ctx, alone, "keyspace", "set", "cart:", "--writable", "always"))
 	set := func(at *cluster.Node, value string) {
 		t.Helper()
 		var err error

@@ -46,9 +46,8 @@ func TestLedgerAndReceipts(t *testing.T) {
 	}
 
 	for _, old := range c.Nodes[:3] {
-		fresh, err := c.Add()
+		fresh, err := c.Grow()
 		must(t, err)
-		must(t, fresh.Start())
 		must(t, fresh.WaitReady(ctx))
 		expect(ctx, t, fresh, 0, "", "status", "--wait", "healthy")
 		expect(ctx, t, old, 0, "", "leave")

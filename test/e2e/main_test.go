@@ -195,9 +195,8 @@ func (j *job) waitReplicated(what string, up int) {
 }
 
 func (j *job) join() {
-	n, err := j.c.Add()
+	n, err := j.c.Grow()
 	must(j.T, err)
-	must(j.T, n.Start())
 	must(j.T, n.WaitReady(within(j.T, time.Minute, "joining")))
 	j.nodes.Add(n.Addr)
 	j.say("%s joins", n.Name)

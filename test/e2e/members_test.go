@@ -81,9 +81,8 @@ func TestReplace(t *testing.T) {
 	store(ctx, t, c.Nodes[0], "k", 500)
 	dead := idOf(t, c, c.Nodes[0], c.Nodes[2])
 	must(t, c.Nodes[2].Kill())
-	fresh, err := c.Add()
+	fresh, err := c.Grow()
 	must(t, err)
-	must(t, fresh.Start())
 	must(t, c.WaitJoined(ctx, fresh))
 	_, err = c.WaitStatus(ctx, fresh, func(s admin.Status) bool { return s.Nodes.Down == 1 }) // this node receives the command, so it must know first
 	must(t, err)

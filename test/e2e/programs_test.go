@@ -92,9 +92,9 @@ func TestPythonJobsAreDoneOnceAmongFailures(t *testing.T) {
 // leaderOf returns the node that leads a key.
 func leaderOf(ctx context.Context, t *testing.T, c *cluster.Cluster, key string) *cluster.Node {
 	t.Helper()
-	l, err := c.Lookup(ctx, c.Nodes[0], key)
+	leader, _, err := c.Leader(ctx, key)
 	must(t, err)
-	return c.Nodes[slices.Index(c.Addresses(), l.Leader.Addr)]
+	return leader
 }
 
 // killLeaderAt kills the leader of a key when a program prints the given line, and starts it again. It returns the last line.

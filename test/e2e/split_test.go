@@ -35,12 +35,9 @@ func TestAnOperatorDecidesAboutSplits(t *testing.T) {
 		t.Error(s.Answer)
 	}
 	// A fourth node would be a reason to split the tablet.
-	if out, errs, code, err := c.Quord(ctx, c.Nodes[1], "set", "split", "never"); err != nil || code != 0 {
-		t.Fatalf("%v, exit code %d: %s%s", err, code, out, errs)
-	}
-	n, err := c.Add()
+	must(t, c.Do(ctx, c.Nodes[1], "set", "split", "never"))
+	n, err := c.Grow()
 	must(t, err)
-	must(t, n.Start())
 	must(t, c.WaitJoined(ctx, n))
 	until(ctx, t, func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool {

@@ -45,9 +45,7 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	}
 	quord := func(n *cluster.Node, args ...string) {
 		t.Helper()
-		if out, errs, code, err := c.Quord(ctx, n, args...); err != nil || code != 0 {
-			t.Fatalf("quord %s: %v, exit code %d: %s%s", args, err, code, out, errs)
-		}
+		must(t, c.Do(ctx, n, args...))
 	}
 	work("on one node")
 	alone := entriesPerJob(ctx, t, c, "on one node", queues...)
@@ -59,9 +57,8 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 	}
 	for _, nodes := range []int{3, 5} {
 		for len(c.Nodes) < nodes {
-			n, err := c.Add()
+			n, err := c.Grow()
 			must(t, err)
-			must(t, n.Start())
 			must(t, c.WaitJoined(ctx, n))
 		}
 		healthy(t, c, first, nodes, 2*time.Minute)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,9 +48,7 @@ func TestTransactionsKeepSums(t *testing.T) {
 	wg.Go(func() { results["ioredis"].program(ctx, t, "node", "transfers.js", addrs) })
 
 	must(t, workload.Sleep(ctx, transferTime/4))
-	l, err := c.Lookup(ctx, c.Nodes[0], account(0))
-	must(t, err)
-	leader := c.Nodes[slices.Index(addrs, l.Leader.Addr)]
+	leader := leaderOf(ctx, t, c, account(0))
 	must(t, leader.Kill())
 	must(t, workload.Sleep(ctx, transferTime/4))
 	must(t, leader.Start())

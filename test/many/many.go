@@ -5,16 +5,12 @@
 package many
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"math/bits"
-	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -134,26 +130,17 @@ func join(ctx context.Context, out io.Writer, c *cluster.Cluster, idleRate float
 // death stops the leader of a key by a signal, so that the others notice only its silence.
 func death(ctx context.Context, out io.Writer, c *cluster.Cluster) error {
 	const key = "many"
-	found, err := c.Lookup(ctx, c.Nodes[0], key)
+	leader, via, err := c.Leader(ctx, key)
 	if err != nil {
 		return err
 	}
-	var leader, via *cluster.Node
-	for _, n := range c.Nodes {
-		if found.Leader != nil && n.Addr == found.Leader.Addr {
-			leader = n
-		} else {
-			via = n
-		}
-	}
-	if leader == nil {
-		return fmt.Errorf("the key %q has no leader", key)
-	}
+	client := workload.NewClient(via.Addr, 1)
+	defer client.Close()
 	if err := leader.Pause(); err != nil {
 		return err
 	}
 	begun := time.Now()
-	if err := set(ctx, via, key); err != nil {
+	if err := client.Set(ctx, key, 1, 0).Err(); err != nil { // the node holds it until the tablet has a leader
 		return err
 	}
 	fmt.Fprintf(out, "| a silent leader, until a write succeeds | %.1f s |\n", time.Since(begun).Seconds())
@@ -162,24 +149,6 @@ func death(ctx context.Context, out io.Writer, c *cluster.Cluster) error {
 	}
 	fmt.Fprintf(out, "| until it is marked down | %.1f s |\n", time.Since(begun).Seconds())
 	return leader.Kill()
-}
-
-// set writes a key once. The node holds the request until the tablet has a leader.
-func set(ctx context.Context, via *cluster.Node, key string) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", via.Addr)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends the read below
-	if _, err := fmt.Fprintf(conn, "SET %s 1\r\n", key); err != nil {
-		return err
-	}
-	reply, err := bufio.NewReader(conn).ReadString('\n')
-	if err == nil && reply != "+OK\r\n" {
-		err = fmt.Errorf("SET at %s: %q", via.Name, reply)
-	}
-	return err
 }
 
 // usage is the sum of the resources that the processes have used.
@@ -210,25 +179,8 @@ type sample struct {
 	at  time.Time // the middle of the requests
 }
 
-func metric(ctx context.Context, c *cluster.Cluster, name string) (s sample, err error) {
+func metric(ctx context.Context, c *cluster.Cluster, name string) (sample, error) {
 	begun := time.Now()
-	for _, n := range c.Nodes {
-		body, _, err := n.HTTP(ctx, "/metrics")
-		if err != nil {
-			return s, err
-		}
-		for line := range strings.Lines(string(body)) {
-			if !strings.HasPrefix(line, name+" ") && !strings.HasPrefix(line, name+"{") {
-				continue
-			}
-			words := strings.Fields(line)
-			value, err := strconv.ParseFloat(words[len(words)-1], 64)
-			if err != nil {
-				return s, fmt.Errorf("the metrics of %s: %w", n.Name, err)
-			}
-			s.sum += value
-		}
-	}
-	s.at = begun.Add(time.Since(begun) / 2)
-	return s, nil
+	sum, err := c.Metric(ctx, name)
+	return sample{sum, begun.Add(time.Since(begun) / 2)}, err
 }

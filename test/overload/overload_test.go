@@ -124,12 +124,8 @@ func TestAsManyWritersAsMaxClients(t *testing.T) {
 // slowDownAFollower restarts a node that does not lead the cluster's tablet, with a slow disk.
 func slowDownAFollower(ctx context.Context, t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	l, err := c.Lookup(ctx, c.Nodes[0], "counter:0")
+	_, n, err := c.Leader(ctx, "counter:0")
 	must(t, err)
-	if l.Leader == nil {
-		t.Fatal("a healthy cluster has no leader")
-	}
-	n := c.Nodes[slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { return n.Addr != l.Leader.Addr })]
 	must(t, n.Terminate(ctx))
 	n.SyncDelay = slowSync
 	must(t, n.Start())

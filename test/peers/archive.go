@@ -39,7 +39,7 @@ var (
 
 func archiveSystems(o options) []system {
 	q := &quord{resp: resp{name: quordRestore, loads: []load{loading}}, nodes: 1}
-	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{loading}}, work: o.work, valkey: true, flags: []string{"--enable-debug-command", "local"}}
+	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{loading}}, work: o.work, installed: valkeyProgram, flags: []string{"--enable-debug-command", "local"}}
 	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
 	values := copier{dataSet: quietValues}
 	return []system{driven{q, &q.resp, restorer{values, q}}, driven{v, &v.resp, reloader{values}}, driven{three, &three.resp, new(archiver)}}
@@ -182,7 +182,17 @@ func archivedUntil(dest string) time.Time {
 
 func writeArchive(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. The files are in a directory. The writes are SETs of %d B to %d keys.\n\n", machine(), o.size, o.keys)
-	fmt.Fprint(out, "| subject | result | CPU time | wanted | |\n|---|--:|--:|--:|---|\n")
+	const head = "| subject | result | CPU time | wanted | |\n|---|--:|--:|--:|---|\n"
+	fmt.Fprint(out, head)
+	if m, ok := r.median(quordArchive, archiving); ok {
+		fmt.Fprintf(out, "| the archive's highest lag at %.0f writes a second, half of what three nodes take with history | %.1f s | command %.1f us a change | 2 s | %s |\n",
+			m.perSecond, m.p99.Seconds(), float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.p99 <= 2*time.Second))
+	}
+	if m, ok := r.median(quordArchive, replaying); ok {
+		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change | 100000 | %s |\n",
+			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.perSecond >= 100_000))
+	}
+	fmt.Fprint(out, details, head)
 	seconds := func(m measurement) float64 { return m.cpu * float64(m.operations) / 1e6 }
 	theirs, compared := r.median(valkeyLoad, loading)
 	if compared {
@@ -195,13 +205,5 @@ func writeArchive(out io.Writer, o options, r *results) {
 		}
 		fmt.Fprintf(out, "| `quord restore` of them into one node | %.1f s%s | node %.1f s, command %.1f s | 4 times | %s |\n",
 			1/m.perSecond, multiple, seconds(m), m.verbCPU.Seconds(), judged)
-	}
-	if m, ok := r.median(quordArchive, archiving); ok {
-		fmt.Fprintf(out, "| the archive's highest lag at %.0f writes a second, half of what three nodes take | %.1f s | command %.1f us a change | 2 s | %s |\n",
-			m.perSecond, m.p99.Seconds(), float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.p99 <= 2*time.Second))
-	}
-	if m, ok := r.median(quordArchive, replaying); ok {
-		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change | 100000 | %s |\n",
-			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.perSecond >= 100_000))
 	}
 }

@@ -127,14 +127,14 @@ func splitSome(ctx context.Context, c *cluster.Cluster, others *bystanders, spli
 			return m, err
 		}
 		begun := time.Now()
-		if _, stderr, code, err := c.Quord(ctx, c.Nodes[0], "split", strconv.Itoa(t.Tablet)); err != nil || code != 0 {
-			return m, fmt.Errorf("split tablet %d: exit code %d, %w: %s", t.Tablet, code, err, stderr)
+		if err := c.Do(ctx, c.Nodes[0], "split", strconv.Itoa(t.Tablet)); err != nil {
+			return m, err
 		}
 		took := time.Since(begun)
 		if err := workload.Sleep(ctx, afterChange); err != nil {
 			return m, err
 		}
-		m.splits = append(m.splits, splitGap{t, took, others.gap(begun, time.Now()), others.gap(begun.Add(-beforeChange), begun)})
+		m.splits = append(m.splits, splitGap{t, took, others.gap(begun, time.Now()), others.gap(begun.Add(-took-afterChange), begun)})
 	}
 	return m, nil
 }
@@ -155,10 +155,7 @@ func measureJoin(ctx context.Context, c *cluster.Cluster, others *bystanders) (m
 
 // joinOne adds a node, and waits until it has its part of the data.
 func joinOne(ctx context.Context, c *cluster.Cluster) error {
-	n, err := c.Add()
-	if err == nil {
-		err = n.Start()
-	}
+	n, err := c.Grow()
 	if err == nil {
 		err = c.WaitJoined(ctx, n)
 	}
@@ -171,10 +168,10 @@ func joinOne(ctx context.Context, c *cluster.Cluster) error {
 func writeChanges(out io.Writer, _ options, r *results) {
 	fmt.Fprintf(out, "%s. Three nodes with eight tablets, and %d other clients.\n", machine(), bystanderCount)
 	if m, ok := r.median(changingName, someSplits); ok {
-		fmt.Fprintln(out, "\n| split of | keys | took | longest time without a successful write to a key | the same before the split |\n|---|--:|--:|--:|--:|")
+		fmt.Fprintln(out, "\n| split of | keys | took | longest time without a successful write to a key | the same before the split | wanted: 20 ms |\n|---|--:|--:|--:|--:|---|")
 		for _, s := range m.changes.splits {
-			fmt.Fprintf(out, "| slots %d to %d | %d | %.1f s | %d ms | %d ms |\n", s.tablet.Slots[0], s.tablet.Slots[1], s.tablet.Keys, s.took.Seconds(),
-				s.during.Milliseconds(), s.before.Milliseconds())
+			fmt.Fprintf(out, "| slots %d to %d | %d | %.1f s | %d ms | %d ms | %s |\n", s.tablet.Slots[0], s.tablet.Slots[1], s.tablet.Keys, s.took.Seconds(),
+				s.during.Milliseconds(), s.before.Milliseconds(), verdict(s.during <= 20*time.Millisecond))
 		}
 	}
 	if m, ok := r.median(changingName, oneJoin); ok {

@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/internal/cli/bench"
-	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )
 
@@ -58,7 +55,7 @@ func (d dataSet) in(name string) string { return name + ", " + d.verb }
 func copySystems(o options) (all []system) {
 	for _, d := range dataSets {
 		q := &quord{resp: resp{name: d.in(quordOne), loads: []load{d.load}}, nodes: 1}
-		v := &redisServer{resp: resp{name: d.in(valkeyCopy), loads: []load{d.load}}, work: o.work, valkey: true, flags: syncedLog}
+		v := &redisServer{resp: resp{name: d.in(valkeyCopy), loads: []load{d.load}}, work: o.work, installed: valkeyProgram, flags: syncedLog}
 		all = append(all, driven{q, &q.resp, copier{d, q.PIDs, q.addReplica}}, driven{v, &v.resp, copier{d, v.PIDs, v.addReplica}})
 	}
 	return all
@@ -66,10 +63,7 @@ func copySystems(o options) (all []system) {
 
 // addReplica starts another node, and waits until it has all data.
 func (q *quord) addReplica(ctx context.Context) error {
-	n, err := q.c.Add()
-	if err == nil {
-		err = n.Start()
-	}
+	n, err := q.c.Grow()
 	if err != nil {
 		return err
 	}
@@ -78,26 +72,10 @@ func (q *quord) addReplica(ctx context.Context) error {
 
 // addReplica starts a replica of Valkey, and waits until it has all data. It would not keep the copy through a restart without its log.
 func (r *redisServer) addReplica(ctx context.Context) error {
-	program, err := installed("valkey", "valkey-server")
+	addr, err := r.startOne(ctx)
 	if err != nil {
 		return err
 	}
-	addr, err := freeport.Addr()
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp(r.dir, "replica")
-	if err != nil {
-		return err
-	}
-	host, port, _ := strings.Cut(addr, ":")
-	_, primary, _ := strings.Cut(r.addrs[0], ":")
-	s, err := cluster.StartServer(ctx, addr, dir+".log", program,
-		append([]string{"--bind", host, "--port", port, "--dir", dir, "--save", "", "--replicaof", host, primary}, r.flags...)...)
-	if err != nil {
-		return err
-	}
-	r.servers = append(r.servers, s)
 	client := workload.NewClient(addr, 1)
 	defer client.Close()
 	for {
@@ -119,18 +97,24 @@ type copier struct {
 }
 
 func (c copier) fill(ctx context.Context, o options, server *resp) error {
+	command := []any{"MSET"}
+	if c.hash {
+		command = []any{"HSET", "hash"}
+	}
+	return fillRandomly(ctx, server, c.count(o), "data:%011d", c.value, command...)
+}
+
+// fillRandomly stores random values of a size under numbered names. Each command has the given words, and then many names and values.
+func fillRandomly(ctx context.Context, server *resp, count int, names string, size int, words ...any) error {
 	const together = 500
 	client, noise := workload.NewClient(server.addrs[0], 1), rand.NewChaCha8([32]byte{})
 	defer client.Close()
-	for first, count := 0, c.count(o); first < count; first += together {
-		command := []any{"MSET"}
-		if c.hash {
-			command = []any{"HSET", "hash"}
-		}
+	for first := 0; first < count; first += together {
+		command := slices.Clone(words)
 		for i := first; i < min(first+together, count); i++ {
-			value := make([]byte, c.value)
+			value := make([]byte, size)
 			_, _ = noise.Read(value) // never fails
-			command = append(command, fmt.Sprintf("data:%011d", i), value)
+			command = append(command, fmt.Sprintf(names, i), value)
 		}
 		if err := client.Do(ctx, command...).Err(); err != nil {
 			return err

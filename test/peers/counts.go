@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
@@ -12,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -62,31 +59,6 @@ func (c countingTest) write(out io.Writer, log string) error {
 	slices.Sort(rows)
 	_, err := fmt.Fprint(out, c.head, "\n", strings.Join(rows, ""))
 	return err
-}
-
-// bindScale simulates large clusters. With -doc, the lab draws their pictures.
-func bindScale(flags *flag.FlagSet) func(context.Context, io.Writer) error {
-	nodes := flags.String("nodes", "30,100,300", "the sizes of the clusters")
-	return func(ctx context.Context, out io.Writer) error {
-		args := []string{"-C", "lab", "run", ".", "scale", "--json", "--nodes", *nodes}
-		if flags.Lookup("doc").Value.String() == "true" {
-			args = append(args, "--figures", "../doc/figures")
-		}
-		lines, err := runGo(ctx, args...)
-		if err != nil {
-			return err
-		}
-		fmt.Fprint(out, "The mean idle node.\n\n| nodes | pinged members | frames/s | kB/s | CPU ms/s | memory MB |\n|--:|--:|--:|--:|--:|--:|\n")
-		for line := range bytes.Lines(lines) {
-			var r sim.ScaleResult
-			if err := json.Unmarshal(line, &r); err != nil {
-				return fmt.Errorf("the result of the lab: %w", err)
-			}
-			fmt.Fprintf(out, "| %d | %.0f | %.0f | %.0f | %.1f | %.1f |\n",
-				r.Nodes, r.Idle.Watched, r.Idle.Frames, r.Idle.Bytes/1e3, r.Idle.CPUMicros/1e3, float64(r.MemoryBytes)/1e6)
-		}
-		return nil
-	}
 }
 
 // runGo runs the go command in the repository's root, and returns its output.

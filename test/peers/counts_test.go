@@ -1,9 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/sim"
 )
 
 func TestRowsOfACountingTest(t *testing.T) {
@@ -19,7 +22,7 @@ func TestRowsOfACountingTest(t *testing.T) {
 }
 
 func TestTheManualHasATableOfEachGroup(t *testing.T) {
-	pages := map[string]string{}
+	pages := map[string]string{"answers": "performance.md"}
 	for _, g := range groups {
 		pages[g.name] = g.page
 	}
@@ -31,9 +34,21 @@ func TestTheManualHasATableOfEachGroup(t *testing.T) {
 			continue
 		}
 		text, err := os.ReadFile("../../doc/" + page)
-		_, rest, _ := strings.Cut(string(text), "<!-- "+name+":")
+		_, rest, _ := strings.Cut(string(text), fmt.Sprintf(figuresBegin, name))
 		if figures, _, _ := strings.Cut(rest, figuresEnd); !strings.Contains(figures, "|--") {
 			t.Errorf("%s has no table of the group %s (%v)", page, name, err)
 		}
+	}
+}
+
+func TestTheCalculationOfLargeClusters(t *testing.T) {
+	var out strings.Builder
+	err := extrapolate(&out, []sim.ScaleResult{
+		{Nodes: 30, Idle: sim.Idle{Frames: 127, RingMessages: 52, CPUMicros: 800}},
+		{Nodes: 100, Idle: sim.Idle{CPUMicros: 1400}, MemoryBytes: 1.6e6},
+		{Nodes: 300, Idle: sim.Idle{CPUMicros: 3200}, MemoryBytes: 3.9e6},
+	}, "| 30 processes | measured |\n| its share of a core | 2.14 % |")
+	if want := "| 1000 nodes, 2048 tablets | 16 | 281 | 5.5 % | 12 MB |"; err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("no %q in\n%s\n%v", want, &out, err)
 	}
 }

@@ -4,10 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"strconv"
-
-	"github.com/quorddb/quord/test/workload"
 )
 
 // The group disk measures one node and Kvrocks with four times as much data as they may cache.
@@ -22,7 +19,7 @@ var diskLoads = []load{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}}
 
 func diskSystems(o options) []system {
 	q := &quord{resp: resp{name: quordOne, loads: diskLoads}, nodes: 1, flags: []string{"--memory", fmt.Sprint(o.memory, "MiB")}}
-	k := &otherServer{resp: resp{name: kvrocksSync, loads: diskLoads}, work: o.work, tool: "kvrocks", program: "kvrocks", flags: []string{
+	k := &redisServer{resp: resp{name: kvrocksSync, loads: diskLoads}, work: o.work, installed: kvrocksProgram, flags: []string{
 		"--rocksdb.write_options.sync", "yes", "--rocksdb.block_cache_size", strconv.Itoa(o.memory),
 	}}
 	return []system{driven{q, &q.resp, beyondMemory{}}, driven{k, &k.resp, beyondMemory{}}}
@@ -38,22 +35,7 @@ func (beyondMemory) sized(o options) options {
 
 // fill stores all keys of package bench with MSET, because Kvrocks syncs each command of a pipeline.
 func (b beyondMemory) fill(ctx context.Context, o options, server *resp) error {
-	const together = 500
-	client, noise := workload.NewClient(server.addrs[0], 1), rand.NewChaCha8([32]byte{})
-	defer client.Close()
-	keys := b.sized(o).keys
-	for first := 0; first < keys; first += together {
-		var pairs []any
-		for key := first; key < min(first+together, keys); key++ {
-			value := make([]byte, diskValue)
-			_, _ = noise.Read(value) // never fails
-			pairs = append(pairs, fmt.Sprintf("key:%012d", key), value)
-		}
-		if err := client.MSet(ctx, pairs...).Err(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return fillRandomly(ctx, server, b.sized(o).keys, "key:%012d", diskValue, "MSET")
 }
 
 func (beyondMemory) prepare(context.Context, options, *resp, load) error { return nil }

@@ -31,13 +31,7 @@ func (e *etcd) Stop() error   { return killAll(e.servers) }
 
 func (e *etcd) Prepare(context.Context, options, load) error { return nil }
 
-func (e *etcd) PIDs() []int {
-	var pids []int
-	for _, s := range e.servers {
-		pids = append(pids, s.PID())
-	}
-	return pids
-}
+func (e *etcd) PIDs() []int { return pidsOf(e.servers) }
 
 func (e *etcd) Start(ctx context.Context, round int) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)

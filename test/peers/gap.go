@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -50,48 +52,35 @@ func (g *gap) limits() []limit {
 	return l
 }
 
-// measureGaps kills the leader of a key, kills times, while the other two nodes serve.
-func measureGaps(ctx context.Context, c *cluster.Cluster, kills int) (limits []limit, err error) {
-	for i := range kills {
-		victim, through, err := leaderOf(ctx, c, fmt.Sprintf("probe:%d", i))
-		if err != nil {
-			return nil, err
-		}
-		g, err := measureGap(ctx, c, victim, through)
-		if err != nil {
-			return nil, err
-		}
-		limits = append(limits, g.limits()...)
-		again, cancel := context.WithTimeout(ctx, time.Minute)
-		err = errors.Join(victim.Start(), victim.WaitReady(again))
-		if err == nil {
-			_, err = c.WaitHealthy(again, victim, nil)
-		}
-		cancel()
-		if err != nil {
-			return nil, err
-		}
-	}
-	return limits, nil
+func failoverSystems(o options) []system {
+	kills := slices.Repeat([]load{leaderKilled}, max(o.kills, 1))
+	return []system{killedNode{&quord{resp: resp{name: quordThree, loads: kills}, nodes: 3, flags: []string{"--tablets", "8"}}}}
 }
 
-// leaderOf returns the leader of a key, and another node.
-func leaderOf(ctx context.Context, c *cluster.Cluster, key string) (leader, other *cluster.Node, err error) {
-	l, err := c.Lookup(ctx, c.Nodes[0], key)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, n := range c.Nodes {
-		if l.Leader != nil && n.Addr == l.Leader.Addr {
-			leader = n
-		} else {
-			other = n
+func writeFailover(out io.Writer, _ options, r *results) {
+	fmt.Fprintf(out, "%s. Three nodes with eight tablets.\n\n| figure | measured | wanted | |\n|---|--:|--:|---|\n", machine())
+	for _, m := range r.of[quordThree][leaderKilled] {
+		for _, l := range m.gap.limits() {
+			fmt.Fprintln(out, l.String())
 		}
 	}
-	if leader == nil {
-		return nil, nil, fmt.Errorf("key %s has no leader in a healthy cluster", key)
+}
+
+// killedNode is a cluster in which the leader of a random key is killed, and started again.
+type killedNode struct{ *quord }
+
+func (n killedNode) Run(ctx context.Context, _ options, _ load) (measurement, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	victim, through, err := n.c.Leader(ctx, fmt.Sprint("probe:", rand.Int()))
+	if err != nil {
+		return measurement{}, err
 	}
-	return leader, other, nil
+	g, err := measureGap(ctx, n.c, victim, through)
+	if err = errors.Join(err, victim.Start(), victim.WaitReady(ctx)); err == nil {
+		_, err = n.c.WaitHealthy(ctx, victim, nil)
+	}
+	return measurement{operations: 1, gap: g}, err
 }
 
 func measureGap(ctx context.Context, c *cluster.Cluster, victim, through *cluster.Node) (gap, error) {
@@ -103,8 +92,11 @@ func measureGap(ctx context.Context, c *cluster.Cluster, victim, through *cluste
 	defer client.Close()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
-	writes := probeWrites(running, client, slices.Concat(led, others))
 	var wg sync.WaitGroup
+	writes := make([]time.Duration, len(led)+len(others))
+	for i, key := range slices.Concat(led, others) {
+		wg.Go(func() { writes[i] = probe(running, func() error { return client.Set(ctx, key, "x", 0).Err() }) })
+	}
 	reader := redis.NewClient(&redis.Options{
 		Addr: through.Addr, PoolSize: quietKeys, MaxRetries: -1,
 		OnConnect: func(ctx context.Context, c *redis.Conn) error { return c.Do(ctx, "QUORD.LEVEL", "quorum").Err() },
@@ -119,17 +111,11 @@ func measureGap(ctx context.Context, c *cluster.Cluster, victim, through *cluste
 		wg.Go(func() { reads[i] = probe(running, func() error { return reader.Get(ctx, key).Err() }) })
 	}
 	// These pauses are part of the measurement. They do not wait for an event.
-	err = workload.Sleep(ctx, probeBefore)
-	if err == nil {
-		err = victim.Kill()
-	}
-	if err == nil {
-		err = workload.Sleep(ctx, probeAfter)
-	}
+	err = errors.Join(workload.Sleep(ctx, probeBefore), victim.Kill(), workload.Sleep(ctx, probeAfter))
 	stop()
 	wg.Wait()
 	g := gap{node: victim.Name, led: len(led), others: len(others), longestRead: slices.Max(reads)}
-	for i, d := range writes() {
+	for i, d := range writes {
 		if i < len(led) {
 			g.longest = max(g.longest, d)
 		} else {
@@ -141,16 +127,6 @@ func measureGap(ctx context.Context, c *cluster.Cluster, victim, through *cluste
 
 // probeKeys finds keys that the node leads, and keys that other nodes lead.
 func probeKeys(ctx context.Context, c *cluster.Cluster, leader, ask *cluster.Node) (led, others []string, err error) {
-	ring, err := c.Ring(ctx, ask)
-	if err != nil {
-		return nil, nil, err
-	}
-	id := ""
-	for _, n := range ring.Nodes {
-		if n.Addr == leader.Addr {
-			id = n.ID
-		}
-	}
 	for i := 0; i < 1000 && (len(led) < probes || len(others) < probes); i++ {
 		key := fmt.Sprintf("probe:%d", i)
 		l, err := c.Lookup(ctx, ask, key)
@@ -159,9 +135,9 @@ func probeKeys(ctx context.Context, c *cluster.Cluster, leader, ask *cluster.Nod
 			return nil, nil, err
 		case l.Leader == nil:
 			return nil, nil, fmt.Errorf("key %s has no leader in a healthy cluster", key)
-		case l.Leader.ID == id && len(led) < probes:
+		case l.Leader.Addr == leader.Addr && len(led) < probes:
 			led = append(led, key)
-		case l.Leader.ID != id && len(others) < probes:
+		case l.Leader.Addr != leader.Addr && len(others) < probes:
 			others = append(others, key)
 		}
 	}
@@ -169,22 +145,6 @@ func probeKeys(ctx context.Context, c *cluster.Cluster, leader, ask *cluster.Nod
 		return nil, nil, fmt.Errorf("%s leads none of 1000 keys", leader.Name)
 	}
 	return led, others, nil
-}
-
-// probeWrites writes to each key until ctx ends. The function that it returns waits for that, and returns the longest time without a
-// successful write to each key.
-func probeWrites(ctx context.Context, client *redis.Client, keys []string) func() []time.Duration {
-	longest := make([]time.Duration, len(keys))
-	var wg sync.WaitGroup
-	for i, key := range keys {
-		wg.Go(func() {
-			longest[i] = probe(ctx, func() error { return client.Set(context.WithoutCancel(ctx), key, "x", 0).Err() })
-		})
-	}
-	return func() []time.Duration {
-		wg.Wait()
-		return longest
-	}
 }
 
 // probe repeats an operation until ctx ends, and returns the longest time without a success.

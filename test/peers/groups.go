@@ -12,7 +12,7 @@ import (
 // group is a part of the benchmark that can be run alone. It has a table of its own.
 type group struct {
 	name string
-	page string // in doc; empty if the figures are not for the manual
+	page string // in doc; empty if the manual has no table of the group, but perhaps answers
 	// systems returns the systems in the order in which they are measured.
 	systems func(o options) []system
 	write   func(out io.Writer, o options, r *results)
@@ -21,18 +21,19 @@ type group struct {
 // groups lists all groups.
 var groups = []group{
 	{"valkey", "benchmarks.md", valkeySystems, writeValkey},
-	{"replicas", "performance.md", replicaSystems, writeReplicas},
+	{"replicas", "", replicaSystems, writeReplicas},
 	{"slow", "benchmarks.md", slowSystems, writeSlow},
 	{"jobs", "benchmarks.md", jobSystems, writeJobs},
 	{"syncs", "benchmarks.md", syncSystems, writeSyncs},
 	{"cores", "benchmarks.md", coreSystems, writeCores},
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "benchmarks.md", diskSystems, writeDisk},
-	{"tablets", "performance.md", tabletSystems, writeTablets},
+	{"tablets", "", tabletSystems, writeTablets},
 	{"growth", "benchmarks.md", growthSystems, writeGrowth},
-	{"copies", "performance.md", copySystems, writeCopies},
-	{"archive", "performance.md", archiveSystems, writeArchive},
-	{"changes", "benchmarks.md", changeSystems, writeChanges},
+	{"copies", "benchmarks.md", copySystems, writeCopies},
+	{"archive", "benchmarks.md", archiveSystems, writeArchive},
+	{"failover", "", failoverSystems, writeFailover},
+	{"changes", "", changeSystems, writeChanges},
 	{"hash", "", hashSystems, writeHash},
 	{"tls", "security.md", tlsSystems, withTLS.write},
 	{"peers", "benchmarks.md", func(o options) []system { return systems(o.work, false) }, writePeers},
@@ -126,11 +127,12 @@ var (
 	replicaGoals = map[load]float64{{"SET", 1}: 1.2, {"SET", 16}: 1.1}
 )
 
-// replicaSystems returns three nodes, and Valkey with two replicas.
+// replicaSystems returns three nodes with one tablet and with many, and Valkey with two replicas.
 func replicaSystems(o options) []system {
 	return []system{
 		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
-		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, valkey: true, replicas: 2, flags: syncedLog},
+		&quord{resp: resp{name: quordMany, loads: []load{highestRate}}, nodes: 3, flags: []string{"--tablets", "64"}},
+		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, installed: valkeyProgram, replicas: 2, flags: syncedLog},
 	}
 }
 
@@ -139,4 +141,6 @@ var syncedLog = []string{"--appendonly", "yes", "--appendfsync", "always"}
 func writeReplicas(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
 	writeShares(out, r, quordThree, valkeyThree, replicaLoads, func(l load) float64 { return replicaGoals[l] })
+	fmt.Fprintln(out)
+	writeShares(out, r, quordMany, quordThree, []load{highestRate}, func(load) float64 { return 0.65 })
 }

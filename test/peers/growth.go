@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -110,11 +108,7 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 // grow adds the nodes, and waits until the cluster has settled.
 func (g *growing) grow(ctx context.Context) error {
 	for range manyNodes - fewNodes {
-		n, err := g.c.Add()
-		if err == nil {
-			err = n.Start()
-		}
-		if err != nil {
+		if _, err := g.c.Grow(); err != nil {
 			return err
 		}
 	}
@@ -137,7 +131,8 @@ func (g *growing) grow(ctx context.Context) error {
 
 // Run measures the program at all nodes. perSecond is for a second of processor time of the busiest node.
 func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, err error) {
-	requests, err := g.requests(ctx)
+	const betweenNodes = "quord_peer_requests_total"
+	requests, err := g.c.Metric(ctx, betweenNodes)
 	if err != nil {
 		return m, err
 	}
@@ -164,7 +159,7 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	if err := errors.Join(err, lift(), sampling, ctx.Err()); err != nil {
 		return m, err
 	}
-	after, err := g.requests(ctx)
+	after, err := g.c.Metric(ctx, betweenNodes)
 	if err != nil {
 		return m, err
 	}
@@ -191,24 +186,6 @@ func (g *growing) capNodes(cores float64) (lift func() error, err error) {
 		lifts = append(lifts, l)
 	}
 	return lift, nil
-}
-
-// requests returns the number of requests that the nodes have sent each other.
-func (g *growing) requests(ctx context.Context) (sum float64, err error) {
-	for _, n := range g.c.Nodes {
-		body, _, err := n.HTTP(ctx, "/metrics")
-		if err != nil {
-			return 0, err
-		}
-		_, rest, _ := strings.Cut(string(body), "\nquord_peer_requests_total ")
-		text, _, _ := strings.Cut(rest, "\n")
-		count, err := strconv.ParseFloat(text, 64)
-		if err != nil {
-			return 0, fmt.Errorf("the requests of %s: %w", n.Name, err)
-		}
-		sum += count
-	}
-	return sum, nil
 }
 
 // cpuSample has the processor time of each node when a program had done some operations.
@@ -241,18 +218,13 @@ func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
 // maxMGETRequests is the goal for an MGET of ten keys on manyNodes: half of the 16 that two rounds take in 32 tablets, and a few second looks.
 const maxMGETRequests = 8.4
 
-// growthConditions returns the sentence above the table.
-func growthConditions(o options) string {
+func writeGrowth(out io.Writer, o options, r *results) {
 	capped := "no cap"
 	if o.cores > 0 {
 		capped = fmt.Sprint("each node capped to ", o.cores, " core")
 	}
-	return fmt.Sprintf("%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, at least %s and %d operations of each a measurement.",
+	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, at least %s and %d operations of each a measurement.\n\n",
 		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
-}
-
-func writeGrowth(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s\n\n", growthConditions(o))
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range growthRows {

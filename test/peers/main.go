@@ -54,7 +54,7 @@ type options struct {
 func main() {
 	var o options
 	flag.IntVar(&o.rounds, "rounds", 5, "how often each system has its turn; the median counts")
-	flag.DurationVar(&o.duration, "duration", 4*time.Second, "length of one measurement")
+	flag.DurationVar(&o.duration, "duration", 4*time.Second, "length of one measurement; a group with a single round takes the time of all")
 	flag.IntVar(&o.keys, "keys", 100_000, "keys")
 	flag.IntVar(&o.size, "size", 100, "bytes of a value")
 	flag.IntVar(&o.connections, "connections", 50, "client connections, spread over all nodes")
@@ -62,11 +62,11 @@ func main() {
 	flag.Float64Var(&o.cores, "cap", 0.1, "cores of each node in the group growth while it is measured; needs root. 0 means no cap")
 	flag.StringVar(&o.out, "out", "", "directory for the results (default bench-results in the repository's root)")
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
-	flag.BoolVar(&o.limits, "limits", true, "also start, split and kill nodes, and measure how long clients wait")
-	flag.IntVar(&o.kills, "kills", 3, "how many")
+	flag.BoolVar(&o.limits, "limits", true, "in the group peers, also measure how soon a new cluster serves")
+	flag.IntVar(&o.kills, "kills", 3, "number of kills in the group failover")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,copies,archive,tls,peers,users,history", "the groups to measure, with commas; there are also changes, collections, hash and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,growth,failover,changes,archive,copies,tls,peers,users,history", "the groups to measure, with commas; there are also collections, hash and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies, and the group archive restores; its hash has a field for each 300 bytes of that")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
@@ -96,6 +96,9 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+	if o.doc && o.only != "" {
+		return errors.New("-doc needs whole tables, so it cannot be combined with -only")
+	}
 	root, err := cluster.Root()
 	if err != nil {
 		return err
@@ -114,11 +117,16 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	var failures []error
+	measured := map[string]*results{}
 	for _, g := range chosen {
+		o := o
+		if slices.Contains([]string{"growth", "syncs", "copies", "archive", "failover", "changes", "hash"}, g.name) {
+			o.rounds, o.duration = 1, o.duration*time.Duration(o.rounds)
+		}
 		o.collections = g.name == "collections"
 		r, err := measureGroup(ctx, o, g)
 		if err == nil {
-			err = report(o, root, g, r)
+			measured[g.name], err = r, report(o, root, g, r)
 		}
 		if err != nil { // the other groups are still worth their time
 			failures = append(failures, fmt.Errorf("group %s: %w", g.name, err))
@@ -127,8 +135,13 @@ func run(ctx context.Context, o options) error {
 			break
 		}
 	}
-	if failures != nil {
-		return fmt.Errorf("%w\n(directories and logs are kept in %s)", errors.Join(failures...), o.work)
+	if table, complete := answers(o, measured); complete {
+		failures = append(failures, store(o, root, "answers", "performance.md", table))
+	} else if o.doc {
+		fmt.Println("The table of performance.md is unchanged: it needs replicas, tablets, failover, changes and archive in one run.")
+	}
+	if err := errors.Join(failures...); err != nil {
+		return fmt.Errorf("%w\n(directories and logs are kept in %s)", err, o.work)
 	}
 	return os.RemoveAll(o.work)
 }
@@ -139,29 +152,23 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 		return nil, err
 	}
 	r = newResults()
-	rounds := o.rounds
-	if slices.Contains([]string{"growth", "syncs", "copies", "archive", "changes", "hash"}, g.name) {
-		rounds = 1
-	}
 	atATime := 1
 	if g.name == "valkey" { // its cases take a minute, in which the machine's speed changes
 		atATime = 2
 	}
-	for round := range rounds {
+	for round := range o.rounds {
 		chosen := slices.DeleteFunc(g.systems(o), func(s system) bool { return !strings.Contains(s.Name(), o.only) })
 		for together := range slices.Chunk(chosen, atATime) {
-			fmt.Printf("%s, round %d of %d\n", g.name, round+1, rounds)
+			fmt.Printf("%s, round %d of %d\n", g.name, round+1, o.rounds)
 			if err := turn(ctx, o, together, round, r); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if g.name == "growth" {
-		return r, keepRows(o, r)
-	}
 	if o.limits && g.name == "peers" && strings.Contains(quordThree, o.only) {
-		fmt.Println("start, idle, a split, and kill -9 under load")
-		r.limits, err = measureLimits(ctx, o.kills)
+		var ready time.Duration
+		ready, err = measureStart(ctx)
+		r.limits = []limit{milliseconds("quord dev: all three nodes have answered a SET", ready, 1500*time.Millisecond)}
 	}
 	return r, err
 }

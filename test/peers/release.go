@@ -24,6 +24,7 @@ const (
 	// noise is the share by which a figure may be worse.
 	noise = 0.1
 
+	megabyte        = 1 << 20
 	idleConnections = 10_000
 	// readsBesideWriters is the rate of the GETs beside writers, in a second.
 	readsBesideWriters = 2000
@@ -86,7 +87,7 @@ var settings = []setting{
 	},
 	{
 		"one of three", func(_ options, q *quord) system { q.nodes = 3; return killedNode{q} },
-		[]figure{{leaderKilled, "pause in ms", func(m measurement) float64 { return float64(m.pause.Milliseconds()) }, true}},
+		[]figure{{leaderKilled, "pause in ms", func(m measurement) float64 { return float64(m.gap.longest.Milliseconds()) }, true}},
 	},
 }
 
@@ -198,21 +199,6 @@ func (n weighedNode) Run(ctx context.Context, o options, l load) (measurement, e
 	kb, err2 := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", n.PIDs()[0]), "VmHWM:")
 	m.memory = float64(kb<<10) / megabyte
 	return m, errors.Join(err1, err2)
-}
-
-// killedNode is a cluster whose leader is killed, and started again.
-type killedNode struct{ *quord }
-
-func (n killedNode) Run(ctx context.Context, _ options, _ load) (measurement, error) {
-	victim, through, err := leaderOf(ctx, n.c, "probe")
-	if err != nil {
-		return measurement{}, err
-	}
-	g, err := measureGap(ctx, n.c, victim, through)
-	if err == nil {
-		err = victim.Start()
-	}
-	return measurement{operations: 1, pause: g.longest}, err
 }
 
 // crowdedNode is a node with idleConnections, each of which has sent one command.

@@ -58,9 +58,8 @@ func (c syncCount) fill(ctx context.Context, o options, server *resp) error {
 
 func (syncCount) prepare(context.Context, options, *resp, load) error { return nil }
 
-// run takes the time of all rounds, because the group has only one: a count hardly depends on the machine's speed.
 func (c syncCount) run(ctx context.Context, o options, server *resp, _ load) (measurement, error) {
-	return c.write(ctx, o, server, o.duration*time.Duration(o.rounds))
+	return c.write(ctx, o, server, o.duration)
 }
 
 func (c syncCount) write(ctx context.Context, o options, server *resp, duration time.Duration) (measurement, error) {

@@ -37,7 +37,7 @@ type measurement struct {
 	cpu            float64       // microseconds of processor time of the servers per operation
 	idleCPU        float64       // microseconds of processor time in a second; only of an idle node
 	memory         float64       // MB; only of the group release
-	pause          time.Duration // of writes after a kill; only of the group release
+	gap            gap           // after a kill; only of the groups failover and release
 	passes         int           // how many such runs make up the measurement, if more than one
 	grown          grown         // only of the group growth
 	copy           copyTimes     // only of the group copies
@@ -76,20 +76,15 @@ func systems(work string, onlyCollections bool) []system {
 	if onlyCollections {
 		return []system{
 			&quord{resp: resp{name: quordOne, loads: collections(true)}, nodes: 1},
-			&redisServer{resp: resp{name: redisSync, loads: collections(false)}, work: work, flags: []string{"--appendonly", "yes", "--appendfsync", "always"}},
+			&redisServer{resp: resp{name: redisSync, loads: collections(false)}, work: work, flags: syncedLog},
 		}
 	}
 	return []system{
 		&quord{resp: resp{name: quordOne, loads: every}, nodes: 1},
-		&redisServer{resp: resp{name: redisSync, loads: every}, work: work, flags: []string{
-			"--appendonly", "yes", "--appendfsync", "always",
-		}},
+		&redisServer{resp: resp{name: redisSync, loads: every}, work: work, flags: syncedLog},
 		&redisServer{resp: resp{name: redisPlain, loads: every}, work: work, flags: []string{"--appendonly", "no"}},
 		&quord{resp: resp{name: quordThree, loads: append(slices.Clone(every), load{halfSpeed, 1}, load{sessionGet, 1}, load{sessionGet, 16})}, nodes: 3},
-		&quord{resp: resp{name: quordMany, loads: []load{{"SET", 16}}}, nodes: 3, flags: []string{"--tablets", "64"}},
-		&redisServer{resp: resp{name: redisThree, loads: []load{{"SET", 16}}, then: []string{"WAIT", "1", "0"}}, work: work, replicas: 2, flags: []string{
-			"--appendonly", "yes", "--appendfsync", "always",
-		}},
+		&redisServer{resp: resp{name: redisThree, loads: []load{{"SET", 16}}, then: []string{"WAIT", "1", "0"}}, work: work, replicas: 2, flags: syncedLog},
 		&etcd{work: work},
 	}
 }
@@ -118,29 +113,20 @@ func (q *quord) Start(ctx context.Context, _ int) (err error) {
 	if err != nil {
 		return err
 	}
-	q.addrs = nil
-	for _, n := range q.c.Nodes {
-		q.addrs = append(q.addrs, n.Addr)
-	}
+	q.addrs = q.c.Addresses()
 	return nil
 }
 
 func (q *quord) Stop() error { return q.c.Remove() }
 
-func (q *quord) PIDs() []int {
-	var pids []int
-	for _, n := range q.c.Nodes {
-		pids = append(pids, n.PID())
-	}
-	return pids
-}
+func (q *quord) PIDs() []int { return pidsOf(q.c.Nodes) }
 
-// redisServer runs Debian's redis-server, or Valkey.
+// redisServer runs Debian's redis-server, or a server that tools/conda.sh has installed.
 type redisServer struct {
 	resp
 	work      string
 	flags     []string
-	valkey    bool
+	installed string // its path in bin/tools
 	syncDelay time.Duration
 	// replicas is the number of replicas of the server.
 	replicas int
@@ -148,47 +134,56 @@ type redisServer struct {
 	dir      string            // holds the directories of the servers
 }
 
+const valkeyProgram, kvrocksProgram = "valkey/bin/valkey-server", "kvrocks/bin/kvrocks"
+
 func (r *redisServer) Start(ctx context.Context, _ int) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	program := "redis-server"
-	if r.valkey {
-		if program, err = installed("valkey", "valkey-server"); err != nil {
-			return err
-		}
-	}
-	if r.dir, err = os.MkdirTemp(r.work, "redis"); err != nil {
-		return err
-	}
 	r.addrs, r.servers = nil, nil
-	for i := range 1 + r.replicas {
-		addr, err := freeport.Addr()
-		if err != nil {
-			return err
-		}
-		dir := filepath.Join(r.dir, fmt.Sprint(i))
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
-		}
-		host, port, _ := strings.Cut(addr, ":")
-		command := cluster.WithSlowSyncs(r.syncDelay, program, "--bind", host, "--port", port, "--dir", dir, "--save", "", "--repl-diskless-sync-delay", "0")
-		command = append(command, r.flags...)
-		if i == 0 {
-			r.addrs = []string{addr}
-		} else {
-			host, port, _ := strings.Cut(r.addrs[0], ":")
-			command = append(command, "--replicaof", host, port)
-		}
-		s, err := cluster.StartServer(ctx, addr, dir+".log", command[0], command[1:]...)
-		if err != nil {
-			return errors.Join(err, killAll(r.servers))
-		}
-		r.servers = append(r.servers, s)
+	r.dir, err = os.MkdirTemp(r.work, "server")
+	for i := 0; err == nil && i <= r.replicas; i++ {
+		_, err = r.startOne(ctx)
 	}
-	if err := r.awaitReplicas(ctx); err != nil {
+	if err == nil {
+		err = r.awaitReplicas(ctx)
+	}
+	if err != nil {
 		return errors.Join(err, killAll(r.servers))
 	}
 	return nil
+}
+
+// startOne starts the primary, or else a further replica.
+func (r *redisServer) startOne(ctx context.Context) (string, error) {
+	root, err1 := cluster.Root()
+	addr, err2 := freeport.Addr()
+	dir, err3 := os.MkdirTemp(r.dir, "")
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return "", err
+	}
+	program := "redis-server"
+	if r.installed != "" {
+		program = filepath.Join(root, "bin", "tools", r.installed)
+		if _, err := os.Stat(program); err != nil {
+			return "", fmt.Errorf("%w; make bench installs it with micromamba", err)
+		}
+	}
+	host, port, _ := strings.Cut(addr, ":")
+	command := append(cluster.WithSlowSyncs(r.syncDelay, program, "--bind", host, "--port", port, "--dir", dir), r.flags...)
+	if r.installed != kvrocksProgram {
+		command = append(command, "--save", "", "--repl-diskless-sync-delay", "0")
+	}
+	if r.addrs == nil {
+		r.addrs = []string{addr}
+	} else {
+		host, port, _ := strings.Cut(r.addrs[0], ":")
+		command = append(command, "--replicaof", host, port)
+	}
+	s, err := cluster.StartServer(ctx, addr, dir+".log", command[0], command[1:]...)
+	if err == nil {
+		r.servers = append(r.servers, s)
+	}
+	return addr, err
 }
 
 // Fill fills the server and its replicas.
@@ -222,8 +217,10 @@ func (r *redisServer) awaitReplicas(ctx context.Context) error {
 
 func (r *redisServer) Stop() error { return errors.Join(killAll(r.servers), os.RemoveAll(r.dir)) }
 
-func (r *redisServer) PIDs() (pids []int) {
-	for _, s := range r.servers {
+func (r *redisServer) PIDs() []int { return pidsOf(r.servers) }
+
+func pidsOf[T interface{ PID() int }](processes []T) (pids []int) {
+	for _, s := range processes {
 		pids = append(pids, s.PID())
 	}
 	return pids

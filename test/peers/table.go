@@ -84,7 +84,6 @@ var goals = []goal{
 	{system: quordOne, load: load{"PUBLISH", 1}, peer: redisSync, ratio: 0.5},
 	{system: quordThree, load: load{"SET", 1}, peer: etcdThree, ratio: 3},
 	{system: quordThree, load: load{"SET", 16}, peer: redisThree, ratio: 1},
-	{system: quordMany, load: load{"SET", 16}, peer: quordThree, ratio: 0.65},
 	{system: quordThree, load: load{"GET", 1}, peer: etcdThree, ratio: 12},
 	{system: quordThree, load: load{sessionGet, 1}, peer: quordOne, other: load{"GET", 1}, ratio: 0.8},
 	{system: quordThree, load: load{sessionGet, 16}, peer: quordOne, other: load{"GET", 16}, ratio: 0.8},

@@ -137,3 +137,25 @@ func TestTableOfGrowth(t *testing.T) {
 		}
 	}
 }
+
+// The answers need all their groups, and name the longest pause.
+func TestAnswers(t *testing.T) {
+	o, measured := options{kills: 2, splits: 1, mib: 1}, map[string]*results{}
+	needed, _ := parseGroups("replicas,tablets,failover,changes,archive")
+	for _, g := range needed {
+		if _, complete := answers(o, measured); complete {
+			t.Errorf("the table is complete without the group %s", g.name)
+		}
+		measured[g.name] = newResults()
+		for i, s := range g.systems(o) {
+			for k, l := range s.Cases() {
+				measured[g.name].add(s.Name(), l, measurement{perSecond: float64(100 * (i + 1)), gap: gap{longest: time.Second >> k}})
+			}
+		}
+	}
+	for _, want := range []string{"| 1 tablet: SET | 100/s | 0.33 of Valkey", "| 64 tablets: SET P16 | 200/s | 2.00 of one", "leader: writes pause | 1000 ms |"} {
+		if table, complete := answers(o, measured); !complete || !strings.Contains(table, want) {
+			t.Errorf("no %q in the table (complete: %v)\n%s", want, complete, table)
+		}
+	}
+}

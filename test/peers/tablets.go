@@ -15,8 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/bench"
 	"github.com/quorddb/quord/test/cluster"
@@ -52,7 +50,7 @@ func tabletSystems(options) []system {
 func writeTablets(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
 	writeShares(out, r, quordSixteen, quordWhole, tabletLoads, func(load) float64 { return 0 })
-	fmt.Fprint(out, details)
+	fmt.Fprintln(out)
 	writeShares(out, r, quordSixteen, releaseOne, tabletLoads, func(l load) float64 { return tabletGoals[l] })
 }
 
@@ -65,9 +63,7 @@ func (acrossTablets) prepare(ctx context.Context, o options, server *resp, l loa
 	switch l {
 	case jobQueue:
 		if server.name == quordSixteen { // otherwise a long measurement would move the queue into one slot
-			client := redis.NewClient(&redis.Options{Addr: server.addrs[0]})
-			defer client.Close()
-			if err := client.ConfigSet(ctx, "together", "manual").Err(); err != nil {
+			if err := patiently(ctx, server, "CONFIG", "SET", "together", "manual"); err != nil {
 				return err
 			}
 		}

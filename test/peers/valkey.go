@@ -50,7 +50,7 @@ func valkeySystems(o options) []system { return besideValkey(o, benchmarkLoads()
 // besideValkey returns one node and Valkey, with the same delay of their syncs.
 func besideValkey(o options, loads []load, syncDelay time.Duration, d driver) []system {
 	q := &quord{resp: resp{name: quordOne, loads: loads}, nodes: 1, syncDelay: syncDelay}
-	v := &redisServer{resp: resp{name: valkeySync, loads: loads}, work: o.work, valkey: true, flags: syncedLog, syncDelay: syncDelay}
+	v := &redisServer{resp: resp{name: valkeySync, loads: loads}, work: o.work, installed: valkeyProgram, flags: syncedLog, syncDelay: syncDelay}
 	return []system{driven{q, &q.resp, d}, driven{v, &v.resp, d}}
 }
 
@@ -156,8 +156,10 @@ func valkeyShares(r *results, pipeline int) (shares []float64) {
 }
 
 func writeValkey(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s. `redis-benchmark -r %d -d %d -c %d`, median of %d alternating rounds. One node as a share of Valkey with `appendfsync always`:\n\n",
+	fmt.Fprintf(out, "%s. `redis-benchmark -r %d -d %d -c %d`, median of %d alternating rounds.\n\n",
 		machine(), o.keys, o.size, o.connections, o.rounds)
+	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return valkeyGoals[l] })
+	fmt.Fprint(out, details)
 	fmt.Fprintf(out, "| | %s | geometric mean | wanted: mean, worst | |\n|---|%s---|\n", strings.Join(benchmarkTests, " | "), strings.Repeat("--:|", len(benchmarkTests)+2))
 	for _, g := range pipelineGoals {
 		shares := valkeyShares(r, g.pipeline)
@@ -171,6 +173,4 @@ func writeValkey(out io.Writer, o options, r *results) {
 		mean := geometricMean(shares)
 		fmt.Fprintf(out, " %.2f | %.2f, %.2f | %s |\n", mean, g.mean, g.worst, verdict(mean >= g.mean && slices.Min(shares) >= g.worst))
 	}
-	fmt.Fprintln(out)
-	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return valkeyGoals[l] })
 }

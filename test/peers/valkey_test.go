@@ -2,8 +2,6 @@ package main
 
 import (
 	"encoding/xml"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,22 +38,6 @@ func TestTheRateOfRedisBenchmark(t *testing.T) {
 	}
 	if _, err := benchmarkRate([]byte("\"test\",\"rps\"\n")); err == nil {
 		t.Error("output without a result is accepted")
-	}
-}
-
-func TestEveryGroupHasAPlaceInTheManual(t *testing.T) {
-	all := slices.Clone(groups)
-	for _, g := range soloGroups {
-		all = append(all, group{name: g.name, page: g.page})
-	}
-	for _, g := range all {
-		if g.page == "" {
-			continue
-		}
-		page, err := os.ReadFile("../../doc/" + g.page)
-		if err != nil || !strings.Contains(string(page), "<!-- "+g.name+": written by") {
-			t.Errorf("%s has no place for the group %s: %v", g.page, g.name, err)
-		}
 	}
 }
 

@@ -63,7 +63,7 @@ func (v variant) write(out io.Writer, o options, r *results) {
 // writeTimes writes the processor times that each round has for a load. Each round gives one ratio, so a machine whose speed changes distorts little.
 func (v variant) writeTimes(out io.Writer, o options, nodes string, times func(load) (plain, changed []float64)) {
 	fmt.Fprintf(out, "%s. %s, values of %d B, %d connections, %s a measurement, median of %d.\n\n", machine(), nodes, o.size, o.connections, o.duration, o.rounds)
-	fmt.Fprintf(out, "| server CPU us/op | %s | more | wanted | |\n|---|--:|--:|--:|--:|---|\n", v.columns)
+	fmt.Fprintf(out, "| load | further CPU time of the server | wanted | | us/op: %s |\n|---|--:|--:|---|--:|--:|\n", v.columns)
 	middle := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 	for _, l := range variantLoads {
 		var more []float64
@@ -74,11 +74,10 @@ func (v variant) writeTimes(out io.Writer, o options, nodes string, times func(l
 		if more == nil {
 			continue
 		}
-		fmt.Fprintf(out, "| %s | %.2f | %.2f | %.1f %% |", l, middle(plain), middle(changed), middle(more))
+		judged := "|"
 		if wanted, ok := v.wanted[l]; ok {
-			fmt.Fprintf(out, " %.0f %% | %s |\n", wanted, verdict(middle(more) <= wanted))
-		} else {
-			fmt.Fprintln(out, " | |")
+			judged = fmt.Sprintf("%.0f %% | %s", wanted, verdict(middle(more) <= wanted))
 		}
+		fmt.Fprintf(out, "| %s | %.1f %% | %s | %.2f | %.2f |\n", l, middle(more), judged, middle(plain), middle(changed))
 	}
 }

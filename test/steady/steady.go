@@ -87,26 +87,16 @@ type event struct {
 }
 
 func killAndStart(ctx context.Context, c *cluster.Cluster, _ *load) error {
-	found, err := c.Lookup(ctx, c.Nodes[0], key(0))
+	leader, _, err := c.Leader(ctx, key(0))
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { return found.Leader != nil && n.Addr == found.Leader.Addr })
-	if i < 0 {
-		return errors.New("a healthy tablet has no leader")
-	}
-	if err := c.Nodes[i].Kill(); err != nil {
-		return err
-	}
 	// This pause is part of the measurement. It does not wait for an event.
-	return errors.Join(workload.Sleep(ctx, startAgainAfter), c.Nodes[i].Start(), c.Nodes[i].WaitReady(ctx))
+	return errors.Join(leader.Kill(), workload.Sleep(ctx, startAgainAfter), leader.Start(), leader.WaitReady(ctx))
 }
 
 func join(ctx context.Context, c *cluster.Cluster, l *load) error {
-	n, err := c.Add()
-	if err == nil {
-		err = n.Start()
-	}
+	n, err := c.Grow()
 	if err == nil {
 		err = c.WaitJoined(ctx, n)
 	}
@@ -115,19 +105,13 @@ func join(ctx context.Context, c *cluster.Cluster, l *load) error {
 	}
 	l.add(n.Addr)
 	// One new node causes a split only after ten minutes.
-	if _, stderr, code, err := c.Quord(ctx, n, "split", "0"); err != nil || code != 0 {
-		return fmt.Errorf("split: exit code %d, %w: %s", code, err, stderr)
-	}
-	return nil
+	return c.Do(ctx, n, "split", "0")
 }
 
 func leave(ctx context.Context, c *cluster.Cluster, l *load) error {
 	n := c.Nodes[0]
 	l.drop(n.Addr)
-	if _, stderr, code, err := c.Quord(ctx, n, "leave"); err != nil || code != 0 {
-		return fmt.Errorf("leave: exit code %d, %w: %s", code, err, stderr)
-	}
-	return nil
+	return c.Do(ctx, n, "leave")
 }
 
 // row returns the cells of a table for the sorted times of requests.

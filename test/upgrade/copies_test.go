@@ -41,9 +41,8 @@ func TestLargeTabletsMoveBetweenVersions(t *testing.T) {
 	move := func(binary string) {
 		t.Helper()
 		c.Use(binary)
-		next, err := c.Add()
+		next, err := c.Grow()
 		must(t, err)
-		must(t, next.Start())
 		must(t, next.WaitReady(step(t, "joining")))
 		quord(t, c, n, "leave")
 		n = next

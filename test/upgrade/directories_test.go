@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -98,13 +97,7 @@ func TestBackupOfFormat2IsRestored(t *testing.T) {
 
 func splitFirstTablet(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	eventually(t, "the split", func() error {
-		_, stderr, code, err := c.Quord(t.Context(), c.Nodes[0], "split", "0")
-		if err == nil && code != 0 {
-			err = errors.New(string(stderr))
-		}
-		return err
-	})
+	eventually(t, "the split", func() error { return c.Do(t.Context(), c.Nodes[0], "split", "0") })
 }
 
 // awaitMerges waits until the first node, which has taken the recorded hints, has merged them.

@@ -44,12 +44,12 @@ func (r *run) all(ctx context.Context, out io.Writer) (err error) {
 		defer func() { err = errors.Join(err, clusters[i].Remove()) }()
 	}
 	c := clusters[1]
-	if _, problem, code, err := c.Quord(ctx, c.Nodes[0], "keyspace", "set", "cart:", "--writable", "always"); err != nil || code != 0 {
-		return errors.Join(fmt.Errorf("keyspace set: %s", problem), err)
+	if err := c.Do(ctx, c.Nodes[0], "keyspace", "set", "cart:", "--writable", "always"); err != nil {
+		return err
 	}
 	fmt.Fprintf(out, "%d writes to one of three nodes with one tablet, from 50 connections with 16 in a pipeline; median of %d. Processor time is that of all nodes.\n\n",
 		r.writes, r.rounds)
-	fmt.Fprint(out, "| command | no such keyspace | beside it | in it | rate in it, of that beside it |\n|---|--:|--:|--:|--:|\n")
+	fmt.Fprint(out, "| command | in the keyspace | its rate, of that of other keys | its CPU time, of theirs | theirs, of that without such a keyspace |\n|---|--:|--:|--:|--:|\n")
 	for _, command := range []string{"SET %sv__rand_int__ " + strings.Repeat("v", 100), "HINCRBY %sh__rand_int__ f 1"} {
 		var plain, beside, inside []cost
 		for range r.rounds {
@@ -61,7 +61,9 @@ func (r *run) all(ctx context.Context, out io.Writer) (err error) {
 			}
 			plain, beside, inside = append(plain, a), append(beside, b), append(inside, d)
 		}
-		fmt.Fprintf(out, "| %s | %s | %s | %s | %.2f |\n", strings.Fields(command)[0], median(plain), median(beside), median(inside), median(inside).rate/median(beside).rate)
+		without, other, in := median(plain), median(beside), median(inside)
+		fmt.Fprintf(out, "| %s | %s | %.2f | %.2f | %.2f |\n", strings.Fields(command)[0], in, in.rate/other.rate, in.cpu.Seconds()/other.cpu.Seconds(),
+			other.cpu.Seconds()/without.cpu.Seconds())
 	}
 	return r.measureHints(ctx, out, c)
 }
