@@ -69,10 +69,13 @@ func writeFailover(out io.Writer, _ options, r *results) {
 // killedNode is a cluster in which the leader of a random key is killed, and started again.
 type killedNode struct{ *quord }
 
+// victimKeys draws those keys.
+var victimKeys = rand.New(rand.NewPCG(1, 1))
+
 func (n killedNode) Run(ctx context.Context, _ options, _ load) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	victim, through, err := n.c.Leader(ctx, fmt.Sprint("probe:", rand.Int()))
+	victim, through, err := n.c.Leader(ctx, fmt.Sprint("probe:", victimKeys.Int()))
 	if err != nil {
 		return measurement{}, err
 	}

@@ -73,6 +73,10 @@ func TestReadme(t *testing.T) {
 			sh.background(t, c)
 		default:
 			got := sh.run(t, c)
+			// The status trails events: kill, for one, returns before the process has closed its connections.
+			for end := time.Now().Add(10 * time.Second); strings.HasPrefix(c.Text, "quord status") && !Match(c.Want, got) && time.Now().Before(end); {
+				got = sh.run(t, c)
+			}
 			if !Match(c.Want, got) {
 				t.Fatalf("README.md:%d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
 					strings.Join(got, "\n  "), strings.Join(c.Want, "\n  "))
