@@ -39,9 +39,11 @@ const (
 	promptFor  = 256
 	// longStep is the mean time of a client's step from which an idle processor takes part in the round: for TLS, pipelines, or reads from
 	// the tables. For shorter steps, waking it costs more than it gives.
-	longStep = 12 * time.Microsecond * slowmotion.Stretch
+	longStep = 12 * time.Microsecond
 	// longWrite is the same for clients that need the worker. Their requests would have to come back from the other processor's cache.
-	longWrite = 40 * time.Microsecond * slowmotion.Stretch
+	longWrite = 40 * time.Microsecond
+	// assisted is false in slow motion, which compares one loop with several.
+	assisted = slowmotion.Stretch == 1
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
@@ -169,7 +171,7 @@ func (l *Loop) serve(kind Kind, steps int) bool {
 			if took > maxTime {
 				break
 			}
-			if kind <= Client && i == checkEvery && steps >= 2*checkEvery && took > (checkEvery-1)*kind.longStep() && l.takeSpare() {
+			if assisted && kind <= Client && i == checkEvery && steps >= 2*checkEvery && took > (checkEvery-1)*kind.longStep() && l.takeSpare() {
 				go l.assist(kind, steps-i)
 			}
 			if kind == Client && l.promptLeft > 0 {
