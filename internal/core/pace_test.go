@@ -10,6 +10,13 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 )
 
+// fourthApart puts the fourth node into a zone of its own, so that it gets a replica wherever its tokens lie.
+func fourthApart(m *sim.Machine, cfg *core.Config) {
+	if cfg.Zone = "old"; m.Name() == "n3" {
+		cfg.Zone = "new"
+	}
+}
+
 // A copy to a fourth node takes little time from clients, until something depends on it.
 func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 	const values, step, diskSize = 80, 20 * time.Millisecond, 100 * testMinFree
@@ -30,6 +37,7 @@ func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
 			var held []func()
 			yields := 0
 			w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
+				fourthApart(m, cfg)
 				background := cfg.Background
 				cfg.MinFree, cfg.DiskSize, cfg.BulkBytes, cfg.Yield = testMinFree, diskSize, 1<<20, func() { yields++ }
 				cfg.Background = func(work func(time.Duration), done func()) {
@@ -74,7 +82,8 @@ func TestTheProbationBeginsAfterTheCopies(t *testing.T) {
 	const probation = 20 * time.Second
 	var held []func()
 	slow := false
-	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		fourthApart(m, cfg)
 		background := cfg.Background
 		cfg.Growth = core.Growth{PerNode: 2, Probation: probation}
 		cfg.Background = func(work func(time.Duration), done func()) {
