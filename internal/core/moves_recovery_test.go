@@ -135,7 +135,7 @@ func newTwoDisks(t *testing.T) *twoDisks {
 	if d.apart, d.together = d.nodes[0], d.nodes[1]; d.apart.Core().HasReplica(jobsTablet) {
 		d.apart, d.together = d.together, d.apart
 	}
-	d.keys = slices.DeleteFunc(jobKeys(40)[10:], func(key string) bool { return !d.apart.Core().HasReplica(oldTablet(key)) })[:4]
+	d.keys = slices.Clip(slices.DeleteFunc(jobKeys(400)[10:], func(key string) bool { return !d.apart.Core().HasReplica(oldTablet(key)) }))[:4]
 	for _, key := range d.keys {
 		d.client(d.apart, "SET", key, "older")
 	}
