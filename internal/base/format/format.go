@@ -23,11 +23,12 @@ type Number uint32
 const (
 	two   Number = 2
 	three Number = 3
+	four  Number = 4
 
 	// Oldest is the oldest format that this version can serve.
 	Oldest Number = 1
 	// Newest is the newest format that this version knows, and that of a new cluster.
-	Newest = three
+	Newest = four
 )
 
 // A Rule is one difference between two formats. rules.go has all of them.
