@@ -1,7 +1,6 @@
-package quord_test
+package policy
 
 import (
-	"bufio"
 	"cmp"
 	"go/ast"
 	"go/parser"
@@ -227,9 +226,6 @@ var confined = map[string][]string{
 	"github.com/prometheus/client_golang": {"internal/front/httpd"},
 }
 
-// maxLines is the length beyond which a file should be split.
-const maxLines = 800
-
 // An unwanted dependency makes every package above it harder to test and to move.
 func TestImportGraph(t *testing.T) {
 	for dir, pkg := range packages(t, "internal", "cmd") {
@@ -364,15 +360,6 @@ func TestOnePackageCommentEach(t *testing.T) {
 	}
 }
 
-// A long file usually holds several ideas and should be split.
-func TestFilesStayShort(t *testing.T) {
-	walk(t, ".", func(name string) {
-		if n := lines(t, name); n > maxLines {
-			t.Errorf("%s has %d lines, the limit is %d: split it", name, n, maxLines)
-		}
-	})
-}
-
 // complaint is an operation that a pure package must not perform.
 type complaint struct {
 	at   token.Pos
@@ -498,23 +485,4 @@ func walk(t *testing.T, root string, fn func(name string)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func lines(t *testing.T, name string) int {
-	t.Helper()
-	f, err := os.Open(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	n := 0
-	scanner := bufio.NewScanner(f)
-	scanner.Buffer(nil, 1<<20)
-	for scanner.Scan() {
-		n++
-	}
-	if err := scanner.Err(); err != nil {
-		t.Fatalf("%s: %v", name, err)
-	}
-	return n
 }

@@ -1,4 +1,4 @@
-package quord_test
+package policy
 
 import (
 	"flag"
@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 )
 
-var update = flag.Bool("update", false, "write the list of format rules in doc/upgrading.md instead of comparing it")
+var update = flag.Bool("update", false, "write the list of format rules in doc/formats.md instead of comparing it")
 
 // mayNameFormats lists the files that may name format.Newest, each with its reason.
 var mayNameFormats = []string{
@@ -66,10 +66,10 @@ func isFormat(x ast.Expr) bool {
 
 // An operator reads before a raise what it changes.
 func TestTheManualListsTheFormatRules(t *testing.T) {
-	const page, begin, end = "doc/upgrading.md", "-update writes this list -->\n", "<!-- end of the list -->"
+	const page, begin, end = "doc/formats.md", "-update writes this list -->\n", "<!-- end of the list -->"
 	var want strings.Builder
 	for f := format.Newest; f > format.Oldest; f-- {
-		fmt.Fprintf(&want, "### Format %d\n", f)
+		fmt.Fprintf(&want, "## Format %d\n", f)
 		for _, r := range f.Changes() {
 			fmt.Fprintf(&want, "- %s\n", r.Change)
 		}
@@ -89,6 +89,6 @@ func TestTheManualListsTheFormatRules(t *testing.T) {
 			t.Fatal(err)
 		}
 	case got != want.String():
-		t.Errorf("%s differs from the table of format rules: go test . -run FormatRules -update writes its list anew", page)
+		t.Errorf("%s differs from the table of format rules: go -C test test ./policy -run FormatRules -update writes its list anew", page)
 	}
 }

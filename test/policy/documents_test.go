@@ -1,4 +1,4 @@
-package quord_test
+package policy
 
 import (
 	"fmt"
