@@ -6,7 +6,8 @@ format=${1-}
 case $format in
   1) commit=5870921 ;;
   2) commit=c1f0669a ;;
-  *) echo "record: the format is '$format': want 1 or 2" >&2 && exit 2 ;;
+  3) commit=934b3168 ;;
+  *) echo "record: the format is '$format': want 1, 2 or 3" >&2 && exit 2 ;;
 esac
 shift
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
@@ -18,6 +19,8 @@ mkdir "$tree/recorder"
 cp -r "$recorder"/*.go "$recorder/format$format"/*.go "$recorder/cases" "$tree/recorder"
 if [[ $format == 1 ]]; then # its packages are not in the folders of their layers
   sed -i -E 's#/internal/(base|redis|replica|storage)/#/internal/#' "$tree"/recorder/*.go
+else
+  cp "$recorder"/since2/*.go "$tree/recorder"
 fi
 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \
 	--out "$root/internal/replica/statemachine/testdata/format$format.log.gz" "$@"

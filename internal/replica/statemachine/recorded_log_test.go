@@ -62,6 +62,7 @@ type effect struct {
 var releases = []release{
 	{format: 1, lastKind: statemachine.MoveElements},
 	{format: 2, lastKind: statemachine.RemoveStamps},
+	{format: 3, lastKind: statemachine.SetHistory},
 }
 
 type release struct {

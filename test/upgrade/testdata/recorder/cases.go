@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -77,14 +76,14 @@ func (r *recorder) scripts() {
 }
 
 // watch returns a key with its present version, as WATCH finds it.
-func (r *recorder) watch(database uint8, key string) []command.WatchedKey {
+func (r *recorder) watch(database uint8, key string) []watchedKey {
 	c := parsef("_versions %s", key)
 	c.Database = database
 	replies, _ := r.at.state.MachineFor(meter{}).Read(r.reading(), []request.Command{c}, nil)
-	w := command.WatchedKey{Key: []byte(key), Database: database}
+	w := watchedKey{Key: []byte(key), Database: database}
 	_, err := fmt.Sscanf(string(replies[0]), "*1\r\n:%d\r\n", &w.Version)
 	check(err)
-	return []command.WatchedKey{w}
+	return []watchedKey{w}
 }
 
 func (r *recorder) transactions() {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -49,10 +48,10 @@ func repeat(n int, c request.Command) (all []request.Command) {
 }
 
 // multi returns the transaction with these commands.
-func multi(watched []command.WatchedKey, commands ...request.Command) request.Command {
-	t := command.Transaction{Watched: watched}
+func multi(watched []watchedKey, commands ...request.Command) request.Command {
+	t := transaction{Watched: watched}
 	for _, c := range commands {
-		t.Commands = append(t.Commands, command.TransactionCommand{Args: c.Args, Database: c.Database})
+		t.Commands = append(t.Commands, queuedCommand{Args: c.Args, Database: c.Database})
 	}
 	exec := request.NewCommand(t.Encode(true)...)
 	exec.Database, exec.RESP3 = commands[0].Database, commands[0].RESP3
@@ -92,6 +91,7 @@ func (r *recorder) fill(group, key string, n int, suffix string) {
 		"hash": "'hset', k, e, i", "list": "'rpush', k, e", "set": "'sadd', k, e", "sorted-set": "'zadd', k, i * 7 % 101 / 4, e",
 		"stream": "'xadd', k, (i + 1) .. '-0', e, i", "geo": "'geoadd', k, 13 + i % 37 / 9, 38 + i % 23 / 7, e",
 		"hyperloglog": "'pfadd', k, e", "sort": "'rpush', k, i * 7 % 101", "string": "'append', k, e",
+		"bf": "'bf.add', k, e", "bloom": "'bf.add', k, e", "json": "'json.merge', k, '$', cjson.encode{['e' .. i] = {i, 'text', {a = true}}}",
 	}[group]
 	text := "local k = KEYS[1] redis.call('del', k) for i = 0, ARGV[1] - 1 do local e = 'e' .. i .. ARGV[2] redis.call(" + call + ") end"
 	reply := r.write(parsef("eval %q 1 %q %d %q", text, key, n, suffix))[0]

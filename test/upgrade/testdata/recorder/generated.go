@@ -103,7 +103,7 @@ func (r *recorder) options() {
 	}
 }
 
-func countArguments(all []command.Argument) (n int) {
+func countArguments(all []argument) (n int) {
 	for _, a := range all {
 		n += 1 + countArguments(a.Arguments)
 	}
@@ -111,7 +111,7 @@ func countArguments(all []command.Argument) (n int) {
 }
 
 // arguments appends random arguments. One that may repeat occurs twice, and the counts of such arguments are 2.
-func (r *recorder) arguments(args [][]byte, all []command.Argument) [][]byte {
+func (r *recorder) arguments(args [][]byte, all []argument) [][]byte {
 	for _, a := range all {
 		if a.Optional && r.oneIn(2) {
 			continue
@@ -123,7 +123,7 @@ func (r *recorder) arguments(args [][]byte, all []command.Argument) [][]byte {
 			switch a.Type {
 			case "pure-token":
 			case "oneof":
-				args = r.arguments(args, []command.Argument{choose(r, a.Arguments...)})
+				args = r.arguments(args, []argument{choose(r, a.Arguments...)})
 			case "block":
 				args = r.arguments(args, a.Arguments)
 			default:
@@ -134,7 +134,7 @@ func (r *recorder) arguments(args [][]byte, all []command.Argument) [][]byte {
 	return args
 }
 
-func (r *recorder) value(a command.Argument) string {
+func (r *recorder) value(a argument) string {
 	name := strings.ToLower(a.Name)
 	switch {
 	case a.Type == "key":

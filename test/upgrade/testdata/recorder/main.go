@@ -1,6 +1,6 @@
 // Command recorder writes a log that TestLogsAreEvaluatedAsByTheirReleases (package statemachine) replays. It compiles only
-// in the tree of a release, together with the files in the directory of its format: test/upgrade/record.sh runs it there.
-// The test describes the file.
+// in the tree of a release, together with the files in the directory of its format, and from format 2 on those in since2.
+// test/upgrade/record.sh runs it there. The test describes the file.
 package main
 
 import (
@@ -56,7 +56,7 @@ func check(err error) {
 }
 
 // specs returns all commands and subcommands that a client can name.
-func specs() (all []*command.Spec) {
+func specs() (all []*spec) {
 	for _, s := range command.List() {
 		all = append(append(all, s), s.Subcommands...)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -41,6 +40,8 @@ type recorder struct {
 	number   uint64
 	// scriptLimit is 0 for the default, and ignored in format 1.
 	scriptLimit uint64
+	// amend sets the fields of a write that only some releases have. It may be nil.
+	amend func(*statemachine.Entry)
 }
 
 type tablet struct {
@@ -62,7 +63,7 @@ func (m meter) With(r slot.Range, l *slot.Layout) statemachine.Machine {
 }
 
 func (m meter) Apply(c *statemachine.ApplyContext, commands []request.Command) [][]byte {
-	probe := request.Command{Args: words("probe"), Spec: &command.Spec{Arity: 1, Eval: func(v command.View, _ [][]byte, out []byte) []byte {
+	probe := request.Command{Args: words("probe"), Spec: &spec{Arity: 1, Eval: func(v view, _ [][]byte, out []byte) []byte {
 		*m.work = v.Spend(0)
 		return out
 	}}}
@@ -84,7 +85,7 @@ func (r *recorder) chapter(name string) {
 // begin begins a log with an empty store, in format 1. Its random choices depend only on its name.
 func (r *recorder) begin(name string, metered bool) {
 	r.endChapter()
-	r.metered, r.scriptLimit = metered, 0
+	r.metered, r.scriptLimit, r.amend = metered, 0, nil
 	seed := fnv.New64()
 	seed.Write([]byte(name))
 	r.name, r.rand, r.store, r.tablets = name, rand.New(rand.NewPCG(seed.Sum64(), 1)), memstore.New(), map[uint32]*tablet{}

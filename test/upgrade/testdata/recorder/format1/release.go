@@ -1,11 +1,21 @@
 package main
 
 import (
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
 // This file has the parts of the recorder that differ between the releases. That of format 2 describes them.
+
+type (
+	spec          = command.Spec
+	view          = command.View
+	argument      = command.Argument
+	watchedKey    = command.WatchedKey
+	transaction   = command.Transaction
+	queuedCommand = command.TransactionCommand
+)
 
 const internalWrites = "_clear _clearall _swap _exec _loadscript _function _setlibraries _flushscripts _settime"
 

@@ -4,13 +4,26 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 // This file has the parts of the recorder that differ between the releases.
+
+// These types are in another package from format 3 on.
+type (
+	spec          = command.Spec
+	view          = command.View
+	argument      = command.Argument
+	watchedKey    = command.WatchedKey
+	transaction   = command.Transaction
+	queuedCommand = command.TransactionCommand
+)
 
 // internalWrites are the internal commands that enter a log.
 const internalWrites = "_clear _clearall _swap _exec _loadscript _function _setlibraries _flushscripts _settime " +
@@ -55,6 +68,18 @@ func newSequence(cfg gen.Config) *gen.Sequence {
 	cfg.Format2 = true
 	return gen.New(cfg)
 }
+
+// newDraft returns the draft of a batch.
+func (r *recorder) newDraft(from *source, cfg statemachine.DraftConfig) *statemachine.Draft {
+	cfg.Source = from
+	return statemachine.NewDraft(cfg)
+}
+
+// slotOf returns the slot in which a batch finds a key.
+func (r *recorder) slotOf(k txn.Key) uint16 { return slot.Of([]byte(k.Name)) }
+
+// withHistory adds what the current tablet keeps of a batch in its history.
+func (r *recorder) withHistory(c txn.Changes, _ *statemachine.Draft) txn.Changes { return c }
 
 // ownChapters records what the earlier releases lack.
 func (r *recorder) ownChapters() {

@@ -1,12 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -48,8 +47,8 @@ func (r *recorder) batches() {
 func (r *recorder) batch(id txn.ID, commands []request.Command) {
 	from := &source{r: r, checks: map[txn.Key]txn.Check{}}
 	first := r.tablets[0].state
-	draft := statemachine.NewDraft(statemachine.DraftConfig{
-		Source: from, Store: r.store, Slots: first.Slots(), Layout: first.Layout(), MaxValue: int(r.maxValue), Cached: r.oneIn(3),
+	draft := r.newDraft(from, statemachine.DraftConfig{
+		Store: r.store, Slots: first.Slots(), Layout: first.Layout(), MaxValue: int(r.maxValue), Cached: r.oneIn(3),
 	})
 	result := statemachine.CommitResult{ID: statemachine.RequestID{Node: [16]byte{3}, Boot: 1, Number: id.Serial, Low: id.Serial}}
 	replies := []byte("+")
@@ -62,7 +61,7 @@ func (r *recorder) batch(id txn.ID, commands []request.Command) {
 	result.Replies = [][]byte{abridge(replies)} // a repetition has one command, and the file one reply for each
 	all, err := draft.Changes()
 	check(err)
-	step := func(s *command.Spec, message []byte) (ok bool) {
+	step := func(s *spec, message []byte) (ok bool) {
 		for range choose(r, 1, 1, 1, 2) {
 			n, _ := txn.Number(r.write(txn.Commands(s, message)...)[0])
 			ok = n > 0
@@ -78,7 +77,7 @@ func (r *recorder) batch(id txn.ID, commands []request.Command) {
 	committed := true
 	for _, tablet := range commit.Tablets {
 		r.at = r.tablets[tablet]
-		p, changes := from.prepare(id, all)
+		p, changes := from.prepare(id, r.withHistory(all, draft))
 		interfere()
 		half := choose(r, len(changes), len(changes)/2)
 		p.Changes = changes[:half]
@@ -112,7 +111,7 @@ type source struct {
 func (s *source) prepare(id txn.ID, c txn.Changes) (txn.Prepare, []byte) {
 	t := s.r.at
 	p := txn.Prepare{Batch: id, Basis: s.fetch(t).Basis, Time: s.r.now, Whole: s.whole}
-	for _, k := range slices.SortedFunc(maps.Keys(s.checks), func(a, b txn.Key) int { return strings.Compare(string(a.Database)+a.Name, string(b.Database)+b.Name) }) {
+	for _, k := range slices.SortedFunc(maps.Keys(s.checks), s.compare) {
 		if s.tabletOf(k) == t {
 			p.Checks = append(p.Checks, s.checks[k])
 		}
@@ -126,9 +125,13 @@ func (s *source) prepare(id txn.ID, c txn.Changes) (txn.Prepare, []byte) {
 	return p, c.Append(nil)
 }
 
+func (s *source) compare(a, b txn.Key) int {
+	return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Name, b.Name), cmp.Compare(s.r.slotOf(a), s.r.slotOf(b)))
+}
+
 func (s *source) tabletOf(k txn.Key) *tablet {
 	const half = slot.Count / 2
-	return s.r.tablets[uint32(slot.Of([]byte(k.Name))/half*half)]
+	return s.r.tablets[uint32(s.r.slotOf(k)/half*half)]
 }
 
 func (s *source) fetch(t *tablet, wants ...txn.Want) txn.Answer {
