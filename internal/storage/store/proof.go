@@ -6,7 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Only a later record of the journal proves that an earlier one was durable. Without that proof, damage to the last sync looks like a
+// Only a later write to the journal proves that an earlier one was durable. Without that proof, damage to the last sync looks like a
 // write that a crash has interrupted, and its acknowledged writes would be dropped. So an empty record follows the last sync when the
 // writes pause, and when the store closes.
 
@@ -33,9 +33,17 @@ func (s *Store) prove() {
 	if s.journal.Durable() <= s.proof.upTo.Load() || s.Err() != nil {
 		return
 	}
-	number := s.appendOwn(&kv.Write{})
-	s.proof.upTo.Store(number)
-	if err := s.journal.Sync(number); err != nil {
+	// A record proves nothing about those that share its sync. If another Write comes between, the next pause proves that one.
+	last := s.journal.Last()
+	err := s.journal.Sync(last)
+	if err == nil {
+		number := s.appendOwn(&kv.Write{})
+		if number == last+1 {
+			s.proof.upTo.Store(number)
+		}
+		err = s.journal.Sync(number)
+	}
+	if err != nil {
 		_ = s.fail("sync", err) // the next caller of the store gets it
 	}
 }

@@ -34,8 +34,8 @@ func (s *Store) recover() error {
 	s.version.Store(s.journal.Last())
 	s.proof.upTo.Store(s.journal.Last())
 	if s.journal.Torn() {
-		s.cfg.Logger.Warn("the last write before the crash is incomplete, and is dropped. A power failure does this to writes that were not "+
-			"acknowledged. If the disk has damaged it instead, a tablet without other replicas has lost it", "dir", s.cfg.Dir)
+		s.cfg.Logger.Warn("the last sync before the crash is incomplete, and some of its writes are dropped. A power failure does this to writes that "+
+			"were not acknowledged. If the disk has damaged them instead, a tablet without other replicas has lost them", "dir", s.cfg.Dir)
 	}
 	if moved == after {
 		return nil

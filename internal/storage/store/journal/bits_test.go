@@ -27,7 +27,7 @@ func TestFlippedBits(t *testing.T) {
 	for _, name := range names {
 		path := "journal/" + name
 		whole := content(t, mem, path)
-		for at := range whole {
+		for _, at := range positions(whole) {
 			damaged := bytes.Clone(whole)
 			damaged[at] ^= 1 << (at % 8)
 			store(t, mem, path, damaged)
@@ -64,7 +64,7 @@ func TestDamageInWhatWasReleased(t *testing.T) {
 	for _, name := range names {
 		path := "journal/" + name
 		whole := content(t, mem, path)
-		for at := range whole {
+		for _, at := range positions(whole) {
 			damaged := bytes.Clone(whole)
 			damaged[at] ^= 1 << (at % 8)
 			store(t, mem, path, damaged)
@@ -87,4 +87,18 @@ func TestDamageInWhatWasReleased(t *testing.T) {
 	if opened == 0 {
 		t.Fatal("it was never opened")
 	}
+}
+
+// positions returns the offsets in a file at which the tests flip a bit. Of the long runs of zeros around the trailer it takes a sample.
+func positions(file []byte) (list []int) {
+	zeros := 0
+	for at, b := range file {
+		if zeros++; b != 0 {
+			zeros = 0
+		}
+		if zeros <= 64 || at%61 == 0 {
+			list = append(list, at)
+		}
+	}
+	return list
 }

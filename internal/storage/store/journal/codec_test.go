@@ -20,14 +20,24 @@ func TestFormat(t *testing.T) {
 	}
 }
 
-// Every record that decode accepts was written into the same file, for any content of the file.
+// Every record or trailer that is accepted was written into the same file, for any content of the file.
 func FuzzDecode(f *testing.F) {
 	b := finish(append(make([]byte, recordHead), "abc"...), 0, 9)
 	seal(b, seed(3, 0), 8)
 	f.Add(b, uint64(3))
 	f.Add(b, uint64(4))
 	f.Add(b[:20], uint64(3))
+	encode := func(t trailer, file uint64) []byte {
+		b := make([]byte, trailerLen)
+		t.put(b, seed(file, 0))
+		return b
+	}
+	f.Add(encode(trailer{last: 9, durable: 8}, 3), uint64(3))
+	f.Add(encode(trailer{last: 9, durable: 8}, 3), uint64(4))
 	f.Fuzz(func(t *testing.T, b []byte, file uint64) {
+		if end, ok := decodeTrailer(b, seed(file, 0)); ok && !bytes.HasPrefix(b, encode(end, file)) {
+			t.Fatalf("%x reads as %+v", b, end)
+		}
 		r, ok := decode(b, seed(file, 0))
 		if !ok {
 			return

@@ -12,8 +12,14 @@
 //   - After a failed write or sync, every later Sync fails with the first cause. Nothing is retried, because the state
 //     of the disk after a failed fsync is unknown.
 //   - Records that are not durable may be lost in a crash, from some number on. Each record contains the number up to
-//     which the journal was durable when it was written. So a missing durable record can be distinguished from a torn
-//     end, with one exception: damage to the records of the very last sync looks like a torn end.
+//     which the journal was durable when it was written, and a trailer repeats it in a sector without records. So a missing
+//     durable record can be distinguished from a torn end, with one exception: damage to the records of the very last sync
+//     looks like a torn end.
+//
+// # What the disk must do
+//
+// A write repeats the durable records in its first sector of 4 KiB. If the power fails meanwhile, each byte must keep its old value or
+// get its new one, in any order. A disk that destroys the sector instead has damaged it. Open reports that, unless the trailer is lost too.
 //
 // # Concurrency
 //
@@ -32,9 +38,11 @@
 //	  "QRDJRNL1"  number of the file (8)  number of its first record (8)  0 (4)  CRC32C of all before (4)
 //	then records, each at a multiple of 8 bytes:
 //	  length of the payload (4)  CRC32C (4)  number (8)  durable (8)  payload  0 up to a multiple of 8
+//	then any bytes. The trailer stands at the next multiple of 4096, until a later write replaces it:
+//	  "QRDJTAIL"  number of the last record (8)  durable (8)  CRC32C (4) of all before, with the initial value of a record
 //
 // The CRC of a record covers everything from its number to the end of the payload. Its initial value is the CRC of the
 // file number (8 bytes), XOR Config.Secret. So neither the earlier content of a reused file nor data of a client is
 // mistaken for a record. durable is the number of the last durable record at the time of writing. A file ends at its
-// first invalid record.
+// first invalid record. So the releases up to format 3 of the cluster ignore trailers, and their files have none.
 package journal

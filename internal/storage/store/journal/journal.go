@@ -44,7 +44,6 @@ type Journal struct {
 	err    error
 	file   *writer // nil before the first write
 	memory sectors
-	seed   uint32
 	live   []segment // files that are needed; the last one is file
 	spares []uint64  // files for reuse, oldest first
 	next   uint64    // number of the next file
@@ -98,7 +97,7 @@ func (j *Journal) Last() uint64 {
 // Durable returns the number of the newest record that is known to be durable.
 func (j *Journal) Durable() uint64 { return j.durable.Load() }
 
-// Torn reports whether Open has dropped the remains of a record at the end. A crash has interrupted its write, or it is damaged.
+// Torn reports whether Open has found the last write incomplete. A crash has interrupted it, or it is damaged.
 func (j *Journal) Torn() bool { return j.torn }
 
 // Sync returns when all records up to number are durable.
@@ -167,12 +166,13 @@ func (j *Journal) write(forSync bool, q kv.Queue) (last uint64, err error) {
 		if err := j.ensureSpace(numberOf(b), q); err != nil {
 			return 0, err
 		}
-		seal(b, j.seed, j.durable.Load())
+		t := trailer{last: last, durable: j.durable.Load()}
+		seal(b, j.file.seed, t.durable)
 		if forSync && len(b) <= maxSectorWrite {
-			err = j.file.appendSectors(b, &j.memory, q)
+			err = j.file.appendSectors(b, t, &j.memory, q)
 		} else {
 			leave(q)
-			err = j.file.appendCached(b)
+			err = j.file.appendUnaligned(b, t, &j.memory)
 		}
 		if err != nil {
 			return 0, j.fail("write", err)
@@ -234,7 +234,7 @@ func (j *Journal) begin(first uint64) error {
 	if err != nil {
 		return j.fail("stat", errors.Join(err, f.Close()))
 	}
-	j.file, j.seed = newWriter(f, info.Size(), j.cfg.FileBytes), seed(number, j.cfg.Secret)
+	j.file = newWriter(f, seed(number, j.cfg.Secret), info.Size(), j.cfg.FileBytes)
 	j.queueable.Store(j.file.canBypass)
 	if err := j.file.appendCached(encodeHeader(number, first)); err != nil {
 		return j.fail("write", err)

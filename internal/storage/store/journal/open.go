@@ -129,7 +129,7 @@ type replayScan struct {
 	after   uint64
 	replay  func(uint64, []byte) error
 	last    uint64 // number of the last record without a gap before it
-	claimed uint64 // highest number that a record claims to be durable
+	claimed uint64 // highest number that a record or a trailer claims to be durable
 	torn    uint64 // number of the latest invalid record at the end of a file
 	limit   uint64 // see begins
 	bytes   int64  // size of the current file up to its last record
@@ -172,6 +172,7 @@ func (j *Journal) read(r *replayScan, file uint64) (n uint64, err error) {
 	}
 	r.bytes = int64(at)
 	r.findLater(b, at, seed)
+	r.findTrailers(b, at, seed)
 	if fresh == 0 {
 		return n, nil
 	}

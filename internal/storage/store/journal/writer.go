@@ -16,6 +16,7 @@ import (
 // whole sectors. They are written on every file system, so the tests of power failures see the same writes.
 type writer struct {
 	vfs.File
+	seed   uint32 // of the checksums
 	end    int64  // of the last record
 	length int64  // of the file, with what follows the last record
 	limit  int64  // up to which the file is extended with zeros
@@ -34,8 +35,8 @@ const (
 )
 
 // newWriter returns a writer that overwrites f from its beginning.
-func newWriter(f vfs.File, length, limit int64) *writer {
-	return &writer{File: f, length: length, limit: limit, canBypass: canBypassCache(f.Fd())}
+func newWriter(f vfs.File, seed uint32, length, limit int64) *writer {
+	return &writer{File: f, seed: seed, length: length, limit: limit, canBypass: canBypassCache(f.Fd())}
 }
 
 // WriteAt implements vfs.File.
@@ -63,17 +64,31 @@ func (w *writer) appendCached(b []byte) error {
 	return nil
 }
 
-// appendSectors appends b, which has at most maxSectorWrite bytes, and zeros up to the end of a sector. It may wait for the disk. A sync
+// appendUnaligned appends the records in b and their trailer through the page cache, without a copy of b.
+func (w *writer) appendUnaligned(b []byte, t trailer, memory *sectors) error {
+	if err := w.appendCached(b); err != nil {
+		return err
+	}
+	out, at := memory.take(sectorBytes), wholeSectors(w.end)
+	clear(out)
+	t.put(out, w.seed)
+	w.length = max(w.length, at+sectorBytes)
+	_, err := w.WriteAt(out, at)
+	return err
+}
+
+// appendSectors appends b, which has at most maxSectorWrite bytes, and its trailer in one write of whole sectors. It may wait for the disk. A sync
 // has to follow if unsynced is set afterwards. q may be nil.
-func (w *writer) appendSectors(b []byte, memory *sectors, q kv.Queue) error {
+func (w *writer) appendSectors(b []byte, t trailer, memory *sectors, q kv.Queue) error {
 	from, end := w.end-int64(len(w.tail)), w.end+int64(len(b))
-	to := (end + sectorBytes - 1) &^ (sectorBytes - 1)
+	to := wholeSectors(end) + sectorBytes
 	if to > w.length && len(b) <= extendBytes/8 {
 		to = max(to, min(end+extendBytes, w.limit)&^(sectorBytes-1))
 	}
 	out := memory.take(int(to - from))
 	n := copy(out, w.tail)
 	clear(out[n+copy(out[n:], b):])
+	t.put(out[wholeSectors(end)-from:], w.seed)
 	if err := w.bypass(w.canBypass); err != nil {
 		return err
 	}

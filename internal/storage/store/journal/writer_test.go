@@ -117,7 +117,12 @@ func TestFilesHaveFormat1(t *testing.T) {
 		}
 		rest = rest[(end+7)&^7:]
 	}
-	if len(bytes.Trim(rest, "\x00")) > 0 {
-		t.Error("more than zeros follow the last record")
+	gap, trailer := rest[:len(rest)%4096], rest[len(rest)%4096:]
+	if last := uint64(len(written)); string(trailer[:8]) != "QRDJTAIL" || le.Uint64(trailer[8:]) != last || le.Uint64(trailer[16:]) != last-1 ||
+		le.Uint32(trailer[24:]) != crc32.Update(seed, table, trailer[:24]) {
+		t.Errorf("the trailer is %x", trailer[:28])
+	}
+	if len(bytes.Trim(gap, "\x00"))+len(bytes.Trim(trailer[28:], "\x00")) > 0 {
+		t.Error("more than zeros and the trailer follow the last record")
 	}
 }
