@@ -16,7 +16,6 @@ import (
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
-	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/spf13/cobra"
 )
 
@@ -69,7 +68,7 @@ func (a *app) backup() *cobra.Command {
 	t := a.targetFlags(cmd)
 	cmd.Flags().IntVar(&keep, "keep", 0, "after a success, delete this cluster's older backups in DEST, until this `number` is left (0: delete none)")
 	cmd.Flags().StringArrayVar(&to, "to", nil, "encrypt for this public `key` of age (age1...); may be repeated")
-	cmd.Flags().StringVar(&o.Match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	match := matchFlag(cmd, "only keys")
 	cmd.Flags().BoolVar(&follow, "follow", false, "go on writing all changes, and taking backups, until Ctrl-C or SIGTERM")
 	cmd.Flags().StringVar(&every, "every", "24h", "with --follow: the `interval` of the backups")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -79,9 +78,7 @@ func (a *app) backup() *cobra.Command {
 			return usageError{err}
 		case keep < 0:
 			return usagef("--keep %d: want 0 or more", keep)
-		case cmd.Flags().Changed("match") && o.Match == "" || len(o.Match) > eval.MaxPattern:
-			return usagef("--match: want a pattern of 1 to %d bytes", eval.MaxPattern)
-		case follow && o.Match != "":
+		case follow && len(*match) > 0:
 			return usagef("--follow: want no --match; `quord restore` can choose keys later")
 		case !follow && cmd.Flags().Changed("every"):
 			return usagef("--every: want --follow too")
@@ -89,6 +86,9 @@ func (a *app) backup() *cobra.Command {
 		interval, err := duration.Parse(every)
 		if err != nil || interval < time.Second {
 			return usagef("--every %q: want a second or more, such as 6h or 7d", every)
+		}
+		if o.Match, err = parseMatch(*match); err != nil {
+			return err
 		}
 		if o.To, err = backup.ParseRecipients(to); err != nil {
 			return usagef("--to: %w", err)
@@ -110,6 +110,7 @@ func (a *app) backup() *cobra.Command {
 		if b == nil {
 			return err
 		}
+		o.Match.Warn(status)
 		deleted := 0
 		if keep > 0 {
 			var unpruned error
@@ -147,16 +148,21 @@ type source struct {
 
 // backupSource adds --identity to a verb, and returns the function that opens a place.
 func (a *app) backupSource(cmd *cobra.Command) func(place string) (*source, error) {
-	identity := cmd.Flags().String("identity", "", "decrypt with the private key in this `file` of age-keygen")
+	identities := cmd.Flags().StringArray("identity", nil, "decrypt with the private key in this `file` of age-keygen; may be repeated")
 	return func(place string) (s *source, err error) {
 		s = new(source)
 		if s.bucket, err = bucket.Open(place, a.variable); err != nil {
 			return nil, usageError{err}
 		}
-		if *identity != "" {
-			if s.keys, err = backup.ReadIdentities(*identity); err != nil {
+		for _, file := range *identities {
+			if file == "" {
+				continue
+			}
+			keys, err := backup.ReadIdentities(file)
+			if err != nil {
 				return nil, usagef("--identity: %w", err)
 			}
+			s.keys = append(s.keys, keys...)
 		}
 		s.dest = s.bucket
 		if parent, name := path.Split(strings.TrimRight(filepath.ToSlash(place), "/")); archive.IsFolder(name) && parent != "s3://" {

@@ -20,7 +20,8 @@ import (
 
 func (a *app) bench() *cobra.Command {
 	var c bench.Config
-	var addrs, mix, command, size, dist string
+	var addrs []string
+	var mix, command, size, dist string
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Generate load on nodes, or on any Redis server, and measure it",
@@ -34,7 +35,7 @@ func (a *app) bench() *cobra.Command {
 	t.databaseFlag(cmd, 0, "the keys' database, a `number`")
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&addrs, "addrs", "", "several servers, `host:port,...` (default the one of --addr)")
+	f.StringSliceVar(&addrs, "addrs", nil, "several servers, `host:port,...` (default the one of --addr)")
 	f.IntVar(&c.Clients, "clients", 50, "connections")
 	f.IntVar(&c.Pipeline, "pipeline", 1, "operations that a connection sends in one batch")
 	f.BoolVar(&c.Transactions, "transactions", false, "send each batch as a transaction, between MULTI and EXEC")
@@ -56,7 +57,7 @@ func (a *app) bench() *cobra.Command {
 		if err := checkLevel(c.Level); err != nil {
 			return err
 		}
-		if c.Addrs, err = benchAddrs(t, addrs); err != nil {
+		if c.Addrs, err = benchAddrs(t, strings.Join(addrs, ",")); err != nil {
 			return err
 		}
 		c.User, c.Password, c.Database = t.url.User, t.password, t.database

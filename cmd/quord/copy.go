@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/pattern"
 )
 
 func (a *app) export() *cobra.Command {
@@ -31,7 +32,7 @@ func (a *app) export() *cobra.Command {
 	}
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, migrate.AllDatabases, "only the keys of this database, a `number` (-1: all)")
-	cmd.Flags().StringVar(&from.Match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	match := matchFlag(cmd, "only keys")
 	cmd.Flags().StringVar(&format, "format", "jsonl", "the file's `format`: jsonl, or rdb, which Redis 7 and Valkey load as their dump.rdb")
 	cmd.Flags().StringVar(&fieldTTL, "field-ttl", "", "with --format rdb, write the expiries of hash fields for this `server`: "+
 		"redis (7.4 and later) or valkey (9 and later); drop leaves them out without an error")
@@ -53,7 +54,7 @@ func (a *app) export() *cobra.Command {
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
 		from.Deployment, from.Database = deployment.New(t.login(2)), t.database
-		from.Waits = status
+		from.Waits, from.Match = status, pattern.NewSet(*match...)
 		defer from.Close()
 		write := func(out io.Writer) error { return export(cmd.Context(), &from, out, p) }
 		if args[0] == "-" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -159,7 +160,6 @@ func newPair(key string) (p pair) { p.setKey(key); return p }
 var errEnough = errors.New("enough keys")
 
 func (a *app) scan() *cobra.Command {
-	var match string
 	var count int
 	cmd := &cobra.Command{
 		Use:   "scan",
@@ -172,7 +172,7 @@ func (a *app) scan() *cobra.Command {
 	}
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, 0, "the keys' database, a `number`")
-	cmd.Flags().StringVar(&match, "match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	patterns := matchFlag(cmd, "only keys")
 	cmd.Flags().IntVar(&count, "count", 0, "print at most this `number` of keys (0: all)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if count < 0 {
@@ -180,7 +180,7 @@ func (a *app) scan() *cobra.Command {
 		}
 		data := t.data()
 		defer data.Close()
-		printed := 0
+		match, printed := pattern.NewSet(*patterns...), 0
 		err := data.Scan(cmd.Context(), t.database, match, func(keys []string) error {
 			for _, key := range keys {
 				if err := a.printKey(key, t.asJSON); err != nil {
@@ -194,6 +194,9 @@ func (a *app) scan() *cobra.Command {
 		})
 		if errors.Is(err, errEnough) {
 			return nil
+		}
+		if err == nil {
+			match.Warn(a.err)
 		}
 		return err
 	}

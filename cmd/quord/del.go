@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/pattern"
 )
 
 // delBatch is the maximum number of keys in one DEL.
@@ -15,7 +16,6 @@ const delBatch = 1000
 
 func (a *app) del() *cobra.Command {
 	var dryRun bool
-	var match string
 	cmd := &cobra.Command{
 		Use:   "del KEY...",
 		Short: "Delete keys, or all that match a pattern",
@@ -26,13 +26,13 @@ func (a *app) del() *cobra.Command {
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, 0, "the keys' database, a `number`")
 	replicas := replicasFlag(cmd)
-	cmd.Flags().StringVar(&match, "match", "", "delete the keys that match this `pattern` (* ? [a-z] as in Redis)")
+	patterns := matchFlag(cmd, "delete the keys")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show how many keys would be deleted")
 	cmd.Args = func(cmd *cobra.Command, given []string) error {
 		switch {
 		case !cmd.Flags().Changed("match"):
 			return args(cobra.MinimumNArgs(1))(cmd, given)
-		case match == "":
+		case slices.Contains(*patterns, ""):
 			return usagef("--match is empty: want a pattern; '*' matches all keys")
 		case len(given) > 0:
 			return usagef("want either keys or --match, with its pattern in quotes")
@@ -48,7 +48,8 @@ func (a *app) del() *cobra.Command {
 			said = "would delete"
 			args = distinct(args) // EXISTS counts a repeated key several times
 		}
-		if match == "" {
+		match := pattern.NewSet(*patterns...)
+		if match == nil {
 			err = d.remove(ctx, args)
 		} else {
 			status := newProgress(a.err)
@@ -63,7 +64,9 @@ func (a *app) del() *cobra.Command {
 			return fmt.Errorf("%s %s, then: %w", said, plural(d.total, "key"), err)
 		case err != nil:
 			return err
-		case t.asJSON:
+		}
+		match.Warn(a.err)
+		if t.asJSON {
 			return printJSON(a.out, struct {
 				Deleted int64 `json:"deleted"`
 				DryRun  bool  `json:"dry_run"`

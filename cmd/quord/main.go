@@ -40,6 +40,8 @@ type app struct {
 	out, err io.Writer
 	environ  []string
 	open     openFunc
+
+	overridden []string // see checkRepeated
 }
 
 // usageError is an error in the command line, found before any action.
@@ -66,6 +68,7 @@ func (a *app) run(args []string) int {
 		return a.report(cmd, err)
 	}
 	root.SetArgs(args)
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.checkRepeated(cmd, args) }
 	cmd, err := root.ExecuteContextC(ctx)
 	return a.report(cmd, err)
 }

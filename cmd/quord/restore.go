@@ -15,7 +15,6 @@ import (
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
-	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -24,19 +23,17 @@ const aboutTime = "TIME is 14:02, \"yesterday 14:02:59\", \"2027-01-05 14:02 UTC
 
 // selectionFlags adds --match and --db to a verb, and returns the function that checks them.
 func selectionFlags(cmd *cobra.Command) func() (backup.Selection, error) {
-	match := cmd.Flags().String("match", "", "only keys that match this `pattern` (* ? [a-z] as in Redis)")
+	match := matchFlag(cmd, "only keys")
 	database := cmd.Flags().Int("db", -1, "only the keys of this database, a `number` (-1: all)")
 	return func() (s backup.Selection, err error) {
 		switch {
-		case cmd.Flags().Changed("match") && *match == "" || len(*match) > eval.MaxPattern:
-			return s, usagef("--match: want a pattern of 1 to %d bytes", eval.MaxPattern)
 		case *database < -1 || *database >= record.Databases:
 			return s, usagef("--db %d: want the number of a database, from 0 to %d", *database, record.Databases-1)
 		case *database >= 0:
 			s.Database = new(uint8(*database))
 		}
-		s.Match = []byte(*match)
-		return s, nil
+		s.Match, err = parseMatch(*match)
+		return s, err
 	}
 }
 
@@ -217,6 +214,7 @@ func (r *restoring) store(ctx context.Context, b *backup.Backup, result restored
 	if r.status.show(""); done == nil {
 		return err
 	}
+	r.Only.Match.Warn(r.Log)
 	if done.HasUsers() && !r.Users && r.Only.All() {
 		fmt.Fprintln(r.err, "quord: the backup has users, which only --users restores")
 	}

@@ -82,6 +82,9 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 	log := newLogger(a.err, cfg)
 	abortOnCrash(log)
 	surviveHangups(ctx, log)
+	if len(a.overridden) > 0 {
+		log.Warn("flags are given with different values, and only the last one of each counts", "flags", a.overridden)
+	}
 	if open := cfg.Exposed(); len(open) > 0 {
 		log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
 			"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)

@@ -83,7 +83,7 @@ func TestAScanFindsASlotThatMoves(t *testing.T) {
 	defer d.Close()
 	var got []string
 	moved := false
-	err := d.Scan(t.Context(), 0, "", func(names []string) error {
+	err := d.Scan(t.Context(), 0, nil, func(names []string) error {
 		if got = append(got, names...); len(got) > 0 && !moved {
 			moved = true
 			c.move(t, c.owner(got[0]), keys[(slices.Index(keys, got[0])+1)%3])

@@ -52,3 +52,21 @@ func TestARestoreOfSomeKeys(t *testing.T) {
 	values("old old old")
 	expect(ctx, t, n, 0, "brings back no settings of", "restore", "testdata/backup-format-1", "--replace", "--dry-run")
 }
+
+// All patterns of --match count, and one that matches no key is named.
+func TestSeveralPatterns(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0]
+	ctx, some, all, db := within(t, 5*time.Minute, "the copies"), t.TempDir(), t.TempDir(), client(t, n)
+	must(t, db.MSet(ctx, "user:1", "a", "order:1", "b", "orders", "c", "lock", "d").Err())
+	expect(ctx, t, n, 0, "4 keys", "backup", all)
+	for want, verb := range map[string][]string{
+		`2 keys that match "crat:*" or "order:*" or "user:*"`: {"backup", some},
+		"restored 2 keys": {"restore", all, "--replace"},
+		"exported 2 keys": {"export", some + "/keys.jsonl"},
+	} {
+		args := append(verb, "--match", "user:*", "--match", "order:*", "--match", "crat:*")
+		expect(ctx, t, n, 0, want, args...)
+		expect(ctx, t, n, 0, `no key matches --match "crat:*"`, args...)
+	}
+}

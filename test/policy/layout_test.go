@@ -200,15 +200,16 @@ var layout = map[string]struct {
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts record slot"},
+	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts pattern record slot"},
 	"internal/cli/archive":    {shell, "admin backup bucket client codec command history keycopy moment parts record scratch slot"},
 	"internal/cli/moment":     {shell, "duration"},
+	"internal/cli/pattern":    {shell, "eval"},
 	"internal/cli/writerkey":  {shell, ""},
 	"internal/cli/client":     {shell, "resp"},
-	"internal/cli/deployment": {shell, "admin client keycopy slot"},
+	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
 	"internal/cli/scratch":    {shell, "eval format kv parts record request resp slot statemachine store"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch types/stream"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy rdb redisfile"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb redisfile"},
 }
 
 // commands may import any package of the module except those for tests.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -102,13 +103,13 @@ func TestKeysAndDatabases(t *testing.T) {
 	c.expect(at(swapped), "0:other=o 3:idle=i 3:user:7=d2 ada")
 	c.expect(at(flushed), library+" 3:idle=i 3:user:7=d2 ada")
 	c.expect(Moment{}, library+" 0:late=l bob")
-	for want, only := range map[string]backup.Selection{"0:user:7=d2 ada": {Match: []byte("user:*")}, "3:other=o ada": {Database: new(uint8(3))}} {
+	for want, only := range map[string]backup.Selection{"0:user:7=d2 ada": {Match: pattern.NewSet("user:*")}, "3:other=o ada": {Database: new(uint8(3))}} {
 		if got, err := restore(t.Context(), c.archive(), at(renamed), only); err != nil || got != want {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
 	for want, q := range map[string]Query{
-		"RENAME SWAPDB FLUSHDB FLUSHALL": {Only: backup.Selection{Match: []byte("user:7")}},
+		"RENAME SWAPDB FLUSHDB FLUSHALL": {Only: backup.Selection{Match: pattern.NewSet("user:7")}},
 		"SET SWAPDB FLUSHALL":            {Only: backup.Selection{Database: new(uint8(3))}},
 		"FLUSHALL SET ...":               {Limit: 2},
 		"SWAPDB FLUSHDB ...":             {Limit: 2, Since: time.UnixMilli(swapped.Time)},

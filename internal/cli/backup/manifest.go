@@ -28,7 +28,7 @@ type Manifest struct {
 	Version string    `json:"version"`
 	Cluster string    `json:"cluster"`
 	Time    time.Time `json:"time"`
-	// Match is the pattern of the keys, with Go's escapes and quotes; empty if it has all.
+	// Match has the patterns of the keys, with Go's escapes and quotes, and " or " between them; empty if it has all.
 	Match     string `json:"match,omitempty"`
 	Encrypted bool   `json:"encrypted"`
 	// Keys and Items count the content of the chunks.

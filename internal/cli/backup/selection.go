@@ -4,24 +4,24 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
 // Selection chooses keys. The zero value stands for everything; any other one for keys alone, without scripts, libraries, keyspaces and
 // ledgers.
 type Selection struct {
-	// Match is a pattern as for KEYS, or empty.
-	Match []byte
+	// Match has the patterns of the names, or is nil.
+	Match *pattern.Set
 	// Database is the only one, or nil.
 	Database *uint8
 }
 
 // All reports whether the selection leaves nothing out.
-func (s Selection) All() bool { return len(s.Match) == 0 && s.Database == nil }
+func (s Selection) All() bool { return s.Match == nil && s.Database == nil }
 
 // Matches reports whether a name is chosen in some database.
-func (s Selection) Matches(name []byte) bool { return len(s.Match) == 0 || eval.Match(s.Match, name) }
+func (s Selection) Matches(name []byte) bool { return s.Match.Matches(name) }
 
 // HasDatabase reports whether some keys of a database are chosen.
 func (s Selection) HasDatabase(database uint8) bool {
@@ -29,7 +29,7 @@ func (s Selection) HasDatabase(database uint8) bool {
 }
 
 // Has reports whether a key is chosen.
-func (s Selection) Has(k parts.Key) bool { return s.HasDatabase(k.Database) && s.Matches(k.Name) }
+func (s Selection) Has(k parts.Key) bool { return s.HasDatabase(k.Database) && s.Match.Choose(k.Name) }
 
 // hasKind reports whether items of a kind can be chosen. Users have a flag of their own.
 func (s Selection) hasKind(kind parts.Kind) bool {
@@ -47,7 +47,8 @@ func (s Selection) job(b *Backup) string {
 	if s.Database != nil {
 		database = int(*s.Database)
 	}
-	return fmt.Sprintf("%s%s%.16s)", b.Name, someKeys, checksum(fmt.Appendf(nil, "%d %s", database, s.Match)))
+	patterns := strings.Join(s.Match.Patterns(), "\x00") // no argument of a program has this byte
+	return fmt.Sprintf("%s%s%.16s)", b.Name, someKeys, checksum(fmt.Appendf(nil, "%d %s", database, patterns)))
 }
 
 // isWhole reports whether a job restores everything.

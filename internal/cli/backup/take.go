@@ -7,20 +7,20 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
 // TakeOptions describe a backup that is to be made.
 type TakeOptions struct {
-	// Match is a pattern as for KEYS; empty means all keys.
-	Match string
+	// Match chooses the keys; nil means all.
+	Match *pattern.Set
 	// To encrypts the backup unless it is empty.
 	To Recipients
 	// Queue makes the backup wait while another one is running. Otherwise it fails.
@@ -75,7 +75,7 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 		}
 		fmt.Fprintf(o.Log, "quord: the backup begins again: %v\n", err)
 	}
-	if o.Match != "" || errors.Is(err, ErrDone) || errors.Is(err, ErrNoCursor) {
+	if o.Match != nil || errors.Is(err, ErrDone) || errors.Is(err, ErrNoCursor) {
 		return b, err
 	}
 	ctx, cancel := afterwards(ctx)
@@ -157,8 +157,8 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		Cursor: cut.Cursor,
 	}}
 	total, _ := b.data()
-	if t.Match != "" {
-		b.Match, total = strconv.Quote(t.Match), 0
+	if t.Match != nil {
+		b.Match, total = t.Match.String(), 0
 	}
 	t.files, t.meter = &writer{backup: b, to: t.To}, t.Progress.meter("copying", 0, total)
 	var err error
@@ -289,7 +289,7 @@ func (t *taking) readPage(ctx context.Context, tablet *admin.CutTablet, at parts
 		problems = ""
 		for range tablet.Nodes {
 			node := tablet.Nodes[0]
-			reply, err := t.cluster.do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match)
+			reply, err := t.cluster.do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match.Cover())
 			var refusal client.ReplyError
 			switch {
 			case err == nil:
@@ -325,6 +325,15 @@ func (t *taking) addItems(ctx context.Context, items []byte) error {
 			return err
 		}
 		items = rest
+		if item.Kind == parts.KeyItem && t.Match != nil {
+			k, err := item.Key()
+			if err != nil {
+				return err
+			}
+			if !t.Match.Choose(k.Name) {
+				continue
+			}
+		}
 		if item.Kind == parts.ScriptItem {
 			sum := sha256.Sum256(item.Body)
 			if t.scripts[sum] {

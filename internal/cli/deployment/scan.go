@@ -7,14 +7,22 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/pattern"
 )
 
 // maxRounds bounds how often the slots that move during a scan are scanned again.
 const maxRounds = 20
 
-// Scan calls yield for the names of the keys that match a pattern, some at a time. The pattern "" matches all keys. If
+// Scan calls yield for the names of the keys that some patterns choose, some at a time. If
 // Scan returns nil, it has listed each key that has existed all the time, at least once.
-func (d *Deployment) Scan(ctx context.Context, database int, match string, yield func(names []string) error) error {
+func (d *Deployment) Scan(ctx context.Context, database int, match *pattern.Set, yield func(names []string) error) error {
+	return d.scan(ctx, database, match.Cover(), func(names []string) error {
+		return yield(slices.DeleteFunc(names, func(name string) bool { return !match.Choose([]byte(name)) }))
+	})
+}
+
+// scan is like Scan for one pattern. The pattern "" matches all keys.
+func (d *Deployment) scan(ctx context.Context, database int, match string, yield func(names []string) error) error {
 	before, err := d.current(ctx)
 	switch {
 	case err != nil:

@@ -119,6 +119,7 @@ func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) er
 	if err != nil {
 		return err
 	}
+	s.Match.Warn(p.log)
 	libraries, _, err := s.libraries(ctx, p)
 	for _, l := range libraries {
 		if err := v.Library(l); err != nil {

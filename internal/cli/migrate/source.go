@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/pattern"
 )
 
 // AllDatabases stands for the number of a database if none is chosen.
@@ -23,8 +24,8 @@ const maxDatabases = 64
 // Source is a deployment from which keys are copied, and the choice of them.
 type Source struct {
 	*deployment.Deployment
-	Database    int    // or AllDatabases
-	Match       string // a pattern as in SCAN; "" means all keys
+	Database    int          // or AllDatabases
+	Match       *pattern.Set // nil means all keys
 	NoFunctions bool
 }
 
@@ -114,7 +115,7 @@ func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key)
 	if err != nil {
 		return err
 	}
-	if s.Match == "" {
+	if s.Match == nil {
 		p.total = keys
 	}
 	for _, db := range databases {
@@ -139,7 +140,7 @@ func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key)
 // libraries returns the libraries of all masters, ordered by name. complete is false if they are not wanted, or if some
 // cannot be copied; p then has the reasons.
 func (s *Source) libraries(ctx context.Context, p *Progress) (all []keycopy.Library, complete bool, err error) {
-	if s.NoFunctions || s.Match != "" {
+	if s.NoFunctions || s.Match != nil {
 		return nil, false, nil
 	}
 	masters, err := s.Masters(ctx)

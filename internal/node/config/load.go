@@ -26,11 +26,33 @@ const (
 type rawValue struct {
 	value string
 	kind  string
+	given bool // value is not the default
 }
 
-func (t *rawValue) String() string     { return t.value }
-func (t *rawValue) Set(v string) error { t.value = v; return nil }
-func (t *rawValue) Type() string       { return t.kind }
+func (t *rawValue) String() string { return t.value }
+func (t *rawValue) Type() string   { return t.kind }
+
+// Set replaces the value, or adds to a list. An empty value empties the list.
+func (t *rawValue) Set(v string) error {
+	if t.isList() && t.given && t.value != "" && v != "" {
+		earlier := strings.Split(t.value, ",")
+		added := slices.DeleteFunc(strings.Split(v, ","), func(one string) bool { return slices.Contains(earlier, one) })
+		v = joinList(append(earlier, added...))
+	}
+	t.value, t.given = v, true
+	return nil
+}
+
+func (t *rawValue) isList() bool { return strings.HasSuffix(t.kind, ",...") }
+
+// IsList reports whether all values of a repeated flag count.
+func IsList(f *pflag.Flag) bool {
+	if raw, ok := f.Value.(*rawValue); ok {
+		return raw.isList()
+	}
+	_, ok := f.Value.(pflag.SliceValue)
+	return ok
+}
 
 // Flags adds the flags of serve to fs.
 func Flags(fs *pflag.FlagSet) {

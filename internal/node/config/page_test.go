@@ -25,6 +25,7 @@ A setting has three forms, and the first one that is given counts:
 | environment | 'QUORD_REQUEST_TIMEOUT=2s' |
 | YAML file, named by '--config' or 'QUORD_CONFIG' | 'request-timeout: 2s' |
 
+A repeated flag adds to a list, such as that of the peers. Of any other flag the last value counts, and the node warns.
 An unknown name or an invalid value is an error, and the node does not start. Settings "for a new cluster" count only when
 the cluster is created. A size is a number of bytes, or has a unit: '1G' and '1GB' are 10⁹ bytes, '1Gi' and '1GiB' 2³⁰.
 Only '--maxmemory' counts as Redis does, where '1gb' is 2³⁰. A duration has a unit from 'ms' to 'd'. A host without a port gets the default one; in '--join', that of '--peer-addr'. In

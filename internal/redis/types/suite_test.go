@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -140,7 +141,7 @@ func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 	k.check("a split", sameTablet)
 
 	quiet := backup.Progress{Log: io.Discard, Show: func(string) {}}
-	taken, err := backup.Take(ctx, login, bucket.Dir(t.TempDir()), backup.TakeOptions{Match: first + "*", Progress: quiet})
+	taken, err := backup.Take(ctx, login, bucket.Dir(t.TempDir()), backup.TakeOptions{Match: pattern.NewSet(first + "*"), Progress: quiet})
 	must(t, err)
 	k.do("FLUSHALL")
 	_, err = taken.Restore(ctx, login, backup.RestoreOptions{Progress: quiet})
