@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -187,10 +188,11 @@ func (a *app) keyspaceSet() *cobra.Command {
 			policies = append(policies, "WRITABLE", *writable)
 		}
 		if f.Changed("maxmemory") {
-			if _, ok := eviction.ParseLimit(*maxMemory); !ok {
+			limit, ok := config.ParseMaxMemory(*maxMemory)
+			if !ok {
 				return nil, usagef("--maxmemory %q: want a size such as 2GiB, or 0, which ends the limit", *maxMemory)
 			}
-			policies = append(policies, "MAXMEMORY", *maxMemory)
+			policies = append(policies, "MAXMEMORY", limit)
 		}
 		if f.Changed("maxmemory-policy") {
 			if _, _, ok := eviction.ParsePolicy(*evicts); !ok && *evicts != "default" {
