@@ -90,7 +90,7 @@ func (a *app) timeFlag(cmd *cobra.Command, name, value string) (time.Time, error
 	if !cmd.Flags().Changed(name) {
 		return time.Time{}, nil
 	}
-	t, err := moment.Parse(value, time.Now())
+	t, err := a.parseTime(value, time.Now())
 	if err != nil {
 		return t, usagef("--%s %.100q: %w", name, value, err)
 	}

@@ -38,14 +38,14 @@ func selectionFlags(cmd *cobra.Command) func() (backup.Selection, error) {
 }
 
 // parseMoment parses the value of --at.
-func parseMoment(text string, now time.Time) (m archive.Moment, err error) {
+func (a *app) parseMoment(text string, now time.Time) (m archive.Moment, err error) {
 	if strings.EqualFold(strings.TrimSpace(text), "latest") {
 		return m, nil
 	}
 	if p, err := history.ParsePosition(strings.TrimSpace(text)); err == nil {
 		return archive.Moment{Before: &p}, nil
 	}
-	if m.Time, err = moment.Parse(text, now); err != nil {
+	if m.Time, err = a.parseTime(text, now); err != nil {
 		return m, usagef("--at %.100q: %w; or a position of `quord changes`, or latest", text, err)
 	}
 	if m.Time.After(now.Add(24*time.Hour)) || m.Time.Unix() <= 0 { // the cluster's clocks may be ahead of this one
@@ -115,7 +115,7 @@ func (a *app) restore() *cobra.Command {
 		}
 		var m archive.Moment
 		if timed {
-			if m, err = parseMoment(at, time.Now()); err != nil {
+			if m, err = a.parseMoment(at, time.Now()); err != nil {
 				return err
 			}
 		}

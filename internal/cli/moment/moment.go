@@ -3,13 +3,15 @@
 //	14:02   14:02:59.5   2:02 pm         the latest such time that is not in the future
 //	yesterday 14:02   today 14:02
 //	2027-01-05 14:02   2027-01-05T14:02:59Z   2027/01/05 14:02   5 Jan 2027 14:02   Jan 5, 2027 14:02
-//	10 minutes ago   1h30m ago   an hour ago   now
-//	1799157779   1799157779000           seconds or milliseconds since 1970
+//	Tue Jan  5 14:02:59 CET 2027   Jan 05 14:02:59      as date, journalctl and other programs print it (forms.go)
+//	10 minutes ago   1h30m ago   an hour ago   -10m   now
+//	1799157779   1799157779000           seconds since 1970, or their thousandths, millionths or billionths
 //
 // A time of day may have a zone after it: Z, UTC, +01:00, +0100, UTC+1, Europe/Berlin, or an abbreviation of the local zone.
 //
 // A wrong guess would restore wrong data. So the package refuses what has two meanings: 01/05/2027, a date without a time, other
-// abbreviations of zones, and a time that a change of the clocks repeats or skips. Libraries for natural dates guess in these cases.
+// abbreviations of zones, that of the other season, "yesterday" in a zone that has another date than the local one, and a time that a
+// change of the clocks repeats or skips. Libraries for natural dates guess in these cases.
 //
 // Any goroutine may call it.
 package moment
@@ -31,14 +33,12 @@ const maxText = 100
 var errForm = errors.New(`want a time such as 14:02, "yesterday 14:02:59", "2027-01-05 14:02 UTC" or "10 minutes ago"`)
 
 var (
-	unixTime = regexp.MustCompile(`^@?(\d{10}(?:\.\d{1,9})?|\d{13})$`)
+	unixTime = regexp.MustCompile(`^@?(\d{10}(?:\.\d{1,9})?|\d{13}|\d{16}|\d{19})$`)
 	// dayAndTime has the day, hour, minute, second, fraction, half of the day, and zone.
 	dayAndTime = regexp.MustCompile(`(?i)^(?:(.*?)(?:,? at |,? |T|_))??(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(?:([ap])\.?m\b\.?)? ?([a-z+-].*)?$`)
-	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?(?: (?-i:[A-Z]{3,5}))?$`)
+	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?(00|30|45))?(?: (?-i:[A-Z]{3,5}))?$`)
 	word       = regexp.MustCompile(`[a-z]+`)
 )
-
-var dayLayouts = []string{"2006-1-2", "2006/1/2", "2 Jan 2006", "2 January 2006", "Jan 2 2006", "January 2 2006"}
 
 // units translates words for package duration.
 var units = map[string]string{
@@ -48,7 +48,7 @@ var units = map[string]string{
 
 // Parse returns the moment that a text means at the time now. The zone of now is the local one.
 func Parse(text string, now time.Time) (time.Time, error) {
-	text = strings.Trim(strings.Join(strings.Fields(text), " "), `"'`)
+	text = normalized(text)
 	lower := strings.ToLower(text)
 	if len(text) > maxText {
 		return time.Time{}, errForm
@@ -107,13 +107,16 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 	if half == "p" {
 		hour += 12
 	}
-	zone, err := parseZone(m[7], now)
+	zone, abbreviation, err := parseZone(m[7], now)
 	if err != nil {
 		return time.Time{}, err
 	}
+	name := strings.ToLower(m[1])
+	if _, relative := daysAgo[name]; relative && !dayOf(now).Equal(dayOf(now.In(zone))) {
+		return time.Time{}, fmt.Errorf("today is %s here, and %s in that zone: want a date", now.Format(time.DateOnly), now.In(zone).Format(time.DateOnly))
+	}
 	now = now.In(zone)
 	clock := time.Duration(hour*3600+minute*60+second)*time.Second + time.Duration(nanoseconds(m[5]))
-	name := strings.ToLower(m[1])
 	if name == "" {
 		name = "today"
 		if wall := dayOf(now).Add(clock); isFuture(wall, now) {
@@ -124,51 +127,54 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
+	if abbreviation != "" {
+		return inSeason(day.Add(clock), zone, abbreviation)
+	}
 	return inZone(day.Add(clock), zone)
 }
 
-// dayOf returns the date of a time as midnight in UTC.
-func dayOf(t time.Time) time.Time {
-	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
-}
-
-// parseDay returns a date as midnight in UTC.
-func parseDay(text string, now time.Time) (time.Time, error) {
-	switch text {
-	case "today":
-		return dayOf(now), nil
-	case "yesterday":
-		return dayOf(now).AddDate(0, 0, -1), nil
-	}
-	for _, layout := range dayLayouts {
-		if day, err := time.Parse(layout, strings.ReplaceAll(text, ",", "")); err == nil {
-			return day, nil
-		}
-	}
-	return time.Time{}, errors.New(`want a date such as 2027-01-05, "5 Jan 2027" or yesterday`)
-}
-
-func parseZone(name string, now time.Time) (*time.Location, error) {
+// parseZone returns the zone with a name. If the name is an abbreviation of the local zone, it also returns that.
+func parseZone(name string, now time.Time) (_ *time.Location, abbreviation string, _ error) {
 	switch strings.ToLower(name) {
 	case "":
-		return now.Location(), nil
+		return now.Location(), "", nil
 	case "z", "utc", "gmt":
-		return time.UTC, nil
+		if local, ahead := now.Zone(); ahead != 0 && strings.EqualFold(name, local) { // as with TZ=UTC-8
+			return nil, "", fmt.Errorf("the variable TZ calls the local zone %s too: want %s for that one, or +00:00", local, now.Format("-07:00"))
+		}
+		return time.UTC, "", nil
 	}
-	if m := offset.FindStringSubmatch(name); m != nil && number(m[2]) <= 14 {
-		return time.FixedZone("", int(number(m[1]+"1")*(number(m[2])*3600+number(m[3])*60))), nil
+	if m := offset.FindStringSubmatch(name); m != nil {
+		if ahead := number(m[1]+"1") * (number(m[2])*3600 + number(m[3])*60); ahead >= -12*3600 && ahead <= 14*3600 {
+			return time.FixedZone("", int(ahead)), "", nil
+		}
 	}
 	for _, months := range []int{0, -4, -8} { // summer and winter
-		if local, ahead := now.AddDate(0, months, 0).Zone(); strings.EqualFold(name, local) {
-			return time.FixedZone(local, ahead), nil
+		if local, _ := now.AddDate(0, months, 0).Zone(); strings.EqualFold(name, local) {
+			return now.Location(), local, nil
 		}
 	}
 	if strings.Contains(name, "/") {
 		if zone, err := time.LoadLocation(name); err == nil {
-			return zone, nil
+			return zone, "", nil
 		}
 	}
-	return nil, fmt.Errorf("the zone %q is unknown, or has several meanings: want UTC, an offset such as +01:00, or a name such as Europe/Berlin", name)
+	return nil, "", fmt.Errorf("the zone %q is unknown, or has several meanings: want UTC, an offset such as +01:00, or a name such as Europe/Berlin", name)
+}
+
+// inSeason is like inZone for a time with an abbreviation of the zone. That of the other season has two meanings: many people write
+// PST or CET all year.
+func inSeason(wall time.Time, zone *time.Location, abbreviation string) (time.Time, error) {
+	for _, t := range moments(wall, zone) {
+		if name, _ := t.Zone(); name == abbreviation {
+			return t, nil
+		}
+	}
+	t, err := inZone(wall, zone)
+	if err == nil {
+		err = fmt.Errorf("the local clocks showed %s then, not %s: want %[1]s, or an offset", t.Format("MST"), abbreviation)
+	}
+	return time.Time{}, err
 }
 
 // inZone returns the only moment at which the clocks of a zone show what wall shows in UTC.

@@ -21,6 +21,11 @@ var meanings = map[string][]string{
 		"13:02 GMT", "14:02+01:00", "14:02 +0100", "14:02 UTC+1", "18:32 +05:30", "8:02 -5", "8:02 am America/New_York", "2027-01-05 14:02",
 		"2027-01-05T14:02", "2027-01-05t13:02:00z", "2027/1/5 14:02", "5 Jan 2027 14:02", "January 5, 2027, 2:02 PM", "2027-01-05 14:02:00 +0100 CET",
 		"1799154120", "@1799154120", "1799154120000", "88 minutes ago", "1h28m ago", "1 hour and 28 mins ago", "an hour 28 min AGO", "5280 seconds ago",
+		"Tue Jan  5 14:02:00 CET 2027", "Tue Jan  5 01:02:00 PM UTC 2027", "Tue  5 Jan 13:02:00 GMT 2027", "Tue 05 Jan 2027 02:02:00 PM CET",
+		"Tue Jan  5 10:02:00 -03 2027", "Tue, 05 Jan 2027 13:02:00 +0000", "Tue Jan 5 15:02:00 2027 +0200", "Tue Jan  5 14:02:00 2027",
+		"Jan 05 14:02:00", "Jan  5 14:02:00.000000", "Tue 2027-01-05 14:02:00 CET", "[05/Jan/2027:13:02:00 +0000]", "[05-Jan-2027 13:02:00 UTC]",
+		"Tue Jan 05 2027 22:02:00 GMT+0900 (Japan Standard Time)", "2027-01-05T22:02+09:00[Asia/Tokyo]", "2027-01-05 16:02:00 +0300 +03",
+		"20270105T130200.000Z", "Tuesday, January 5, 2027 at 2:02 PM", "1799154120000000", "1799154120000000000", "-88min", "now-1h28m",
 	},
 	"2027-01-05T13:02:59.25Z": {"14:02:59.25", "14:02:59,250", "1799154179.25", "1799154179250", "2027-01-05 13:02:59.250 UTC"},
 	"2027-01-04T14:31:00Z":    {"15:31", "yesterday 15:31", "14:31 UTC", "23h59m ago"},
@@ -29,6 +34,9 @@ var meanings = map[string][]string{
 	"2027-01-05T14:30:00Z":    {"now", "15:30", "0s ago"},
 	"2026-12-29T14:30:00Z":    {"a week ago", "7 days ago"},
 	"2026-10-25T00:30:00Z":    {"2026-10-25 02:30 +02:00", "2026-10-25 02:30 CEST"},
+	"2026-10-25T01:30:00Z":    {"Sun Oct 25 02:30:00 CET 2026"},
+	"2026-12-30T05:22:45Z":    {"Dec 30 06:22:45", "Wed 30 Dec 06:22:45"},
+	"2027-01-05T15:00:00Z":    {"Jan 05 16:00:00"},
 	"2026-10-25T02:00:00Z":    {"2026-10-25 03:00"},
 }
 
@@ -46,13 +54,17 @@ func TestParse(t *testing.T) {
 // A text with two meanings, or none, restores nothing.
 func TestNoGuess(t *testing.T) {
 	for want, texts := range map[string][]string{
-		"want a time such as": {"", "1402", "14", "10 minutes", "in 10 minutes", "noon", "114:02", "14:2", "179915412", "14.02"},
+		"want a time such as": {"", "1402", "14", "10 minutes", "in 10 minutes", "noon", "114:02", "14:2", "179915412", "14.02", "now-1M"},
 		"a time of day too":   {"2027-01-05", "yesterday"},
 		"want a date":         {"01/05/2027 14:02", "05.01.2027 14:02", "2027-02-30 14:02", "monday 14:02"},
 		"no such time":        {"24:00", "14:60", "14:02:60", "14:02 pm", "0:02 am"},
 		"the zone":            {"14:02 IST", "14:02 EST", "14:02 +15", "14:02 Mars/Olympus", "14:02 yesterday", "14:02 +01:00 yesterday", "2:02 UTC+1 pm"},
 		"want seconds":        {"10 ago", "2 months ago", "-5m ago", "1 0 minutes ago", "999999 weeks ago", "half an hour ago", "5 as ago"},
 		"add +02:00 for the":  {"2026-10-25 02:30"},
+		"clocks showed CE":    {"2026-07-01 14:02 CET", "14:02 CEST"},
+		"in that zone":        {"yesterday 14:02 Pacific/Auckland", "today 1:00 +11"},
+		"is a Tuesday":        {"Mon Jan 5 14:02:00 CET 2027"},
+		"is unknown":          {"14:02-14:05", "9:00-9:10", "Tue Jan  5 14:02:00 IST 2027"},
 		"skipped":             {"2026-03-29 02:30"},
 	} {
 		for _, text := range texts {
@@ -88,4 +100,32 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q is %s, which is %v, %v", text, Format(at), again, err)
 		}
 	})
+}
+
+func withTZ(value string) (*time.Location, error) {
+	return Local(func(name string) (string, bool) { return map[string]string{"TZ": value}[name], name == "TZ" })
+}
+
+// A time without a zone is that of the user's clock, however TZ names its zone.
+func TestTheLocalZone(t *testing.T) {
+	for tz, want := range map[string]string{
+		"": "14:02 14:02", "UTC": "14:02 14:02", ":Europe/Berlin": "13:02 12:02", "CET-1CEST,M3.5.0,M10.5.0/3": "13:02 12:02",
+		"JST-9": "05:02 05:02", "<+0530>-5:30": "08:32 08:32", "UTC+3": "17:02 17:02", "AEST-10AEDT,M10.1.0,M4.1.0/3": "03:02 04:02",
+	} {
+		zone, err := withTZ(tz)
+		winter, _ := Parse("2026-01-05 14:02", now(t).In(zone))
+		summer, _ := Parse("2026-07-05 14:02", now(t).In(zone))
+		if got := winter.UTC().Format("15:04 ") + summer.UTC().Format("15:04"); got != want || err != nil {
+			t.Errorf("TZ=%s: 14:02 in January and July is %s UTC, %v; want %s", tz, got, err, want)
+		}
+	}
+	for _, tz := range []string{"Europe/Berln", "Europe/Berlin1", `"Europe/Berlin"`, "CEST", "+02:00", "/no/such/file", "Local"} {
+		if zone, err := withTZ(tz); err == nil {
+			t.Errorf("TZ=%s is %v", tz, zone)
+		}
+	}
+	zone, _ := withTZ("UTC-8")
+	if got, err := Parse("Tue Jan  5 14:02:00 UTC 2027", now(t).In(zone)); err == nil || !strings.Contains(err.Error(), "+08:00") {
+		t.Errorf("the output of date with TZ=UTC-8 is %v, %v", got, err)
+	}
 }
