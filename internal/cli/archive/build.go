@@ -32,7 +32,7 @@ func (p *Plan) Build(ctx context.Context, only backup.Selection, progress backup
 	for database := range b.place {
 		b.place[database] = database
 	}
-	if err := p.each(ctx, b.look); err != nil {
+	if err := p.eachFor(ctx, only, progress.Log, b.look); err != nil {
 		return nil, err
 	}
 	if b.store, err = scratch.OpenForReplay(); err != nil {

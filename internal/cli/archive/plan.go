@@ -276,16 +276,22 @@ func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, er
 
 // each calls visit for each file, with those of its transactions that the backup lacks and that lie before the moment.
 func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
-	good := int64(0)             // the end of the last whole file
-	var end *history.Transaction // the first one after the moment
+	return p.eachFor(ctx, backup.Selection{}, io.Discard, visit)
+}
+
+// eachFor is each for a caller that needs only some keys. It tells log of their changes that the moment lacks.
+func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer, visit func(*loaded) error) error {
+	good := int64(0)      // the end of the last whole file
+	var late *lateChanges // nil up to the moment
+	isChosen := func(c history.Command) bool { return (&Query{Only: only}).has(&c) }
 	for l, err := range p.archive.read(ctx, nil, p.files, allEntries) {
 		if isLost(err) {
-			return unless(end != nil, lostAfter(err, good, p.base.time))
+			return lostAfter(err, good, p.base.time)
 		}
 		if err != nil {
 			return err
 		}
-		all, ended := l.transactions, end != nil
+		all, ended := l.transactions, late != nil
 		l.transactions = all[:0]
 		for _, t := range all {
 			switch {
@@ -293,12 +299,10 @@ func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
 				if t.Time-setBack > p.limit {
 					return ambiguous(p.limit, fmt.Sprintf("the backup has the change %v of %s", t.Position, show(t.Time)))
 				}
-			case end != nil:
-				if p.before == nil && t.Time <= p.limit && t.Time < end.Time-setBack {
-					return ambiguous(p.limit, fmt.Sprintf("the change %v of %s follows one of %s", t.Position, show(t.Time), show(end.Time)))
-				}
+			case late != nil:
+				late.add(&t, slices.ContainsFunc(t.Commands, isChosen))
 			case t.Time > p.limit || p.before != nil && t.Position == *p.before:
-				end = new(t)
+				late = &lateChanges{limit: p.limit, end: t.Position, newest: t.Time}
 			default:
 				l.transactions = append(l.transactions, t)
 			}
@@ -313,7 +317,10 @@ func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
 			good = l.until
 		}
 	}
-	return nil
+	if late == nil || p.before != nil {
+		return nil
+	}
+	return late.judge(log)
 }
 
 // lostAfter explains the error of a file that follows a time, in the replay of a backup.

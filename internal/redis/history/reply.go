@@ -26,7 +26,7 @@ type Command struct {
 type Transaction struct {
 	// Position is the same for every reader. For a batch it lies in one of its tablets.
 	Position Position
-	// Time is that of the tablet in milliseconds since 1970; for a batch, the latest one of its tablets.
+	// Time is that of the tablet in milliseconds since 1970; for a batch, the earliest one of its tablets.
 	Time int64
 	// More is set if the transaction goes on in the next reply, with the same Position and Time. It then ends this one.
 	More     bool

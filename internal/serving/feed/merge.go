@@ -121,7 +121,7 @@ func (r *Read) ready(p *piece) (time int64, round int, ready bool) {
 		if part.Kind != backlog.Part || part.Batch != p.Batch {
 			return 0, 0, false
 		}
-		time, round = max(time, part.Time), max(round, part.round)
+		time, round = min(time, part.Time), max(round, part.round)
 	}
 	return time, round, true
 }

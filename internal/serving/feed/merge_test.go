@@ -120,10 +120,22 @@ func TestABatchWaitsForAllItsTablets(t *testing.T) {
 	}
 	k.add(b, 13, 0, backlog.Changes, "before")
 	k.add(b, 14, 0, backlog.Part, "", a)
-	if reply := k.want("BEFORE; BATCH; AFTER"); reply.Transactions[1].Time != 14 || reply.Until != 1000 {
+	if reply := k.want("BEFORE; BATCH; AFTER"); reply.Transactions[1].Time != 10 || reply.Until != 1000 {
 		t.Errorf("the reply is %+v", reply)
 	}
 	k.want("")
+}
+
+// A tablet without a majority finishes a batch late. The batch and the writes behind it keep their place in time, so a restore finds them.
+func TestABatchThatOneTabletFinishesLate(t *testing.T) {
+	k := newCluster(t)
+	k.add(a, 10, 0, backlog.Part, "", b)
+	k.add(a, 11, 0, backlog.Changes, "after")
+	k.add(c, 500, 0, backlog.Changes, "other")
+	k.add(b, 900, 0, backlog.Carrier, "batch", a)
+	if reply := k.want("BATCH; AFTER; OTHER"); reply.Transactions[0].Time != 10 {
+		t.Errorf("the reply is %+v", reply)
+	}
 }
 
 // The writes of a key keep their order through a split, also with a clock that is behind.

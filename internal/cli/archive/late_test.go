@@ -1,0 +1,62 @@
+package archive
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/redis/history"
+)
+
+// holdBack returns a cluster whose feed has a batch, and behind it two writes that began a delay before it. The feed of format 3 was so
+// after a tablet had lacked a majority.
+func holdBack(t *testing.T, delay time.Duration) (c *fakeCluster, batch, last history.Transaction) {
+	c = inCluster(t, func(c *fakeCluster) {
+		c.follow(FollowOptions{})()
+		c.write(0, "SET early e")
+		c.locked(func() { c.skew = delay + 300*time.Millisecond })
+		batch = c.write(1, "SET a 1", "SET b 1")
+		c.locked(func() { c.skew = 0 })
+		c.write(0, "INCR n")
+		last = c.write(0, append(strings.Split(strings.Repeat("SET c 1,|,", 15), ",")[:30], "INCR n")...)
+		time.Sleep(delay + time.Second)
+		c.follow(FollowOptions{})()
+	})
+	return c, batch, last
+}
+
+// A restore never reports success without writes from seconds before its time. The moments that it names instead can be restored.
+func TestChangesThatWereHeldBack(t *testing.T) {
+	c, batch, last := holdBack(t, 10*time.Second)
+	m := Moment{Time: time.UnixMilli(last.Time).Add(4 * time.Second)}
+	c.refuses(m, "no majority", fmt.Sprintf("--at %v,", batch.Position), fmt.Sprintf("--at %q", show(batch.Time)))
+	c.expect(before(batch), "0:early=e")
+	c.expect(at(batch), "0:a=1 0:b=1 0:c=1 0:early=e 0:n=2")
+	if got, err := restore(t.Context(), c.archive(), m, matching("early")); err != nil || got != "0:early=e" {
+		t.Errorf("a key without such changes: %q, %v", got, err)
+	}
+	must(t, os.Truncate(c.fileOf(batch), 10)) // it may have further ones
+	if _, err := restore(t.Context(), c.archive(), m, matching("early")); !isLost(err) {
+		t.Errorf("with a damaged file behind the batch, the error is %v", err)
+	}
+}
+
+// The times of a busy cluster can be restored, and the user learns what they lack.
+func TestChangesThatWereHeldBackBriefly(t *testing.T) {
+	c, batch, last := holdBack(t, 500*time.Millisecond)
+	p, err := c.archive().Plan(t.Context(), at(last), io.Discard)
+	must(t, err)
+	var log strings.Builder
+	built, err := p.Build(t.Context(), backup.Selection{}, backup.Progress{Log: &log, Show: quiet.Show})
+	must(t, err)
+	must(t, built.Remove())
+	if !strings.Contains(log.String(), fmt.Sprintf("--at %q has them", show(batch.Time))) {
+		t.Errorf("the log has: %s", &log)
+	}
+}
+
+func matching(pattern string) backup.Selection { return backup.Selection{Match: []byte(pattern)} }
