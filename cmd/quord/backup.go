@@ -20,7 +20,8 @@ import (
 )
 
 const aboutS3 = "S3 storage is named as s3://bucket/prefix. It needs the variables AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and\n" +
-	"AWS_SECRET_ACCESS_KEY, and uses AWS_REGION and AWS_SESSION_TOKEN."
+	"AWS_SECRET_ACCESS_KEY, and uses AWS_REGION and AWS_SESSION_TOKEN. Credentials that expire can come from the file\n" +
+	"AWS_SHARED_CREDENTIALS_FILE instead, with AWS_PROFILE."
 
 // backupJSON describes a backup in the output of --json.
 type backupJSON struct {
@@ -112,10 +113,8 @@ func (a *app) backup() *cobra.Command {
 		}
 		o.Match.Warn(status)
 		deleted := 0
-		if keep > 0 {
-			var unpruned error
-			deleted, unpruned = b.Prune(cmd.Context(), keep, status)
-			err = errors.Join(err, unpruned)
+		if keep > 0 && err == nil { // a supervisor repeats a failed command, and each run would delete another backup
+			deleted, err = b.Prune(cmd.Context(), keep, status)
 		}
 		return errors.Join(err, a.taken(t, b, deleted))
 	}

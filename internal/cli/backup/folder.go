@@ -107,12 +107,15 @@ func readManifest(ctx context.Context, from bucket.Bucket, folder string) (m *Ma
 
 // Prune deletes earlier backups beside b, until keep are left with b. It deletes only those of the same cluster and with the same
 // pattern, and the cluster's incomplete ones. It returns how many it has deleted.
+//
+// It begins with the earliest one, and ends at the first failure. So a command that is repeated after a failure fails at the same backup.
 func (b *Backup) Prune(ctx context.Context, keep int, log io.Writer) (deleted int, err error) {
 	names, err := b.bucket.List(ctx, "")
 	if err != nil {
 		return 0, fmt.Errorf("look for earlier backups in %s: %w", b.bucket.Path(""), err)
 	}
 	kept := 1
+	var needless []string
 	for _, name := range backupsAmong(names) {
 		if name >= b.Name || clusterOf(name) != clusterOf(b.Name) {
 			continue
@@ -129,6 +132,9 @@ func (b *Backup) Prune(ctx context.Context, keep int, log io.Writer) (deleted in
 			kept++
 			continue
 		}
+		needless = append(needless, name)
+	}
+	for _, name := range slices.Backward(needless) {
 		if err := remove(ctx, b.bucket, name); err != nil {
 			return deleted, fmt.Errorf("delete %s: %w", b.bucket.Path(name), err)
 		}
@@ -143,6 +149,7 @@ func remove(ctx context.Context, from bucket.Bucket, folder string) error {
 	if err != nil {
 		return err
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == manifestFile })
 	for _, name := range append([]string{manifestFile}, names...) {
 		if !chunkName.MatchString(name) {
 			continue

@@ -12,8 +12,19 @@ import (
 	"sync"
 )
 
-// ErrAbsent is returned by Get if there is no such file.
-var ErrAbsent = errors.New("the file is missing")
+var (
+	// ErrAbsent is returned by Get if there is no such file.
+	ErrAbsent = errors.New("the file is missing")
+	// ErrCold is returned by Get for a file that the provider has moved to storage from which it cannot be read.
+	ErrCold = errors.New("the file is in cold storage, such as Glacier: have the provider restore it")
+	// ErrTooLarge is returned by Get for a file beyond its limit.
+	ErrTooLarge = errors.New("the file is too large")
+	// ErrCredentials is returned when no retry helps. A command ends with it, so that its supervisor can start it with new ones.
+	ErrCredentials = errors.New("the storage no longer accepts the credentials")
+)
+
+// MaxRequests is the number of requests at a time for which a bucket keeps its connections.
+const MaxRequests = 128
 
 // Bucket is a place for files.
 type Bucket interface {
@@ -23,6 +34,9 @@ type Bucket interface {
 	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 	// List returns the names of the files and folders in a folder, without the folder. "" is the top.
 	List(ctx context.Context, folder string) ([]string, error)
+	// ListAfter returns the files at any depth in a folder whose paths sort after one. The paths lack the folder, which need not exist.
+	// S3 storage takes one request for up to a thousand, however many others there are. Some providers answer errors.ErrUnsupported.
+	ListAfter(ctx context.Context, folder, after string) ([]string, error)
 	// Delete deletes a file if it exists. A folder disappears with its last file.
 	Delete(ctx context.Context, name string) error
 	// Path returns the path or the URL of a file or a folder.
@@ -44,8 +58,11 @@ func Open(place string, variable func(name string) string) (Bucket, error) {
 }
 
 func readAtMost(r io.Reader, size, limit int64) ([]byte, error) {
-	if size < 0 || size > limit {
-		return nil, fmt.Errorf("the file has %d bytes, want at most %d", size, limit)
+	if size < 0 {
+		return nil, errors.New("the storage does not tell the size of the file")
+	}
+	if size > limit {
+		return nil, fmt.Errorf("%w: it has %d bytes, want at most %d", ErrTooLarge, size, limit)
 	}
 	var data []byte
 	if spare, ok := recycled.Get().(*[]byte); ok && int64(cap(*spare)) >= size && int64(cap(*spare)) <= 2*size {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 )
 
 // Dir is a directory as a Bucket. Only the owner may read its files.
@@ -24,6 +25,7 @@ func (d Dir) Put(_ context.Context, name string, data []byte) error {
 	if err := makeDir(filepath.Dir(file)); err != nil {
 		return err
 	}
+	_ = os.Remove(file + Unfinished) // an earlier try may have left it
 	f, err := os.OpenFile(file+Unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -87,6 +89,24 @@ func (d Dir) List(_ context.Context, folder string) (names []string, err error) 
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
+	return names, err
+}
+
+// ListAfter implements Bucket.
+func (d Dir) ListAfter(_ context.Context, folder, after string) (names []string, err error) {
+	err = fs.WalkDir(os.DirFS(d.Path(folder)), ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // a folder disappears with its last file
+			return nil
+		case err != nil || name == ".":
+			return err
+		case e.IsDir() && name+"/" < after && !strings.HasPrefix(after, name+"/"):
+			return fs.SkipDir
+		case !e.IsDir() && name > after:
+			names = append(names, name)
+		}
+		return nil
+	})
 	return names, err
 }
 

@@ -22,6 +22,7 @@ import (
 // s3 is a prefix in a bucket of S3 storage. The client gets its endpoint and its credentials, so it contacts no other address.
 type s3 struct {
 	client         *minio.Client
+	access         *access
 	bucket, prefix string
 }
 
@@ -46,18 +47,24 @@ func openS3(place string, variable func(string) string) (Bucket, error) {
 	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" || endpoint.Host == "" || endpoint.User != nil || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("S3 storage needs AWS_ENDPOINT_URL: want https://host or http://host:port, without a path")
 	}
-	id, secret := variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY")
-	if id == "" || secret == "" {
-		return nil, errors.New("S3 storage needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	access, err := newAccess(variable)
+	if err != nil {
+		return nil, err
 	}
+	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
+	if err != nil {
+		return nil, err
+	}
+	transport.MaxIdleConnsPerHost = MaxRequests
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds:  credentials.NewStaticV4(id, secret, variable("AWS_SESSION_TOKEN")),
+		Creds: credentials.New(access), Transport: transport,
 		Secure: endpoint.Scheme == "https", Region: cmp.Or(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("AWS_ENDPOINT_URL: %w", err)
 	}
-	return &s3{client, bucket, strings.Trim(prefix, "/")}, nil
+	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack")) // the client's default leads past private endpoints of AWS
+	return &s3{client, access, bucket, strings.Trim(prefix, "/")}, nil
 }
 
 func (s *s3) key(name string) string { return path.Join(s.prefix, name) }
@@ -71,7 +78,20 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 	defer cancel()
 	_, err := s.client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)),
 		minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true})
-	return err
+	return s.explain(err)
+}
+
+// explain turns the result of a request into an error of this package, if there is one for it.
+func (s *s3) explain(err error) error {
+	switch minio.ToErrorResponse(err).Code {
+	case minio.NoSuchKey:
+		return ErrAbsent
+	case minio.NotImplemented:
+		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
+	case "InvalidObjectState":
+		return ErrCold
+	}
+	return s.access.note(err)
 }
 
 // again repeats a read while its reply is cut off. The client repeats only the requests that fail before their reply begins.
@@ -110,10 +130,7 @@ func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) 
 
 func (s *s3) get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		return nil, ErrAbsent
-	}
-	if err != nil {
+	if err := s.explain(err); err != nil {
 		return nil, err
 	}
 	defer body.Close()
@@ -126,25 +143,38 @@ func (s *s3) get(ctx context.Context, name string, limit int64) ([]byte, error) 
 
 // List implements Bucket.
 func (s *s3) List(ctx context.Context, folder string) ([]string, error) {
-	return again(ctx, func(ctx context.Context) ([]string, error) { return s.list(ctx, folder) })
+	return again(ctx, func(ctx context.Context) ([]string, error) { return s.list(ctx, folder, "", false) })
 }
 
-func (s *s3) list(ctx context.Context, folder string) (names []string, err error) {
+// ListAfter implements Bucket.
+func (s *s3) ListAfter(ctx context.Context, folder, after string) ([]string, error) {
+	return again(ctx, func(ctx context.Context) ([]string, error) { return s.list(ctx, folder, after, true) })
+}
+
+func (s *s3) list(ctx context.Context, folder, after string, deep bool) (names []string, err error) {
 	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
-	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+	options := minio.ListObjectsOptions{Prefix: prefix, Recursive: deep}
+	if after != "" {
+		options.StartAfter = prefix + after
+	}
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if object.Err != nil {
-			return nil, object.Err
+			return nil, s.explain(object.Err)
 		}
-		if name := strings.Trim(strings.TrimPrefix(object.Key, prefix), "/"); name != "" {
+		if name := strings.Trim(strings.TrimPrefix(object.Key, prefix), "/"); name > after {
 			names = append(names, name)
 		}
 	}
-	return names, ctx.Err()
+	return names, s.explain(ctx.Err())
 }
 
 // Delete implements Bucket.
 func (s *s3) Delete(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
-	return s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{})
+	err := s.explain(s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	if errors.Is(err, ErrAbsent) { // Google's storage tells that, and AWS does not
+		return nil
+	}
+	return err
 }
