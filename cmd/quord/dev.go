@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -209,12 +210,12 @@ func (d devRing) directory() (dir string, remove func() error, err error) {
 		}
 		return d.dir, func() error { return nil }, nil
 	}
-	dir, err = os.MkdirTemp("", "quord-dev-")
+	temporary, err := tempdir.New("quord-dev-")
 	if err != nil {
 		return "", nil, fmt.Errorf("make a temporary directory: %w", err)
 	}
-	return dir, func() error {
-		if err := os.RemoveAll(dir); err != nil {
+	return temporary.Path, func() error {
+		if err := temporary.Remove(); err != nil {
 			return fmt.Errorf("remove the data: %w", err)
 		}
 		return nil

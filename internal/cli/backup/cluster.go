@@ -30,6 +30,9 @@ type cluster struct {
 	id     string
 	addrs  []string // the present node first
 	client *client.Client
+	// named is the address that the user gave, and learned the time at which addrs got those of the members.
+	named   string
+	learned time.Time
 	// patience is the constant; tests lower it.
 	patience time.Duration
 	// job is set if each connection has to supersede the writes of the earlier ones.
@@ -41,7 +44,7 @@ type cluster struct {
 // connect connects to the node of a login.
 func connect(ctx context.Context, l client.Login) (*cluster, error) {
 	l.Protocol, l.Database = 3, 0
-	c := &cluster{login: l, addrs: []string{l.Addr}, patience: patience}
+	c := &cluster{login: l, addrs: []string{l.Addr}, named: l.Addr, patience: patience}
 	ring, err := c.dial(ctx)
 	if err != nil {
 		return nil, err
@@ -65,11 +68,7 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 		c.close()
 		return ring, err
 	}
-	for _, n := range ring.Nodes {
-		if !slices.Contains(c.addrs, n.Addr) {
-			c.addrs = append(c.addrs, n.Addr)
-		}
-	}
+	c.learn(ring)
 	return ring, nil
 }
 
@@ -81,7 +80,7 @@ func (c *cluster) begin(job string) {
 
 // another returns a second connection.
 func (c *cluster) another() *cluster {
-	return &cluster{login: c.login, id: c.id, addrs: slices.Clone(c.addrs), patience: c.patience}
+	return &cluster{login: c.login, id: c.id, addrs: slices.Clone(c.addrs), named: c.named, patience: c.patience}
 }
 
 func (c *cluster) close() {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -18,16 +19,16 @@ import (
 type Draft struct {
 	*Backup
 	files *writer
-	dir   string
+	dir   *tempdir.Dir
 }
 
 // NewDraft returns an empty backup of the cluster of another one, at a later time. named tells that the user has chosen this cluster.
 func NewDraft(from *Backup, at time.Time, named bool) (*Draft, error) {
-	dir, err := os.MkdirTemp("", "quord-moment-")
+	dir, err := tempdir.New("quord-moment-")
 	if err != nil {
 		return nil, err
 	}
-	b := &Backup{bucket: bucket.Dir(dir), origin: from.Path(), Manifest: &Manifest{
+	b := &Backup{bucket: bucket.Dir(dir.Path), origin: from.Path(), Manifest: &Manifest{
 		Format: Format, Name: from.Name, Version: from.Version, Cluster: from.Cluster, Time: at, Settings: from.Settings,
 		Tablets: []admin.CutTablet{{Slots: [2]int{0, slot.Count - 1}, TimeMillis: at.UnixMilli()}},
 	}}
@@ -73,5 +74,5 @@ func (d *Draft) explain(err error) error {
 // Remove deletes the files.
 func (d *Draft) Remove() error {
 	_ = d.files.wait() // its file must not appear after the deletion
-	return os.RemoveAll(d.dir)
+	return d.dir.Remove()
 }

@@ -44,6 +44,9 @@ func (c *Cluster) Close() { c.c.close() }
 
 // Do executes a command that may be repeated.
 func (c *Cluster) Do(ctx context.Context, command ...any) (any, error) {
+	if err := c.c.relearn(ctx); err != nil {
+		return nil, err
+	}
 	return c.c.do(ctx, command...)
 }
 

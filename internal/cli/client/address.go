@@ -103,11 +103,11 @@ func tlsConfig(host string, options url.Values) (*tls.Config, error) {
 		}
 	}
 	if options.Has("cert") || options.Has("key") {
-		own, err := tls.LoadX509KeyPair(options.Get("cert"), cmp.Or(options.Get("key"), options.Get("cert")))
+		own, err := ownCertificate(options.Get("cert"), cmp.Or(options.Get("key"), options.Get("cert")))
 		if err != nil {
 			return nil, fmt.Errorf("cert and key: %w", err)
 		}
-		c.Certificates = []tls.Certificate{own}
+		c.GetClientCertificate = own
 	}
 	return c, nil
 }
