@@ -177,27 +177,29 @@ func (s *source) archive(ctx context.Context) (*archive.Archive, error) {
 }
 
 // verifyArchives reads the archives in SRC, and returns their moments.
-func (s *source) verifyArchives(ctx context.Context, p backup.Progress) (moments []archive.Range, err error) {
+func (s *source) verifyArchives(ctx context.Context, replay bool, p backup.Progress) (moments []archive.Range, err error) {
 	all, err := archive.All(ctx, s.bucket, s.keys)
 	for i := 0; i < len(all) && err == nil; i++ {
 		var some []archive.Range
-		some, err = all[i].Verify(ctx, p)
+		some, err = all[i].Verify(ctx, replay, p)
 		moments = append(moments, some...)
 	}
 	return moments, err
 }
 
 func (a *app) verifyBackup() *cobra.Command {
-	var asJSON bool
+	var asJSON, noReplay bool
 	cmd := &cobra.Command{
 		Use:   "verify-backup SRC",
 		Short: "Read all of a backup, and say whether it is intact",
 		Long: "Read all files of a backup, compare their checksums, and decode every key. It needs no cluster.\n" +
-			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there, and its archive of changes.\n\n" + aboutS3,
+			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there, and its archive of changes.\n" +
+			"The changes are replayed from the earliest backup on, as a restore would do it.\n\n" + aboutS3,
 		Example: "  quord verify-backup /var/backups/quord",
 		Args:    args(cobra.ExactArgs(1)),
 	}
 	jsonFlag(cmd, &asJSON)
+	cmd.Flags().BoolVar(&noReplay, "no-replay", false, "only read the archive of changes; that is faster, and needs no room in TMPDIR")
 	open := a.backupSource(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		from, err := open(args[0])
@@ -212,7 +214,7 @@ func (a *app) verifyBackup() *cobra.Command {
 		progress := backup.Progress{Log: status, Show: status.show}
 		var moments []archive.Range
 		if _, err = b.Verify(cmd.Context(), progress); err == nil {
-			moments, err = from.verifyArchives(cmd.Context(), progress)
+			moments, err = from.verifyArchives(cmd.Context(), !noReplay, progress)
 		}
 		status.show("")
 		switch {

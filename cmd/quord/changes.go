@@ -61,13 +61,6 @@ func (a *app) changes() *cobra.Command {
 		}
 		status, out, listed := newProgress(a.err), bufio.NewWriter(a.out), 0
 		defer status.show("")
-		ranges, err := changes.Ranges(cmd.Context(), status)
-		if err != nil {
-			return err
-		}
-		for _, r := range ranges {
-			fmt.Fprintf(status, "quord: the moments from %v can be restored\n", r)
-		}
 		cut, err := changes.Changes(cmd.Context(), q, backup.Progress{Log: status, Show: status.show}, func(c *archive.Change) error {
 			if listed++; asJSON {
 				return printChangeJSON(out, c)

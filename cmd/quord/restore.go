@@ -192,7 +192,7 @@ func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 		}
 		err = fmt.Errorf("%w\n%s", err, advice)
 	}
-	return errors.Join(err, removed)
+	return errors.Join(err, built.Omitted(), removed)
 }
 
 // restoredJSON is the output of a restore with --json.

@@ -197,17 +197,20 @@ var layout = map[string]struct {
 		policy pubsub record recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
+	"internal/cli/bucket/mocks3": {support, ""},
+	"internal/cli/tempdir":       {shell, ""},
+
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts pattern record slot"},
-	"internal/cli/archive":    {shell, "admin backup bucket client codec command history keycopy moment parts record scratch slot"},
+	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts pattern record slot tempdir"},
+	"internal/cli/archive":    {shell, "admin backup bucket client codec command history keycopy moment parts record scratch slot tempdir"},
 	"internal/cli/moment":     {shell, "duration"},
 	"internal/cli/pattern":    {shell, "eval"},
 	"internal/cli/writerkey":  {shell, ""},
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
-	"internal/cli/scratch":    {shell, "eval format kv parts record request resp slot statemachine store"},
+	"internal/cli/scratch":    {shell, "eval format kv parts record request resp slot statemachine store tempdir"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb redisfile"},
 }
@@ -220,6 +223,7 @@ var confined = map[string][]string{
 	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk", "internal/storage/store/powercut"}, // the others use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/minio/minio-go":           {"internal/cli/bucket"},
+	"gopkg.in/ini.v1":                     {"internal/cli/bucket"},
 	"filippo.io/age":                      {"internal/cli/backup"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"iter"
-	"path"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/quorddb/quord/internal/cli/backup"
@@ -19,7 +16,10 @@ import (
 // maxReads bounds the files or folders that are read at a time. A day has many small files, and S3 takes a while for each.
 const maxReads = 16
 
-var errInterrupted = errors.New("interrupted")
+var (
+	errInterrupted = errors.New("interrupted")
+	errLocked      = errors.New("it is encrypted: want --identity with the file of its private key")
+)
 
 // Archive is the archive of one cluster.
 type Archive struct {
@@ -29,6 +29,7 @@ type Archive struct {
 	// pinned is the name of the only backup that may be used, or empty. named tells that the user has chosen the cluster.
 	pinned string
 	named  bool
+	seen   sightings
 }
 
 // Path returns the path or the URL of the archive's folder.
@@ -80,6 +81,11 @@ func Open(ctx context.Context, from bucket.Bucket, folder string, keys backup.Id
 
 // ahead yields the results of work for 0 to n-1 in order, and has up to maxReads of them under way. It ends after an error.
 func ahead[T any](ctx context.Context, n int, work func(ctx context.Context, i int) (T, error)) iter.Seq2[T, error] {
+	return aheadBy(ctx, maxReads, n, work)
+}
+
+// aheadBy is like ahead with another number of them under way.
+func aheadBy[T any](ctx context.Context, width, n int, work func(ctx context.Context, i int) (T, error)) iter.Seq2[T, error] {
 	type result struct {
 		value T
 		err   error
@@ -91,7 +97,7 @@ func ahead[T any](ctx context.Context, n int, work func(ctx context.Context, i i
 		defer cancel()
 		var results []chan result
 		for i := range n {
-			for next := i + len(results); next < min(i+maxReads, n); next++ {
+			for next := i + len(results); next < min(i+width, n); next++ {
 				done := make(chan result, 1)
 				results = append(results, done)
 				working.Go(func() {
@@ -111,51 +117,13 @@ func ahead[T any](ctx context.Context, n int, work func(ctx context.Context, i i
 	}
 }
 
-// names lists a folder, which need not exist.
-func (a *Archive) names(ctx context.Context, folder string) ([]string, error) {
-	folder = path.Join(a.folder, folder)
-	names, err := a.bucket.List(ctx, folder)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list %s: %w", a.bucket.Path(folder), err)
-	}
-	return names, nil
-}
-
-// folders returns the folders that may have files from a number on.
-func (a *Archive) folders(ctx context.Context, first int64) ([]string, error) {
-	folders, err := a.names(ctx, "")
-	return slices.DeleteFunc(folders, func(name string) bool {
-		n, _ := strconv.ParseInt(name, 10, 64)
-		return !folderName.MatchString(name) || n < first/perFolder
-	}), err
-}
-
-// list returns the files from a number on, in ascending order.
-func (a *Archive) list(ctx context.Context, first int64) (all []file, err error) {
-	folders, err := a.folders(ctx, first)
-	if err != nil {
-		return nil, err
-	}
-	for names, err := range ahead(ctx, len(folders), func(ctx context.Context, i int) ([]string, error) { return a.names(ctx, folders[i]) }) {
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			if f, ok := parseName(name); ok && f.number >= first {
-				all = append(all, f)
-			}
-		}
-	}
-	slices.SortFunc(all, compareFiles)
-	return all, nil
-}
-
 // loaded is a file that has been read and checked.
 type loaded struct {
 	file
 	*header
 	content
 	from, to history.Cursor // those of the header
+	size     int            // of the file in bytes
 }
 
 // fileError is the error of a file that cannot be used.
@@ -167,8 +135,11 @@ type fileError struct {
 func (e *fileError) Error() string { return e.path + ": " + e.err.Error() }
 func (e *fileError) Unwrap() error { return e.err }
 
-// isLost reports whether an error is that of a file which is damaged or missing. Other errors may pass.
-func isLost(err error) bool { return errors.Is(err, errDamaged) || errors.Is(err, bucket.ErrAbsent) }
+// isLost reports whether an error is that of a file which is damaged, missing or in cold storage. Only the moments that need it are lost.
+// Other errors may pass.
+func isLost(err error) bool {
+	return errors.Is(err, errDamaged) || errors.Is(err, bucket.ErrAbsent) || errors.Is(err, bucket.ErrCold)
+}
 
 func (a *Archive) problem(f file, err error) error {
 	return &fileError{a.bucket.Path(f.in(a.folder)), err}
@@ -189,23 +160,33 @@ func (a *Archive) load(ctx context.Context, f file, d depth) (*loaded, error) {
 	if err != nil {
 		return nil, a.problem(f, err)
 	}
+	return a.decode(f, b, d)
+}
+
+// unpack checks the bytes of a file or an index with a name, and returns its header. It returns the entries too, if the depth asks for them.
+func (a *Archive) unpack(name string, b []byte, d depth) (h *header, entries []byte, err error) {
 	h, body, err := decodeFile(b)
-	l := &loaded{file: f, header: h}
 	switch {
 	case err != nil:
-	case h.Name != f.name() || archiveOf(h.Cluster) != a.folder:
+	case h.Name != name || archiveOf(h.Cluster) != a.folder:
 		err = fmt.Errorf("%w: it has the content of another file", errDamaged)
 	case d == onlyHeader, d == ifUnlocked && h.Encrypted && len(a.keys) == 0:
-	case h.Encrypted && len(a.keys) == 0:
-		err = errors.New("it is encrypted: want --identity with the file of its private key")
+	case !h.Encrypted:
+		entries, err = backup.Unseal(body, nil)
+	case len(a.keys) == 0:
+		err = errLocked
 	default:
-		keys := a.keys
-		if !h.Encrypted {
-			keys = nil
-		}
-		if body, err = backup.Unseal(body, keys); err == nil {
-			l.content, err = decodeEntries(body)
-		}
+		entries, err = backup.Unseal(body, a.keys)
+	}
+	return h, entries, err
+}
+
+// decode is load for the bytes of a file.
+func (a *Archive) decode(f file, b []byte, d depth) (*loaded, error) {
+	h, entries, err := a.unpack(f.name(), b, d)
+	l := &loaded{file: f, header: h, size: len(b)}
+	if err == nil {
+		l.content, err = decodeEntries(entries)
 	}
 	if err == nil {
 		l.from, err = history.ParseCursor(h.From)
@@ -222,7 +203,7 @@ func (a *Archive) load(ctx context.Context, f file, d depth) (*loaded, error) {
 // read yields files that must follow each other, and after previous unless that is nil.
 func (a *Archive) read(ctx context.Context, previous *header, files []file, d depth) iter.Seq2[*loaded, error] {
 	return func(yield func(*loaded, error) bool) {
-		for l, err := range ahead(ctx, len(files), func(ctx context.Context, i int) (*loaded, error) { return a.load(ctx, files[i], d) }) {
+		for l, err := range a.loadAll(ctx, files, d) {
 			if err == nil && previous != nil && !l.follows(previous) {
 				err = a.problem(l.file, fmt.Errorf("%w: it does not continue the file before it", errDamaged))
 			}

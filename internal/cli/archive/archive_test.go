@@ -56,7 +56,7 @@ func TestEveryMomentHasEachChangeOnce(t *testing.T) {
 		c.expect(before(all[i]), fmt.Sprint("0:n=", i))
 	}
 	c.expect(Moment{}, fmt.Sprint("0:n=", len(all)))
-	if ranges, err := c.archive().Verify(t.Context(), quiet); err != nil || len(ranges) != 1 || c.record.TimeMillis == 0 || c.record.GapMillis != 0 {
+	if ranges, err := c.archive().Verify(t.Context(), true, quiet); err != nil || len(ranges) != 1 || c.record.TimeMillis == 0 || c.record.GapMillis != 0 {
 		t.Errorf("the moments are %v, %v, and the cluster knows %+v", ranges, err, c.record)
 	}
 }
@@ -178,7 +178,7 @@ func TestALostFile(t *testing.T) {
 		c.expect(at(all[2]), "0:n=3")
 		c.refuses(at(all[20]), lost+": "+want, "can")
 		c.expect(before(all[39]), "0:n=39")
-		if _, err := c.archive().Verify(t.Context(), quiet); err == nil || !strings.Contains(err.Error(), lost+": "+want) {
+		if _, err := c.archive().Verify(t.Context(), true, quiet); err == nil || !strings.Contains(err.Error(), lost+": "+want) {
 			t.Errorf("Verify: %v; want %s", err, want)
 		}
 	}
@@ -194,7 +194,7 @@ func TestALostFirstFile(t *testing.T) {
 		must(t, c.dest.Delete(t.Context(), f.in(c.archive().folder)))
 	}
 	c.refuses(Moment{}, "the file is missing", "no moment of")
-	if _, err := c.archive().Verify(t.Context(), quiet); !errors.Is(err, bucket.ErrAbsent) {
+	if _, err := c.archive().Verify(t.Context(), true, quiet); !errors.Is(err, bucket.ErrAbsent) {
 		t.Errorf("Verify: %v", err)
 	}
 }
@@ -220,7 +220,7 @@ func TestAGap(t *testing.T) {
 	c.refuses(before(lost[0]), "no change at the position")
 	c.refuses(Moment{Time: time.UnixMilli(1)}, "before the earliest backup")
 	c.refuses(Moment{Time: time.UnixMilli(late[1].Time).Add(time.Hour)}, "after the end")
-	if ranges, err := c.archive().Verify(t.Context(), quiet); err != nil || len(ranges) != 2 {
+	if ranges, err := c.archive().Verify(t.Context(), true, quiet); err != nil || len(ranges) != 2 {
 		t.Errorf("the moments are %v, %v", ranges, err)
 	}
 }
@@ -296,7 +296,7 @@ func TestKeepAndAFailingStorage(t *testing.T) {
 		all = append(all, c.count(8)...)
 		dest.fails.Store(false)
 	})
-	ranges, err := c.archive().Verify(t.Context(), quiet)
+	ranges, err := c.archive().Verify(t.Context(), true, quiet)
 	must(t, err)
 	first := slices.IndexFunc(all, func(t history.Transaction) bool { return t.Time >= ranges[0].From })
 	if files := c.files(); len(ranges) != 1 || first < 20 || first > 45 || files[0].until < ranges[0].From-2000 {

@@ -17,6 +17,9 @@ import (
 // maxBackupPause bounds the pause after a failed backup, which begins with retryPause and doubles.
 const maxBackupPause = 10 * time.Minute
 
+// checkEvery is the interval at which a follower makes sure that its backup is still there.
+const checkEvery = 10 * time.Minute
+
 // backups takes the backups of a follower on a goroutine of its own, because the feed must be read meanwhile.
 type backups struct {
 	FollowOptions
@@ -26,11 +29,21 @@ type backups struct {
 	due    time.Time
 	pause  time.Duration // after the latest failure
 	failed bool
+	fatal  error // ends the follower
+
+	base    *backup.Backup // leads to the latest changes, or is nil
+	checked time.Time
 
 	// These are set while a backup runs. It counts if its cut lies in the present chain.
 	cuts   chan string
-	ended  chan *backup.Backup // nil after a failure
+	ended  chan outcome
 	counts bool
+}
+
+// outcome is the end of a backup. taken is nil after a failure.
+type outcome struct {
+	taken *backup.Backup
+	err   error
 }
 
 // tend notes the end of a backup, and begins one that is due. following tells whether there is a chain.
@@ -39,12 +52,19 @@ func (b *backups) tend(ctx context.Context, node client.Login, following bool) {
 		return
 	}
 	select {
-	case taken := <-b.ended:
-		b.noteEnd(taken)
+	case o := <-b.ended:
+		b.noteEnd(o.taken)
+		if errors.Is(o.err, bucket.ErrCredentials) {
+			b.fatal = o.err
+			return
+		}
 	default:
 	}
+	if b.ended == nil && b.base != nil && time.Since(b.checked) >= checkEvery {
+		b.checkBase(ctx)
+	}
 	if b.ended == nil && !time.Now().Before(b.due) {
-		cuts, ended := make(chan string, 1), make(chan *backup.Backup, 1)
+		cuts, ended := make(chan string, 1), make(chan outcome, 1)
 		b.cuts, b.ended, b.counts = cuts, ended, following
 		first := b.pause == 0
 		go func() { ended <- b.take(ctx, node, cuts, first) }()
@@ -59,8 +79,28 @@ func (b *backups) noteEnd(taken *backup.Backup) {
 		b.due, b.failed = time.Now().Add(b.pause), true
 	case b.counts:
 		b.due, b.pause = taken.Time.Add(b.Every), 0
-		b.watch.setBased(true)
+		b.noteBase(taken)
 	}
+}
+
+// noteBase notes the backup that leads to the latest changes, or that there is none.
+func (b *backups) noteBase(base *backup.Backup) {
+	b.base, b.checked = base, time.Now()
+	b.watch.setBased(base != nil)
+}
+
+// checkBase makes a backup due if a rule of the storage or a cleaning job has taken the latest one away. Changes alone restore nothing.
+func (b *backups) checkBase(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	b.checked = time.Now()
+	latest, err := backup.Latest(ctx, b.archive.bucket, b.base.Cluster, 1)
+	if err != nil || len(latest) > 0 && latest[0].Name >= b.base.Name { // the writes report a storage that fails
+		return
+	}
+	fmt.Fprintf(b.Log, "quord: %s is gone or in cold storage, so a new backup is taken\n", b.base.Path())
+	b.noteBase(nil)
+	b.due = time.Time{}
 }
 
 // noteGap makes a backup due. One that is running ends first: it is of use by itself, and the next one may be just as slow.
@@ -92,8 +132,8 @@ func (b *backups) wait() {
 	}
 }
 
-// take takes a backup and deletes what is needless then. It returns nil after a failure. first tells that the one before has not failed.
-func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- string, first bool) *backup.Backup {
+// take takes a backup and deletes what is needless then. first tells that the one before has not failed.
+func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- string, first bool) outcome {
 	o := backup.TakeOptions{To: b.To, Version: b.Version, Queue: true, Progress: b.Progress}
 	o.AtCut = func(cursor string) {
 		select {
@@ -105,13 +145,12 @@ func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- strin
 	deleted := 0
 	if taken != nil && b.Keep > 0 {
 		var unpruned error
-		if deleted, unpruned = taken.Prune(ctx, b.Keep, b.Log); unpruned == nil {
-			unpruned = b.archive.prune(ctx)
-		}
-		err = errors.Join(err, unpruned)
+		deleted, unpruned = taken.Prune(ctx, b.Keep, b.Log)
+		err = errors.Join(err, unpruned, b.archive.prune(ctx))
 	}
 	switch {
 	case ctx.Err() != nil, errors.Is(err, backup.ErrNoCursor) && first: // history was just switched on
+	case errors.Is(err, bucket.ErrCredentials): // the follower ends with it
 	case taken == nil:
 		fmt.Fprintf(b.Log, "quord: a backup has failed, and is tried again: %v\n", err)
 	case err != nil:
@@ -120,7 +159,7 @@ func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- strin
 	if taken != nil {
 		b.Taken(taken, deleted)
 	}
-	return taken
+	return outcome{taken, err}
 }
 
 // prune deletes the files that no backup needs, the earliest first.
@@ -146,7 +185,7 @@ func (a *Archive) prune(ctx context.Context) error {
 	for i := 0; i < len(folders) && err == nil && folders[i] <= folderOf(needed); i++ {
 		err = a.pruneFolder(ctx, folders[i], isNeedless)
 	}
-	return err
+	return errors.Join(err, a.pruneIndexes(ctx, needed))
 }
 
 // firstNeeded returns the number of the first file that a backup may need. The last file always stays, because the next one continues it.

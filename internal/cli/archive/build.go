@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
@@ -16,7 +17,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// Build reads the changes twice. The first pass finds the keys that they touch. Only these go through the temporary store, and the others
+// Build passes over the changes twice. The first pass reads the files into a spool, and finds the keys that they touch.
+// Only these go through the temporary store, and the others
 // straight from the backup to the result. So its time follows the changes, and with a pattern only those of its keys.
 
 // Built is a backup of the moment of a plan, in the directory for temporary files. Remove deletes it.
@@ -24,28 +26,37 @@ type Built struct {
 	*backup.Draft
 	// Changes counts the commands since the plan's backup.
 	Changes int64
+	// Spoiled holds the chosen keys that the backup lacks, because one of their changes cannot be replayed.
+	Spoiled []scratch.Spoiled
+}
+
+// Omitted returns an error that names the spoiled keys, or nil.
+func (b *Built) Omitted() error {
+	return spoiledError(b.Spoiled, "they are left as they were in the target")
 }
 
 // Build returns a backup with the chosen keys at the moment.
 func (p *Plan) Build(ctx context.Context, only backup.Selection, progress backup.Progress) (_ *Built, err error) {
-	b := &builder{Plan: p, Progress: progress, only: only, touched: newNameSet()}
-	for database := range b.place {
-		b.place[database] = database
-	}
-	if err := p.eachFor(ctx, only, progress.Log, b.look); err != nil {
+	b, err := newBuilder(p, only, progress, func(scratch.Spoiled) {}) // a later change may replace the key
+	if err != nil {
 		return nil, err
 	}
-	if b.store, err = scratch.OpenForReplay(); err != nil {
+	defer func() { err = errors.Join(err, b.close()) }()
+	draft, err := backup.NewDraft(p.Backup(), p.Time, p.archive.named)
+	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.store.Close()) }()
-	if b.draft, err = backup.NewDraft(p.Backup(), p.Time, p.archive.named); err != nil {
-		return nil, err
+	b.keep = draft.Add
+	if err = b.run(ctx); err == nil {
+		err = b.collect(ctx)
 	}
-	if err := b.fill(ctx); err != nil {
-		return nil, errors.Join(err, b.draft.Remove())
+	if err == nil {
+		err = draft.Finish(ctx)
 	}
-	return &Built{b.draft, b.changes}, nil
+	if err != nil {
+		return nil, errors.Join(err, draft.Remove())
+	}
+	return &Built{draft, b.changes, slices.DeleteFunc(b.store.Spoiled(), func(s scratch.Spoiled) bool { return !isChosen(only, s) })}, nil
 }
 
 type builder struct {
@@ -58,16 +69,39 @@ type builder struct {
 	place    [record.Databases]int // the database that has the untouched keys of each one in the end, or flushed
 	policies *policies             // nil if those of the backup hold
 	changes  int64
+	spool    *spool
 
 	store   *scratch.Server
-	draft   *backup.Draft
-	ledgers map[string]slot.Ledger // by their prefixes
+	keep    func(context.Context, parts.Item) error // adds an item to the result
+	ledgers map[string]slot.Ledger                  // by their prefixes
 }
 
 const flushed = -1
 
-func (b *builder) fill(ctx context.Context) error {
-	b.ledgers = map[string]slot.Ledger{}
+// newBuilder returns a builder, whose keep the caller sets. found is that of scratch.Server.Tolerate.
+func newBuilder(p *Plan, only backup.Selection, progress backup.Progress, found func(scratch.Spoiled)) (*builder, error) {
+	store, err := scratch.OpenForReplay()
+	if err != nil {
+		return nil, err
+	}
+	store.Tolerate(found)
+	b := &builder{Plan: p, Progress: progress, only: only, touched: newNameSet(), spool: newSpool(), store: store, ledgers: map[string]slot.Ledger{}}
+	for database := range b.place {
+		b.place[database] = database
+	}
+	return b, nil
+}
+
+func (b *builder) close() error {
+	b.spool.drop()
+	return b.store.Close()
+}
+
+// run makes both passes. Then the store has the touched keys and the libraries, and the result all else.
+func (b *builder) run(ctx context.Context) (err error) {
+	if err := b.eachFor(ctx, b.only, b.Log, b.look); err != nil {
+		return err
+	}
 	if b.policies != nil {
 		if err := b.addItems(ctx, b.policies.items); err != nil {
 			return err
@@ -76,9 +110,20 @@ func (b *builder) fill(ctx context.Context) error {
 	if err := b.Backup().Each(ctx, b.Progress, func(item parts.Item) error { return b.divide(ctx, item) }); err != nil {
 		return err
 	}
-	if err := b.each(ctx, func(l *loaded) error { return b.replay(ctx, l) }); err != nil {
+	if b.spool.dropped {
+		err = b.each(ctx, func(l *loaded) error { return b.replay(ctx, l.transactions) })
+	} else {
+		err = b.spool.each(ctx, func(some []history.Transaction) error { return b.replay(ctx, some) })
+	}
+	b.spool.drop()
+	if err != nil {
 		return err
 	}
+	return b.store.EndReplay()
+}
+
+// collect adds the content of the store to the result.
+func (b *builder) collect(ctx context.Context) error {
 	b.Show("collecting the keys that have changed")
 	for at := (parts.Cursor{}); at.Section != parts.End; {
 		items, next, err := b.store.Page(at)
@@ -90,7 +135,7 @@ func (b *builder) fill(ctx context.Context) error {
 		}
 		at = next
 	}
-	return b.draft.Finish(ctx)
+	return nil
 }
 
 // keysOf returns the keys of a change. A ledger has none.
@@ -121,19 +166,36 @@ func (b *builder) look(l *loaded) error {
 	}
 	for _, t := range l.transactions {
 		b.changes += int64(len(t.Commands))
+		needed := t.Commands[:0]
 		for i := range t.Commands {
-			keys := keysOf(&t.Commands[i])
-			for _, key := range keys {
-				if len(keys) > 1 || b.only.Matches(key) { // a value may get a chosen name later
-					b.touched.add(key)
-				}
+			if b.lookAt(&t.Commands[i]) {
+				needed = append(needed, t.Commands[i])
 			}
-			if len(keys) == 0 {
-				b.moveDatabases(&t.Commands[i])
-			}
+		}
+		if t.Commands = needed; len(needed) > 0 {
+			b.spool.add(&t)
 		}
 	}
 	return nil
+}
+
+// lookAt is the first pass over a change. It reports whether the spool needs it.
+func (b *builder) lookAt(c *history.Command) (needed bool) {
+	keys := keysOf(c)
+	if len(keys) == 0 {
+		b.moveDatabases(c)
+		return true
+	}
+	needed = b.only.Matches(keys[0])
+	if needed || len(keys) > 1 { // a value may get a chosen name later
+		for _, key := range keys {
+			b.touched.add(key)
+		}
+	}
+	if !needed && slices.ContainsFunc(keys[1:], b.only.Matches) { // the spool lacks its changes under the former name
+		b.spool.drop()
+	}
+	return needed
 }
 
 // moveDatabases applies a flush or a SWAPDB to the untouched keys.
@@ -202,14 +264,17 @@ func load(store *scratch.Server, item parts.Item) error {
 	return nil
 }
 
-// add adds an item to the result, if it is chosen.
+// add adds an item to the result, if it is chosen and not spoiled.
 func (b *builder) add(ctx context.Context, item parts.Item) error {
 	if item.Kind == parts.KeyItem {
-		if k, err := item.Key(); err != nil || !b.only.Has(k) {
+		if k, err := item.Key(); err != nil || !b.only.Has(k) || b.store.IsSpoiled(int(k.Database), string(k.Name)) {
 			return err
 		}
 	}
-	return b.draft.Add(ctx, item)
+	if item.Kind == parts.LibraryItem && b.store.IsSpoiled(scratch.Functions, "") {
+		return nil
+	}
+	return b.keep(ctx, item)
 }
 
 func (b *builder) addItems(ctx context.Context, items []byte) (err error) {
@@ -222,10 +287,12 @@ func (b *builder) addItems(ctx context.Context, items []byte) (err error) {
 	return err
 }
 
-// replay is the second pass over a file.
-func (b *builder) replay(ctx context.Context, l *loaded) (err error) {
-	b.Show("replaying the changes until " + show(l.until))
-	for _, t := range l.transactions {
+// replay is the second pass over some transactions.
+func (b *builder) replay(ctx context.Context, transactions []history.Transaction) (err error) {
+	if n := len(transactions); n > 0 {
+		b.Show("replaying the changes until " + show(transactions[n-1].Time))
+	}
+	for _, t := range transactions {
 		for i := 0; i < len(t.Commands) && err == nil; i++ {
 			c := &t.Commands[i]
 			switch keys := keysOf(c); {
@@ -249,14 +316,14 @@ func (b *builder) addToLedger(ctx context.Context, c *history.Command) error {
 		if !known {
 			return fmt.Errorf("the archive has a leaf of the unknown ledger %q", c.Args[1])
 		}
-		return b.draft.Add(ctx, parts.Leaf{Ledger: l, Leaf: c.Args[2], Value: c.Args[3]}.Item())
+		return b.keep(ctx, parts.Leaf{Ledger: l, Leaf: c.Args[2], Value: c.Args[3]}.Item())
 	}
 	l := slot.Ledger{Prefix: string(c.Args[2])}
 	if err := l.ID.UnmarshalText(c.Args[3]); err != nil || b.ledgers[l.Prefix] == l {
 		return err
 	}
 	b.ledgers[l.Prefix] = l
-	return b.draft.Add(ctx, parts.Leaf{Ledger: l}.Item())
+	return b.keep(ctx, parts.Leaf{Ledger: l}.Item())
 }
 
 // nameSet is a set of names in a fixed amount of memory. It may have further names, but the same ones in every run.

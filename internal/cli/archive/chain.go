@@ -131,7 +131,7 @@ func (a *Archive) start(ctx context.Context, files []file, b *base) (int, error)
 		}
 		if !searched {
 			searched = true
-			if i, err = a.bisect(ctx, files[:i], func(l *loaded) bool { return !has(&b.cursor, &l.from) }); err != nil {
+			if i, err = a.bisectBack(ctx, files[:i], func(l *loaded) bool { return !has(&b.cursor, &l.from) }); err != nil {
 				return -1, err
 			}
 		}
@@ -266,38 +266,4 @@ func (s *survey) refusal(ctx context.Context, why string) error {
 		why += "\n  " + r.String()
 	}
 	return fmt.Errorf("%s", why)
-}
-
-// Ranges returns the moments that can be restored, as far as the names of the files tell.
-func (a *Archive) Ranges(ctx context.Context, log io.Writer) ([]Range, error) {
-	s, err := a.survey(ctx, log)
-	if err != nil {
-		return nil, err
-	}
-	return s.ranges(ctx)
-}
-
-// Verify reads the files since the earliest backup, and returns an error that names the first one that is missing or damaged. Without a key it only compares the
-// checksums of encrypted ones.
-func (a *Archive) Verify(ctx context.Context, p backup.Progress) ([]Range, error) {
-	s, err := a.survey(ctx, p.Log)
-	if err != nil {
-		return nil, err
-	}
-	chains, first, err := s.needed(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if lost := holes(chains, first); len(lost) > 0 {
-		return nil, lost[0]
-	}
-	for _, c := range slices.Backward(chains) {
-		for l, err := range a.read(ctx, nil, c.files, ifUnlocked) {
-			if err != nil {
-				return nil, err
-			}
-			p.Show("verifying the changes until " + show(l.until))
-		}
-	}
-	return s.ranges(ctx)
 }

@@ -195,7 +195,7 @@ func TestKeepDeletesFilesFromTheFuture(t *testing.T) {
 	if first := c.files()[0]; first.number <= early {
 		t.Errorf("the first file is %s, want a number above %d", first.name(), early)
 	}
-	if _, err := c.archive().Verify(t.Context(), quiet); err != nil {
+	if _, err := c.archive().Verify(t.Context(), true, quiet); err != nil {
 		t.Error(err)
 	}
 	c.expect(Moment{}, "0:n=36")
@@ -318,7 +318,7 @@ func TestJumpingClocksAndTwoFollowers(t *testing.T) {
 					restored++
 				}
 			}
-			_, err := c.archive().Verify(t.Context(), quiet)
+			_, err := c.archive().Verify(t.Context(), true, quiet)
 			must(t, err)
 			must(t, c.archive().prune(t.Context()))
 			must(t, check(Moment{}, len(all)))

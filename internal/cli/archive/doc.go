@@ -26,6 +26,15 @@
 //	            for each command: database (1 byte), number of words, each word (text)
 //	2 (1 byte)  time  items of package parts (text)                                            all keyspaces and users
 //
+// An index lets a search skip files. A run writes one with the last file of each folder, or for 8 MiB of entries. Its name has the first and
+// the last number of its files, and their run:
+//
+//	index-5f3a9c1e/000001000-000001999-9b1c07aa.index
+//
+// It has a header without cursors, and is sealed like a file. An entry stands for the equal commands of one file, without their values:
+//
+//	number of the file  database (1 byte)  name of the command (text)  number of keys  each key (text)
+//
 // Every later version reads these files. A change that an earlier version would misread needs a new format in the header.
 //
 // # Concurrency

@@ -43,7 +43,7 @@ const (
 var errOtherCluster = errors.New("the node belongs to another cluster now")
 
 // Follow writes the changes of a node's cluster to an archive, and takes backups, until ctx ends. It continues after the last file that is
-// there. Once it has begun, it outlasts failures of nodes and of the storage, and ends only if the cluster refuses it.
+// there. Once it has begun, it outlasts failures of nodes and of the storage, and ends only if one of them refuses it.
 func Follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOptions) error {
 	for {
 		err := follow(ctx, node, to, o)
@@ -78,7 +78,7 @@ func follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOp
 	}
 	a := &Archive{bucket: to, folder: archiveOf(c.ID())}
 	f := &follower{FollowOptions: o, node: node, cluster: c, watch: newWatch(status), trouble: trouble{log: o.Log}}
-	f.files = &writer{Archive: a, cluster: c.ID(), to: o.To, put: f.putter(a)}
+	f.files = &writer{Archive: a, cluster: c.ID(), to: o.To, log: o.Log, put: f.putter(a)}
 	f.backups = &backups{FollowOptions: o, archive: a, watch: f.watch}
 	if err := f.resume(ctx); err != nil {
 		return err
@@ -127,7 +127,7 @@ func (f *follower) resume(ctx context.Context) error {
 		if taken := p.Backup().Time; time.Until(taken) < setBack*time.Millisecond { // otherwise its clock was ahead, and a backup is due
 			f.backups.due = taken.Add(f.Every)
 		}
-		f.watch.setBased(true)
+		f.backups.noteBase(p.Backup())
 	}
 	if isLost(err) { // the next backup is taken at once
 		return nil
@@ -138,6 +138,9 @@ func (f *follower) resume(ctx context.Context) error {
 // step reads a reply of the feed, or waits for the cut at which it begins.
 func (f *follower) step(ctx, storing context.Context) error {
 	f.backups.tend(ctx, f.cluster.Login(), f.files.cursor != "")
+	if f.backups.fatal != nil {
+		return f.backups.fatal
+	}
 	if f.files.cursor == "" {
 		return f.awaitCut(ctx)
 	}
@@ -266,7 +269,7 @@ func (f *follower) putter(a *Archive) func(context.Context, file, []byte) error 
 				f.watch.noteStored(file.until)
 				return nil
 			}
-			if !works || ctx.Err() != nil {
+			if !works || ctx.Err() != nil || errors.Is(err, bucket.ErrCredentials) {
 				return a.problem(file, fmt.Errorf("write it: %w", err))
 			}
 			trouble.note(fmt.Errorf("write to %s: %w", a.Path(), err))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -59,4 +60,4 @@ func TestChangesThatWereHeldBackBriefly(t *testing.T) {
 	}
 }
 
-func matching(pattern string) backup.Selection { return backup.Selection{Match: []byte(pattern)} }
+func matching(text string) backup.Selection { return backup.Selection{Match: pattern.NewSet(text)} }

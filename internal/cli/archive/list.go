@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -38,11 +40,14 @@ func (q *Query) hasTime(millis int64) bool {
 	return (q.Since.IsZero() || millis >= q.Since.UnixMilli()) && (q.Until.IsZero() || millis <= q.Until.UnixMilli())
 }
 
+func (q *Query) hasName(c *history.Command) bool {
+	return len(q.Commands) == 0 || slices.ContainsFunc(q.Commands, func(name string) bool { return is(c, name) })
+}
+
 func (q *Query) has(c *history.Command) bool {
-	if len(q.Commands) > 0 && !slices.ContainsFunc(q.Commands, func(name string) bool { return is(c, name) }) {
-		return false
-	}
 	switch {
+	case !q.hasName(c):
+		return false
 	case q.Only.All(), is(c, "FLUSHALL"):
 		return true
 	case is(c, "FLUSHDB"):
@@ -61,6 +66,9 @@ func (q *Query) of(l *loaded) (all []Change) {
 	for _, t := range l.transactions {
 		for i := range t.Commands {
 			if q.hasTime(t.Time) && q.has(&t.Commands[i]) {
+				for _, key := range keysOf(&t.Commands[i]) {
+					q.Only.Match.Choose(key)
+				}
 				all = append(all, Change{t.Position, t.Time, t.Commands[i]})
 			}
 		}
@@ -74,7 +82,7 @@ func (q *Query) files(chains []chain, log io.Writer) (all []file) {
 	for n, c := range slices.Backward(chains) {
 		for i, f := range c.files {
 			if (q.Since.IsZero() || max(before, f.until) >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || min(before, f.until) <= q.Until.UnixMilli()+slack) {
-				if all = append(all, f); i == 0 && n < len(chains)-1 {
+				if all = append(all, f); i == 0 && n < len(chains)-1 && !errors.Is(c.broken, bucket.ErrCold) {
 					fmt.Fprintf(log, "quord: changes between %s and %s are missing\n", show(before), show(f.until))
 				}
 			}
@@ -84,27 +92,36 @@ func (q *Query) files(chains []chain, log io.Writer) (all []file) {
 	return all
 }
 
-// Changes calls yield for the chosen changes in their order. cut reports that the limit has ended the search.
+// Changes calls yield for the chosen changes in their order. cut reports that the limit has ended the search. If a file cannot be
+// read, yield gets the changes that were found until then. The log gets the moments that can be restored.
 func (a *Archive) Changes(ctx context.Context, q Query, p backup.Progress, yield func(*Change) error) (cut bool, err error) {
-	files, err := a.list(ctx, 0)
+	s, err := a.survey(ctx, p.Log)
 	if err != nil {
 		return false, err
 	}
-	chains, err := a.chains(ctx, new(order), files)
+	ranges, err := s.ranges(ctx)
 	if err != nil {
 		return false, err
 	}
-	files = q.files(chains, p.Log)
+	for _, r := range ranges {
+		fmt.Fprintf(p.Log, "quord: the moments from %v can be restored\n", r)
+	}
+	files := q.files(s.chains, p.Log)
 	fromEnd := q.Since.IsZero() && q.Limit > 0
 	if fromEnd {
 		slices.Reverse(files)
 	}
 	var last []Change // the latest first
+	var unread error
 	count := 0
 search:
-	for l, err := range ahead(ctx, len(files), func(ctx context.Context, i int) (*loaded, error) { return a.load(ctx, files[i], allEntries) }) {
+	for l, err := range a.search(ctx, files, &q, p.Log) {
+		if isLost(err) {
+			err = fmt.Errorf("%w\nthe search has ended there; --since and --until choose other files", err)
+		}
 		if err != nil {
-			return false, err
+			unread = err
+			break
 		}
 		some := q.of(l)
 		if fromEnd {
@@ -128,7 +145,10 @@ search:
 			return false, err
 		}
 	}
-	return cut, nil
+	if count > 0 && !cut && unread == nil {
+		q.Only.Match.Warn(p.Log)
+	}
+	return cut, unread
 }
 
 // clone returns a change that does not keep its whole file in memory.

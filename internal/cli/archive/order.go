@@ -3,9 +3,11 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -131,6 +133,7 @@ func (a *Archive) head(ctx context.Context, o *order, all []chain, files []file)
 		l, err := a.tip(ctx, branch)
 		isChain := i < len(all)-1
 		switch {
+		case errors.Is(err, bucket.ErrCold) && branch[len(branch)-1].until < latest.time: // the storage confirms that it is old
 		case isLost(err) && !isChain:
 			o.doubt("another follower may have come further: %v", err)
 		case isLost(err):
@@ -191,8 +194,12 @@ func (s *survey) isAfter(ctx context.Context, b *base, p place, except int64) (b
 // mayFollow reports whether only its time tells that a backup was not taken after the end of a chain: it has all changes of the chain, and
 // further entries. These may be just its cut, or writes that no file has.
 func (a *Archive) mayFollow(ctx context.Context, b *base, files []file) (bool, error) {
-	for _, f := range slices.Backward(files) {
-		if l, err := a.load(ctx, f, onlyHeader); !isLost(err) {
+	for i, step := len(files)-1, 1; i >= 0; i -= step {
+		l, err := a.load(ctx, files[i], onlyHeader)
+		if errors.Is(err, bucket.ErrCold) { // whole days may be there
+			step = max(min(2*step, i), 1)
+		}
+		if !isLost(err) {
 			return err == nil && has(&b.cursor, &l.to) && !has(&l.to, &b.cursor), err
 		}
 	}
@@ -206,17 +213,41 @@ func (a *Archive) bisect(ctx context.Context, files []file, passes func(*loaded)
 	for low < high {
 		i := (low + high) / 2
 		l, err := a.load(ctx, files[i], onlyHeader)
-		for ; isLost(err) && i > low; l, err = a.load(ctx, files[i], onlyHeader) { // the caller may not need it
-			i--
+		for step := 1; isLost(err) && i > low; l, err = a.load(ctx, files[i], onlyHeader) { // the caller may not need it
+			i = max(i-step, low)
+			if errors.Is(err, bucket.ErrCold) { // whole days may be there
+				step *= 2
+			}
 		}
 		switch {
 		case err != nil && !isLost(err):
 			return 0, err
 		case err == nil && passes(l):
 			high = i
+		case err == nil:
+			low = i + 1
 		default:
 			low = (low+high)/2 + 1
 		}
 	}
 	return low, nil
+}
+
+// bisectBack is bisect for a file that is likely near the end. It reads none that lies more than twice as far back.
+func (a *Archive) bisectBack(ctx context.Context, files []file, passes func(*loaded) bool) (int, error) {
+	low, high := 0, len(files)
+	for back := 1; back <= len(files) && low == 0; back *= 2 {
+		i := len(files) - back
+		switch l, err := a.load(ctx, files[i], onlyHeader); {
+		case isLost(err):
+		case err != nil:
+			return 0, err
+		case passes(l):
+			high = i
+		default:
+			low = i + 1
+		}
+	}
+	i, err := a.bisect(ctx, files[low:high], passes)
+	return low + i, err
 }

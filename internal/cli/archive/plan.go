@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/history"
 )
@@ -208,8 +209,12 @@ func (s *survey) sinceLastFile(ctx context.Context) (*base, error) {
 	files := s.chains[0].files
 	l, lost := s.tip(ctx, files)
 	err := lost
-	for ; isLost(err) && len(files) > 1; l, err = s.tip(ctx, files) {
+	for ; isLost(err) && !errors.Is(err, bucket.ErrCold) && len(files) > 1; l, err = s.tip(ctx, files) {
 		files = files[:len(files)-1]
+	}
+	if errors.Is(err, bucket.ErrCold) && s.bases[0].earliest > s.chains[0].last().until { // the earlier files are there too
+		s.doubt("only its time tells that %s is later than %v", s.bases[0].Path(), lost)
+		return &s.bases[0], nil
 	}
 	if err != nil {
 		return nil, err
@@ -240,7 +245,7 @@ func (s *survey) sinceLastFile(ctx context.Context) (*base, error) {
 // planBefore depends on no clock.
 func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, error) {
 	for chain, c := range s.chains {
-		i, err := s.bisect(ctx, c.files, func(l *loaded) bool { return l.to.Has(at) })
+		i, err := s.bisectBack(ctx, c.files, func(l *loaded) bool { return l.to.Has(at) })
 		if err != nil {
 			return nil, err
 		}
@@ -283,7 +288,7 @@ func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
 func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer, visit func(*loaded) error) error {
 	good := int64(0)      // the end of the last whole file
 	var late *lateChanges // nil up to the moment
-	isChosen := func(c history.Command) bool { return (&Query{Only: only}).has(&c) }
+	concerns := func(c history.Command) bool { return (&Query{Only: only}).has(&c) }
 	for l, err := range p.archive.read(ctx, nil, p.files, allEntries) {
 		if isLost(err) {
 			return lostAfter(err, good, p.base.time)
@@ -300,7 +305,7 @@ func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer
 					return ambiguous(p.limit, fmt.Sprintf("the backup has the change %v of %s", t.Position, show(t.Time)))
 				}
 			case late != nil:
-				late.add(&t, slices.ContainsFunc(t.Commands, isChosen))
+				late.add(&t, slices.ContainsFunc(t.Commands, concerns))
 			case t.Time > p.limit || p.before != nil && t.Position == *p.before:
 				late = &lateChanges{limit: p.limit, end: t.Position, newest: t.Time}
 			default:

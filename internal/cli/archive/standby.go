@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/history"
@@ -30,7 +31,7 @@ type Mirror interface {
 
 const (
 	// pollEvery is the interval at which a standby looks for files.
-	pollEvery = 500 * time.Millisecond
+	pollEvery = time.Second
 	// maxChanged is the number of changed keys from which a standby compares all keys instead.
 	maxChanged = 1 << 20
 	// overtaken is the silence of its own branch, or the lead of another one, in milliseconds, at which a standby looks at the others.
@@ -80,8 +81,10 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 	fmt.Fprintf(s.Log, "quord: all keys as of %s are copied, and the changes are followed: press Ctrl-C before programs use the target\n", show(s.time))
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	reading, writing := trouble{log: s.Log}, trouble{log: s.Log}
-	for ; ctx.Err() == nil; pause(ctx, pollEvery) {
-		if err := s.advance(ctx); err != nil && ctx.Err() == nil {
+	for polls := new(poller); ctx.Err() == nil; pause(ctx, pollEvery) {
+		if err := polls.poll(ctx, s); errors.Is(err, bucket.ErrCredentials) {
+			return time.Time{}, err
+		} else if err != nil && ctx.Err() == nil {
 			reading.note(err)
 			pause(ctx, retryPause)
 		} else if err == nil {
@@ -204,6 +207,9 @@ func (s *standby) advance(ctx context.Context) error {
 		return err
 	}
 	s.heard = time.Now()
+	if err == nil && !s.partial && s.endsWith(ctx, &s.base, s.last) {
+		return nil
+	}
 	p, unplanned := s.Plan(ctx, Moment{}, s.Log)
 	if err == nil && unplanned == nil && s.lacks(p) { // its own branch may have gone on meanwhile
 		if err = s.readOn(ctx); err != nil && !s.isStuck(err) && !errors.Is(err, errCutOff) {
@@ -300,7 +306,7 @@ func (s *standby) following(ctx context.Context) (next []file, err error) {
 	if s.last == nil {
 		return s.afterBackup(ctx)
 	}
-	files, err := s.list(ctx, s.last.number+1)
+	files, err := s.after(ctx, s.last.number+1)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"time"
 
@@ -24,6 +25,7 @@ type writer struct {
 	*Archive
 	cluster string
 	to      backup.Recipients
+	log     io.Writer
 	// put stores a file. It returns an error only if the writer must end.
 	put func(ctx context.Context, f file, data []byte) error
 
@@ -35,11 +37,13 @@ type writer struct {
 	stored   chan error
 	due      time.Time // of a file without entries
 	flushed  time.Time
+	indexer  indexer
 }
 
 // begin begins a run at a cursor, after a file or as a new chain.
 func (w *writer) begin(cursor string, previous *header) {
 	w.next.run, w.from, w.cursor, w.previous, w.due = rand.Uint32(), cursor, cursor, previous, time.Time{}
+	w.indexer = indexer{first: w.next.number, known: map[string]struct{}{}}
 }
 
 // add adds a reply of the feed.
@@ -50,6 +54,9 @@ func (w *writer) add(r *history.Reply) error {
 	}
 	for i := range r.Transactions {
 		w.entries = appendTransaction(w.entries, &r.Transactions[i])
+		for j := range r.Transactions[i].Commands {
+			w.indexer.add(w.next.number, &r.Transactions[i].Commands[j])
+		}
 	}
 	if w.cursor, w.next.more = r.Cursor, !c.Whole(); r.Until > w.next.until || r.Until > 0 && r.Until < w.next.until-setBack {
 		w.next.until = r.Until
@@ -77,10 +84,14 @@ func (w *writer) flush(ctx context.Context) error {
 	if w.due = w.flushed.Add(idleEvery); len(entries) > 0 { // its time may not be behind its last transaction yet
 		w.due = w.flushed.Add(fileEvery)
 	}
+	index, indexed := w.indexer.endFile(f)
 	go func() {
 		data, err := h.encode(entries, w.to)
 		if err == nil {
 			err = w.put(ctx, f, data)
+		}
+		if err == nil && index != nil {
+			w.storeIndex(ctx, *index, indexed)
 		}
 		stored <- err
 	}()

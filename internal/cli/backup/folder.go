@@ -105,6 +105,30 @@ func readManifest(ctx context.Context, from bucket.Bucket, folder string) (m *Ma
 	return m, nil
 }
 
+// Latest returns up to n complete backups with all keys of a cluster, the latest first, without keys to decrypt them. It skips those in
+// cold storage.
+func Latest(ctx context.Context, from bucket.Bucket, cluster string, n int) (all []*Backup, err error) {
+	names, err := from.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range backupsAmong(names) {
+		if len(all) == n || !strings.HasPrefix(cluster, clusterOf(name)) {
+			continue
+		}
+		switch m, err := readManifest(ctx, from, name); {
+		case errors.Is(err, bucket.ErrCold): // the earlier ones are there too
+			return all, nil
+		case errors.Is(err, bucket.ErrAbsent):
+		case err != nil:
+			return nil, err
+		case m.Match == "":
+			all = append(all, opened(m, from, name, nil))
+		}
+	}
+	return all, nil
+}
+
 // Prune deletes earlier backups beside b, until keep are left with b. It deletes only those of the same cluster and with the same
 // pattern, and the cluster's incomplete ones. It returns how many it has deleted.
 //

@@ -20,7 +20,7 @@ const (
 func OpenForReplay() (*Server, error) { return open(replayBytes, replayBytes) }
 
 // Replay executes a write from a cluster's history, now or in a later call. It keeps the arguments. An error reply to any such write is an
-// error, because the cluster has accepted it.
+// error, because the cluster has accepted it, but see Tolerate.
 func (s *Server) Replay(database uint8, args [][]byte) error {
 	c := request.NewCommand(args...)
 	if c.Spec != nil && c.Spec.First == 0 { // a node has its own commands for those without keys
@@ -66,8 +66,10 @@ func (s *Server) replay(commands []request.Command, now int64) error {
 		return fmt.Errorf("replay %.64q: it was not executed", commands[0].Args[0])
 	}
 	for i, reply := range replies {
-		if args := commands[i].Args; len(reply) > 2 && reply[0] == '-' {
-			return fmt.Errorf("replay %.64q: %s", args[:min(len(args), 2)], reply[1:len(reply)-2])
+		if len(reply) <= 2 || reply[0] != '-' {
+			s.noteDone(&commands[i])
+		} else if err := s.noteRefused(&commands[i], reply[1:len(reply)-2]); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -14,13 +14,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -46,7 +46,7 @@ const (
 
 // Server executes commands.
 type Server struct {
-	dir     string
+	dir     *tempdir.Dir
 	store   *store.Store
 	data    *statemachine.Data
 	state   statemachine.State
@@ -55,21 +55,22 @@ type Server struct {
 
 	queue  []request.Command // of Replay
 	queued int               // their bytes
+	spoilage
 }
 
 // Open returns an empty server in the directory for temporary files.
 func Open() (*Server, error) { return open(bufferBytes, -1) }
 
 func open(buffer, valueCache int64) (*Server, error) {
-	dir, err := os.MkdirTemp("", "quord-scratch-")
+	dir, err := tempdir.New("quord-scratch-")
 	if err != nil {
 		return nil, err
 	}
 	all := slot.Range{End: slot.Count}
 	s := &Server{dir: dir, data: statemachine.NewData(all), state: statemachine.NewState(all, epoch)}
-	s.store, err = store.Open(store.Config{Dir: dir, CacheBytes: buffer, CheckpointBytes: buffer, ValueCacheBytes: valueCache})
+	s.store, err = store.Open(store.Config{Dir: dir.Path, CacheBytes: buffer, CheckpointBytes: buffer, ValueCacheBytes: valueCache})
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, errors.Join(err, dir.Remove())
 	}
 	s.state.RaiseFormat(format.Newest)
 	s.applier = statemachine.NewApplier(0, s.data, s.store, &s.state, nil, nil)
@@ -77,7 +78,7 @@ func open(buffer, valueCache int64) (*Server, error) {
 }
 
 // Close removes the server's directory.
-func (s *Server) Close() error { return errors.Join(s.store.Close(), os.RemoveAll(s.dir)) }
+func (s *Server) Close() error { return errors.Join(s.store.Close(), s.dir.Remove()) }
 
 // Ask executes commands in a database, and returns their replies as in RESP2: string, int64, nil, []any or error. MULTI
 // and EXEC do nothing, because no other client exists.
@@ -96,7 +97,7 @@ func (s *Server) Ask(ctx context.Context, database int, commands [][]any) ([]any
 }
 
 func (s *Server) explain(err error) error {
-	return fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir, err)
+	return fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir.Path, err)
 }
 
 // bytesOf returns a copy of a word, which the applier may keep.
