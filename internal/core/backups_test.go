@@ -480,7 +480,7 @@ func TestACutAfterAPrepareHasNoEffect(t *testing.T) {
 		c.Submit([]*request.Request{{Tablet: b.tablet, Commands: []request.Command{line("GET", b.key)}, Owner: new(endedRequest)}}) // causes a turn
 	})
 	w.until(time.Second, "the outcome of the Cut", func() bool { return prepare.Over() && outcome != cutOutcome(request.Accepted) })
-	if o := request.Outcome(outcome); o != request.Busy || leader.Core().Backups().Snapshots() > 0 {
+	if o := request.Outcome(outcome); o != request.Locked || leader.Core().Backups().Snapshots() > 0 {
 		t.Errorf("a Cut in a tablet with a prepared batch is %v", o)
 	}
 	b.finish(false) // which the hold lets through

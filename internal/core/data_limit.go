@@ -152,11 +152,11 @@ func (c *Core) checkLimit() request.Outcome {
 	case over <= 0:
 		return request.Accepted
 	case !l.evicts && c.sweepSoon():
-		return request.Busy // until it is known whether the expired keys make enough room
+		return request.Expiring // until it is known whether the expired keys make enough room
 	case !l.evicts || l.by.Volatile && all.Expiring == 0:
 		return request.OutOfMemory
 	case over > l.bytes/tolerated:
-		return request.Busy // until the evictions have caught up
+		return request.Evicting // until the evictions have caught up
 	}
 	return request.Accepted
 }

@@ -49,7 +49,7 @@ func (c *Core) deferRead(from ident.NodeID, m *wire.Request, commands []request.
 	case ch.running:
 		return false
 	case len(*list) >= maxDeferred:
-		c.out.Add(from, false, &wire.Response{ID: m.ID, Outcome: request.Busy})
+		c.out.Add(from, false, wire.Refusal(m.ID, request.QueueFull))
 	default:
 		*list = append(*list, deferredRead{from, *m})
 	}

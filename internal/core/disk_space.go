@@ -102,14 +102,14 @@ func (c *Core) checkRoom(p *tabletState, commands []request.Command) (o request.
 	}
 	if o == request.Accepted {
 		if c.limit.keeper.Delays(commands) {
-			o = request.Busy // until the evictions have caught up
+			o = request.Evicting // until the evictions have caught up
 		}
 		return o, false
 	}
 	switch growth := growthOf(commands); {
 	case growth == eval.NoGrowth:
 		return request.Accepted, false
-	case growth == eval.ScriptGrowth && o != request.Busy:
+	case growth == eval.ScriptGrowth && o.Kind() != request.Busy:
 		return request.Accepted, true
 	}
 	if o == request.DiskFull {
@@ -126,7 +126,7 @@ func (c *Core) checkDiskSpace(p *tabletState) request.Outcome {
 	if c.disk.low {
 		for _, r := range p.group.Descriptor().Voters() {
 			if r.Node != c.self && c.members.CanLead(r.Node) {
-				return request.Busy // another node can lead, and is asked to
+				return request.DiskLow // another node can lead, and is asked to
 			}
 		}
 	}

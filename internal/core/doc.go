@@ -29,8 +29,9 @@
 // The files, by topic. core has the type and its configuration, turn the effects of a turn, syncs the turns that are on
 // disk, and receive the frames from other nodes. Requests:
 //
-//	serve             requests of clients and of other nodes; those on tablets that this node leads
-//	router            the connection to package router, which brings all others to their leaders
+//	serve             requests of this node's clients; remote has those of other nodes
+//	leader            the checks of reads and writes on tablets that this node leads
+//	router            the connection to package router, which brings requests to their leaders
 //	services          the list of the services in serving/, and the node as they see it
 //	transactions      the connection to the coordinator and the participant of transactions over several tablets
 //	hints             the connection to package hints, which serves always-writable keys without a leader
@@ -77,7 +78,7 @@
 //
 // # Where an event is handled
 //
-//   - a write at the leader: Core.serve (serve.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
+//   - a write at the leader: Core.write (leader.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
 //     committed.
 //   - a follower's acknowledgement, for a write that wants more replicas than a majority: Core.handleRaft (receive.go). Then Writes.Release
 //     (serving/acks, acks.go) sends the replies that have waited for it.
@@ -93,9 +94,9 @@
 //     asks the leader for the next copy.
 //   - a read at the level quorum: Reads.Start (serving/quorum, reads.go). Then Read.Decide (serving/quorum, read.go) chooses the replica that gives
 //     the replies, or asks more replicas.
-//   - a request from another node: Core.handleRequest (serve.go). Then Router.Redirect (serving/router, forward.go) forwards or refuses it, if this
+//   - a request from another node: Core.handleRequest (remote.go). Then Router.Redirect (serving/router, forward.go) forwards or refuses it, if this
 //     node does not lead the tablet.
-//   - a read of a large collection, from another node or without a lease: Core.read (serve.go); Group.Read (reads.go) confirms the leader. Then
+//   - a read of a large collection, from another node or without a lease: Core.read (leader.go); Group.Read (reads.go) confirms the leader. Then
 //     Reads.startLongReads (serving/longread, longread.go) gives it to another goroutine; LongRead.End (replica/tablet, long_read.go) answers it.
 //   - a long script: Core.AnnounceBusy (long_scripts.go). Then Group.NodeBusy (busy_leader.go) lets the followers wait.
 //   - the response to a request: Router.HandleResponse (serving/router, request.go). Then Router.attemptFailed (request.go) decides where the request

@@ -71,11 +71,11 @@ func (c *Core) checkLayout(p *tabletState, known uint64, commands []request.Comm
 	case known < l.Number():
 		return request.Moved
 	case known > l.Number() && (string(commands[0].Args[0]) == layouts.Misplaced || string(commands[0].Args[0]) == layouts.Unmoved || hint.IsMerge(commands)):
-		return request.Busy
+		return request.LayoutChanging
 	case l != nil && l.Changing && p.group.Moves(commands):
-		return request.Busy
+		return request.LayoutChanging
 	case l.Number() < newest.Number() && differ(l, newest, commands): // a recovery has set the tablet back, or created it without data
-		return request.Busy
+		return request.LayoutChanging
 	}
 	return request.Accepted
 }

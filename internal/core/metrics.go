@@ -27,6 +27,8 @@ type Metrics struct {
 	// KeysRead counts the keys that reads of any node's clients have looked up in this node's replicas.
 	KeysRead uint64
 	Sent     uint64 // requests to other nodes
+	// Refusals counts the attempts of this node's requests that were refused as busy.
+	Refusals request.Refusals
 	// LogEntries counts the entries that tablets have applied while this node led them.
 	LogEntries            uint64
 	Pending, PendingLimit int
@@ -66,7 +68,7 @@ type Metrics struct {
 func (c *Core) Metrics() Metrics {
 	f := Metrics{
 		Sequence: c.out.SyncedWrites, Expired: c.expired,
-		Pending: c.router.Pending(), PendingLimit: router.MaxPending, Sent: c.router.Sent(),
+		Pending: c.router.Pending(), PendingLimit: router.MaxPending, Sent: c.router.Sent(), Refusals: c.router.Refusals(),
 		Sending: len(c.transfers.out), SendingLimit: maxOutgoing,
 		HeldWrites: c.copies.Len(), HeldWritesLimit: acks.Limit, ShortWrites: c.copies.Short(),
 		Receiving: len(c.transfers.in), ReceivingLimit: maxIncoming,

@@ -9,7 +9,6 @@ import (
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/router"
 )
@@ -32,15 +31,16 @@ func (v routerView) MustYield(t uint32, commands []request.Command) bool {
 	return v.core.waits.MustYield(t, commands)
 }
 
-func (v routerView) Serve(t uint32, known request.Known, write bool, copies uint8, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if !write {
-		return v.core.read(v.core.tablet(t), known, v.core.self, 0, commands, w)
-	}
-	return v.core.serve(v.core.tablet(t), known, write, copies, id, commands, w)
+func (v routerView) Read(t uint32, r tablet.Request) request.Outcome {
+	return v.core.serveRead(v.core.tablet(t), &r)
 }
 
-func (v routerView) ReadQuorum(t uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	return v.core.quorums.Start(t, known, replicas, commands, w)
+func (v routerView) Write(t uint32, r tablet.Request) request.Outcome {
+	return v.core.serveWrite(v.core.tablet(t), &r)
+}
+
+func (v routerView) ReadQuorum(t uint32, replicas uint8, r tablet.Request) request.Outcome {
+	return v.core.quorums.Start(t, replicas, &r)
 }
 
 func (v routerView) Moved(t uint32, end uint16, layout *slot.Layout) {

@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/acks"
@@ -73,20 +72,9 @@ func (c *Core) Remedies() *outage.Remedies { return &c.advice }
 // host implements the interfaces named Host of longread and quorum.
 type host struct{ core *Core }
 
-func (h host) Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
-	return h.core.serve(h.core.tablet(t), known, false, 0, statemachine.RequestID{}, commands, w)
-}
+func (h host) Read(t uint32, r tablet.Request) request.Outcome { return routerView(h).Read(t, r) }
 
-func (h host) ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome {
-	return h.core.read(h.core.tablet(t), known, h.core.self, 0, commands, w)
-}
-
-func (h host) Seen(t uint32, applied uint64, w tablet.Waiter) {
-	routerView(h).Seen(t, applied)
-	if w, remote := w.(*remoteWaiter); remote {
-		w.applied = applied
-	}
-}
+func (h host) Seen(t uint32, applied uint64) { routerView(h).Seen(t, applied) }
 
 func (h host) Admit(t uint32, commands []request.Command) bool {
 	return t != System && checkCommands(t, false, commands) == nil && h.core.deferred.replyBytes <= maxReadBytes

@@ -74,7 +74,7 @@ func (c *Core) startSplit(p *tabletState) request.Outcome {
 	case p.group.Slots().End-p.group.Slots().First < 2:
 		return request.Invalid
 	case len(c.splits.active) >= maxSplits:
-		return request.Busy
+		return request.Splitting
 	}
 	p.splitProblem = ""
 	p.splitting = &splitting{tablet: p, group: p.group, slots: p.group.Slots(), corruptCount: p.group.CorruptCount()}

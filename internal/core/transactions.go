@@ -64,21 +64,15 @@ func checkCoordinated(t uint32, write bool, commands []request.Command) error {
 	return nil
 }
 
-// intercept takes a request to a tablet led here if it belongs to a transaction, or has to wait for one. Then it returns nil and the outcome.
-// Otherwise it returns the waiter with which the request goes on.
-func (t *transactions) intercept(g *tablet.Group, write bool, r participant.Write, w tablet.Waiter) (tablet.Waiter, request.Outcome) {
-	step := statemachine.IsStep(r.Commands)
-	switch c := &r.Commands[0]; {
-	case r.Known.Coordinated:
-		return nil, t.coordinator.Take(g, r.ID, r.Copies, r.Commands, w)
-	case step && c.Spec == txn.FetchCommand:
-		return nil, t.participant.Fetch(g, r.Known, c.Args[1], w)
-	case step && c.Spec == txn.DecisionCommand:
-		return t.coordinator.Decide(c.Args[1], w), request.Accepted
-	case write:
-		return t.participant.Admit(g, r, w)
+// takeRead takes a read that is a step of a transaction. If taken is false, it goes on to the replica.
+func (t *transactions) takeRead(g *tablet.Group, r *tablet.Request) (o request.Outcome, taken bool) {
+	switch c := &r.Commands[0]; c.Spec {
+	case txn.FetchCommand:
+		return t.participant.Fetch(g, r.Known, c.Args[1], r.Waiter), true
+	case txn.DecisionCommand:
+		r.Waiter = t.coordinator.Decide(c.Args[1], r.Waiter)
 	}
-	return w, request.Accepted
+	return request.Accepted, false
 }
 
 // transactionHost implements coordinator.Host and participant.Host.
@@ -104,8 +98,8 @@ func (h transactionHost) Committed(events statemachine.Events, failure error) {
 	}
 }
 
-func (h transactionHost) Write(t uint32, w *participant.Write) request.Outcome {
-	return h.core.serve(h.core.tablet(t), w.Known, true, w.Copies, w.ID, w.Commands, w)
+func (h transactionHost) Write(t uint32, r tablet.Request) request.Outcome {
+	return h.core.serveWrite(h.core.tablet(t), &r)
 }
 
 func (h transactionHost) Room(t uint32) (o request.Outcome) {
@@ -116,7 +110,7 @@ func (h transactionHost) Room(t uint32) (o request.Outcome) {
 	if o == request.Accepted && c.limit.bytes > 0 {
 		o = c.checkLimit()
 	}
-	return o
+	return o.Kind() // it is sent to the coordinator
 }
 
 func (h transactionHost) Unlocked(t uint32) {

@@ -30,6 +30,9 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Gauge("quord_keys", "Keys in the tablets that this node leads.", float64(f.Keys))
 	e.Gauge("quord_data_bytes", "Size of all keys of the cluster with their values, to which maxmemory refers.", float64(f.DataBytes))
 	e.Counter("quord_peer_requests_total", "Requests sent to other nodes, for clients or the coordinator.", float64(f.Sent))
+	for reason, count := range f.Refusals.All {
+		e.Counter("quord_refusals_total", "Attempts of this node's requests that a leader refused for the moment, by reason. The node repeats them.", float64(count), "reason", reason)
+	}
 	e.Gauge("quord_requests_pending", "Client requests in progress.", float64(f.Pending))
 	e.Gauge("quord_requests_pending_limit", "Limit of quord_requests_pending.", float64(f.PendingLimit))
 	e.Gauge("quord_writes_waiting_for_replicas", "Applied writes that wait for more replicas than a majority.", float64(f.HeldWrites))

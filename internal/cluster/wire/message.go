@@ -348,6 +348,15 @@ func (m *Request) append(b []byte) []byte {
 	return append(b, m.Commands...)
 }
 
+// Refusal returns the response for an outcome without replies. The reason of request.Busy becomes its Text.
+func Refusal(id uint64, o request.Outcome) *Response {
+	m := &Response{ID: id, Outcome: o.Kind()}
+	if m.Outcome == request.Busy {
+		m.Text = o.Reason().Name
+	}
+	return m
+}
+
 func (m *Response) append(b []byte) []byte {
 	status := m.Outcome
 	if status == request.Done && m.Lookups != (Lookups{}) {

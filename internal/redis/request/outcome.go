@@ -20,7 +20,10 @@ package request
 //	NoQuorum      yes        no: too few replicas have the write   NOQUORUM
 //
 // A read has no effects, so the front end never sees one that ended with Unknown.
-type Outcome uint8
+//
+// A node refuses an attempt with a reason, such as Locked, instead of a bare Busy. So code at the leader compares Kind with Busy.
+// Messages and a Failure have only the Kind.
+type Outcome uint16
 
 // The outcomes. The numbers are on the wire.
 const (
@@ -30,7 +33,7 @@ const (
 	Done
 	// NotLeader: the node does not lead the tablet. As the outcome of a request: no leader has answered in time.
 	NotLeader
-	// Busy: the node cannot take the request now, mostly because it has too much to do.
+	// Busy: the node cannot take the request now. reason.go lists the reasons.
 	Busy
 	// NoMajority: the leader is not connected to a majority of the tablet's replicas.
 	NoMajority
@@ -58,7 +61,7 @@ func (o Outcome) Uncertain() bool { return o == Unknown || o == Forgotten }
 
 // Word returns the first word of the error reply to a client. It tells the client whether a retry is safe.
 func (o Outcome) Word() string {
-	switch o {
+	switch o.Kind() {
 	case Accepted, Done:
 		return ""
 	case NotLeader, Busy, Moved:
@@ -78,6 +81,9 @@ func (o Outcome) Word() string {
 // String returns the name of the outcome.
 func (o Outcome) String() string {
 	names := [...]string{"accepted", "done", "not leader", "busy", "no majority", "unknown", "forgotten", "invalid", "disk full", "out of memory", "moved", "no quorum"}
+	if o != o.Kind() {
+		return "busy: " + o.Reason().Name
+	}
 	if int(o) < len(names) {
 		return names[o]
 	}

@@ -145,7 +145,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	key := waitKey{e.ID.Node, e.ID.Boot, e.ID.Number}
 	if w, ok := g.waiting[key]; ok {
 		delete(g.waiting, key)
-		l.done = append(l.done, finished{w, r.Outcome, r.Replies})
+		l.done = append(l.done, finished{w, g.explain(r.Outcome), r.Replies})
 	}
 	return nil
 }

@@ -31,11 +31,17 @@ type Cut struct {
 // returns request.Accepted, w receives the outcome; with request.Done, the reply is the entry's index (8 bytes, big endian). attempt
 // tells the Cuts of one backup apart.
 func (g *Group) ProposeCut(now time.Duration, backup, attempt uint64, w Waiter) request.Outcome {
-	if !g.leading {
+	switch {
+	case !g.leading:
 		return request.NotLeader
-	}
-	if !g.Format().Has(format.Backups) || len(g.waiting) >= maxWaiting || g.corruption.stuck || g.Locks() != nil {
-		return request.Busy
+	case !g.Format().Has(format.Backups):
+		return request.FormatRising
+	case len(g.waiting) >= maxWaiting:
+		return request.QueueFull
+	case g.corruption.stuck:
+		return request.Damaged
+	case g.Locks() != nil:
+		return request.Locked
 	}
 	id := statemachine.RequestID{Boot: backup, Number: attempt} // no node has the zero identity
 	key := waitKey{id.Node, id.Boot, id.Number}
@@ -76,7 +82,7 @@ func (g *Group) applyCut(e *statemachine.Entry, r *statemachine.Result) error {
 	if err != nil {
 		return fmt.Errorf("tablet %d: cut at entry %d: %w", g.cfg.Tablet, g.head.applied.Index, err)
 	}
-	r.Outcome = request.Busy
+	r.Outcome = request.Locked
 	if frozen := g.applier.Freeze(); frozen != nil && g.Locks() == nil {
 		g.cut.last = &Cut{Backup: backup, Tablet: g.cfg.Tablet, Index: g.head.applied.Index, Frozen: frozen}
 		r.Outcome, r.Replies = request.Done, [][]byte{binary.BigEndian.AppendUint64(nil, g.head.applied.Index)}

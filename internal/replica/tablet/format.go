@@ -36,7 +36,7 @@ func (g *Group) checkFormat(commands []request.Command) request.Outcome {
 	case g.head.state.Partitioned() && statemachine.CheckKnown(commands) != nil:
 		return request.Invalid
 	case g.Format() < format.Newest && statemachine.Needs(commands) > g.Format():
-		return request.Busy
+		return request.FormatRising
 	}
 	return request.Accepted
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"go.etcd.io/raft/v3"
@@ -17,10 +16,6 @@ import (
 type Group struct {
 	cfg     Config
 	replica uint64
-	// Full says that there is no room for more data. The entries of the next writes carry it; see statemachine.Entry.
-	Full bool
-	// FullKeyspaces is the same for keyspaces; it may be nil.
-	FullKeyspaces *quota.Marks
 
 	// The replicated state: the head in memory, and the applier, which changes it.
 	head    *head

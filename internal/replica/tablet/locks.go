@@ -56,23 +56,12 @@ func (g *Group) awaitUnlock(rd read, met *txn.Locks) {
 		rd.waiter.Ended(request.NotLeader, nil)
 	case met != g.Locks(): // another goroutine has evaluated the read
 		g.reads.addAt(0, rd)
-	case met == l.overdue || len(l.reads) >= maxWaiting || isShared(rd.waiter):
-		rd.waiter.Ended(request.Busy, nil)
+	case met == l.overdue || len(l.reads) >= maxWaiting || rd.merged:
+		rd.waiter.Ended(request.Locked, nil)
 	default:
 		g.releaseLockedReads()
 		l.reads, l.by = append(l.reads, rd), met
 	}
-}
-
-// SharedWaiter is a Waiter whose read may be that of several clients. Such a read waits for no lock, but ends with request.Busy.
-type SharedWaiter interface {
-	Waiter
-	Shared() bool
-}
-
-func isShared(w Waiter) bool {
-	s, ok := w.(SharedWaiter)
-	return ok && s.Shared()
 }
 
 // releaseLockedReads makes the reads due whose locks have gone.
@@ -85,10 +74,10 @@ func (g *Group) releaseLockedReads() {
 	l.reads = nil
 }
 
-// RefuseLockedReads ends the reads that wait for the present locks with request.Busy, and those that meet them later.
+// RefuseLockedReads ends the reads that wait for the present locks with request.Locked, and those that meet them later.
 func (g *Group) RefuseLockedReads() {
 	g.locking.overdue = g.Locks()
-	g.endLockedReads(request.Busy)
+	g.endLockedReads(request.Locked)
 }
 
 func (g *Group) endLockedReads(o request.Outcome) {

@@ -8,10 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// LongWaiter is the Waiter of a read that may take long. The group does not evaluate such a read, but leaves that to the waiter.
-type LongWaiter interface {
-	Waiter
-	// Due is called when the state is recent enough for the read. The waiter evaluates the read then or later. If the evaluation finds
+// LongReader evaluates a read that may take long, instead of the group.
+type LongReader interface {
+	// Due is called when the state is recent enough for the read. The reader evaluates the read then or later. If the evaluation finds
 	// expired data, Due is called again after its deletion.
 	Due(*LongRead)
 }

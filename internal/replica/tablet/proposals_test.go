@@ -13,7 +13,7 @@ import (
 // propose proposes one SET as the node number of a request, and returns the outcome.
 func (n *node) propose(number uint64, value string, w Waiter) request.Outcome {
 	id := statemachine.RequestID{Node: nodeID(60), Boot: 1, Number: number, Low: 1}
-	return n.group.Write(n.w.now, id, []request.Command{words("SET", key("k"), value)}, w)
+	return n.group.Write(n.w.now, writeOf(id, []request.Command{words("SET", key("k"), value)}, w), Fullness{})
 }
 
 func TestWritesOfOneTurnShareAMessage(t *testing.T) {
@@ -59,8 +59,8 @@ func TestUncommittedWritesAreBounded(t *testing.T) {
 	if size := int(accepted) * len(value); size < maxUncommitted/2 || size > maxUncommitted+maxAppend+len(value) {
 		t.Errorf("%d bytes were accepted, and the limit is %d", size, maxUncommitted)
 	}
-	if o := leader.group.propose(&statemachine.Entry{Kind: statemachine.Split}); o != request.Busy {
-		t.Errorf("a split behind entries that the library refuses: outcome %d, want %d", o, request.Busy)
+	if o := leader.group.propose(&statemachine.Entry{Kind: statemachine.Split}); o != request.QueueFull {
+		t.Errorf("a split behind entries that the library refuses: outcome %d, want %d", o, request.QueueFull)
 	}
 	w.heal()
 	w.until("all are answered", func() bool { return answers.done == int(accepted) })

@@ -48,7 +48,7 @@ func (g *Group) ReadAt(now time.Duration, index uint64, commands []request.Comma
 	if !g.Initialized() || g.corruption.stuck {
 		return request.NotLeader
 	}
-	rd := g.newRead(commands, w)
+	rd := g.newRead(&Request{Commands: commands, Waiter: w})
 	if g.head.applied.Index >= index {
 		g.serveRead(now, rd)
 		return request.Accepted
@@ -57,7 +57,7 @@ func (g *Group) ReadAt(now time.Duration, index uint64, commands []request.Comma
 	case index > g.lastIndex():
 		return request.NotLeader // another replica has an entry that may be replaced
 	case g.reads.len() >= maxWaiting:
-		return request.Busy
+		return request.QueueFull
 	}
 	g.reads.addAt(index, rd)
 	return request.Accepted

@@ -26,6 +26,9 @@ type reads struct {
 type read struct {
 	commands []request.Command
 	waiter   Waiter
+	merged   bool
+	long     LongReader
+	notes    *ReadNotes
 	// The number of splits that this replica had applied when it accepted the read, and the version of its layout.
 	splits int
 	layout uint64
@@ -121,7 +124,7 @@ func (r *reads) abandon() {
 // Read executes commands over a state that includes every write acknowledged before the call. Under a read lease it
 // answers within the call; otherwise a majority must first confirm that this replica still leads. now must be a time
 // after the read arrived.
-func (g *Group) Read(now time.Duration, commands []request.Command, w Waiter) request.Outcome {
+func (g *Group) Read(now time.Duration, r *Request) request.Outcome {
 	if !g.leading {
 		return request.NotLeader
 	}
@@ -130,19 +133,22 @@ func (g *Group) Read(now time.Duration, commands []request.Command, w Waiter) re
 		if now >= renewAt {
 			g.renewLease(now)
 		}
-		g.serveRead(now, g.newRead(commands, w))
+		g.serveRead(now, g.newRead(r))
 		return request.Accepted
 	}
-	if g.reads.len() >= maxWaiting || g.corruption.stuck {
-		return request.Busy
+	if g.reads.len() >= maxWaiting {
+		return request.QueueFull
+	}
+	if g.corruption.stuck {
+		return request.Damaged
 	}
 	g.touch(now)
-	g.reads.add(g.newRead(commands, w))
+	g.reads.add(g.newRead(r))
 	return request.Accepted
 }
 
-func (g *Group) newRead(commands []request.Command, w Waiter) read {
-	return read{commands: commands, waiter: w, splits: g.split.applied, layout: g.Layout().Number()}
+func (g *Group) newRead(r *Request) read {
+	return read{commands: r.Commands, waiter: r.Waiter, merged: r.Merged, long: r.Long, notes: r.Notes, splits: g.split.applied, layout: g.Layout().Number()}
 }
 
 // Peek evaluates one read over the applied state, without asking whether this replica still leads. So the reply is only a hint.
@@ -153,7 +159,7 @@ func (g *Group) Peek(now time.Duration, commands []request.Command) (reply []byt
 	r := g.readContext(now)
 	replies, _ := g.cfg.Machine.Read(&r, commands, nil)
 	if len(replies) == 0 {
-		return nil, request.Busy
+		return nil, request.Locked
 	}
 	return replies[0], request.Done
 }
@@ -175,8 +181,8 @@ func (g *Group) needsReadIndex() bool { return (g.reads.hasQueued() || g.lease.r
 // key or field, it is answered only after an Expiry entry, which deletes expired data. The read is then executed at the
 // time that the log has recorded: for every later leader, the same data has expired, even if the entry has not deleted all.
 func (g *Group) serveRead(now time.Duration, rd read) (size int) {
-	if w, long := rd.waiter.(LongWaiter); long {
-		w.Due(&LongRead{group: g, read: rd})
+	if rd.long != nil {
+		rd.long.Due(&LongRead{group: g, read: rd})
 		return 0
 	}
 	if !g.mayEvaluate(&rd) {
@@ -190,7 +196,7 @@ func (g *Group) serveRead(now time.Duration, rd read) (size int) {
 // mayEvaluate reports whether the tablet still has the keys of a read, in the same slots. Otherwise it ends the read.
 func (g *Group) mayEvaluate(rd *read) bool {
 	if rd.layout != g.Layout().Number() {
-		rd.waiter.Ended(request.Busy, nil) // the next attempt finds out what the change means for the read
+		rd.waiter.Ended(request.LayoutChanging, nil) // the next attempt finds out what the change means for the read
 		return false
 	}
 	if g.head.state.Excludes(rd.commands) || rd.splits != g.split.applied && statemachine.ConcernsAllSlots(rd.commands) {
@@ -225,12 +231,6 @@ func (e *evaluation) run(m statemachine.Machine, commands []request.Command) {
 	e.replies, e.expired = m.Read(e.context, commands, nil)
 }
 
-// CountingWaiter is a Waiter that is told how many keys each evaluation of its read has found and missed.
-type CountingWaiter interface {
-	Waiter
-	LookedUp(found, missed uint64)
-}
-
 // endRead answers a read after its evaluation, or proposes the Expiry entry for which the read has to wait.
 func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 	for _, reply := range e.replies {
@@ -240,8 +240,9 @@ func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 		g.awaitUnlock(rd, e.context.Locks)
 		return size
 	}
-	if w, counts := rd.waiter.(CountingWaiter); counts {
-		w.LookedUp(e.context.Found, e.context.Missed)
+	if rd.notes != nil {
+		rd.notes.Found += e.context.Found
+		rd.notes.Missed += e.context.Missed
 	}
 	if e.context.CrossSlot {
 		g.RecordCrossSlot(now)

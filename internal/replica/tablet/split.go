@@ -120,8 +120,11 @@ func (g *Group) Split(now time.Duration, c *statemachine.HalfCount) request.Outc
 	if !g.Serving() {
 		return request.NotLeader
 	}
-	if g.head.descriptor.Changing() || g.Splitting() {
-		return request.Busy
+	if g.head.descriptor.Changing() {
+		return request.MembersChanging
+	}
+	if g.Splitting() {
+		return request.Splitting
 	}
 	order, at := c.Order(), g.lastIndex()+1
 	order.Epoch = g.head.descriptor.Epoch

@@ -44,7 +44,7 @@ func TestWhatAnEntryChangesIsBounded(t *testing.T) {
 			again := &replyWaiter{}
 			w.nodes[0].do(func() {
 				o.Number, o.Low = uint64(2+requests), uint64(2+requests)
-				if r := w.nodes[0].group.Write(w.now, o, run, again); r != request.Accepted {
+				if r := w.nodes[0].group.Write(w.now, writeOf(o, run, again), Fullness{}); r != request.Accepted {
 					w.fatalf("refused: %d", r)
 				}
 			})
@@ -83,7 +83,7 @@ func TestWhatOneTurnAppliesIsBounded(t *testing.T) {
 	n.do(func() {
 		for i := range asked {
 			o := statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(2 + i), Low: 2}
-			if r := n.group.Write(w.now, o, []request.Command{rewrite(key("a"))}, &asked[i]); r != request.Accepted {
+			if r := n.group.Write(w.now, writeOf(o, []request.Command{rewrite(key("a"))}, &asked[i]), Fullness{}); r != request.Accepted {
 				w.fatalf("refused: %d", r)
 			}
 		}
@@ -122,7 +122,7 @@ func TestShortChangesInOneTurnAreBounded(t *testing.T) {
 				run = append(run, key(fmt.Sprint(i, ":", k)), "x")
 			}
 			o := statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(1 + i), Low: 1}
-			if r := n.group.Write(w.now, o, []request.Command{words(run...)}, &asked[i]); r != request.Accepted {
+			if r := n.group.Write(w.now, writeOf(o, []request.Command{words(run...)}, &asked[i]), Fullness{}); r != request.Accepted {
 				w.fatalf("refused: %d", r)
 			}
 		}
@@ -144,7 +144,7 @@ func TestWhatOneReadAnswersIsBounded(t *testing.T) {
 	}
 	p := &replyWaiter{}
 	n.do(func() {
-		if r := n.group.Read(w.now, run, p); r != request.Accepted {
+		if r := n.group.Read(w.now, readOf(run, p)); r != request.Accepted {
 			w.fatalf("refused: %d", r)
 		}
 	})

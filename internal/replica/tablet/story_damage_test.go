@@ -16,7 +16,7 @@ import (
 // ask proposes a write directly to the group, with a given serial number.
 func (n *node) ask(number uint64, w *countingWaiter, command ...string) {
 	n.do(func() {
-		n.group.Write(n.mono(), statemachine.RequestID{Node: nodeID(99), Boot: 1, Number: number, Low: 1}, []request.Command{words(command...)}, w)
+		n.group.Write(n.mono(), writeOf(statemachine.RequestID{Node: nodeID(99), Boot: 1, Number: number, Low: 1}, []request.Command{words(command...)}, w), Fullness{})
 	})
 }
 
@@ -100,7 +100,7 @@ func TestAStuckReplicaThatBecameTheOnlyVoterAsksForMending(t *testing.T) {
 	for seed := uint64(1); seed <= 10; seed++ {
 		w, n := shrinkingToOne(t, seed)
 		end := n.group.plan.transitionEnd.Index
-		n.group.Write(n.mono(), statemachine.RequestID{Node: nodeID(99), Boot: 1, Number: 1, Low: 1}, []request.Command{words("INCR", key("hurt"))}, &countingWaiter{})
+		n.group.Write(n.mono(), writeOf(statemachine.RequestID{Node: nodeID(99), Boot: 1, Number: 1, Low: 1}, []request.Command{words("INCR", key("hurt"))}, &countingWaiter{}), Fullness{})
 		n.corrupt(t, key("hurt"))
 		w.until("the end of the transition is proposed", func() bool { return n.group.plan.transitionEnd.Index > end })
 		n.ask(2, &countingWaiter{}, "INCR", key("b"))

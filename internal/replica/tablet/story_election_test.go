@@ -206,11 +206,11 @@ func TestDeposedLeader(t *testing.T) {
 	w.pass(w.nodes[0].group.cfg.Timing.leaseDuration())
 	read, write := &countingWaiter{}, &countingWaiter{}
 	old.do(func() {
-		if r := old.group.Read(w.now, []request.Command{words("GET", key("n"))}, read); r != request.Accepted {
+		if r := old.group.Read(w.now, readOf([]request.Command{words("GET", key("n"))}, read)); r != request.Accepted {
 			t.Errorf("the read was refused: %v", r)
 		}
-		if r := old.group.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
-			[]request.Command{words("INCR", key("n"))}, write); r != request.Accepted {
+		if r := old.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
+			[]request.Command{words("INCR", key("n"))}, write), Fullness{}); r != request.Accepted {
 			t.Errorf("the write was refused: %v", r)
 		}
 	})
@@ -267,7 +267,7 @@ func TestNoReadBeforeAnEntryOfTheOwnTerm(t *testing.T) {
 				continue
 			}
 			seen := &countingWaiter{}
-			n.do(func() { n.group.Read(w.now, []request.Command{words("GET", key("a"))}, seen) })
+			n.do(func() { n.group.Read(w.now, readOf([]request.Command{words("GET", key("a"))}, seen)) })
 			w.until("the read is answered", func() bool { return seen.done+seen.lost > 0 })
 			if seen.done == 1 && seen.reply != "$3\r\nnew\r\n" {
 				t.Fatalf("seed %d: a new leader read %q", seed, seen.reply)

@@ -87,7 +87,7 @@ func TestALoneReplicaRejoins(t *testing.T) {
 			}
 			o := statemachine.RequestID{Node: nodeID(60), Boot: 1, Number: number, Low: number}
 			answer := &countingWaiter{}
-			if r := n.group.Write(w.now, o, []request.Command{words("INCR", key("n"))}, answer); r == request.Accepted {
+			if r := n.group.Write(w.now, writeOf(o, []request.Command{words("INCR", key("n"))}, answer), Fullness{}); r == request.Accepted {
 				asked = append(asked, answer)
 			}
 		})

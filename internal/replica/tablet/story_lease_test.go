@@ -13,7 +13,7 @@ import (
 func (n *node) read(name string) *countingWaiter {
 	t := &countingWaiter{}
 	n.do(func() {
-		if n.group.Read(n.mono(), []request.Command{words("GET", key(name))}, t) != request.Accepted {
+		if n.group.Read(n.mono(), readOf([]request.Command{words("GET", key(name))}, t)) != request.Accepted {
 			t.lost++ // a refusal counts as lost
 		}
 	})

@@ -15,7 +15,7 @@ func (w *world) ask(n *node, o statemachine.RequestID, args ...string) *counting
 	w.Helper()
 	t := &countingWaiter{}
 	n.do(func() {
-		if r := n.group.Write(w.now, o, []request.Command{words(args...)}, t); r != request.Accepted {
+		if r := n.group.Write(w.now, writeOf(o, []request.Command{words(args...)}, t), Fullness{}); r != request.Accepted {
 			w.fatalf("%q was refused: %v", args, r)
 		}
 	})
@@ -87,10 +87,12 @@ func TestNoAnswerOfAnEarlierBoot(t *testing.T) {
 	n := w.nodes[0]
 	earlier, later := &countingWaiter{}, &countingWaiter{}
 	n.do(func() {
-		n.group.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
-			[]request.Command{words("SET", key("a"), "earlier")}, earlier)
-		n.group.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 2, Number: 1, Low: 1},
-			[]request.Command{words("STRLEN", key("a")), words("INCR", key("n"))}, later)
+		n.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
+			[]request.Command{words("SET", key("a"), "earlier")}, earlier), Fullness{})
+
+		n.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 2, Number: 1, Low: 1},
+			[]request.Command{words("STRLEN", key("a")), words("INCR", key("n"))}, later), Fullness{})
+
 	})
 	w.until("both are answered", func() bool { return earlier.done+earlier.lost > 0 && later.done+later.lost > 0 })
 	if later.done != 1 || later.reply != ":7\r\n" {
@@ -111,8 +113,9 @@ func TestImpatience(t *testing.T) {
 		t := &countingWaiter{}
 		waiters = append(waiters, t)
 		n.do(func() {
-			n.group.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
-				[]request.Command{words("INCR", key("n"))}, t)
+			n.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
+				[]request.Command{words("INCR", key("n"))}, t), Fullness{})
+
 		})
 		w.pass(time.Millisecond)
 	}
@@ -140,18 +143,18 @@ func TestWaitingIsBounded(t *testing.T) {
 	w.pass(g.cfg.Timing.leaseDuration())
 	commands := []request.Command{words("INCR", key("n"))}
 	for i := range maxWaiting {
-		if r := g.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(i), Low: 0}, commands, &countingWaiter{}); r != request.Accepted {
+		if r := g.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(i), Low: 0}, commands, &countingWaiter{}), Fullness{}); r != request.Accepted {
 			t.Fatalf("write %d was refused: %v", i, r)
 		}
-		if r := g.Read(w.now, []request.Command{words("GET", key("n"))}, &countingWaiter{}); r != request.Accepted {
+		if r := g.Read(w.now, readOf([]request.Command{words("GET", key("n"))}, &countingWaiter{})); r != request.Accepted {
 			t.Fatalf("read %d was refused: %v", i, r)
 		}
 	}
-	if r := g.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1 << 20}, commands, &countingWaiter{}); r != request.Busy {
-		t.Errorf("one write more: %v, want Busy", r)
+	if r := g.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1 << 20}, commands, &countingWaiter{}), Fullness{}); r != request.QueueFull {
+		t.Errorf("one write more: %v, want QueueFull", r)
 	}
-	if r := g.Read(w.now, []request.Command{words("GET", key("n"))}, &countingWaiter{}); r != request.Busy {
-		t.Errorf("one read more: %v, want Busy", r)
+	if r := g.Read(w.now, readOf([]request.Command{words("GET", key("n"))}, &countingWaiter{})); r != request.QueueFull {
+		t.Errorf("one read more: %v, want QueueFull", r)
 	}
 }
 

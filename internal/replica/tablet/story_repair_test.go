@@ -241,7 +241,7 @@ func TestADamagedResultAtTheOnlyReplica(t *testing.T) {
 	first, again := &countingWaiter{}, &countingWaiter{}
 	ask := func(t *countingWaiter) {
 		n.do(func() {
-			if r := n.group.Write(n.mono(), o, []request.Command{words("GETDEL", key("a"))}, t); r != request.Accepted {
+			if r := n.group.Write(n.mono(), writeOf(o, []request.Command{words("GETDEL", key("a"))}, t), Fullness{}); r != request.Accepted {
 				w.fatalf("refused: %d", r)
 			}
 		})

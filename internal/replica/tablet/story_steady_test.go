@@ -17,7 +17,7 @@ func (n *node) keepWriting(written *uint64, value string) {
 		}
 		*written++
 		o := statemachine.RequestID{Node: nodeID(60), Boot: 1, Number: *written, Low: *written}
-		if r := n.group.Write(n.w.now, o, []request.Command{words("HSET", key("new"), "f", value)}, &countingWaiter{}); r != request.Accepted {
+		if r := n.group.Write(n.w.now, writeOf(o, []request.Command{words("HSET", key("new"), "f", value)}, &countingWaiter{}), Fullness{}); r != request.Accepted {
 			n.w.fatalf("refused: %d", r)
 		}
 	})

@@ -92,7 +92,7 @@ func TestAReadOfExpiredFieldsWaitsForOneEntry(t *testing.T) {
 	// The log has now recorded that all of them have expired.
 	l, read := w.leader(), &replyWaiter{}
 	last := l.group.lastIndex()
-	if o := l.group.Read(l.mono(), []request.Command{words("HGET", key("h"), fmt.Sprint(fields-1))}, read); o != request.Accepted || read.reply != "_\r\n" {
+	if o := l.group.Read(l.mono(), readOf([]request.Command{words("HGET", key("h"), fmt.Sprint(fields-1))}, read)); o != request.Accepted || read.reply != "_\r\n" {
 		t.Errorf("HGET of an expired field is not answered at once, but %d %q", o, read.reply)
 	}
 	if l.group.lastIndex() > last {
@@ -340,7 +340,7 @@ func TestALateSnapshotLosesNothing(t *testing.T) {
 	commands := []request.Command{words("INCR", key("n"))}
 	w.nodes[0].do(func() {
 		for i := range uint64(3) {
-			w.nodes[0].group.Write(w.now, statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: i}, commands, &countingWaiter{})
+			w.nodes[0].group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: i}, commands, &countingWaiter{}), Fullness{})
 		}
 	})
 	w.until("the entries are acknowledged", func() bool { return n.group.log.last == position.Index+1 && !n.busy })

@@ -63,7 +63,7 @@ func BenchmarkSet(b *testing.B) {
 		for i := range commands {
 			number++
 			o := statemachine.RequestID{Node: nodeID(2), Boot: 1, Number: number, Low: number - min(number, batch)}
-			if r := g.Write(now, o, commands[i:i+1], waiter); r != request.Accepted {
+			if r := g.Write(now, writeOf(o, commands[i:i+1], waiter), Fullness{}); r != request.Accepted {
 				b.Fatalf("refused: %d", r)
 			}
 		}

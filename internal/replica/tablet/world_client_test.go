@@ -203,13 +203,13 @@ func (n *node) request(o *operation, attempt int, origin statemachine.RequestID)
 	waiter := &clientWaiter{n: n, o: o, attempt: attempt}
 	var r request.Outcome
 	if o.write {
-		r = g.Write(n.mono(), origin, []request.Command{o.command}, waiter)
+		r = g.Write(n.mono(), writeOf(origin, []request.Command{o.command}, waiter), Fullness{})
 	} else {
-		var w Waiter = waiter
+		read := Request{Commands: []request.Command{o.command}, Waiter: waiter}
 		if n.w.longReads && n.w.rng.IntN(3) == 0 {
-			w = longWaiter{waiter}
+			read.Long = longWaiter{waiter}
 		}
-		r = g.Read(n.mono(), []request.Command{o.command}, w)
+		r = g.Read(n.mono(), &read)
 	}
 	if r != request.Accepted {
 		waiter.told = true
@@ -268,7 +268,7 @@ func (c *clientWaiter) Ended(o request.Outcome, replies [][]byte) {
 // asks again.
 type longWaiter struct{ *clientWaiter }
 
-// Due implements LongWaiter.
+// Due implements LongReader.
 func (c longWaiter) Due(r *LongRead) {
 	n, w, boot := c.n, c.n.w, c.n.boot
 	later := func(step func()) {
@@ -297,4 +297,12 @@ func (c longWaiter) Due(r *LongRead) {
 func bulk(n int) string {
 	s := fmt.Sprint(n)
 	return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s)
+}
+
+func readOf(commands []request.Command, w Waiter) *Request {
+	return &Request{Commands: commands, Waiter: w}
+}
+
+func writeOf(id statemachine.RequestID, commands []request.Command, w Waiter) *Request {
+	return &Request{ID: id, Commands: commands, Waiter: w}
 }

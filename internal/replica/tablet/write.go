@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/hint"
+	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -15,7 +16,7 @@ import (
 // that ends the wait.
 type Waiter interface {
 	// Ended reports request.Done with one reply for each command, request.Unknown, request.Forgotten, request.Moved if the
-	// tablet no longer has all keys (see Group.Slots), or request.Busy if its layout has changed meanwhile. A read at a replica that
+	// tablet no longer has all keys (see Group.Slots), request.LayoutChanging or request.Locked. A read at a replica that
 	// does not lead may also end with request.NotLeader.
 	Ended(o request.Outcome, replies [][]byte)
 }
@@ -30,21 +31,33 @@ func (k waitKey) compare(o waitKey) int {
 	return cmp.Or(k.node.Compare(o.node), cmp.Compare(k.boot, o.boot), cmp.Compare(k.number, o.number))
 }
 
-// Write proposes the commands of one write. If it returns request.Accepted, w receives the outcome. Otherwise nothing
-// was proposed: this replica does not lead, or it is busy, because leadership is being transferred, too many requests
-// wait, too many proposals are uncommitted, damaged data blocks the write, or it concerns all slots during a split; or the
-// tablet's format lacks a command (see checkFormat). Write copies the commands.
-func (g *Group) Write(now time.Duration, id statemachine.RequestID, commands []request.Command, w Waiter) request.Outcome {
-	return g.write(now, &statemachine.Entry{Kind: statemachine.Write, ID: id, Time: g.clock.Now(now), Commands: commands}, w)
+// Fullness tells a write where there is no room for more data. Its entry carries that to all replicas.
+type Fullness struct {
+	All       bool
+	Keyspaces *quota.Marks // may be nil
+}
+
+// Write proposes the commands of one write, which it copies. If it returns request.Accepted, the waiter receives the outcome. Otherwise
+// nothing was proposed, and the outcome tells why.
+func (g *Group) Write(now time.Duration, r *Request, full Fullness) request.Outcome {
+	e := statemachine.Entry{Kind: statemachine.Write, ID: r.ID, Time: g.clock.Now(now), Commands: r.Commands, Full: full.All}
+	if g.Format().Has(format.KeyspaceLimits) {
+		e.Keyspaces = full.Keyspaces
+	}
+	return g.write(now, &e, r.Waiter)
 }
 
 // write proposes an entry whose kind, id, time and commands are set. It is otherwise like Write.
 func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) request.Outcome {
-	if !g.leading {
+	switch {
+	case !g.leading:
 		return request.NotLeader
-	}
-	if len(g.waiting) >= maxWaiting || g.corruption.stuck || g.Splitting() && statemachine.ConcernsAllSlots(e.Commands) {
-		return request.Busy
+	case len(g.waiting) >= maxWaiting:
+		return request.QueueFull
+	case g.corruption.stuck:
+		return request.Damaged
+	case g.Splitting() && statemachine.ConcernsAllSlots(e.Commands):
+		return request.Splitting
 	}
 	if o := g.checkFormat(e.Commands); o != request.Accepted {
 		return o
@@ -59,18 +72,15 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	if g.mustCheckWrites() {
 		if err := g.applier.FindCorruption(e); err != nil {
 			g.NoteCorruption(err)
-			return request.Busy // until the learners are removed, or can be used to repair this replica
+			return request.Damaged // until the learners are removed, or can be used to repair this replica
 		}
 	}
-	e.Seed, e.MaxValue, e.Full = g.cfg.Random.Uint64(), uint64(g.cfg.MaxValue), g.Full
+	e.Seed, e.MaxValue = g.cfg.Random.Uint64(), uint64(g.cfg.MaxValue)
 	if g.Format().Has(format.ScriptTimeLimit) {
 		e.ScriptLimit = g.cfg.Long.ScriptLimit()
 	}
 	if g.Format().Has(format.CommandMemory) {
 		e.Memory = g.cfg.Long.Memory()
-	}
-	if g.FullKeyspaces != nil && e.Kind == statemachine.Write && g.Format().Has(format.KeyspaceLimits) {
-		e.Keyspaces = g.FullKeyspaces
 	}
 	o := g.propose(e)
 	if o != request.Accepted {
@@ -94,8 +104,11 @@ func (g *Group) Expire(now time.Duration, keys statemachine.KeyList) request.Out
 }
 
 func (g *Group) propose(e *statemachine.Entry) request.Outcome {
-	if g.yieldsToTransaction(e.Kind) || g.holdsBack(e) {
-		return request.Busy
+	if g.yieldsToTransaction(e.Kind) {
+		return request.Locked
+	}
+	if g.holdsBack(e) {
+		return request.BackupCut
 	}
 	e.TimeSets, e.Layout = g.clock.timeSets, g.Layout().Number()
 	data := e.Encode()
@@ -115,7 +128,21 @@ func (g *Group) propose(e *statemachine.Entry) request.Outcome {
 	if !g.leading {
 		return request.NotLeader
 	}
-	return request.Busy // raft.ErrProposalDropped: leadership is being transferred, or too much is uncommitted
+	if g.handover.begun {
+		return request.LeaderChanging
+	}
+	return request.QueueFull // too much is uncommitted
+}
+
+// explain adds the reason to the outcome of an entry that has just been applied.
+func (g *Group) explain(o request.Outcome) request.Outcome {
+	switch {
+	case o.Kind() != request.Busy:
+		return o
+	case g.Locks() != nil:
+		return request.Locked
+	}
+	return request.LayoutChanging
 }
 
 // lastIndex returns the index of the last entry, including proposals that raft has not returned yet. It may be too

@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
@@ -58,7 +59,7 @@ func (b *batch) sortRequests() {
 	b.c.requeue(b.requests[n:])
 	b.requests = kept
 	for _, p := range refused {
-		b.c.refuse(p, request.Busy)
+		b.c.refuse(p, request.TabletUnavailable)
 	}
 }
 
@@ -199,7 +200,8 @@ func (b *batch) propose() {
 	c := b.c
 	k := &call{coordinator: c, then: b.decided}
 	b.proposeAt = 0
-	if o := c.group.Write(c.node.Now, statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, txn.Commands(txn.CommitCommand, b.commit), k); o != request.Accepted {
+	commit := tablet.Request{ID: statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, Commands: txn.Commands(txn.CommitCommand, b.commit), Waiter: k}
+	if o := c.group.Write(c.node.Now, &commit, tablet.Fullness{}); o != request.Accepted {
 		k.Ended(o, nil)
 	}
 	c.node.Touch(0)

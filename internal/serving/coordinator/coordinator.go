@@ -106,25 +106,25 @@ func New(node *serving.Host, host Host) *Coordinator {
 	return &Coordinator{node: node, host: host, requests: map[requestKey]*pending{}}
 }
 
-// Take takes a request while g leads tablet 0. If it returns request.Accepted, w receives the outcome. The replies end with one more, see
-// txn.AppendPositions. copies is that of the request.Request. Take copies the commands.
-func (c *Coordinator) Take(g *tablet.Group, id statemachine.RequestID, copies uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if !g.Format().Has(format.Transactions) || statemachine.Needs(commands) > g.Format() {
-		return request.Busy // its sender knows that the format is about to be raised
+// Take takes a request while g leads tablet 0. If it returns request.Accepted, the waiter receives the outcome. The replies end with one more, see
+// txn.AppendPositions. Take copies the commands.
+func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
+	if !g.Format().Has(format.Transactions) || statemachine.Needs(r.Commands) > g.Format() {
+		return request.FormatRising // its sender knows that the format is about to be raised
 	}
 	c.checkLeadership()
 	if c.group == nil {
 		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
 	}
-	p := &pending{id: id, copies: copies, waiter: w, since: c.node.Now}
+	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now}
 	if first := c.requests[p.key()]; first != nil {
-		first.waiter = w // the earlier attempt has given up
+		first.waiter = r.Waiter // the earlier attempt has given up
 		return request.Accepted
 	}
 	if len(c.requests) >= maxQueue || c.bytes >= maxQueueBytes {
-		return request.Busy
+		return request.QueueFull
 	}
-	p.commands, p.bytes = request.Clone(commands)
+	p.commands, p.bytes = request.Clone(r.Commands)
 	c.requests[p.key()], c.queue = p, append(c.queue, p)
 	c.bytes += p.bytes
 	c.work = true
@@ -202,7 +202,7 @@ func (c *Coordinator) Step() {
 	c.handleEnded()
 	c.checkLeadership()
 	for len(c.queue) > 0 && c.node.Now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued) {
-		c.refuse(c.pop(), request.Busy)
+		c.refuse(c.pop(), request.CoordinatorBehind)
 	}
 	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.node.Now < max(c.retry.at, c.pausedUntil) {
 		return

@@ -145,7 +145,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 	at, room := e.circumstances(i)
 	fills := room == request.DiskFull && command.MovesKeys(it.command.Spec) // it needs space, but no more maxmemory
 	if (fills || room != request.Accepted && it.command.Growth() == eval.DataGrowth) && it.problem == "" {
-		if room != request.Busy {
+		if room.Kind() != request.Busy {
 			it.reply, it.last = resp.AppendError(nil, request.NoRoom(room).Error()), false
 		}
 		return true

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving/acks"
 )
@@ -19,7 +20,8 @@ func (c *Coordinator) repeat(p *pending) {
 			p.waiter.Ended(request.Unknown, nil)
 		}
 	}}
-	if o := c.group.Write(c.node.Now, p.id, txn.Commands(txn.RepeatCommand, nil), k); o != request.Accepted {
+	repeat := tablet.Request{ID: p.id, Commands: txn.Commands(txn.RepeatCommand, nil), Waiter: k}
+	if o := c.group.Write(c.node.Now, &repeat, tablet.Fullness{}); o != request.Accepted {
 		k.Ended(o, nil)
 	}
 	c.node.Touch(0)

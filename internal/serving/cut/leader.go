@@ -58,9 +58,10 @@ func Begin(backup uint64) request.Command { return order{step: begin, backup: ba
 // random number.
 func Mark(caller uint64) request.Command { return order{step: mark, index: caller}.command() }
 
-// Serve handles a request at the leader of its tablet. If it returns request.Accepted, w receives the outcome.
-func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waiter) request.Outcome {
-	o, ok := decodeOrder(commands[0].Args[1])
+// Serve handles a request at the leader of its tablet. If it returns request.Accepted, the waiter receives the outcome.
+func (n *Node) Serve(g *tablet.Group, r *tablet.Request) request.Outcome {
+	w := r.Waiter
+	o, ok := decodeOrder(r.Commands[0].Args[1])
 	if !ok {
 		return request.Invalid
 	}
@@ -78,9 +79,9 @@ func (n *Node) Serve(g *tablet.Group, commands []request.Command, w tablet.Waite
 		}
 		return outcome
 	case confirm:
-		w = &confirmation{w, n, g, o}
+		r.Waiter = &confirmation{w, n, g, o}
 	}
-	return g.Read(n.node.Now, commands, w)
+	return g.Read(n.node.Now, r)
 }
 
 // begin begins the cut of a backup unless it has begun, and returns the reply of Begin.

@@ -90,25 +90,26 @@ func (w *heavyWaiter) end() {
 	b.end(w.key)
 }
 
-// Propose proposes a write to a tablet that this node leads. It returns request.Busy if the write is heavy and the
+// Propose proposes a write to a tablet that this node leads. It returns request.HeavyWrites if the write is heavy and the
 // budget of heavy writes is used up.
-func (b *Writes) Propose(g *tablet.Group, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
-	weight := b.Long.Weight(commands, g.Format())
+func (b *Writes) Propose(g *tablet.Group, r *tablet.Request, full tablet.Fullness) request.Outcome {
+	weight := b.Long.Weight(r.Commands, g.Format())
 	if weight <= lightWrite && len(b.inFlight) == 0 {
-		return g.Write(b.Node.Now, id, commands, w)
+		return g.Write(b.Node.Now, r, full)
 	}
-	name := writeKey{g.Tablet(), id.Node, id.Boot, id.Number}
+	name := writeKey{g.Tablet(), r.ID.Node, r.ID.Boot, r.ID.Number}
 	_, again := b.inFlight[name]
 	if weight <= lightWrite && !again {
-		return g.Write(b.Node.Now, id, commands, w)
+		return g.Write(b.Node.Now, r, full)
 	}
 	if !again && (b.full(b.Node.Now) || b.Node.Now < b.due && b.Behind != nil && b.Behind()) {
-		return request.Busy
+		return request.HeavyWrites
 	}
 	if !again {
 		b.begin(name, heavyWrite{weight, b.Node.Now})
 	}
-	o := g.Write(b.Node.Now, id, commands, &heavyWaiter{w, b, name})
+	r.Waiter = &heavyWaiter{r.Waiter, b, name}
+	o := g.Write(b.Node.Now, r, full)
 	if o != request.Accepted && !again {
 		b.end(name)
 	}

@@ -36,8 +36,8 @@ var maxRunning = [statemachine.ReadClasses]int{statemachine.Quick: 4, statemachi
 
 // Host is the node whose tablets are read.
 type Host interface {
-	// Read passes a read to the replica, if it leads. If Read returns request.Accepted, w receives the outcome.
-	Read(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
+	// Read passes a read to the replica, if it leads. If Read returns request.Accepted, the waiter receives the outcome.
+	Read(t uint32, r tablet.Request) request.Outcome
 }
 
 // Config configures a Reads.
@@ -77,7 +77,7 @@ type longReadID struct {
 	id   uint64
 }
 
-// longRead is the tablet.LongWaiter of a long read.
+// longRead is the tablet.Waiter and the tablet.LongReader of a long read.
 type longRead struct {
 	longReadID
 	reads  *Reads
@@ -93,38 +93,35 @@ func (l *Reads) IsLong(g *tablet.Group, commands []request.Command) bool {
 	return l.cfg.Background != nil && l.mayTakeLong(g, commands, longElements)
 }
 
-// Start is like Host.Read, but lets another goroutine evaluate the commands. from is the node that asks, and id its number for the
-// request. The requests of this node's own clients need no number.
-func (l *Reads) Start(g *tablet.Group, known request.Known, from ident.NodeID, id uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
-	if from == l.node.Self {
+// Start is like Host.Read, but lets another goroutine evaluate the commands.
+func (l *Reads) Start(g *tablet.Group, r *tablet.Request) request.Outcome {
+	number := longReadID{r.From, r.Ticket}
+	if r.From == l.node.Self {
 		l.next++
-		id = l.next
+		number.id = l.next
 	}
-	number := longReadID{from, id}
 	if _, repeated := l.all[number]; repeated {
 		return request.Accepted
 	}
 	if len(l.all) >= Limit {
-		return request.Busy
+		return request.QueueFull
 	}
 	// If the request ends before the evaluation, its sender may use the memory of the commands again.
-	commands, err := statemachine.DecodeCommands(statemachine.AppendCommands(nil, commands))
-	if err != nil {
-		return request.Busy
-	}
+	r.Commands, _ = request.Clone(r.Commands)
 	if l.all == nil {
 		l.all = map[longReadID]struct{}{}
 	}
 	l.all[number] = struct{}{}
-	r := &longRead{longReadID: number, reads: l, group: g, waiter: w, begun: l.node.Now, class: statemachine.Quick}
-	o := l.host.Read(g.Tablet(), known, commands, r)
+	long := &longRead{longReadID: number, reads: l, group: g, waiter: r.Waiter, begun: l.node.Now, class: statemachine.Quick}
+	r.Waiter, r.Long = long, long
+	o := l.host.Read(g.Tablet(), *r)
 	if o != request.Accepted {
 		delete(l.all, number)
 	}
 	return o
 }
 
-// Due implements tablet.LongWaiter.
+// Due implements tablet.LongReader.
 func (r *longRead) Due(due *tablet.LongRead) {
 	r.due = due
 	r.wait()
@@ -135,13 +132,6 @@ func (r *longRead) wait() {
 	l := r.reads
 	l.waiting[r.class] = append(l.waiting[r.class], r)
 	l.startLongReads(r.class)
-}
-
-// LookedUp implements tablet.CountingWaiter.
-func (r *longRead) LookedUp(found, missed uint64) {
-	if w, counts := r.waiter.(tablet.CountingWaiter); counts {
-		w.LookedUp(found, missed)
-	}
 }
 
 // Ended implements tablet.Waiter.

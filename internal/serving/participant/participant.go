@@ -29,7 +29,7 @@ const (
 	ReserveFor = 250 * time.Millisecond
 	// askAfter is the age of locks at which the leader asks for the decision.
 	askAfter = 300 * time.Millisecond
-	// maxWait is how long a request waits here, and the age of locks from which none begins to. It then ends with request.Busy, which
+	// maxWait is how long a request waits here, and the age of locks from which none begins to. It then ends with request.Locked, which
 	// tells its node that nothing was applied.
 	maxWait = 500 * time.Millisecond
 	// maxHeld and maxHeldBytes bound the requests that wait for one tablet.
@@ -40,7 +40,7 @@ const (
 // Host is the node that leads the tablets.
 type Host interface {
 	// Write serves a write that has waited, like a new one.
-	Write(t uint32, w *Write) request.Outcome
+	Write(t uint32, r tablet.Request) request.Outcome
 	// Room returns the outcome that a write to the tablet would get if it needed space.
 	Room(t uint32) request.Outcome
 	// Unlocked tells the node that a split or a layout that has waited can be proposed now.
@@ -71,7 +71,7 @@ type tabletState struct {
 	decision    decision
 
 	// Requests that wait, in the order of their arrival. released is set if some writes may go on.
-	writes    []*Write
+	writes    []*heldWrite
 	heldBytes int
 	released  bool
 	fetches   []*fetch
@@ -122,8 +122,13 @@ func (p *Participant) Fetch(g *tablet.Group, known request.Known, message []byte
 		return request.Invalid
 	}
 	t := p.state(g)
-	if t == nil || !g.Format().Has(format.Transactions) || len(t.fetches) >= maxHeld {
-		return request.Busy
+	switch {
+	case t == nil:
+		return request.LeaderChanging
+	case !g.Format().Has(format.Transactions):
+		return request.FormatRising
+	case len(t.fetches) >= maxHeld:
+		return request.QueueFull
 	}
 	if f.Reserve == txn.Release {
 		t.release(f.Batch)
@@ -199,7 +204,7 @@ func (t *tabletState) abandon() {
 	writes, fetches := t.writes, t.fetches
 	t.writes, t.fetches = nil, nil
 	for _, w := range writes {
-		w.waiter.Ended(request.NotLeader, nil)
+		w.Waiter.Ended(request.NotLeader, nil)
 	}
 	for _, f := range fetches {
 		f.waiter.Ended(request.NotLeader, nil)
@@ -217,7 +222,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 	switch {
 	case g.Serving() && (late || f.Reserve == txn.Release):
 	case p.node.Now >= f.since+maxWait || t.overdue:
-		f.waiter.Ended(request.Busy, nil)
+		f.waiter.Ended(request.Locked, nil)
 		return true
 	case !g.Serving() || t.locks != nil:
 		return false
@@ -243,8 +248,10 @@ func compare(known request.Known, g *tablet.Group) request.Outcome {
 	case known.Layout == request.AnyLayout:
 	case known.End > end || known.Layout < layout:
 		return request.Moved
-	case known.End < end || known.Layout > layout:
-		return request.Busy
+	case known.End < end:
+		return request.Splitting
+	case known.Layout > layout:
+		return request.LayoutChanging
 	}
 	return request.Accepted
 }

@@ -51,7 +51,7 @@ type replicaWaiter struct {
 
 // Ended implements tablet.Waiter.
 func (w *replicaWaiter) Ended(o request.Outcome, replies [][]byte) {
-	m := &wire.ReplicaReply{ID: w.id, Outcome: o}
+	m := &wire.ReplicaReply{ID: w.id, Outcome: o.Kind()}
 	if g := w.all.node.Replica(w.tablet); o == request.Done && g != nil {
 		m = replicaReply(w.id, tablet.Position{Replica: g.Replica(), Epoch: g.Descriptor().Epoch, Applied: g.Applied()}, statemachine.AppendReplies(nil, replies))
 	}

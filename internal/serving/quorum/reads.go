@@ -29,10 +29,10 @@ const (
 
 // Host is the node that reads, or whose replicas answer.
 type Host interface {
-	// ReadAlone passes a read to the replica, if it leads. If it returns request.Accepted, w receives the outcome.
-	ReadAlone(t uint32, known request.Known, commands []request.Command, w tablet.Waiter) request.Outcome
-	// Seen reports that w is about to get the replies of another node's replica, which had applied the log up to an index.
-	Seen(t uint32, applied uint64, w tablet.Waiter)
+	// Read passes a read to the replica, if it leads. If it returns request.Accepted, the waiter receives the outcome.
+	Read(t uint32, r tablet.Request) request.Outcome
+	// Seen reports that a client is about to get the replies of another node's replica, which had applied the log up to an index.
+	Seen(t uint32, applied uint64)
 	// Admit reports whether the commands of another node are valid reads, and whether this turn has room for their replies.
 	Admit(t uint32, commands []request.Command) bool
 	// Sent reports the size of the replies that another node is sent.
@@ -70,6 +70,7 @@ type quorumRead struct {
 	encoded  []byte // the commands
 	keys     statemachine.ReadSet
 	waiter   tablet.Waiter
+	notes    *tablet.ReadNotes // may be nil
 	begun    time.Duration
 
 	read    Read
@@ -82,25 +83,25 @@ type quorumRead struct {
 }
 
 // Start executes reads with the answers of several replicas; 0 stands for a majority. It needs a replica on this node. If it
-// returns request.Accepted, w receives the outcome.
-func (c *Reads) Start(t uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome {
+// returns request.Accepted, the waiter receives the outcome.
+func (c *Reads) Start(t uint32, replicas uint8, r *tablet.Request) request.Outcome {
 	g := c.node.Replica(t)
 	if g == nil || !g.Initialized() {
 		return request.NotLeader
 	}
-	if c.AnswersAlone(g, replicas) || !executableHere(g, known, commands) {
-		return c.host.ReadAlone(t, known, commands, w)
+	if c.AnswersAlone(g, replicas) || !executableHere(g, r.Known, r.Commands) {
+		return c.host.Read(t, *r)
 	}
-	if c.long.VeryLong(g, commands) {
+	if c.long.VeryLong(g, r.Commands) {
 		return request.NotLeader
 	}
 	if len(c.order) >= Limit {
-		return request.Busy
+		return request.QueueFull
 	}
 	c.next++
 	q := &quorumRead{
-		all: c, id: c.next, tablet: t, known: known, commands: commands, keys: statemachine.NewReadSet(commands), waiter: w, begun: c.node.Now,
-		read: Read{Replicas: int(replicas)},
+		all: c, id: c.next, tablet: t, known: r.Known, commands: r.Commands, keys: statemachine.NewReadSet(r.Commands),
+		waiter: r.Waiter, notes: r.Notes, begun: c.node.Now, read: Read{Replicas: int(replicas)},
 	}
 	c.open[q.id] = q
 	c.order = append(c.order, q)
@@ -274,7 +275,10 @@ func (q *quorumRead) reply(applied uint64, encoded []byte) {
 		q.end(request.NotLeader, nil)
 		return
 	}
-	q.all.host.Seen(q.tablet, applied, q.waiter)
+	q.all.host.Seen(q.tablet, applied)
+	if q.notes != nil {
+		q.notes.Applied = applied
+	}
 	q.end(request.Done, replies)
 }
 

@@ -170,5 +170,5 @@ func (r *Router) expired(t *route, w *queuedWrite) *request.Failure {
 	if r.now < deadline {
 		return nil
 	}
-	return r.notApplied(t, w.req, request.Busy, max(deadline-w.since, 0))
+	return r.notApplied(t, w.req, request.QueueFull, max(deadline-w.since, 0))
 }

@@ -74,7 +74,7 @@ func (r *Router) forward(from ident.NodeID, m *wire.Request, leader ident.NodeID
 	r.nextID++
 	f := &forwardedRequest{id: r.nextID, from: from, fromID: m.ID, to: leader, at: r.now}
 	if !r.forwarded.add(f) {
-		r.out.Add(from, false, &wire.Response{ID: m.ID, Outcome: request.Busy})
+		r.out.Add(from, false, wire.Refusal(m.ID, request.QueueFull))
 		return
 	}
 	// Forward is not set, so the request is not forwarded again.

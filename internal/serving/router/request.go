@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
 const (
@@ -61,7 +62,7 @@ type pendingRequest struct {
 
 	// What earlier attempts have shown.
 	maybeExecuted bool            // one of them may have been executed
-	refusal       request.Outcome // of the last attempt that was refused
+	refusal       request.Outcome // of the last attempt that was refused, with its reason
 	leaderless    bool            // they have found no leader since leaderlessAt; see leaderless.go
 	leaderlessAt  time.Duration
 	refuser       ident.NodeID // the node that has just refused, so another one is asked next
@@ -116,12 +117,9 @@ func (r *Router) try(q *pendingRequest) {
 	withoutMajority := q.refuser == r.cfg.Self // this node leads, but another one may have been elected
 	if replica.Leading && !withoutMajority {
 		q.state = local
-		o := request.Busy
-		if !q.yields() || !r.tablets.MustYield(q.route.tablet, q.req.Commands) {
-			o = r.tablets.Serve(q.route.tablet, q.req.Known(), q.req.Write, q.req.Copies, r.requestID(q), q.req.Commands, q)
-		}
+		o := r.serveHere(q)
 		if o != request.Accepted {
-			r.attemptFailed(q, &wire.Response{Outcome: o})
+			r.attemptFailed(q, wire.Refusal(q.id, o))
 		}
 		return
 	}
@@ -133,6 +131,23 @@ func (r *Router) try(q *pendingRequest) {
 	}
 	q.forward = q.forward || withoutMajority
 	r.send(q, to)
+}
+
+// serveHere passes the request to this node's replica, which leads.
+func (r *Router) serveHere(q *pendingRequest) request.Outcome {
+	switch t := q.route.tablet; {
+	case q.yields() && r.tablets.MustYield(t, q.req.Commands):
+		return request.Yielded
+	case q.req.Write:
+		return r.tablets.Write(t, r.attemptHere(q))
+	default:
+		return r.tablets.Read(t, r.attemptHere(q))
+	}
+}
+
+// attemptHere returns the request as this node's replica takes it.
+func (r *Router) attemptHere(q *pendingRequest) tablet.Request {
+	return tablet.Request{Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies}
 }
 
 // send sends the request to a node.
@@ -245,12 +260,15 @@ func (q *pendingRequest) Ended(o request.Outcome, replies [][]byte) {
 	case o == request.Done:
 		q.router.finish(q, replies, nil)
 	default:
-		q.router.attemptFailed(q, &wire.Response{Outcome: o})
+		q.router.attemptFailed(q, wire.Refusal(q.id, o))
 	}
 }
 
 // attemptFailed handles the outcome of an attempt without replies.
 func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
+	if m.Outcome == request.Busy {
+		r.refusals.Add(request.BusyFor(m.Text))
+	}
 	if q.isMergedRead() {
 		r.finish(q, nil, refusedMerge)
 		return
@@ -310,14 +328,14 @@ func (r *Router) notApplied(t *route, req *request.Request, refusal request.Outc
 	case refusal == request.NoMajority || r.LacksMajority(t.tablet):
 		f.Outcome, f.Message = request.NoMajority, fmt.Sprintf(
 			"a majority of the replicas of %s is out of reach; nothing was applied within %v. `quord status` names the nodes to start, or how to go on without them", name, after)
-	case refusal == request.Busy && req.Write && r.delays(req):
+	case refusal.Kind() == request.Busy && req.Write && r.delays(req):
 		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
 			"the keyspace is far beyond its maxmemory, and its keys are being evicted (`quord keyspace list`); nothing was applied within %v", after)
-	case refusal == request.Busy && req.Coordinated:
-		f.Outcome, f.Message = request.Busy, fmt.Sprintf(
-			"the keys are in several tablets, and one of them does not answer, or the coordinator has too much to do; nothing was applied within %v", after)
-	case refusal == request.Busy:
-		f.Outcome, f.Message = request.Busy, fmt.Sprintf("the leader of %s has too much to do, a transaction has locked a key, or its keyspace is being changed; nothing was applied within %v", name, after)
+	case refusal.Kind() == request.Busy:
+		if req.Coordinated {
+			name = "the keys are in several tablets, and their coordinator"
+		}
+		f.Outcome, f.Message = request.Busy, fmt.Sprintf("%s is busy: %s; nothing was applied within %v", name, refusal.Reason().Text, after)
 	default:
 		f.Outcome, f.Message = request.NotLeader, fmt.Sprintf("%s has no leader that answers; nothing was applied within %v", name, after)
 	}

@@ -30,15 +30,16 @@ type Members interface {
 type Tablets interface {
 	// Replica returns the state of this node's replica of a tablet.
 	Replica(tablet uint32) Replica
-	// Serve passes a request to this node's replica. If it returns request.Accepted, w receives the outcome, possibly
-	// before Serve returns. Otherwise the commands were not executed. known and copies are those of the request.
-	Serve(tablet uint32, known request.Known, write bool, copies uint8, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome
+	// Read and Write pass a request to this node's replica. If they return request.Accepted, the waiter receives the outcome, possibly
+	// before they return. Otherwise the commands were not executed.
+	Read(t uint32, r tablet.Request) request.Outcome
+	Write(t uint32, r tablet.Request) request.Outcome
 	// MustYield reports whether the data that commands wait for is for clients that have waited longer. A request that yields then
 	// ends with request.NoData.
 	MustYield(tablet uint32, commands []request.Command) bool
-	// ReadQuorum is like Serve for reads that several replicas answer (request.Quorum); 0 stands for a majority. It needs a replica on
+	// ReadQuorum is like Read for reads that several replicas answer (request.Quorum); 0 stands for a majority. It needs a replica on
 	// this node. After request.NotLeader, the leader has to answer.
-	ReadQuorum(tablet uint32, known request.Known, replicas uint8, commands []request.Command, w tablet.Waiter) request.Outcome
+	ReadQuorum(t uint32, replicas uint8, r tablet.Request) request.Outcome
 	// Unquiesce wakes this node's replica, because the leader that it knows does not lead.
 	Unquiesce(tablet uint32)
 	// Moved reports that a tablet was split, or has a newer layout. end is the slot after its last one. It is 0 if this node
@@ -101,6 +102,7 @@ type Router struct {
 	patients  int                        // number of conditions in pending
 	lookups   wire.Lookups               // that other nodes have done for the requests of this one
 	sent      uint64                     // attempts at other nodes
+	refusals  request.Refusals
 	forwarded forwardTable
 
 	backlogged  []*route // those with waiting writes
@@ -269,6 +271,9 @@ func (r *Router) Stop(f *request.Failure) {
 
 // Lookups returns the keys that other nodes have looked up for the requests of this one.
 func (r *Router) Lookups() wire.Lookups { return r.lookups }
+
+// Refusals returns how many attempts were refused as busy, by this node or another.
+func (r *Router) Refusals() request.Refusals { return r.refusals }
 
 // Sent returns how often a request was sent to another node.
 func (r *Router) Sent() uint64 { return r.sent }

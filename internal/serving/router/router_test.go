@@ -59,14 +59,16 @@ func (n *node) Moved(_ uint32, end uint16, _ *slot.Layout) { n.end = end }
 
 func (n *node) MustYield(uint32, []request.Command) bool { return n.yield }
 
-func (n *node) Serve(_ uint32, _ request.Known, _ bool, _ uint8, _ statemachine.RequestID, _ []request.Command, w tablet.Waiter) request.Outcome {
+func (n *node) Read(t uint32, r tablet.Request) request.Outcome { return n.Write(t, r) }
+
+func (n *node) Write(_ uint32, r tablet.Request) request.Outcome {
 	if n.outcome == request.Accepted {
-		n.served = append(n.served, w)
+		n.served = append(n.served, r.Waiter)
 	}
 	return n.outcome
 }
 
-func (n *node) ReadQuorum(uint32, request.Known, uint8, []request.Command, tablet.Waiter) request.Outcome {
+func (n *node) ReadQuorum(uint32, uint8, tablet.Request) request.Outcome {
 	return request.NotLeader
 }
 

@@ -22,6 +22,7 @@ func (r *Router) refused(q *pendingRequest, m *wire.Response) {
 		return
 	}
 	if m.Outcome == request.Busy {
+		q.refusal = request.BusyFor(m.Text)
 		r.stepAside(q)
 		r.retryLater(q)
 		return
@@ -77,9 +78,9 @@ func (r *Router) withoutLeader(q *pendingRequest, replica *Replica) bool {
 func (r *Router) tryQuorum(q *pendingRequest, replica *Replica) {
 	if replica.Descriptor != nil {
 		q.state = local
-		o := r.tablets.ReadQuorum(q.route.tablet, q.req.Known(), q.req.Level.Replicas, q.req.Commands, q)
+		o := r.tablets.ReadQuorum(q.route.tablet, q.req.Level.Replicas, r.attemptHere(q))
 		if o != request.Accepted {
-			r.attemptFailed(q, &wire.Response{Outcome: o})
+			r.attemptFailed(q, wire.Refusal(q.id, o))
 		}
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -67,7 +68,8 @@ type wait struct {
 	claim    claim
 	ticket   string // see command.Ticket
 	waiter   tablet.Waiter
-	index    int // in Waits.ends
+	from     ident.NodeID // the node that waits
+	index    int          // in Waits.ends
 	ended    bool
 }
 

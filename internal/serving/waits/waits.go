@@ -102,15 +102,15 @@ type Change struct {
 // Await answers a condition, at once or when it holds. The client has already waited for some time, and the answer comes after
 // another wait at the latest. A negative limit declines a promise, because the client has gone or takes no element
 // here. The limit eval.Withdrawn ends the condition with the same ticket.
-func (w *Waits) Await(t uint32, commands []request.Command, limit, waited time.Duration, waiter tablet.Waiter) request.Outcome {
+func (w *Waits) Await(t uint32, r *tablet.Request, limit, waited time.Duration) request.Outcome {
 	if len(w.ends) >= Limit && limit >= 0 {
-		return request.Busy
+		return request.QueueFull
 	}
 	q := &wait{
-		tablet: t, commands: commands[:1], claim: claimOf(t, &commands[0]), waiter: waiter,
+		tablet: t, commands: r.Commands[:1], claim: claimOf(t, &r.Commands[0]), waiter: r.Waiter, from: r.From,
 		since: w.node.Now - waited, until: w.node.Now + min(limit, maxWait),
 	}
-	ticket := eval.Ticket(commands[0].Args)
+	ticket := eval.Ticket(r.Commands[0].Args)
 	if limit < 0 {
 		if limit != eval.Withdrawn {
 			w.endPromise(q.claim)
@@ -339,12 +339,9 @@ func (w *Waits) EndTablet(t uint32, o request.Outcome) {
 	w.end(o, func(q *wait) bool { return q.tablet == t })
 }
 
-// NodeDown ends the conditions of a node's clients. Their waiters have a method AskedBy.
+// NodeDown ends the conditions of a node's clients.
 func (w *Waits) NodeDown(node ident.NodeID) {
-	w.end(request.Unknown, func(q *wait) bool {
-		remote, ok := q.waiter.(interface{ AskedBy() ident.NodeID })
-		return ok && remote.AskedBy() == node
-	})
+	w.end(request.Unknown, func(q *wait) bool { return q.from == node })
 }
 
 // end ends the conditions for which fn returns true.
