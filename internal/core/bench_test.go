@@ -11,16 +11,20 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// writers keeps a fixed number of writes under way at one node.
+// writers keeps a fixed number of writes under way at one node without connections. It is the host of its driver.
 type writers struct {
 	core  *core.Core
 	store *store.Store
+	now   core.Now
 	ended []*request.Request
 	bad   *request.Failure
 }
@@ -33,25 +37,20 @@ func (w *writers) Ended(r *request.Request) {
 	w.ended = append(w.ended, r)
 }
 
-// turn runs one turn of a node without connections.
-func (w *writers) turn(b *testing.B) {
-	t := w.core.Turn()
-	w.core.BeforeSync(func(ident.NodeID, []byte) {})
-	p, err := w.store.Apply(&t.Write, t.Sync)
+func (w *writers) Now() core.Now                 { return w.now }
+func (*writers) Schedule() driver.Schedule       { return driver.Schedule{} }
+func (*writers) Begin(*core.Turn)                {}
+func (*writers) Send(ident.NodeID, []byte)       {}
+func (w *writers) Evaluate() *kv.Write           { return w.core.Apply() }
+func (w *writers) Store(changes *kv.Write) error { return w.Write(changes, false) }
+func (*writers) Applied([]pubsub.Message)        {}
+
+func (w *writers) Write(write *kv.Write, sync bool) error {
+	p, err := w.store.Apply(write, sync)
 	if err != nil {
-		b.Fatal(err)
+		return err
 	}
-	w.core.Syncs().Begin()
-	for changes := w.core.Apply(); changes != nil; changes = w.core.Apply() {
-		if _, err := w.store.Apply(changes, false); err != nil {
-			b.Fatal(err)
-		}
-	}
-	w.core.Applied()
-	if err := p.Wait(); err != nil {
-		b.Fatal(err)
-	}
-	w.core.Syncs().Persisted(func(ident.NodeID, []byte) {})
+	return p.Wait()
 }
 
 // BenchmarkSet writes 100-byte values to one node with 1024 tablets. It measures the worker and the store, on a file
@@ -88,7 +87,8 @@ func benchmarkSet(b *testing.B, atOnce int) {
 		all = append(all, &request.Request{})
 	}
 	load.ended = all
-	now, turns := n.Now(), 0
+	load.now = n.Now()
+	d, now, turns := driver.New(n.Core(), load), &load.now, 0
 	step := func() {
 		due := append(all[:0], load.ended...)
 		load.ended = make([]*request.Request, 0, atOnce)
@@ -97,13 +97,19 @@ func benchmarkSet(b *testing.B, atOnce int) {
 		}
 		now.Mono += time.Millisecond
 		now.Wall++
-		n.Core().At(now)
+		n.Core().At(*now)
 		turns++
 		if turns%10 == 0 {
 			n.Core().Tick()
 		}
-		n.Core().Submit(due)
-		load.turn(b)
+		d.Submit(due)
+		err := d.Step()
+		if err == nil && d.State() == driver.Syncing {
+			err = d.Synced()
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
 		all = due
 	}
 	for range 2 * keys / atOnce {

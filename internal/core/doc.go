@@ -5,18 +5,8 @@
 // send, writes to persist, finished requests, log events. A Core holds no goroutine, socket, clock or random source of
 // its own, so production and the simulator run the same code.
 //
-// One goroutine, the worker in package node, owns a Core. It repeats this turn, where syncs is core.Syncs():
-//
-//	core.At(now); core.Submit, Receive, Tick, Membership ...         events go in
-//	t := core.Turn()                                                 collect the effects
-//	core.BeforeSync(send); apply t.Write                             send the frames that need no fsync
-//	if syncs.Needed(): syncs.Begin(); start the fsync                unless one is under way
-//	apply what core.Apply() returns, until it is nil                 committed entries, during the fsync; see Syncs.Anticipate
-//	core.Applied(); core.BeforeSync(send)                            answer the requests that were applied
-//	publish core.Notices().Published()                               keyspace notifications, for example
-//	wait for the fsync                                               further turns may run meanwhile (syncs.go)
-//	syncs.Persisted(send)                                            send votes, acknowledgements and the like
-//	again while core.HasWork() or syncs.Needed()
+// One goroutine, the worker in package node, owns a Core. It passes events to At, Receive, Tick and others. A
+// driver.Driver then collects the effects with Turn, and carries them out in the order that keeps writes safe.
 //
 // Quord's own terms:
 //
@@ -78,7 +68,7 @@
 //
 // # Where an event is handled
 //
-//   - a write at the leader: Core.write (leader.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
+//   - a write at the leader: Core.serveWrite (leader.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
 //     committed.
 //   - a follower's acknowledgement, for a write that wants more replicas than a majority: Core.handleRaft (receive.go). Then Writes.Release
 //     (serving/acks, acks.go) sends the replies that have waited for it.
@@ -96,7 +86,7 @@
 //     the replies, or asks more replicas.
 //   - a request from another node: Core.handleRequest (remote.go). Then Router.Redirect (serving/router, forward.go) forwards or refuses it, if this
 //     node does not lead the tablet.
-//   - a read of a large collection, from another node or without a lease: Core.read (leader.go); Group.Read (reads.go) confirms the leader. Then
+//   - a read of a large collection, from another node or without a lease: Core.serveRead (leader.go); Group.Read (reads.go) confirms the leader. Then
 //     Reads.startLongReads (serving/longread, longread.go) gives it to another goroutine; LongRead.End (replica/tablet, long_read.go) answers it.
 //   - a long script: Core.AnnounceBusy (long_scripts.go). Then Group.NodeBusy (busy_leader.go) lets the followers wait.
 //   - the response to a request: Router.HandleResponse (serving/router, request.go). Then Router.attemptFailed (request.go) decides where the request

@@ -74,7 +74,7 @@ func HoldMover(c *Core, held bool) {
 
 // Coordinate gives the request of another node to the coordinator, which runs on this one.
 func Coordinate(c *Core, id statemachine.RequestID, commands []request.Command, w tablet.Waiter) request.Outcome {
-	return c.txn.coordinator.Take(c.tablet(0).group, id, 0, commands, w)
+	return c.txn.coordinator.Take(c.tablet(0).group, &tablet.Request{ID: id, Commands: commands, Waiter: w})
 }
 
 // TakePosition does what the router does with a position in the coordinator's reply.

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
@@ -65,11 +66,11 @@ func (d realDisk) Tear(func(int) (whole, logs int)) sim.Disk {
 }
 
 // newRealCluster returns a settled cluster of nodes with the production store.
-func newRealCluster(t *testing.T, seed uint64, nodes int) *world {
+func newRealCluster(t *testing.T, seed uint64, nodes int, meanwhile ...driver.Meanwhile) *world {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 3))
 	newDisk := func() sim.Disk { return openReal(t, powercut.New(), rng) }
-	w := newCluster(t, sim.Config{Seed: seed, NewDisk: newDisk, Anticipate: nodes == 1}, nodes)
+	w := newCluster(t, sim.Config{Seed: seed, NewDisk: newDisk, Meanwhile: meanwhile}, nodes)
 	t.Cleanup(func() {
 		for _, n := range w.nodes {
 			if err := n.Disk().Close(); err != nil {
@@ -83,15 +84,19 @@ func newRealCluster(t *testing.T, seed uint64, nodes int) *world {
 // No acknowledged write is lost by a power cut, of one node or all at once, whatever the store is doing: an fsync, a
 // flush, or the start of a new log.
 func TestPowerLoss(t *testing.T) {
-	t.Run("three nodes", func(t *testing.T) { powerLoss(t, 3, *powerCuts) })
-	t.Run("one node", func(t *testing.T) { powerLoss(t, 1, *powerCuts/2) })
+	for _, m := range []driver.Meanwhile{driver.Messages, driver.Turns} {
+		t.Run("three nodes, "+m.String(), func(t *testing.T) { powerLoss(t, 3, *powerCuts/2, m) })
+	}
+	for _, m := range []driver.Meanwhile{driver.Reads, driver.Evaluation} {
+		t.Run("one node, "+m.String(), func(t *testing.T) { powerLoss(t, 1, *powerCuts/2, m) })
+	}
 }
 
 // maxPowerTablets is the number of tablets up to which powerLoss splits them.
 const maxPowerTablets = 48
 
-func powerLoss(t *testing.T, nodes, limit int) {
-	w := newRealCluster(t, *powerSeed, nodes)
+func powerLoss(t *testing.T, nodes, limit int, meanwhile ...driver.Meanwhile) {
+	w := newRealCluster(t, *powerSeed, nodes, meanwhile...)
 	load := w.Load()
 	ahead := 0 // cuts between the evaluation of entries and their sync
 	for cuts, round := 0, 0; cuts < limit; round++ {
@@ -130,7 +135,7 @@ func powerLoss(t *testing.T, nodes, limit int) {
 	load.Stop()
 	load.Check()
 	t.Logf("%d commands had a reply, %d writes are uncertain, %d cuts have hit evaluated entries", load.OK, load.Uncertain, ahead)
-	if nodes == 1 && ahead == 0 {
+	if slices.Contains(meanwhile, driver.Evaluation) && ahead == 0 {
 		t.Error("no power cut came between an evaluation and its sync: the test checks too little")
 	}
 }

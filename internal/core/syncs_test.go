@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -96,7 +97,7 @@ func TestTheOnlyReplicaShowsNothingBeforeItsSync(t *testing.T) {
 // The only replica evaluates a write during its sync. It is answered with the sync's end, and a power cut before that takes back nothing
 // that the store or a subscriber has seen.
 func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
-	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, Anticipate: true})
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, Meanwhile: []driver.Meanwhile{driver.Evaluation}})
 	n := w.nodes[0]
 	w.run(15 * time.Second) // until the fast path is on
 	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
@@ -146,6 +147,25 @@ func TestTheOnlyReplicaEvaluatesDuringItsSync(t *testing.T) {
 	}
 }
 
+// While a node without others waits for a sync, reads go on, and writes wait for the next one, in their order.
+func TestWritesAreHeldDuringASync(t *testing.T) {
+	w := newWorld(t, sim.Config{Seed: 1, Tablets: 1, Meanwhile: []driver.Meanwhile{driver.Reads}})
+	n := w.nodes[0]
+	w.run(15 * time.Second)
+	w.must(n, "SET", "k", "v")
+	release := n.HoldSyncs()
+	first := n.Ask("INCR", "n")
+	w.run(aWhile)
+	second, third := n.Ask("INCR", "n"), n.Ask("INCR", "n")
+	read := n.SubmitTogether(&request.Request{Commands: []request.Command{line("GET", "k")}})[0]
+	w.run(aWhile)
+	if pending := n.Core().Metrics().Pending; !read.OK() || pending != 1 {
+		t.Fatalf("the read has got %q, and the core has %d requests: want the read answered, and only the first write", read.Reply(), pending)
+	}
+	release()
+	w.want("the writes", w.reply(first)+w.reply(second)+w.reply(third), ":1\r\n:2\r\n:3\r\n")
+}
+
 // Entries are evaluated early only during the sync that covers them, and only if no committed ones would have to wait for it.
 func TestOnlyItsOwnSyncIsAnticipated(t *testing.T) {
 	// The test takes the turns. w is a turn with a write to the next tablet, b begins a sync, a applies entries, and p ends the sync.
@@ -192,7 +212,7 @@ func TestOnlyItsOwnSyncIsAnticipated(t *testing.T) {
 // Requests time out while the only node waits for the sync of entries that it has evaluated, also those of its coordinator. Whichever sync
 // of a transaction over two tablets hangs, the transaction is applied whole or not at all, and leaves no locks.
 func TestATransactionTimesOutAheadOfTheDisk(t *testing.T) {
-	w := newWorld(t, sim.Config{Seed: 1, Anticipate: true})
+	w := newWorld(t, sim.Config{Seed: 1, Meanwhile: []driver.Meanwhile{driver.Evaluation}})
 	n := w.nodes[0]
 	w.run(15 * time.Second) // until the fast path is on
 	a, b := key(tabletSlots), key(2*tabletSlots)

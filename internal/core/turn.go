@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Turn holds the effects of the events since the last turn. The package comment says how to carry them out.
+// Turn holds the effects of the events since the last turn. Package driver carries them out.
 type Turn struct {
 	Write kv.Write
 	// Sync is true if Write needs an fsync. See Syncs.

@@ -8,11 +8,10 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
-	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -60,7 +59,7 @@ func (q countingQueue) WriteDurably(fd uintptr, b []byte, offset int64) error {
 	return err
 }
 
-// queueing starts two nodes. write sends a write to the first, whose syncs seem to take a millisecond.
+// queueing starts two nodes. write sends a write to the first, whose syncs are scheduled for the queue.
 func queueing(t *testing.T) (m *machine, store *queueingStore, write func()) {
 	t.Helper()
 	m, other := newMachine(t), newMachine(t)
@@ -70,7 +69,7 @@ func queueing(t *testing.T) (m *machine, store *queueingStore, write func()) {
 	w, c := m.node.worker, m.client()
 	store = &queueingStore{Store: m.node.store}
 	return m, store, func() {
-		w.do(t.Context(), func(*core.Core) { w.store, w.commits.syncTime = store, time.Millisecond })
+		w.do(t.Context(), func(*core.Core) { w.store, w.fixed = store, &driver.Schedule{Place: driver.InQueue} })
 		_, _ = c.do("SET", "k", "v") // the tests look at the node
 	}
 }
@@ -131,31 +130,29 @@ func TestASyncFailsInTheQueue(t *testing.T) {
 	m.node = nil
 }
 
-// Only short syncs of a cluster use the queue, but for those that tell how long the disk takes. If the system refuses it, none does.
-func TestWhichSyncsUseTheQueue(t *testing.T) {
-	w := worker{commits: groupCommit{syncTime: time.Millisecond}}
-	expect := func(what string, want int) {
-		t.Helper()
-		queued := 0
-		for range timeEvery {
-			if w.queues() {
-				queued++
-			}
-		}
-		if queued != want {
-			t.Errorf("%s: %d syncs use the queue, want %d", what, queued, want)
-		}
-	}
-	expect("one node", 0)
-	w.members = map[ident.NodeID]bool{{2}: true}
-	expect("a cluster", timeEvery-1)
-	w.commits.quick = 1
-	expect("after a quick sync", 0)
-	w.commits.syncTime, w.commits.quick = overlapSync, 0
-	expect("a slow disk", 0)
-	w.commits.syncTime, w.sync.queue.task = time.Millisecond, (*loop.Loop)(nil).NewTask(loop.Writer)
-	if err := w.sync.queue.WriteDurably(0, []byte("x"), 0); !errors.Is(err, errors.ErrUnsupported) {
+// If the system refuses the queue, no further sync tries it.
+func TestARefusedQueueIsNotTriedAgain(t *testing.T) {
+	t.Parallel()
+	q := syncQueue{task: (*loop.Loop)(nil).NewTask(loop.Writer)}
+	if err := q.WriteDurably(0, []byte("x"), 0); !errors.Is(err, errors.ErrUnsupported) || !q.refused {
 		t.Errorf("a write without a queue gets %v", err)
 	}
-	expect("after a refusal", 0)
+	m, store, write := queueing(t)
+	eventually(t, "the worker is between two syncs", func() (err error) {
+		w := m.node.worker
+		w.do(t.Context(), func(*core.Core) {
+			if w.sync.pending != nil {
+				err = errors.New("it waits for one")
+				return
+			}
+			w.sync.queue.refused = true
+		})
+		return err
+	})
+	for range 20 {
+		write()
+	}
+	if n := store.writes.Load(); n > 0 {
+		t.Errorf("%d syncs use the queue after a refusal", n)
+	}
 }

@@ -1,24 +1,13 @@
 package node
 
 import (
-	"math/bits"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/loop"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
-
-// quickSync is the time of syncs below which they run on the worker's loop, which saves two changes of threads. Slower ones run
-// beside it, on a thread or in the kernel's queue, so that reads and messages go on. So does a quick one that turns out to be slow (loop.Patience).
-const quickSync = 300 * time.Microsecond
-
-// syncsBeside reports whether the next sync runs beside the loop from its beginning. On a quick disk, a sync that makes the journal's file
-// longer raises the average for a while, although the next ones are quick again.
-func (g *groupCommit) syncsBeside() bool {
-	mostlyQuick := g.syncTime < minSyncTime && bits.OnesCount8(g.quick) >= 7
-	return g.syncTime >= quickSync && !mostlyQuick
-}
 
 // The states of a syncer.
 const (
@@ -87,7 +76,7 @@ func (s *syncer) close() {
 	s.task.Wake()
 }
 
-// write passes a Write to the store. If sync is true, it begins a sync, and the caller must call awaitSync before the next one.
+// write passes a Write to the store. If sync is true, it prepares a sync at the place that the schedule names.
 func (w *worker) write(changes *kv.Write, sync bool) error {
 	if changes.Empty() && !sync {
 		return nil
@@ -101,99 +90,49 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	if err != nil || !sync {
 		return err
 	}
-	w.core.Syncs().Begin()
 	w.sync.pending = pending
-	if w.loop == nil || w.commits.syncsBeside() { // the worker applies committed entries meanwhile
-		w.syncBeside()
+	place := w.driver.Schedule().Place
+	if place == driver.OnLoop && w.loop != nil {
+		return nil // it begins when the worker waits
 	}
-	return nil
-}
-
-// syncBeside begins the sync in the kernel's queue or on another thread, unless it has begun.
-func (w *worker) syncBeside() {
-	if w.sync.state.Load() != syncIdle {
-		return
-	}
-	if p, ok := w.sync.pending.(kv.QueueablePending); ok && w.loop != nil && p.Queueable() && w.queues() {
+	if p, ok := pending.(kv.QueueablePending); ok && place == driver.InQueue && w.loop != nil && !w.sync.queue.refused && p.Queueable() {
 		w.sync.queued = p
 	} else {
 		w.sync.task.SlowOnce()
 	}
 	w.sync.begin()
 	w.task.Flush()
+	return nil
 }
 
-const (
-	// longEvaluation is the average time of evaluations from which it pays to wake another thread for their sync.
-	longEvaluation = 700 * time.Microsecond
-	// evaluationSpread is by how much an evaluation may exceed twice the average, and still count in full.
-	evaluationSpread = 150 * time.Microsecond
-)
+// timerStep is the precision of timers. The worker polls during shorter delays.
+const timerStep = time.Millisecond
 
-// evaluated notes how long a turn has evaluated its entries. One long evaluation counts as a short one: it must not make the reads of the
-// next turns wait for a slow disk.
-func (g *groupCommit) evaluated(took time.Duration) {
-	g.evaluation += (min(took, 2*g.evaluation+evaluationSpread) - g.evaluation) / 8
-}
-
-// anticipates reports whether a node without others evaluates writes before their own sync has ended. The worker takes no input until its
-// end, so the sync has to be quick, or not much longer than the evaluation. A sync on the loop begins only after the evaluation.
-func (g *groupCommit) anticipates() bool {
-	return !g.syncsBeside() || g.syncTime < 2*g.evaluation
-}
-
-// anticipate reports whether the entries of this turn are evaluated before their sync has ended.
-func (w *worker) anticipate() bool {
-	if w.sync.pending == nil || len(w.members) > 0 || !w.commits.anticipates() || !w.core.Syncs().Anticipate() {
-		return false
+// awaitDelay goes on with the input until the delay of a sync has passed.
+func (w *worker) awaitDelay() error {
+	delay := w.driver.Schedule().Delay
+	for end := w.scheduledAt + delay; elapsed() < end; {
+		if delay < timerStep || w.driver.HasWork() || w.inbox.signalled.Load() {
+			w.task.Yield()
+		} else {
+			w.sleep(end - elapsed())
+		}
+		if err := w.goOn(); err != nil {
+			return err
+		}
 	}
-	if w.commits.evaluation >= longEvaluation {
-		w.syncBeside()
-	}
-	return true
+	w.driver.Resume()
+	return w.driver.Step()
 }
 
-// awaitOwnSync returns at the end of the sync of entries that are already evaluated. The core gets no input, because it is ahead of the disk.
-func (w *worker) awaitOwnSync() error {
-	w.commits.late = false
-	w.disk.lendAhead(true)
-	w.inbox.setQuiet(true)
-	begun := elapsed()
-	for w.sync.begin(); !w.sync.ended(); {
-		w.task.Park()
-	}
-	w.inbox.setQuiet(false)
-	w.disk.lendAhead(false)
-	now := elapsed()
-	w.asleep += now - begun
-	return w.syncEnded(now, now-begun)
-}
-
-// syncEnded notes the end of a sync, during which the worker was idle for so long, and returns its error.
-func (w *worker) syncEnded(now, idle time.Duration) error {
-	if w.holdsWrites() {
-		w.inbox.holdWrites(&w.commits)
-	}
-	took := w.sync.took
-	if w.sync.queued != nil {
-		took = w.commits.syncTime // see timeEvery
-	}
-	w.commits.ended(now, took, idle, w.core.Syncs().Needed())
-	w.sync.pending, w.sync.queued = nil, nil
-	return w.sync.err
-}
-
-// awaitSync returns at the end of the current sync. Meanwhile it passes new input to the core and sends messages that do not depend on the
-// disk: forwarded requests and replies to clients. On a slow disk it also runs turns, whose writes wait for the next sync.
+// awaitSync goes on with the input until the current sync has ended.
 func (w *worker) awaitSync() error {
-	w.commits.late = false
-	defer w.inbox.setQuiet(false)
 	w.sync.begin()
 	idle := time.Duration(0)
 	for {
-		w.inbox.setQuiet(w.holdsWrites())
+		w.inbox.setQuiet(w.driver.HoldsWrites())
 		begun := elapsed()
-		if w.overlaps() && w.core.HasWork() {
+		if w.driver.HasWork() {
 			w.task.Yield()
 		} else if !w.inbox.signalled.Load() && w.sync.state.Load() != syncDone {
 			w.task.Park()
@@ -203,30 +142,55 @@ func (w *worker) awaitSync() error {
 		if w.sync.ended() {
 			return w.syncEnded(now, idle)
 		}
-		if err := w.goOn(w.overlaps()); err != nil {
+		if err := w.goOn(); err != nil {
 			return err
 		}
 	}
 }
 
-// overlaps reports whether the worker runs turns during a sync. That pays only if other nodes take part, and syncs take much longer than
-// turns. A disk that seems to hang gets no more writes.
-func (w *worker) overlaps() bool {
-	return len(w.members) > 0 && w.commits.syncTime >= overlapSync && !w.commits.late
+// awaitOwnSync returns at the end of the sync of entries that are already evaluated. The core gets no input, because it is ahead of the disk.
+func (w *worker) awaitOwnSync() error {
+	w.disk.lendAhead(true)
+	w.inbox.setQuiet(true)
+	begun := elapsed()
+	for w.sync.begin(); !w.sync.ended(); {
+		w.task.Park()
+	}
+	w.disk.lendAhead(false)
+	now := elapsed()
+	w.asleep += now - begun
+	return w.syncEnded(now, now-begun)
 }
 
-// goOn handles the input while a sync is needed or under way. If turns is true, it runs one.
-func (w *worker) goOn(turns bool) error {
+// syncEnded tells the driver of the end of a sync, during which the worker was idle for so long.
+func (w *worker) syncEnded(now, idle time.Duration) error {
+	if w.sync.err != nil {
+		return w.sync.err
+	}
+	if w.driver.HoldsWrites() {
+		w.inbox.holdWrites(w.driver) // so that awaitWrites counts only the clients that return
+	}
+	w.inbox.setQuiet(false)
+	w.times.Synced(now, driver.Sync{Took: w.sync.took, Idle: idle, Queued: w.sync.queued != nil, NextDue: w.core.Syncs().Needed()})
+	w.commits.synced, w.commits.current = w.commits.current, 0
+	w.sync.pending, w.sync.queued = nil, nil
+	if err := w.driver.Synced(); err != nil {
+		return err
+	}
+	if !w.driver.Schedule().Meanwhile.HoldsWrites() {
+		w.handleInput() // so the next sync begins before the committed entries are applied
+	}
+	return nil
+}
+
+// goOn handles the input while a sync is delayed or under way.
+func (w *worker) goOn() error {
 	if w.inbox.signalled.Load() {
-		w.handleInput(true)
-		w.configureFront()
-		w.core.BeforeSync(w.frames)
+		w.handleInput()
 	}
-	if !turns {
-		return nil
+	if w.driver.RunsTurns() {
+		w.tick(monotonic())
 	}
-	if w.tick(monotonic()); !w.core.HasWork() {
-		return nil
-	}
-	return w.turn(false)
+	w.configureFront()
+	return w.driver.Step()
 }

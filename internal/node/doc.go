@@ -2,9 +2,8 @@
 // sockets of a node. It makes no decisions itself.
 //
 // One task of a loop (package loop), the worker, owns the core. It repeats these steps: it takes all input (client requests, frames,
-// connected and disconnected peers, function calls), runs one turn of the core, writes the result in one batch with one
-// sync, sends messages, and applies committed entries. In a cluster with slow disks, further turns go on during the sync (ADR 63).
-// A node without others may evaluate entries during their own sync; their changes and replies wait for its end (ADR 61).
+// connected and disconnected peers, function calls), lets its driver run a turn (package driver), and waits for the sync that the turn
+// needs. It measures the times from which the schedule of the next sync follows.
 // Then the worker sleeps until there is more input or the next tick.
 // The readers of package peer receive frames, and the sessions of package server receive requests.
 // Both only append to the worker's inbox. The inbox is bounded by backpressure: a reader waits while the inbox is full,

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/server"
 )
@@ -19,7 +20,8 @@ func (n *Node) consoleConfig() httpd.Config {
 
 func (n *Node) coreMetrics(e httpd.Emitter) {
 	var f core.Metrics
-	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { f = c.Metrics() }) != nil {
+	var schedule driver.Schedule
+	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { f, schedule = c.Metrics(), n.worker.driver.Schedule() }) != nil {
 		return
 	}
 	e.Gauge("quord_tablets_led", "Tablets that this node leads.", float64(f.Leads))
@@ -64,6 +66,8 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Gauge("quord_tablet_time_ahead_seconds", "Largest difference between the time of a tablet led by this node, which determines the expiry of keys, and the clocks of most nodes; negative if the tablet is behind.", f.TimeOffset.Seconds())
 	e.Gauge("quord_tablets_time_off", "Tablets led by this node whose time is off by more than an hour.", float64(f.TabletsOff))
 	e.Gauge("quord_clock_synchronised", "1 while the kernel reports this machine's clock as synchronised.", gauge(f.Synced))
+	e.Gauge("quord_sync_schedule_info", "Where the latest sync ran, and what the node did meanwhile. The speed of the disk decides that.", 1,
+		"place", schedule.Place.String(), "meanwhile", schedule.Meanwhile.String())
 	e.Counter("quord_synced_writes_total", "Synced writes on this node's disk, over all starts. Several may share an fsync.", float64(f.Sequence))
 }
 

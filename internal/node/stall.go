@@ -147,10 +147,10 @@ func (n *Node) watchDisk() {
 func (n *Node) duringWait(waited time.Duration) {
 	w := n.worker
 	w.visit(func(c *core.Core) {
-		w.commits.late = true
+		w.driver.Overdue()
 		c.ExpireRequests()
 		if waited >= stallAfter {
-			refuseStalled(w.commits.release(nil))
+			refuseStalled(w.driver.TakeHeld())
 		}
 	})
 	switch {

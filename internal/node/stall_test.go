@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -143,7 +144,9 @@ func TestALeaderGoesOnDuringItsSync(t *testing.T) {
 	eventually(t, "a write is answered while its leader's sync hangs", func() error {
 		for _, m := range ms {
 			w, leads := m.node.worker, false
-			w.do(t.Context(), func(c *core.Core) { leads, w.commits.syncTime = c.Replica(0).Leading(), 8*overlapSync })
+			w.do(t.Context(), func(c *core.Core) {
+				leads, w.fixed = c.Replica(0).Leading(), &driver.Schedule{Place: driver.OnThread, Meanwhile: driver.Turns}
+			})
 			if !leads {
 				continue
 			}
@@ -253,7 +256,9 @@ func TestAnEvaluatedWriteIsHiddenUntilItsSync(t *testing.T) {
 		reader.must("before", "GET", "k")
 		audience, size = m.audience(stream), b.Metrics().DataBytes
 		var held int64
-		w.do(t.Context(), func(c *core.Core) { w.commits.evaluation, held = time.Hour, c.ReplicaBytes() })
+		w.do(t.Context(), func(c *core.Core) {
+			w.fixed, held = &driver.Schedule{Place: driver.OnThread, Meanwhile: driver.Evaluation}, c.ReplicaBytes()
+		})
 		resume, written = m.hang(false), make(chan string, 1)
 		go func() {
 			const script = "redis.call('SET', KEYS[1], ARGV[1]) redis.call('XADD', KEYS[2], '*', 'field', ARGV[1])"

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/core/driver"
 )
 
 // fate is what chance has decided in a world.
@@ -22,7 +24,7 @@ func fateOf(also func(w *World, send func(from, to *Machine))) fate {
 	n.loss, n.twice, n.swap, n.slow = 0.2, 0.2, 0.2, ms
 	for range 3 {
 		m := w.Add()
-		m.proc = &Process{m: m, w: w}
+		m.proc = &Process{m: m, w: w, driver: new(driver.Driver)}
 	}
 	f := fate{Frames: map[direction][]time.Duration{}}
 	send := func(from, to *Machine) {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -272,7 +273,9 @@ func (m *Machine) Refused() string { return m.refused }
 func (m *Machine) SlowDisk(latency time.Duration) { m.diskLatency = latency }
 
 // Syncing reports whether the process waits for its disk.
-func (m *Machine) Syncing() bool { return m.proc != nil && m.proc.waiting }
+func (m *Machine) Syncing() bool {
+	return m.proc != nil && (m.proc.driver.State() == driver.Syncing || m.proc.ahead())
+}
 
 // CutAt plans a power failure during the given sync, counted from now. 0 cancels it.
 func (m *Machine) CutAt(sync int) { m.cutIn, m.cutLate = sync, m.chance.pace.IntN(2) == 1 }
@@ -319,6 +322,7 @@ func (m *Machine) startAs(boot uint64) {
 	}
 	w.logf("%s starts (boot %d, node %s)", m.Name(), m.dir.starts, m.dir.id.Short())
 	p := &Process{m: m, w: w, core: c}
+	p.driver = driver.New(c, effects{p})
 	m.proc = p
 	w.watch.began(p)
 	p.begin()

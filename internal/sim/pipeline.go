@@ -108,7 +108,7 @@ func (q *Pipeline) step() {
 		}
 		submit = append(submit, r.Request())
 	}
-	q.p.core.Submit(submit)
+	q.p.driver.Submit(submit)
 }
 
 func (q *Pipeline) end() {
@@ -151,7 +151,7 @@ func (q *Pipeline) Verdicts() *pipeline.Verdicts { return &q.p.verdicts }
 
 // Start implements pipeline.Host.
 func (q *Pipeline) Start(r *request.Request) {
-	q.p.w.after(0, func() { q.p.post(func() { q.p.core.Submit([]*request.Request{r}) }) }) // not during a turn
+	q.p.w.after(0, func() { q.p.post(func() { q.p.driver.Submit([]*request.Request{r}) }) }) // not during a turn
 }
 
 // Now implements pipeline.Host.

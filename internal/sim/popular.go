@@ -134,4 +134,4 @@ func (h hotHost) Format() format.Number    { return h.p.core.Format() }
 func (h hotHost) Slots() *slot.Map         { return h.p.core.Slots() }
 func (h hotHost) HasReplica(t uint32) bool { return h.p.core.HasReplica(t) }
 
-func (h hotHost) Submit(reqs []*request.Request) { h.p.post(func() { h.p.core.Submit(reqs) }) }
+func (h hotHost) Submit(reqs []*request.Request) { h.p.post(func() { h.p.driver.Submit(reqs) }) }

@@ -8,17 +8,18 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Process is a node that runs on a machine. It takes turns like the worker of package node, and chooses at random
-// where that one follows the speed of its disk: whether it takes further turns before a sync, and during it. See also Config.Anticipate.
+// Process is a node that runs on a machine. Its driver is that of a real node, but draws its schedules at random.
 type Process struct {
-	m    *Machine
-	w    *World
-	core *core.Core
+	m      *Machine
+	w      *World
+	core   *core.Core
+	driver *driver.Driver
 	// messages is nil in a world without subscribers.
 	messages *messaging
 	scripts  pipeline.Uses
@@ -28,14 +29,10 @@ type Process struct {
 	keepalives keepalives
 	busy       bool // has had an event since its last tick
 
-	waiting   bool // waits for the disk
-	overlaps  bool // takes turns meanwhile
 	occupied  bool // see Machine.Occupy
-	gathering bool // takes turns for a moment before it begins the sync
 	paused    bool // stopped by a signal, without noticing
 	woke      time.Duration
-	endTurn   func()   // not nil while the core is ahead of the disk: the rest of the turn, which follows the sync
-	syncEnded func()   // not nil if that sync has ended during a pause
+	syncEnded func()   // not nil if a sync has ended during a pause, while the core is ahead of the disk
 	inbox     []func() // events that arrived during a pause, or meanwhile
 	calls     []*Call  // accepted requests that have not ended
 }
@@ -95,7 +92,7 @@ func (p *Process) post(fn func()) {
 	if p.m.proc != p {
 		return
 	}
-	if p.paused || p.endTurn != nil {
+	if p.paused || p.ahead() {
 		p.inbox = append(p.inbox, fn)
 		return
 	}
@@ -132,14 +129,14 @@ func (p *Process) wake() {
 
 // catchUp handles the events that have waited.
 func (p *Process) catchUp() {
-	if p.m.proc != p || p.endTurn != nil {
+	if p.m.proc != p || p.ahead() {
 		return
 	}
 	inbox := p.inbox
 	p.inbox = nil
 	p.core.At(p.m.now())
 	for i, fn := range inbox {
-		if p.endTurn != nil { // an event has caused a turn
+		if p.ahead() { // an event has caused a turn
 			p.inbox = append(inbox[i:], p.inbox...)
 			return
 		}
@@ -150,65 +147,54 @@ func (p *Process) catchUp() {
 	p.turns()
 }
 
-// turns takes turns while there is work, and begins the syncs that they need.
+// ahead reports whether the core is ahead of the disk, so that it takes no input.
+func (p *Process) ahead() bool { return p.driver.State() == driver.Ahead }
+
+// turns lets the driver go on until it waits.
 func (p *Process) turns() {
-	c := p.core
-	for i := 0; p.m.proc == p; i++ {
-		if p.endTurn != nil {
-			return
-		}
-		if i == maxTurns {
+	d := p.driver
+	for i, more := 0, true; more && p.m.proc == p && !p.ahead(); i++ {
+		switch {
+		case i == maxTurns:
 			p.w.violate("%s takes turns without end", p.m.Name())
 			return
-		}
-		if c.HasWork() && (!p.waiting || p.overlaps) && !p.occupied {
-			p.turn()
-		} else if p.waiting || p.gathering || p.occupied {
-			c.BeforeSync(p.send)
-			break
-		} else if !c.Syncs().Needed() {
-			break
-		} else {
-			p.write(&kv.Write{})
+		case p.occupied:
+			p.core.BeforeSync(p.send)
+			more = false
+		case d.ReleasesWrites() && !d.HasWork():
+			d.Submit(nil)
+		default:
+			more = d.HasWork()
+			p.check(d.Step())
 		}
 	}
-	if p.m.proc == p {
+	if p.m.proc == p && !p.ahead() {
 		p.adoptWatch()
 		p.logEvents()
 	}
 }
 
-// write passes the Write of a turn to the disk, and begins a sync if one is due. It returns false if the process has ended.
-func (p *Process) write(w *kv.Write) bool {
-	sync := p.core.Syncs().Needed() && !p.waiting && !p.gathers()
-	if w.Empty() && !sync {
-		return true
+// check ends the process after an error of its driver. An error of the disk has already ended it.
+func (p *Process) check(err error) {
+	if err != nil && p.m.proc == p {
+		p.logEvents()
 	}
+}
+
+// write passes a Write to the disk. After an error the process has ended.
+func (p *Process) write(w *kv.Write, sync bool) error {
 	pending, err := p.m.dir.disk.Apply(w, sync)
 	if err != nil {
 		p.diskRefuses(err)
-		return false
-	}
-	if sync {
+	} else if sync {
 		p.beginSync(pending)
 	}
-	return true
-}
-
-// gathers reports whether the sync that is due waits a moment for further turns.
-func (p *Process) gathers() bool {
-	if r := p.m.chance.pace; !p.gathering && !p.m.held && r.IntN(8) == 0 {
-		p.gathering = true
-		p.w.after(between(r, 0, p.m.diskLatency/8), func() { p.post(func() { p.gathering = false }) })
-	}
-	return p.gathering
+	return err
 }
 
 // beginSync lets the disk sync. The power may fail at the beginning of that time, or at its end, after further turns.
 func (p *Process) beginSync(pending kv.Pending) {
 	m := p.m
-	p.core.Syncs().Begin()
-	p.waiting, p.overlaps = true, m.held || m.chance.pace.IntN(4) > 0
 	lasts := between(m.chance.syncs, 50*time.Microsecond, m.diskLatency)
 	if m.cutIn > 0 {
 		if m.cutIn--; m.cutIn == 0 {
@@ -246,62 +232,12 @@ func (m *Machine) EndSync() {
 	}
 }
 
-// turn takes one turn, without its wait for the disk.
-func (p *Process) turn() {
-	c := p.core
-	t := c.Turn()
-	if err := c.Err(); err != nil && !errors.Is(err, membership.ErrLeft) {
-		p.logEvents()
-		return
-	}
-	c.BeforeSync(p.send)
-	waited := p.waiting
-	if !p.write(&t.Write) {
-		return
-	}
-	ahead := p.w.cfg.Anticipate && !waited && p.waiting && p.m.chance.pace.IntN(4) > 0 && c.Syncs().Anticipate()
-	changes := c.Apply()
-	if ahead {
-		p.endTurn = func() { p.finishTurn(changes) }
-	} else {
-		p.finishTurn(changes)
-	}
-}
-
-// finishTurn takes the rest of a turn, from the first result of Apply on.
-func (p *Process) finishTurn(changes *kv.Write) {
-	c := p.core
-	for ; changes != nil; changes = c.Apply() {
-		if _, err := p.m.dir.disk.Apply(changes, false); err != nil {
-			p.diskRefuses(err)
-			return
-		}
-	}
-	if err := c.Err(); err != nil && !errors.Is(err, membership.ErrLeft) {
-		p.logEvents()
-		return
-	}
-	c.Applied()
-	for _, m := range c.Notices().Published() {
-		if p.w.OnPublish != nil {
-			p.w.OnPublish(m)
-		}
-	}
-	c.BeforeSync(p.send)
-	if !p.w.cfg.Unchecked {
-		p.w.watch.look(p)
-	}
-	if !p.waiting {
-		p.persisted()
-	}
-}
-
 // synced ends a sync.
 func (p *Process) synced(pending kv.Pending) {
 	if p.m.proc != p {
 		return
 	}
-	if p.paused && p.endTurn != nil {
+	if p.paused && p.ahead() {
 		p.syncEnded = func() { p.synced(pending) }
 		return
 	}
@@ -309,24 +245,17 @@ func (p *Process) synced(pending kv.Pending) {
 		p.inbox = append(p.inbox, func() { p.synced(pending) })
 		return
 	}
-	p.waiting = false
 	if err := pending.Wait(); err != nil {
 		p.diskRefuses(err)
 		return
 	}
-	if end := p.endTurn; end != nil {
-		p.endTurn = nil
-		end()
+	ahead := p.ahead()
+	p.check(p.driver.Synced())
+	if ahead {
 		p.catchUp()
-		return
+	} else {
+		p.turns()
 	}
-	p.persisted()
-	p.turns()
-}
-
-func (p *Process) persisted() {
-	p.core.At(p.m.now())
-	p.core.Syncs().Persisted(p.send)
 }
 
 // logEvents logs the node's events, and ends the process if the node has failed.
@@ -356,7 +285,11 @@ func (p *Process) diskRefuses(err error) {
 
 // close ends the accepted requests, like a node that stops by itself.
 func (p *Process) close() {
-	p.core.Stop(&request.Failure{Outcome: request.Busy, Message: "this node is stopping"})
+	stopped := &request.Failure{Outcome: request.Busy, Message: "this node is stopping"}
+	for _, r := range p.driver.TakeHeld() {
+		r.End(nil, stopped)
+	}
+	p.core.Stop(stopped)
 }
 
 // end breaks the clients' connections to a process that has ended.

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -14,7 +16,7 @@ func (m *Machine) submit(r *request.Request, then func(*Call)) *Call {
 	r.Owner, p.calls = c, append(p.calls, c)
 	p.post(func() {
 		if r.Write || r.Commands[0].Spec.Route == eval.ToStep || !p.core.TryRead(m.now().Mono, r) {
-			p.core.Submit([]*request.Request{r})
+			p.driver.Submit([]*request.Request{r})
 			return
 		}
 		c.direct = true
@@ -30,7 +32,7 @@ func (m *Machine) SubmitTogether(reqs ...*request.Request) (calls []*Call) {
 		c := &Call{p: p, req: r, Begun: m.w.now, once: true}
 		r.Owner, p.calls, calls = c, append(p.calls, c), append(calls, c)
 	}
-	p.post(func() { p.core.Submit(reqs) })
+	p.post(func() { p.driver.Submit(slices.Clone(reqs)) })
 	return calls
 }
 

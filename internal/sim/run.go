@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/core/driver"
 )
 
 // Options configure a run.
@@ -153,7 +154,9 @@ func prepare(opts Options) *run {
 	if opts.BulkBytes == 0 {
 		opts.BulkBytes = int64(opts.Seed % 2)
 	}
-	opts.Anticipate = opts.Anticipate || opts.Nodes == 1
+	if opts.Meanwhile == nil && opts.Nodes == 1 {
+		opts.Meanwhile = []driver.Meanwhile{driver.Evaluation, driver.Evaluation, driver.Evaluation, driver.Reads, driver.Turns, driver.Messages}
+	}
 	r := &run{w: New(opts.Config), opts: opts, faults: map[string]int{}}
 	if opts.Log != nil {
 		r.w.log.sink = func(at time.Duration, text string) { opts.Log(clock(at) + "  " + text) }

@@ -131,7 +131,7 @@ func (c *Call) submit(commands []request.Command) {
 		c.Ended(r)
 		return
 	}
-	core.Submit([]*request.Request{r})
+	c.p.driver.Submit([]*request.Request{r})
 }
 
 // coordinate sends the request of a call to the coordinator, because a key is moving. A condition is answered there at once, so it waits first.
@@ -140,10 +140,10 @@ func (c *Call) coordinate(slots *slot.Map) {
 	c.reads, r.Yields = !r.Write, false
 	pipeline.AimAtCoordinator(r, slots)
 	if _, _, waits := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args); waits {
-		p.w.after(100*ms, func() { p.post(func() { p.core.Submit([]*request.Request{r}) }) })
+		p.w.after(100*ms, func() { p.post(func() { p.driver.Submit([]*request.Request{r}) }) })
 		return
 	}
-	p.core.Submit([]*request.Request{r})
+	p.driver.Submit([]*request.Request{r})
 }
 
 // Ended implements request.Owner.

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/core/driver"
 )
 
 // Config configures a world. The zero value of a field means its default.
@@ -41,8 +42,9 @@ type Config struct {
 	Adjust func(*Machine, *core.Config)
 	// NewDisk creates the disk of a new machine. Default: a store in memory.
 	NewDisk func() Disk
-	// Anticipate lets the only replica of a tablet evaluate most writes during their own sync. A Run with one node sets it.
-	Anticipate bool
+	// Meanwhile lists the kinds of work during a sync from which each sync draws one. The default is Turns or Messages, as in a cluster.
+	// A Run with one node draws from all kinds.
+	Meanwhile []driver.Meanwhile
 	// Quiet disables the event log, for long runs that are repeated on failure.
 	Quiet bool
 	// Unchecked disables the checkers, whose work grows with the world, for measurements.
