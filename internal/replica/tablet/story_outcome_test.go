@@ -92,7 +92,6 @@ func TestNoAnswerOfAnEarlierBoot(t *testing.T) {
 
 		n.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 2, Number: 1, Low: 1},
 			[]request.Command{words("STRLEN", key("a")), words("INCR", key("n"))}, later), Fullness{})
-
 	})
 	w.until("both are answered", func() bool { return earlier.done+earlier.lost > 0 && later.done+later.lost > 0 })
 	if later.done != 1 || later.reply != ":7\r\n" {
@@ -115,7 +114,6 @@ func TestImpatience(t *testing.T) {
 		n.do(func() {
 			n.group.Write(w.now, writeOf(statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: 1, Low: 1},
 				[]request.Command{words("INCR", key("n"))}, t), Fullness{})
-
 		})
 		w.pass(time.Millisecond)
 	}
