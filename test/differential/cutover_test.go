@@ -4,6 +4,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/test/cluster"
 )
 
 // Writers wait for the last comparison, so it must not read the ordinary keys. It still finds what Redis does not announce.
@@ -74,4 +78,55 @@ func TestAnImportNamesTheKeysOfAMissingDatabase(t *testing.T) {
 	verb(t, 1, `"far" in database 20`, "import", "--from", from.addr, "--addr", addrOf(to))
 	wantKeys(t, to, "near", 1)
 	verb(t, 0, "imported 1 key", "import", "--from", "redis://"+from.addr+"/20", "--db", "5", "--addr", addrOf(to))
+}
+
+// RedisBloom announces neither new items nor new filters. The cut-over finds both without comparing all keys.
+func TestTheCutOverComparesFilters(t *testing.T) {
+	t.Parallel()
+	c, err := cluster.Start(t.Context(), cluster.Config{Nodes: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := c.Remove(); err != nil {
+			t.Error(err)
+		}
+	})
+	from, to := newTestRedis(t), dialNode(t, c.Nodes[0].Addr)
+	add := func(key, item string) {
+		must(t, to, "BF.ADD model:%s %s", key, item)
+		payload, _, err := resp.Parse(do(t, to, "DUMP", "model:"+key))
+		if err != nil {
+			t.Fatal(err)
+		}
+		do(t, from, "GETSET", key, string(payload.Text))
+	}
+	add("old", "early")
+	run := startFollowing(t, withModule(t, from, rdb.BloomType), c.Nodes[0].Addr)
+	add("old", "late")
+	add("new", "late")
+	run.interrupt(t, 0, "imported 2 keys")
+	for _, key := range []string{"old", "new"} {
+		if must(t, to, "DUMP %s", key) != must(t, to, "DUMP model:%s", key) {
+			t.Errorf("the filter %s differs", key)
+		}
+	}
+	if strings.Contains(run.String(), "comparing all keys") {
+		t.Error("the writers have waited for all keys")
+	}
+}
+
+// The question whether the target has XNACK gets no answer in a dry run.
+func TestADryRunWithAStreamOfRedis8(t *testing.T) {
+	t.Parallel()
+	from := newTestRedis8(t)
+	must(t, from, "XADD jobs IDMP producer 1 * n 1")
+	verb(t, 0, "would have imported 1 key", "import", "--from", addrOf(from), "--addr", addrOf(newTestRedis(t)), "--dry-run")
+}
+
+// An expiry in seconds would lie in 1970, and its key would be left out with exit code 0.
+func TestAnExpiryInSecondsIsRefused(t *testing.T) {
+	t.Parallel()
+	file := tempFile(t, []byte(`{"key":"k","value":"v","expires_at_ms":4000000000}`))
+	verb(t, 1, "looks like seconds", "import", file, "--addr", addrOf(newTestRedis(t)))
 }

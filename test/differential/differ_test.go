@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -183,4 +184,31 @@ func plain(v resp.Value) any {
 		return all
 	}
 	return string(v.Text)
+}
+
+// A repeated import makes a large list equal, however its pieces were moved or removed since the first one.
+func TestAnImportCorrectsAnyList(t *testing.T) {
+	t.Parallel()
+	from, to, random := newTestRedis(t), newTestRedis(t), rand.New(rand.NewPCG(1, 0))
+	for range 150 {
+		source, target, different := []string{}, []string{}, []int{2, 30, 1 << 30}[random.IntN(3)]
+		for range 1001 + random.IntN(100) {
+			source = append(source, fmt.Sprint(random.IntN(different)))
+		}
+		for range 1 + random.IntN(3) {
+			at := (len(source) - 100 + random.IntN(200)) % len(source) // near an end
+			target = append(target, source[at:min(at+[]int{10, 50, 1000}[random.IntN(3)], len(source))]...)
+		}
+		for r, elements := range map[*Redis][]string{from: source, to: target} {
+			must(t, r, "DEL list")
+			do(t, r, append([]string{"RPUSH", "list"}, elements...)...)
+			must(t, r, "PEXPIREAT list 4000000000000")
+		}
+		copyKeys(t, to.ask, from.ask)
+		for _, command := range []string{"LRANGE list 0 -1", "PEXPIRETIME list"} {
+			if got, want := must(t, to, "%s", command), must(t, from, "%s", command); got != want {
+				t.Fatalf("%s is %.100q, want %.100q; the target had %.200s", command, got, want, fmt.Sprint(target))
+			}
+		}
+	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// withJSONModule returns the address of a server that answers like redis with the JSON module. Each string of redis stands for a
-// document, and holds its payload of DUMP.
-func withJSONModule(t *testing.T, redis *Redis) string {
+// withModule returns the address of a server that answers like redis with a module that sends no notifications. Each string of redis
+// stands for a value of the module's type, and holds its payload of DUMP. GETSET counts as BF.ADD.
+func withModule(t *testing.T, redis *Redis, kind string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func withJSONModule(t *testing.T, redis *Redis) string {
 	all.Go(func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
 			all.Go(func() {
-				if err := answerAsModule(client, addrOf(redis)); err != nil {
+				if err := answerAsModule(client, addrOf(redis), kind); err != nil {
 					t.Error(err)
 				}
 			})
@@ -40,7 +40,7 @@ func withJSONModule(t *testing.T, redis *Redis) string {
 }
 
 // answerAsModule passes the commands of a client on to the server at addr, until the client leaves.
-func answerAsModule(client net.Conn, addr string) error {
+func answerAsModule(client net.Conn, addr, kind string) error {
 	defer client.Close()
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -62,14 +62,21 @@ func answerAsModule(client net.Conn, addr string) error {
 			args[0] = []byte("GET")
 		case "GET":
 			args[0] = []byte("LLEN") // for WRONGTYPE
+		case "PSUBSCRIBE":
+			args[1] = []byte("nothing")
+		case "SCAN":
+			if last := len(args) - 1; string(args[last]) == kind {
+				args[last] = []byte("string")
+			}
 		}
 		reply, err := redis.Do(args)
 		if err != nil {
 			return err
 		}
 		if bytes.Equal(reply, []byte("+string\r\n")) {
-			reply = []byte("+ReJSON-RL\r\n")
+			reply = []byte("+" + kind + "\r\n")
 		}
+		reply = bytes.Replace(reply, []byte("cmdstat_getset"), []byte("cmdstat_bf.add"), 1)
 		if _, gone = client.Write(reply); gone != nil {
 			break
 		}
@@ -105,7 +112,7 @@ func TestImportOfDocuments(t *testing.T) {
 	must(t, from, "EXPIRE cbor 5000")
 	must(t, from, "RPUSH list a")
 
-	to, args := dialNode(t, c.Nodes[0].Addr), []string{"import", "--from", withJSONModule(t, from), "--addr", c.Nodes[0].Addr}
+	to, args := dialNode(t, c.Nodes[0].Addr), []string{"import", "--from", withModule(t, from, rdb.JSONType), "--addr", c.Nodes[0].Addr}
 	wantDocument := func(key, want string) {
 		t.Helper()
 		if got := must(t, to, "JSON.GET %s .", key); got != string(resp.AppendBulk(nil, []byte(want))) {
@@ -119,6 +126,14 @@ func TestImportOfDocuments(t *testing.T) {
 			t.Errorf("%s expires at %q, want %q", key, got, want)
 		}
 	}
+
+	store("text", begin(3, `[0.50000000000000000001]`)) // as Valkey keeps it
+	store("cbor", begin(4, "\xd8\x54\x42\xb1\x5c"))     // as Redis packs it
+	verb(t, 1, `"text" in database 0 is copied with numbers that are rounded`, args...)
+	wantDocument("text", "[0.5]")
+	wantDocument("cbor", "[300.25]")
+	do(t, to, "RESTORE", "moved", "0", string(begin(4, "\xd8\x54\x42\xb1\x5c").End()))
+	wantDocument("moved", "[300.25]")
 
 	store("cbor", begin(4, "\x82\x01\xf4"))
 	store("text", begin(5, want))

@@ -1,14 +1,15 @@
 package format
 
 // The table of rules has one row for each difference between two formats. Code that a row guards keeps the behaviour of the
-// older formats exactly, with its faults. The sentences are the list in doc/upgrading.md.
+// older formats exactly, with its faults. The sentences are the list in doc/formats.md.
 
 // The rules of format 4.
 var (
 	RememberedDeletions = define(four, "EXEC answers null only if a watched key has changed. If a tablet cannot tell, EXEC answers TRYAGAIN.")
-	PrefixScans         = define(four, "KEYS with a fixed prefix costs a script only the keys with that prefix.")
+	PrefixScans         = define(four, "The calls of KEYS in one script share a scan if their patterns begin alike.")
 	GroupLags           = define(four, "The lag of a consumer group is right after trimming, and its count of read entries does not overflow.")
-	UnsignedJSON        = define(four, "Arithmetic on JSON keeps integers up to 2⁶⁴-1, as in Redis.")
+	UnsignedJSON        = define(four, "Arithmetic on the elements of a JSON array keeps integers up to 2⁶⁴-1, as in Redis.")
+	ExactPackedJSON     = define(four, "RESTORE keeps all digits of the numbers in a JSON array that Redis 8.8 has packed.")
 	Version74           = define(four, "HELLO, INFO and scripts report Redis 7.4.")
 	CountedMemory       = define(four, "`command-memory-limit` also counts the patterns of JSON paths, and the changes that the history records.")
 )

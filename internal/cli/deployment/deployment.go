@@ -43,6 +43,8 @@ type Master struct {
 	Run string
 	// Version is the version of Redis that the server reports.
 	Version string
+	// Valkey tells that the server is one.
+	Valkey bool
 
 	quord bool
 	epoch string // in a Redis Cluster: changes when the master takes slots

@@ -95,7 +95,9 @@ func inspect(ctx context.Context, s *Server) (m Master, replica bool, err error)
 			return Master{}, replica, err
 		}
 	}
-	return Master{Server: s, Run: server["run_id"], Version: server["redis_version"], quord: server["quord_version"] != ""}, replica, nil
+	return Master{
+		Server: s, Run: server["run_id"], Version: server["redis_version"], Valkey: server["valkey_version"] != "", quord: server["quord_version"] != "",
+	}, replica, nil
 }
 
 // discoverQuord returns the node at its address for ordinary clients.

@@ -26,7 +26,8 @@ type Differ struct {
 	// Written is called with the expiry of each small key that differed. It may be nil.
 	Written func(expiresAt int64)
 	// Unsure is called for each key that may come to differ without a notification of From: a stream, because consumers change it
-	// silently, and a large list of which Renew has compared only the ends. It may be nil.
+	// silently, a Bloom filter, and a large list of which Renew has compared only the ends. It is also called for a document
+	// whose copy may have rounded numbers. It may be nil.
 	Unsure func(*Key)
 
 	small []*Key // keys of a single part that wait for their comparison
@@ -58,7 +59,7 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 }
 
 func (d *Differ) note(k *Key) {
-	if d.Unsure != nil && (k.Type == Stream || k.Type == List && k.partial && d.quick) {
+	if d.Unsure != nil && (k.Type == Stream || k.Type == Filter || k.Type == List && k.partial && d.quick || k.LongNumber() != "") {
 		d.Unsure(k)
 	}
 }
@@ -225,7 +226,7 @@ func (d *Differ) same(a, b *Key) bool {
 		return sameFilters(a.Elements[0], b.Elements[0])
 	}
 	if a.Type == rdb.JSONType {
-		return sameDocument(a.Elements[0], b.Elements[0])
+		return sameDocument(a, b)
 	}
 	return slices.Equal(ordered(a), ordered(b))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/jsondump"
+	"github.com/quorddb/quord/internal/redis/jsontext"
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
@@ -39,4 +40,40 @@ func TestPayloadsFillAPipeline(t *testing.T) {
 	if fmt.Sprint(pipelines) != "[2 2]" {
 		t.Errorf("the pipelines have %v commands", pipelines)
 	}
+}
+
+// A cluster of format 3 would store 300.2.
+func TestPackedNumbersAreSentAsText(t *testing.T) {
+	cbor := rdb.BeginModule(nil, rdb.JSONType, 4)
+	cbor.Text([]byte("\xd8\x54\x42\xb1\x5c"))
+	k := Key{Type: rdb.JSONType, Elements: []string{string(cbor.End())}}
+	if got := k.payload(); got != string(jsondump.Append(nil, []byte("[300.25]"))) {
+		t.Errorf("the payload is %q", got)
+	}
+}
+
+// An import names each document that loses digits, and no other.
+func TestLongNumbers(t *testing.T) {
+	for numbers, want := range map[string]bool{
+		"0 -0.0 1.10 1E2 0e5 18446744073709551615 100000000000000000000000 0.10000000000000001 0.30000000000000004 5e-324 1.500000000000000000": false,
+		"18446744073709551616 -9223372036854775809 9007199254740993.0 0.1234567890123456789 1e-400 1234567890123456.78":                         true,
+	} {
+		for number := range strings.FieldsSeq(numbers) {
+			k := Key{Type: rdb.JSONType, Elements: []string{string(jsondump.Append(nil, []byte(`{"\"1e-400":[true,`+number+`]}`)))}}
+			if got := k.LongNumber(); want && got != number || !want && got != "" {
+				t.Errorf("%s: the long number is %q", number, got)
+			}
+		}
+	}
+}
+
+// No document that Quord has stored counts as rounded.
+func FuzzNumbers(f *testing.F) {
+	f.Fuzz(func(t *testing.T, text []byte) {
+		for number := range Numbers(text) {
+			if stored, err := jsontext.Parse(number, unbounded()); IsLong(number) && err != nil || IsLong(stored) {
+				t.Errorf("%s is stored as %s, %v", number, stored, err)
+			}
+		}
+	})
 }

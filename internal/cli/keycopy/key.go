@@ -27,6 +27,8 @@ type Key struct {
 	Refused error
 	// LostMessages is set in one part of a stream whose copy lacks the messages of idempotent producers. It has the reason.
 	LostMessages error
+	// Rounded is set if the numbers of a JSON document have lost digits already. It has one of them.
+	Rounded string
 
 	partial bool // a Reader has more elements of this key
 }

@@ -47,6 +47,9 @@ func align(a, b []string) (i, j int, ok bool) {
 // updateList updates both ends of a large list of To. It returns false if an end has nothing in common with that of From.
 func (d *Differ) updateList(ctx context.Context, k *Key) (bool, error) {
 	ok, err := d.updateEnd(ctx, k, true)
+	if err == nil {
+		err = d.Writer.Flush(ctx) // the ends of a short list overlap
+	}
 	if ok && err == nil {
 		ok, err = d.updateEnd(ctx, k, false)
 	}

@@ -45,10 +45,11 @@ func (r *Reader) Each(ctx context.Context, yield func(*Key) error) error {
 	return Scan(ctx, r.Ask, "", read)
 }
 
-// Scan calls yield for the names of the keys that match a pattern, some at a time. The pattern "" matches all keys.
-func Scan(ctx context.Context, ask Ask, match string, yield func(names []string) error) error {
+// Scan calls yield for the names of the keys that match a pattern, some at a time. The pattern "" matches all keys. options are
+// further ones of SCAN.
+func Scan(ctx context.Context, ask Ask, match string, yield func(names []string) error, options ...any) error {
 	for cursor := "0"; ; {
-		scan := []any{"SCAN", cursor, "COUNT", scanCount}
+		scan := append([]any{"SCAN", cursor, "COUNT", scanCount}, options...)
 		if match != "" {
 			scan = append(scan, "MATCH", match)
 		}

@@ -70,8 +70,8 @@ func (w *Writer) releases(ctx context.Context, name string) (bool, error) {
 		return *w.hasXNack, nil
 	}
 	replies, err := w.Ask(ctx, w.database, [][]any{{"XNACK", name, "", "NONE", "IDS", "1", "0-1"}})
-	if err != nil {
-		return false, err
+	if err != nil || len(replies) == 0 { // a dry run has no replies
+		return true, err
 	}
 	answer := fmt.Sprint(replies[0])
 	has := strings.HasPrefix(answer, "NOGROUP") || strings.HasPrefix(answer, "WRONGTYPE") || strings.HasPrefix(answer, "ERR mode")

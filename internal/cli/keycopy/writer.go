@@ -223,7 +223,7 @@ func (w *Writer) add(k *Key) {
 		}
 	}
 	if k.IsPayload() {
-		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.Elements[0], "REPLACE", "ABSTTL")
+		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.payload(), "REPLACE", "ABSTTL")
 		return
 	}
 	switch k.Type {

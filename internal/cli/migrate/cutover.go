@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +18,8 @@ import (
 // quietFor is the shortest time at the end in which no program may write to the source.
 const quietFor = time.Second
 
-// unsure holds the keys that may differ although all notifications have arrived: those of keycopy.Differ.Unsure, and the refused ones.
+// unsure holds the keys that may differ although all notifications have arrived: those of keycopy.Differ.Unsure and of modules.go,
+// and the refused ones.
 type unsure struct {
 	keys    map[changedKey]struct{} // nil unless changes are followed
 	tooMany bool                    // for maxChanged
@@ -92,10 +94,10 @@ func (f *follower) compareKnown(ctx context.Context) (keys int64, doubt string, 
 		return 0, f.from.Name() + " does not tell of all its changes", nil
 	case !complete || repeated:
 		return 0, missed, nil
-	case f.unsure.tooMany:
-		return 0, fmt.Sprintf("there are more than %d streams", maxChanged), nil
 	}
-	if err := f.compareUnsure(ctx); err != nil {
+	if err := f.compareUnsure(ctx); errors.Is(err, errTooUnsure) {
+		return 0, err.Error(), nil
+	} else if err != nil {
 		return 0, "", err
 	}
 	// Keys may expire meanwhile, so the number of copies lies between two numbers of the source.
@@ -138,8 +140,20 @@ func (f *follower) countCopies(ctx context.Context) (int64, error) {
 	return n - int64(len(libraries)) - f.otherCopies, err
 }
 
+var errTooUnsure = fmt.Errorf("more than %d keys may change without a notification", maxChanged)
+
 // compareUnsure copies the unsure keys and the libraries that differ.
 func (f *follower) compareUnsure(ctx context.Context) error {
+	c, err := f.from.count(ctx)
+	if err == nil {
+		err = f.feed.silentKeys(ctx, c.databases, f.unsure.add)
+	}
+	if err != nil {
+		return err
+	}
+	if f.unsure.tooMany {
+		return errTooUnsure
+	}
 	f.p.reset()
 	f.p.total = int64(len(f.unsure.keys))
 	names := f.unsure.take()

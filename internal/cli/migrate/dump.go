@@ -32,6 +32,9 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	if to.Database != AllDatabases && len(d.Databases) > 1 {
 		return fmt.Errorf("--db wants the keys of one database, and the file has those of %v: leave out --db", slices.Sorted(maps.Keys(d.Databases)))
 	}
+	if name := strings.TrimSuffix(from.Path, ".gz"); strings.HasSuffix(name, ".base.rdb") || strings.HasSuffix(name, ".base.aof") {
+		fmt.Fprintf(p.log, "warning: %s lacks the changes since the last rewrite of the append-only file; its directory has them\n", from.Path)
+	}
 	if len(d.Modules) > 0 {
 		fmt.Fprintf(p.log, "the data of modules that belongs to no key is left out: %s\n", strings.Join(slices.Sorted(maps.Keys(d.Modules)), ", "))
 	}

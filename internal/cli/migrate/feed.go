@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
 // notifySetting makes a server publish the changes of its keys. A restart resets it.
@@ -27,8 +28,9 @@ type feed struct {
 type watched struct {
 	deployment.Master
 	*watcher
-	publishes bool   // notifySetting is known to include all changes
-	silent    string // see silentCalls
+	publishes bool                   // notifySetting is known to include all changes
+	silent    string                 // see silentCalls
+	writes    map[keycopy.Type]int64 // see silentWrites; a comparison has followed these
 }
 
 // silentCommands may change keys without a notification, or keep others from being sent or counted.
@@ -100,12 +102,16 @@ func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
 		if err != nil {
 			return fmt.Errorf("subscribe to the changes of keys: %w", err)
 		}
+		var writes map[keycopy.Type]int64
 		silent, err := silentCalls(ctx, m.Server)
+		if silent != "" {
+			writes, err = silentWrites(ctx, m)
+		}
 		if err != nil {
 			w.close()
 			return err
 		}
-		f.watched = append(f.watched, watched{m, w, publishes, silent})
+		f.watched = append(f.watched, watched{m, w, publishes, silent, writes})
 		if !publishes && !f.warned {
 			f.warned = true
 			fmt.Fprintf(f.log, "%s refuses to tell or set %s, so all keys are compared again and again; "+

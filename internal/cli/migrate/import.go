@@ -196,5 +196,6 @@ func (im *importer) store(ctx context.Context, it item) error {
 		}
 		return im.p.refuse(ctx, k.Database, k.Name, reason)
 	}
+	im.to.checkNumbers(ctx, k, im.p)
 	return im.w.Write(ctx, k)
 }

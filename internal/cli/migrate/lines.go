@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
@@ -111,7 +113,7 @@ func (l *lineReader) next() (item, error) {
 		}
 		k, keyErr := keycopy.ParseLine(b, now())
 		if keyErr == nil {
-			return item{key: k}, nil
+			return item{key: k}, checkMilliseconds(k)
 		}
 		library, err := keycopy.ParseLibrary(b)
 		if errors.Is(err, keycopy.ErrNoLibrary) {
@@ -119,6 +121,16 @@ func (l *lineReader) next() (item, error) {
 		}
 		return item{library: library}, err
 	}
+}
+
+// checkMilliseconds returns an error for an expiry in seconds, as EXPIRETIME answers it. The key would count as expired since 1970.
+func checkMilliseconds(k *keycopy.Key) error {
+	for _, at := range slices.AppendSeq([]int64{k.ExpiresAt}, maps.Values(k.FieldExpiresAt)) {
+		if at >= 1e9 && at < 1e10 {
+			return fmt.Errorf("the expiry %d looks like seconds: want milliseconds since 1970", at)
+		}
+	}
+	return nil
 }
 
 // readLine returns the next line with its end. It returns io.EOF after the last one.

@@ -237,6 +237,7 @@ func (m *Migration) run(ctx context.Context) error {
 func (m *Migration) add(ctx context.Context, d *keycopy.Differ, k *keycopy.Key) error {
 	reason := m.to.lacks(ctx, k.Database)
 	if reason == nil {
+		m.to.checkNumbers(ctx, k, m.p)
 		return d.Add(ctx, k)
 	}
 	m.unsure.add(k.Database, k.Name)

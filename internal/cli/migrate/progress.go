@@ -26,6 +26,7 @@ type Progress struct {
 	Expired       int64    // keys of a file that have expired since it was written; Keys does not include them
 	Libraries     int64    // libraries of functions that were written
 	expiring      int64    // keys that were written shortly before their expiry
+	rounded       int64    // documents whose numbers have lost digits
 	lacking       []error  // the reasons why libraries or expiries of fields are not copied
 	start, shown  time.Time
 	// forgetful holds the first streams that were copied without messages of their producers. It outlasts reset.

@@ -33,6 +33,7 @@ type Dump struct {
 	// Modules has the names of the types of modules' data that belongs to no key, such as indexes. It is left out.
 	Modules map[string]bool
 
+	origin origin
 	rdb    string  // the path of the only file with content, if that is an RDB file
 	replay *replay // otherwise
 }
@@ -83,6 +84,7 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	if d.replay, err = newReplay(); err != nil {
 		return nil, err
 	}
+	d.replay.origin = d.origin
 	err = d.read(paths, d.replay.visitor(ctx), func(commands io.Reader) error { return d.replay.execute(ctx, commands) })
 	if err == nil {
 		d.Databases, d.Keys, err = d.replay.count(ctx)
@@ -131,7 +133,7 @@ func (d *Dump) readFile(path string, first bool, v Visitor, execute func(command
 		return err
 	}
 	if b, _ := r.Peek(9); first && rdb.IsFile(b) {
-		rest, err := readRDB(r, v, func(module string) { d.Modules[module] = true })
+		rest, err := d.readRDB(r, v)
 		if err != nil {
 			return err
 		}
@@ -162,7 +164,7 @@ func parts(path string) ([]string, error) {
 		}
 		path = filepath.Join(path, manifests[0])
 	}
-	if strings.HasSuffix(path, ".incr.aof") {
+	if strings.HasSuffix(strings.TrimSuffix(path, ".gz"), ".incr.aof") {
 		return nil, fmt.Errorf("%s has only the latest changes: want its directory", path)
 	}
 	f, err := os.Open(path)

@@ -161,7 +161,8 @@ func FuzzReadRDB(f *testing.F) {
 			}
 			return nil
 		}
-		_, _ = readRDB(bytes.NewReader(file), Visitor{Key: check, Library: func(keycopy.Library) error { return nil }}, func(string) {})
+		d := Dump{Modules: map[string]bool{}}
+		_, _ = d.readRDB(bytes.NewReader(file), Visitor{Key: check, Library: func(keycopy.Library) error { return nil }})
 	})
 }
 
@@ -215,7 +216,7 @@ func TestLargeFilters(t *testing.T) {
 	if err := errors.Join(refusal, err, from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, &file, func(k *keycopy.Key) error { return k.Refused })); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readRDB(&file, to.visitor(ctx), nil); errors.Join(err, to.writer.Flush(ctx)) != nil {
+	if _, err := new(Dump).readRDB(&file, to.visitor(ctx)); errors.Join(err, to.writer.Flush(ctx)) != nil {
 		t.Fatal(err)
 	}
 	want, _, _ := from.do(ctx, 0, "DUMP", "f")

@@ -25,9 +25,9 @@ var types = map[rdb.Kind]keycopy.Type{
 	rdb.SortedSet: keycopy.SortedSet, rdb.Hash: keycopy.Hash, rdb.Stream: keycopy.Stream, rdb.JSON: rdb.JSONType, rdb.Bloom: rdb.BloomType,
 }
 
-// readRDB passes the content of an RDB file to v, and returns the commands after it. It calls module for the data of a
-// module that belongs to no key.
-func readRDB(in io.Reader, v Visitor, module func(name string)) (rest io.Reader, err error) {
+// readRDB passes the content of an RDB file to v, and returns the commands after it. It notes the server, and the data of
+// modules that belongs to no key.
+func (d *Dump) readRDB(in io.Reader, v Visitor) (rest io.Reader, err error) {
 	f, err := rdb.OpenFile(in)
 	if err != nil {
 		return nil, err
@@ -37,11 +37,12 @@ func readRDB(in io.Reader, v Visitor, module func(name string)) (rest io.Reader,
 		key := keycopy.Key{Database: r.Database, Name: string(r.Key), Type: types[r.Kind], ExpiresAt: r.ExpireAt}
 		switch {
 		case errors.Is(err, io.EOF):
+			d.origin = originOf(f.Server())
 			return commandsAfter(f)
 		case err != nil:
 		case r.Kind != 0:
 			if r.ModuleData {
-				module("data that is attached to keys")
+				d.Modules["data that is attached to keys"] = true
 			}
 			err = readValue(f, key, v.Key)
 		case r.Array:
@@ -51,7 +52,7 @@ func readRDB(in io.Reader, v Visitor, module func(name string)) (rest io.Reader,
 			key.Refused = fmt.Errorf("the type %s of a module cannot be copied", r.Module)
 			err = v.Key(&key)
 		case r.Module != "":
-			module(r.Module)
+			d.Modules[r.Module] = true
 		default:
 			err = v.Library(library(string(r.Library)))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	streamtype "github.com/quorddb/quord/internal/redis/types/stream"
 )
@@ -27,8 +28,13 @@ const maxRefused = 1 << 20
 type replay struct {
 	server  *scratch.Server
 	writer  keycopy.Writer
-	refused map[name]error // keys whose value in the server may be wrong
-	lost    map[name]error // some of the streams that the server has without all messages of their producers
+	refused map[name]error   // keys whose value in the server may be wrong
+	lost    map[name]error   // some of the streams that the server has without all messages of their producers
+	rounded map[float64]bool // see numbers.go
+
+	origin   origin
+	now      int64 // the time of loading, in milliseconds since 1970
+	scripted bool  // a script has run
 }
 
 type name struct {
@@ -41,7 +47,7 @@ func newReplay() (*replay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}}
+	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}, rounded: map[float64]bool{}, now: time.Now().UnixMilli()}
 	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse, LostMessages: r.lose}
 	return r, nil
 }
@@ -81,7 +87,10 @@ func (r *replay) do(ctx context.Context, database int, words ...any) (reply any,
 // visitor returns the visitor that stores keys and libraries.
 func (r *replay) visitor(ctx context.Context) Visitor {
 	return Visitor{
-		Key: func(k *keycopy.Key) error { return r.writer.Write(ctx, k) },
+		Key: func(k *keycopy.Key) error {
+			r.noteLongNumbers(k.Document())
+			return r.writer.Write(ctx, k)
+		},
 		Library: func(l keycopy.Library) error {
 			_, refusal, err := r.do(ctx, 0, "FUNCTION", "LOAD", "REPLACE", l.Code)
 			if refusal != nil {
@@ -128,29 +137,63 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 			if database, err = strconv.Atoi(string(c.Args[len(c.Args)-1])); err != nil || database < 0 {
 				err = errors.New("want the number of a database")
 			}
-		case "del", "unlink": // also after an expiry
-			err = r.apply(ctx, database, c.Args)
-			for _, key := range c.Args[1:] {
-				delete(r.refused, name{database, string(key)})
-			}
-		case "xadd":
-			add, record := streamtype.Replayed(c.Args)
-			if add != nil {
-				err = r.apply(ctx, database, add)
-			}
-			if err == nil && record != nil {
-				err = r.remember(ctx, database, record)
-			}
-		case "xidmprecord":
-			err = r.remember(ctx, database, c.Args)
 		default:
-			err = r.apply(ctx, database, c.Args)
+			err = r.write(ctx, database, c.Args)
 		}
 		if err != nil {
 			return fmt.Errorf("command %d of the append-only file, %.64q: %w", n, c.Args[0], err)
 		}
 		n++
 	}
+}
+
+// write executes a command on keys, so that it has the effect that it had in its server.
+func (r *replay) write(ctx context.Context, database int, args [][]byte) (err error) {
+	verb := strings.ToLower(string(args[0]))
+	switch verb {
+	case "del", "unlink": // also after an expiry
+		err = r.apply(ctx, database, args)
+		for _, key := range args[1:] {
+			delete(r.refused, name{database, string(key)})
+		}
+		return err
+	case "xadd":
+		add, record := streamtype.Replayed(args)
+		if add != nil {
+			err = r.apply(ctx, database, streamCommand(add, r.now))
+		}
+		if err == nil && record != nil {
+			err = r.remember(ctx, database, record)
+		}
+		return err
+	case "xidmprecord":
+		return r.remember(ctx, database, args)
+	case "xtrim":
+		args = streamCommand(args, r.now)
+	case "eval", "evalsha", "fcall":
+		r.scripted = true
+	case "restore":
+		if len(args) > 3 && rdb.ModuleKindOf(args[3]) == rdb.JSON {
+			r.noteLongNumbers((&keycopy.Key{Type: rdb.JSONType, Elements: []string{string(args[3])}}).Document())
+		}
+	}
+	if strings.HasPrefix(verb, "json.") && len(args) > 1 {
+		return r.edit(ctx, database, args)
+	}
+	extendTTL(verb, args, r.now)
+	return r.apply(ctx, database, args)
+}
+
+// failure returns the first error in a reply, which may be that for one item of BF.MADD. A full filter is no failure, because RedisBloom
+// has answered the same, and has written the command nevertheless.
+func failure(reply any) error {
+	items, _ := reply.([]any)
+	for _, item := range append(items, reply) {
+		if err, failed := item.(error); failed && err.Error() != "ERR non scaling filter is full" {
+			return err
+		}
+	}
+	return nil
 }
 
 // remember executes an XIDMPRECORD. It may fail without harm, because its entry may be deleted.
@@ -170,7 +213,8 @@ func wordsOf(args [][]byte) []any {
 // apply executes a command. It has succeeded in Redis, so its keys are refused if it fails here. They are also refused if one of them
 // is, because the command may carry a wrong value to the others.
 func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
-	_, refusal, err := r.do(ctx, database, wordsOf(args)...)
+	reply, _, err := r.do(ctx, database, wordsOf(args)...)
+	refusal := failure(reply)
 	if err != nil || refusal == nil && len(r.refused) == 0 {
 		return err
 	}
@@ -198,7 +242,7 @@ func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
 }
 
 // separate has the commands whose keys do not depend on each other.
-var separate = map[string]bool{"del": true, "unlink": true, "mset": true}
+var separate = map[string]bool{"del": true, "unlink": true, "mset": true, "json.mset": true}
 
 // keysOf returns the keys of a command. That of an unknown one, such as that of a module, is taken to be its first argument.
 func keysOf(database int, args [][]byte) (keys []name) {
@@ -262,22 +306,18 @@ func (r *replay) count(ctx context.Context) (databases map[int]bool, keys int64,
 	return databases, keys, nil
 }
 
-// maxRelative is a time in 1979. An earlier expiry comes from a TTL, which old versions of Redis write for some commands,
-// and which counts from the time of loading.
-const maxRelative = 300e9
-
 // each passes the keys and libraries of the server to a visitor.
 func (r *replay) each(ctx context.Context, v Visitor) error {
-	now := time.Now().UnixMilli()
 	for database := range scratch.Databases {
 		reader := keycopy.Reader{Ask: r.in(database), Database: database}
 		err := reader.Each(ctx, func(k *keycopy.Key) error {
 			if r.refused[name{database, k.Name}] != nil {
 				return keycopy.ErrSkip
 			}
-			if k.ExpiresAt > 0 && k.ExpiresAt < maxRelative {
-				k.ExpiresAt += now
+			if r.scripted {
+				extendTTLsOfScripts(k, r.now)
 			}
+			k.Rounded = r.roundedIn(k)
 			if k.Type == keycopy.Stream && k.LostMessages == nil && !k.More {
 				k.LostMessages = r.lost[name{database, k.Name}]
 			}

@@ -72,3 +72,30 @@ func (s *stream) add(words []string, now int64) (err error) {
 func (s *stream) writeTo(f *rdb.FileWriter) {
 	f.Payload(s.key, rdb.AppendStream(nil, s.info.Plain(), slices.Values(s.entries)))
 }
+
+// streamCommand returns an XADD or an XTRIM of a file as the scratch server needs it. An automatic ID gets the time now. Redis writes an
+// approximate trim as an exact one with a LIMIT, which it ignores in a file and refuses from a client.
+func streamCommand(args [][]byte, now int64) [][]byte {
+	limit, exact := 0, false
+	for at := 2; at+1 < len(args); at++ {
+		arg, next := args[at], args[at+1]
+		if is(arg, "*") {
+			args[at] = fmt.Appendf(nil, "%d-*", now)
+		}
+		if len(arg) == 0 || arg[0] <= '9' { // the ID ends the options
+			break
+		}
+		switch trims := is(arg, "maxlen") || is(arg, "minid"); {
+		case trims && (is(next, "=") || is(next, "~")):
+			exact, at = is(next, "="), at+2
+		case trims:
+			at++
+		case is(arg, "limit"):
+			limit, at = at, at+1
+		}
+	}
+	if exact && limit > 0 {
+		return slices.Concat(args[:limit], args[limit+2:])
+	}
+	return args
+}

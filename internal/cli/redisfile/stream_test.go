@@ -39,7 +39,7 @@ func TestAReleasedJobStaysPending(t *testing.T) {
 		"\x02" + id(1) + once + "\x01" + id(2) + never + "\x03" + "\x01\x01w" + once + once + "\x01" + id(1) + "\x01" + id(2) +
 		"\x40\x64\x40\x64\x00\x00\x00" + "\xff" + never
 	var got []string
-	_, err := readRDB(strings.NewReader(file), Visitor{Key: func(k *keycopy.Key) error {
+	_, err := new(Dump).readRDB(strings.NewReader(file), Visitor{Key: func(k *keycopy.Key) error {
 		v, err := rdb.Parse([]byte(k.Elements[0]), len(file))
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func TestAReleasedJobStaysPending(t *testing.T) {
 			got = append(got, fmt.Sprintf("%d %q %d %d", p.ID.Time, g.Consumers[p.Consumer].Name, p.Delivered, p.Deliveries))
 		}
 		return nil
-	}}, nil)
+	}})
 	if want := []string{`1 "w" 1798281417212 1`, `2 "" 0 3`}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("the pending entries are %q, want %q: %v", got, want, err)
 	}

@@ -127,6 +127,8 @@ func (w *writer) typedArray(t numberType, numbers []byte, depth int) {
 		numbers = numbers[t.size:]
 		switch unused := 64 - 8*t.size; {
 		case !w.begin(depth + 1):
+		case t.precision != nil && w.packed == Exact:
+			w.float(floatOf(bits, t.precision), jsontext.Float64)
 		case t.precision != nil:
 			w.float(floatOf(bits, t.precision), t.precision)
 		case t.signed:

@@ -37,9 +37,28 @@ func Append(dst, text []byte) []byte {
 	return w.End()
 }
 
+// Packed tells how the numbers of an array are read that Redis 8.8 has packed into fewer than 64 bits each.
+type Packed bool
+
+const (
+	// Exact keeps their values. Redis packs every array for which that loses nothing, such as [300.25].
+	Exact Packed = true
+	// Shortened keeps only the digits that identify them in their size: [300.2].
+	Shortened Packed = false
+)
+
 // Read returns the canonical text of a document. Its errors include those of jsontext.Parse.
-func Read(items *rdb.ModuleReader, m *jsontext.Meter) ([]byte, error) {
-	w := writer{meter: m}
+func Read(items *rdb.ModuleReader, m *jsontext.Meter, packed Packed) ([]byte, error) {
+	text, err := Text(items, m, packed)
+	if err != nil {
+		return nil, err
+	}
+	return jsontext.Parse(text, m)
+}
+
+// Text is like Read, but does not check the text, and leaves it as the server has spelt it.
+func Text(items *rdb.ModuleReader, m *jsontext.Meter, packed Packed) ([]byte, error) {
+	w := writer{meter: m, packed: packed}
 	switch items.Version {
 	case nodesVersion:
 		w.node(items, 0)
@@ -64,14 +83,15 @@ func Read(items *rdb.ModuleReader, m *jsontext.Meter) ([]byte, error) {
 	if w.err != nil {
 		return nil, w.err
 	}
-	return jsontext.Parse(w.text, m)
+	return w.text, nil
 }
 
 // writer builds the text of a document from a binary encoding. jsontext.Parse then checks the rest, such as UTF-8.
 type writer struct {
-	text  []byte
-	meter *jsontext.Meter
-	err   error // the first one
+	text   []byte
+	meter  *jsontext.Meter
+	packed Packed
+	err    error // the first one
 }
 
 // valueWork is the work of converting a value.

@@ -31,7 +31,7 @@ func read(payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsondump.Read(v.Module(), &jsontext.Meter{Left: 1 << 24})
+	return jsondump.Read(v.Module(), &jsontext.Meter{Left: 1 << 24}, jsondump.Exact)
 }
 
 func TestEncodings(t *testing.T) {
@@ -48,7 +48,7 @@ func TestEncodings(t *testing.T) {
 		{payload(4, "\xa2\x61b\x84\xf4\xf6\x38\x63\x19\x03\xe8\x61a\x62\n!"), `{"b":[false,null,-100,1000],"a":"\n!"}`},
 		{payload(4, "\x83\xf9\xbe\x00\xfa\x47\xc3\x50\x00\xfb\x3f\xf1\x99\x99\x99\x99\x99\x9a"), `[-1.5,100000.0,1.1]`},
 		{payload(4, "\x83\xd8\x40\x42\x01\xff\xd8\x48\x41\xff\xd8\x4d\x42\x00\x80"), `[[1,255],[-1],[-32768]]`},
-		{payload(4, "\x83\xd8\x54\x42\xcd\x34\xd8\x55\x44\x9a\x99\x99\x3e\xda\x00\x01\x00\x00\x42\x9a\x3e"), `[[0.3],[0.3],[0.3]]`},
+		{payload(4, "\x83\xd8\x54\x42\xcd\x34\xd8\x55\x44\x9a\x99\x99\x3e\xda\x00\x01\x00\x00\x42\x9a\x3e"), `[[0.300048828125],[0.30000001192092896],[0.30078125]]`},
 
 		{payload(5, "1"), "the JSON document has the unknown encoding 5"},
 		{payload(3, "1", "2"), malformed},
@@ -63,6 +63,21 @@ func TestEncodings(t *testing.T) {
 		}
 		if string(got) != c.want {
 			t.Errorf("%.60q: %s, want %s", c.payload, got, c.want)
+		}
+	}
+}
+
+// Redis packs 300.25 into 16 bits by itself. Format 3 has shortened it, and its logs must give the same document for ever.
+func TestPackedNumbers(t *testing.T) {
+	v, err := rdb.Parse(payload(4, "\x83\xd8\x54\x42\xb1\x5c\xd8\x55\x44\x9a\x99\x99\x3e\xda\x00\x01\x00\x00\x42\x9a\x3e"), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for packed, want := range map[jsondump.Packed]string{
+		jsondump.Exact: "[[300.25],[0.30000001192092896],[0.30078125]]", jsondump.Shortened: "[[300.2],[0.3],[0.3]]",
+	} {
+		if got, err := jsondump.Read(v.Module(), &jsontext.Meter{Left: 1 << 24}, packed); string(got) != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 )
 
 // An RDB file consists of
@@ -15,18 +16,20 @@ import (
 //	records, each beginning with one of the bytes below, or with the type of a value: key as text, value as in a payload
 //	recordEnd, and from version 5 on the CRC-64/Jones of everything before (8 bytes, little endian; 0 if it is switched off)
 const (
-	recordTemplate  = 242 // template.go
-	recordKeyData   = 243 // of modules, for the next key: a count; for each a class (4 bytes) and data
-	recordSlot      = 244 // three numbers
-	recordModule    = 247 // data of a module that belongs to no key
-	recordIdle      = 248 // a number
-	recordFrequency = 249 // a byte
-	recordAux       = 250 // two texts
-	recordSizes     = 251 // two numbers
-	recordExpiryMs  = 252 // of the next key, 8 bytes
-	recordExpiry    = 253 // the same in seconds, 4 bytes
-	recordDatabase  = 254 // of the next keys, a number
-	recordEnd       = 255
+	recordRAMIdle    = 107 // of Redis Enterprise: a number
+	recordSlotOfKeys = 121 // of Redis Enterprise: a number
+	recordTemplate   = 242 // template.go
+	recordKeyData    = 243 // of modules, for the next key: a count; for each a class (4 bytes) and data
+	recordSlot       = 244 // three numbers
+	recordModule     = 247 // data of a module that belongs to no key
+	recordIdle       = 248 // a number
+	recordFrequency  = 249 // a byte
+	recordAux        = 250 // two texts
+	recordSizes      = 251 // two numbers
+	recordExpiryMs   = 252 // of the next key, 8 bytes
+	recordExpiry     = 253 // the same in seconds, 4 bytes
+	recordDatabase   = 254 // of the next keys, a number
+	recordEnd        = 255
 
 	// These types occur only in files.
 	typeHashZipmap = 9
@@ -68,6 +71,8 @@ type File struct {
 	module   uint64 // the number at its beginning, if it is that of a module
 	preamble bool   // the file says that it begins an append-only file
 	names    int    // bytes of all templates
+
+	server, release string // see Server
 }
 
 // Record is a key, a library of functions, or data of a module.
@@ -122,7 +127,10 @@ func (f *File) Next() (Record, error) {
 		case recordAux:
 			name, value := string(r.name()), string(r.name())
 			f.preamble = f.preamble || (name == "aof-preamble" || name == "aof-base") && value == "1"
-		case recordIdle:
+			if name == "valkey-ver" || name == "redis-ver" && f.server == "" {
+				f.server, f.release = strings.TrimSuffix(name, "-ver"), value
+			}
+		case recordIdle, recordRAMIdle, recordSlotOfKeys:
 			r.number()
 		case recordFrequency:
 			r.take(1)
@@ -232,6 +240,9 @@ func (f *File) Value(p Parts) error {
 
 // IsPreamble reports whether the file says that it is the beginning of an append-only file.
 func (f *File) IsPreamble() bool { return f.preamble }
+
+// Server returns "redis" or "valkey", and the version of the server that has written the file. Both are empty until the file says so.
+func (f *File) Server() (name, version string) { return f.server, f.release }
 
 // Rest returns the bytes after the end of the file. An append-only file has its commands there.
 func (f *File) Rest() io.Reader { return io.MultiReader(bytes.NewReader(f.r.b), f.r.source.r) }

@@ -81,7 +81,7 @@ const (
 
 func load(v eval.View, key []byte, items *rdb.ModuleReader) (problem string) {
 	c := newCopy(v, loadWork)
-	text, err := jsondump.Read(items, &c.meter)
+	text, err := jsondump.Read(items, &c.meter, jsondump.Packed(v.Format().Has(format.ExactPackedJSON)))
 	if err != nil {
 		return eval.ErrPayload + ": " + err.Error()
 	}
