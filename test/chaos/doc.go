@@ -10,7 +10,7 @@
 // counters with a known sum; a ledger of keys that are written once; keys that one MSET writes together; and probes
 // that write a few keys all the time, to measure how long a key is unavailable. With --hostile, more clients never read
 // their replies, stop in the middle of commands, or send nothing. A round with an odd seed keeps history, and one client
-// replays QUORD.CHANGES (feed.go). With --upgrade, a round begins on the last release instead, which has no history (upgrade.go).
+// replays QUORD.CHANGES (feed.go). With --upgrade, a round begins on the last release (upgrade.go).
 //
 // These are errors, whatever faults occurred:
 //

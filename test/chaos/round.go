@@ -242,7 +242,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 		return err
 	}
 	var changes *feed
-	if r.seed%2 == 1 && r.upgrade == nil { // not drawn, because that would change the plan of every seed
+	if r.seed%2 == 1 { // not drawn, because that would change the plan of every seed
 		if changes, err = r.newFeed(ctx); err != nil {
 			return err
 		}

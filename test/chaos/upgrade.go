@@ -14,7 +14,7 @@ func (r *round) beginWithRelease(tags []string) (*fault, error) {
 	if err != nil {
 		return nil, err
 	}
-	release, err := cluster.Release(cluster.Format2)
+	release, err := cluster.Release(cluster.LastRelease)
 	if err != nil {
 		return nil, err
 	}

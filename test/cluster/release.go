@@ -18,6 +18,9 @@ const (
 	Format0 = "6c19df5"
 	Format1 = "5870921"
 	Format2 = "c1f0669a"
+	Format3 = "934b3168"
+
+	LastRelease = Format3
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

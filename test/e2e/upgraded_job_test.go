@@ -10,14 +10,14 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The main job holds for a cluster that began with the release of format 1. Its nodes are upgraded one by one, and the
+// The main job holds for a cluster that began with the last release. Its nodes are upgraded one by one, and the
 // format is raised, while the files are stored.
 func TestMainJobOnUpgradedCluster(t *testing.T) {
 	today, err := cluster.Binary()
 	must(t, err)
-	_, err = cluster.Release(cluster.Format1) // build now, so that the start does not include it
+	_, err = cluster.Release(cluster.LastRelease) // build now, so that the start does not include it
 	must(t, err)
-	j := newJob(t, cluster.Format1)
+	j := newJob(t, cluster.LastRelease)
 	j.c.Use(today)
 	j.run(func() { j.loadAndUpgrade(today) })
 }
@@ -56,13 +56,11 @@ func (j *job) loadAndUpgrade(today string) {
 		must(j.T, n.WaitReady(ctx))
 		healthy(j.T, j.c, n, len(j.c.Nodes), 2*time.Minute)
 		stored, _ := j.files.Acked()
-		j.say("%s is upgraded from %s after %d of %d files", n.Name, cluster.Format1, stored, j.files.Len())
+		j.say("%s is upgraded from %s after %d of %d files", n.Name, cluster.LastRelease, stored, j.files.Len())
 	}
 	storeShare()
-	for f := 2; f <= int(format.Newest); f++ { // package upgrade raises it in one step
-		must(j.T, j.c.Raise(ctx, j.c.Nodes[0], f))
-		j.say("all tablets have format %d", f)
-	}
+	must(j.T, j.c.Raise(ctx, j.c.Nodes[0], int(format.Newest)))
+	j.say("all tablets have format %d", format.Newest)
 	storeShare()
 	j.kill(j.c.Nodes[2])
 	must(j.T, <-ended)

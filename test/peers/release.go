@@ -20,7 +20,7 @@ import (
 // The group release shows whether a node has become worse than the last release, in what the other groups do not measure.
 
 const (
-	lastRelease = cluster.Format2
+	lastRelease = cluster.LastRelease
 	// noise is the share by which a figure may be worse.
 	noise = 0.1
 

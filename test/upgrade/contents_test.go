@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/test/cluster"
@@ -21,6 +22,9 @@ func contents(t *testing.T, n *cluster.Node, pattern string) (lines []string) {
 		c := connect(t, n, database)
 		keys := c.Scan(ctx, 0, pattern, 1000).Iterator()
 		for keys.Next(ctx) {
+			if strings.HasPrefix(keys.Val(), crowdPrefix) {
+				continue
+			}
 			r := reader{t, ctx, c, keys.Val()}
 			kind := got(r, c.Type(ctx, r.key))
 			parts := r.parts(kind)
@@ -71,6 +75,12 @@ func (r reader) parts(kind string) (parts []string) {
 		}
 	case "stream":
 		return r.stream()
+	case "ReJSON-RL":
+		return []string{fmt.Sprint(got(r, c.Do(ctx, "json.get", key)))}
+	case "MBbloom--":
+		for chunk := got(r, c.BFScanDump(ctx, key, 0)); chunk.Iter != 0; chunk = got(r, c.BFScanDump(ctx, key, chunk.Iter)) {
+			parts = append(parts, chunk.Data)
+		}
 	default:
 		r.t.Fatalf("key %q has the type %s", key, kind)
 	}

@@ -18,11 +18,11 @@ func TestLargeTabletsMoveBetweenVersions(t *testing.T) {
 		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(b) // never fails
 		return string(b)
 	}
-	release, err := cluster.Release(cluster.Format2)
+	release, err := cluster.Release(cluster.LastRelease)
 	must(t, err)
 	today, err := cluster.Binary()
 	must(t, err)
-	c := prepare(t, cluster.Config{Nodes: 1, Replicas: 1, Release: cluster.Format2})
+	c := prepare(t, cluster.Config{Nodes: 1, Replicas: 1, Release: cluster.LastRelease})
 	must(t, c.StartAll(step(t, "starting the release")))
 	n := c.Nodes[0]
 	client := connect(t, n, 0)

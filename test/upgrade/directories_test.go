@@ -23,11 +23,12 @@ type release struct {
 var (
 	release1 = release{1, cluster.Format1}
 	release2 = release{2, cluster.Format2}
+	release3 = release{3, cluster.Format3}
 )
 
 // eachRelease runs a subtest for each release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{release1, release2} {
+	for _, r := range []release{release1, release2, release3} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(t, r) })
 	}
 }
@@ -36,17 +37,21 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 const newest = int(format.Newest)
 
 // archive holds the directories of three nodes. They were killed with entries in their logs that none of them had applied, and with
-// keys that had two seconds left. Those of format 2 also have locks, and hints that wait.
+// keys that had two seconds left. From format 2 on they also have locks and hints that wait, and from format 3 on a move of keys
+// under way.
 func (r release) archive() string { return fmt.Sprintf("testdata/format%d.tar.zst", r.format) }
 
 // listing has the lines of everything, as the release serves it from the archive.
 func (r release) listing() string { return fmt.Sprintf("testdata/format%d.txt", r.format) }
 
-// backup is a backup that the release has made of the same data, from format 2 on.
+// backup is a backup that the release has made of the same data, from format 2 on. From format 3 on, an archive of changes follows it.
 func (r release) backup() string { return fmt.Sprintf("testdata/format%d.backup", r.format) }
 
-func (r release) listed(t *testing.T) []string {
-	recorded, err := os.ReadFile(r.listing())
+// laterListing is like listing, after the changes in the archive up to the deletion of deletedKey.
+func (r release) laterListing() string { return fmt.Sprintf("testdata/format%d.later.txt", r.format) }
+
+func listed(t *testing.T, listing string) []string {
+	recorded, err := os.ReadFile(listing)
 	must(t, err)
 	return strings.Split(strings.TrimSpace(string(recorded)), "\n")
 }
@@ -59,14 +64,14 @@ func TestDirectoriesOfReleasesServeAllData(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
-		want := r.listed(t)
+		want := listed(t, r.listing())
 		c := prepare(t, cluster.Config{})
 		unpack(t, c, r.archive())
 		if s := resume(t, c); s.Upgrade.Format != r.format {
 			t.Fatalf("the cluster has format %d without a raise", s.Upgrade.Format)
 		}
 		awaitExpiry(t, c.Nodes[0])
-		awaitMerges(t, c)
+		awaitMergesAndMoves(t, c)
 		wantLines(t, "after the start", r.everything(t, c, c.Nodes[0]), want)
 
 		must(t, c.Raise(step(t, "raising the format"), c.Nodes[1], newest))
@@ -78,21 +83,10 @@ func TestDirectoriesOfReleasesServeAllData(t *testing.T) {
 			t.Fatalf("the cluster has format %d after the raise and a restart", s.Upgrade.Format)
 		}
 		wantLines(t, "after writes in the newest format and a kill", r.everything(t, c, c.Nodes[2]), want)
+		if r.format >= 3 {
+			wantRecordedHistory(t, c.Nodes[2])
+		}
 	})
-}
-
-// A backup of format 2 gives a new cluster the data of the old one.
-func TestBackupOfFormat2IsRestored(t *testing.T) {
-	t.Parallel()
-	c := prepare(t, cluster.Config{Nodes: 1, Tablets: 4})
-	must(t, c.StartAll(step(t, "starting the cluster")))
-	n := c.Nodes[0]
-	splitFirstTablet(t, c) // the listing names the slots of some tablets
-	quord(t, c, n, "restore", release2.backup(), "--users")
-	notInBackups := func(line string) bool {
-		return strings.HasPrefix(line, "setting ") || strings.HasPrefix(line, "cluster: ")
-	}
-	wantLines(t, "after the restore", slices.DeleteFunc(release2.everything(t, c, n), notInBackups), slices.DeleteFunc(release2.listed(t), notInBackups))
 }
 
 func splitFirstTablet(t *testing.T, c *cluster.Cluster) {
@@ -100,10 +94,10 @@ func splitFirstTablet(t *testing.T, c *cluster.Cluster) {
 	eventually(t, "the split", func() error { return c.Do(t.Context(), c.Nodes[0], "split", "0") })
 }
 
-// awaitMerges waits until the first node, which has taken the recorded hints, has merged them.
-func awaitMerges(t *testing.T, c *cluster.Cluster) {
+// awaitMergesAndMoves waits until the first node, which has taken the recorded hints, has merged them, and no keys move.
+func awaitMergesAndMoves(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	_, err := c.WaitStatus(step(t, "merging the hints"), c.Nodes[0], func(s admin.Status) bool { return s.WaitingHints == 0 })
+	_, err := c.WaitStatus(step(t, "merging hints and moving keys"), c.Nodes[0], func(s admin.Status) bool { return s.WaitingHints == 0 && s.Move == nil })
 	must(t, err)
 }
 
@@ -155,6 +149,9 @@ func (of release) everything(t *testing.T, c *cluster.Cluster, n *cluster.Node) 
 	if of.format >= 2 {
 		lines = append(lines, gainsOfFormat2(t, c, n)...)
 	}
+	if of.format >= 3 {
+		lines = append(lines, gainsOfFormat3(t, c, n)...)
+	}
 	return append(lines, fmt.Sprint("setting ", got(r, r.c.ConfigGet(r.ctx, "maxmemory-policy"))))
 }
 
@@ -168,6 +165,11 @@ elseif kind == 'stream' then
 	redis.call('xgroup', 'create', key, 'added', 0)
 	redis.call('xreadgroup', 'group', 'added', 'c', 'streams', key, '>')
 	return redis.call('xgroup', 'destroy', key, 'added')
+elseif kind == 'ReJSON-RL' then
+	redis.call('json.set', key, '$.added', 1)
+	return redis.call('json.del', key, '$.added')
+elseif kind == 'MBbloom--' then
+	return 1 - redis.call('bf.add', key, 'e1')
 elseif kind == 'list' then
 	redis.call('rpush', key, 'added')
 	return redis.call('lrem', key, -1, 'added')

@@ -16,19 +16,19 @@ import (
 )
 
 // addGainsOfFormat2 stores users, a ledger, stamps, and merged and rejected hints.
-func addGainsOfFormat2(t *testing.T, c *cluster.Cluster) {
+func addGainsOfFormat2(t *testing.T, c *cluster.Cluster, r release) {
 	n, others := c.Nodes[0], c.Nodes[1:]
 	w := writer{t, n, 0}
 	w.do("acl", "setuser", "reader", "on", ">secret", "~a", "~kept:*", "&news", "+@read", "+@connection", "-keys", "(%W~log:* +xadd)")
 	w.do("acl", "setuser", "former", "off", ">one", ">two", "allkeys", "+@all", "-@dangerous")
 
 	key, value := filepath.Join(t.TempDir(), "writer"), filepath.Join(t.TempDir(), "value")
-	release2.run(t, "ledger", "keygen", key)
+	r.run(t, "ledger", "keygen", key)
 	quord(t, c, n, "ledger", "add", "invoice:")
 	quord(t, c, n, "ledger", "allow", "invoice:", key+".pub")
 	for _, version := range []string{"100 EUR", strings.Repeat("long ", 20_000), signedValue} {
 		must(t, os.WriteFile(value, []byte(version), 0o600))
-		release2.run(t, "sign", signedKey, value, "--key", key+".key", "--addr", n.Addr)
+		r.run(t, "sign", signedKey, value, "--key", key+".key", "--addr", n.Addr)
 	}
 
 	// A tablet rejects a hint that is older than the stamps that it has removed. The hints for cart: will wait for years, so their tablet
@@ -68,7 +68,7 @@ func startAlone(t *testing.T, c *cluster.Cluster) {
 
 // killWithLocksAndHints kills all nodes during a transaction across tablets. The first node then takes hints alone, and stops with a
 // checkpoint, so that its tables have the locks.
-func killWithLocksAndHints(t *testing.T, c *cluster.Cluster) {
+func killWithLocksAndHints(t *testing.T, c *cluster.Cluster, r release) {
 	n := c.Nodes[0]
 	client := redis.NewClient(&redis.Options{Addr: n.Addr, MaxRetries: -1})
 	defer client.Close()
@@ -76,7 +76,7 @@ func killWithLocksAndHints(t *testing.T, c *cluster.Cluster) {
 	var counters twins
 	var wg sync.WaitGroup
 	wg.Go(func() { counters.run(ctx, func() *redis.Client { return client }) })
-	killWithUnappliedEntries(t, c)
+	killWithUnappliedEntries(t, c, r)
 	cancel()
 	wg.Wait()
 

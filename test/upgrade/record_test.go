@@ -64,6 +64,8 @@ func TestRecordFormat1(t *testing.T) { record(t, release1) }
 
 func TestRecordFormat2(t *testing.T) { record(t, release2) }
 
+func TestRecordFormat3(t *testing.T) { record(t, release3) }
+
 func record(t *testing.T, r release) {
 	c := startRecording(t, cluster.Config{Tablets: 4, Release: r.commit, Flags: []string{"--memory", "64MiB"}})
 	n := c.Nodes[0]
@@ -87,7 +89,10 @@ func record(t *testing.T, r release) {
 	w.do("swapdb", 1, 2)
 	splitFirstTablet(t, c)
 	if r.format >= 2 {
-		addGainsOfFormat2(t, c)
+		addGainsOfFormat2(t, c, r)
+	}
+	if r.format >= 3 {
+		addGainsOfFormat3(t, c)
 	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.
@@ -102,9 +107,12 @@ func record(t *testing.T, r release) {
 	_, err := c.WaitHealthy(step(t, "becoming healthy"), n, func(s admin.Status) bool { return s.Tablets.Moving == 0 })
 	must(t, err)
 	if r.format >= 2 {
-		killWithLocksAndHints(t, c)
+		killWithLocksAndHints(t, c, r)
 	} else {
-		killWithUnappliedEntries(t, c)
+		killWithUnappliedEntries(t, c, r)
+	}
+	if r.format >= 3 {
+		wantMoveUnderWay(t, n)
 	}
 	pack(t, c, r.archive())
 
@@ -113,14 +121,16 @@ func record(t *testing.T, r release) {
 	unpack(t, oracle, r.archive())
 	resume(t, oracle)
 	awaitExpiry(t, oracle.Nodes[0])
-	awaitMerges(t, oracle)
+	awaitMergesAndMoves(t, oracle)
 	lines := r.everything(t, oracle, oracle.Nodes[0])
 	if !slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, "unapplied") }) {
 		t.Fatal("the entries that were not applied are lost")
 	}
 	must(t, os.WriteFile(r.listing(), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
-	if r.format >= 2 {
-		must(t, os.RemoveAll(r.backup()))
+	must(t, os.RemoveAll(r.backup()))
+	if r.format >= 3 {
+		recordArchive(t, oracle, r)
+	} else if r.format == 2 {
 		r.run(t, "backup", r.backup(), "--addr", oracle.Nodes[0].Addr)
 	}
 }
@@ -198,7 +208,7 @@ func (w writer) renameToOtherSlot(c *cluster.Cluster, key string) {
 // killWithUnappliedEntries kills all nodes when they have entries on disk that none knows to be committed. The leader
 // sends them while its followers are paused, and is dead before they answer. No event tells when a node has written them,
 // so the function waits for fixed times, and checks the result.
-func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster) {
+func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster, r release) {
 	l, err := c.Lookup(t.Context(), c.Nodes[0], "kept:unapplied")
 	must(t, err)
 	at := slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { return n.Addr == l.Leader.Addr })
@@ -209,6 +219,9 @@ func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster) {
 		must(t, err)
 		defer conn.Close()
 		conns = append(conns, conn)
+	}
+	if r.format >= 3 {
+		beginMove(t, leader)
 	}
 	brief := writer{t, leader, briefDatabase}
 	brief.do("set", "a", 1, "px", 2000)
@@ -242,12 +255,16 @@ func killWithUnappliedEntries(t *testing.T, c *cluster.Cluster) {
 	must(t, workload.Sleep(t.Context(), 250*time.Millisecond))
 	c.Stop()
 
+	entries := len(conns)
+	if r.format >= 3 {
+		entries = 2 // not every write gets an entry of its own before the kill
+	}
 	for _, n := range c.Nodes {
 		s := openCopy(t, n)
 		must(t, s.Groups(func(g kv.Group) error {
 			if int(g.ID) == l.Tablet {
 				t.Logf("%s has %d entries that are not committed", n.Name, g.Last-g.Hard.Commit)
-				if g.Last < g.Hard.Commit+uint64(len(conns)) {
+				if g.Last < g.Hard.Commit+uint64(entries) {
 					t.Errorf("%s has too few; record again", n.Name)
 				}
 			}

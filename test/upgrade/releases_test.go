@@ -3,11 +3,15 @@
 package upgrade
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"os"
 	"os/exec"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 	"github.com/redis/go-redis/v9"
@@ -23,6 +27,48 @@ func (r release) run(t *testing.T, args ...string) {
 	if out, err := exec.CommandContext(step(t, "quord "+args[0]), binary, args...).CombinedOutput(); err != nil {
 		t.Fatalf("quord %q of %s: %v\n%s", args, r.commit, err, out)
 	}
+}
+
+// firstCursor returns the present position in the history.
+func firstCursor(t *testing.T, n *cluster.Node) (cursor string) {
+	t.Helper()
+	c := connect(t, n, 0)
+	eventually(t, "the first cursor", func() error {
+		reply, err := c.Do(t.Context(), "quord.changes", "$").Slice()
+		if err == nil {
+			cursor = reply[0].(string)
+		}
+		return err
+	})
+	return cursor
+}
+
+// archiveDuring lets a binary write or continue an archive in dest, until it has all that the function has changed.
+func archiveDuring(t *testing.T, c *cluster.Cluster, binary, dest string, change func()) {
+	t.Helper()
+	var out bytes.Buffer
+	follow := exec.CommandContext(t.Context(), binary, "backup", dest, "--follow", "--addr", c.Nodes[0].Addr)
+	follow.Stdout, follow.Stderr = &out, &out
+	must(t, follow.Start())
+	defer func() {
+		if err := errors.Join(follow.Process.Signal(os.Interrupt), follow.Wait()); err != nil || t.Failed() {
+			t.Errorf("%s has ended with the error %v:\n%s", follow, err, &out)
+		}
+	}()
+	archiveCatchesUp(t, c)
+	change()
+	archiveCatchesUp(t, c)
+}
+
+// archiveCatchesUp waits until the archive can restore the present moment.
+func archiveCatchesUp(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	now := time.Now().UnixMilli()
+	_, err := c.WaitStatus(step(t, "archiving without a gap"), c.Nodes[0], func(s admin.Status) bool {
+		a := s.Backups.Archive
+		return s.Backups.Latest != nil && a != nil && a.TimeMillis > now && a.GapMillis == 0
+	})
+	must(t, err)
 }
 
 // run increments the counters until ctx ends. The clients must not retry.

@@ -12,7 +12,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// During an upgrade, the reports name the nodes of the last release and a dead one. The usage needs neither.
+// During an upgrade, the reports name the nodes of format 2, which lack them, and a dead one. The usage needs neither.
 func TestReportsInAMixedCluster(t *testing.T) {
 	today, err := cluster.Binary()
 	must(t, err)

@@ -29,7 +29,8 @@ type rollout struct {
 	// generated is the contents of the keys that generate has written.
 	generated []string
 	rounds    uint64
-	users     []string // each has the keys that begin with its name
+	users     []string          // each has the keys that begin with its name
+	cursors   map[string]string // by a key that was written after each
 }
 
 // An operator upgrades a cluster of a release node by node, goes back, upgrades again and raises the format, all under load.
@@ -37,7 +38,7 @@ type rollout struct {
 func TestRollingUpgradeRollbackAndRaise(t *testing.T) { eachRelease(t, rollOut) }
 
 func rollOut(t *testing.T, from release) {
-	r := &rollout{T: t, from: from, c: prepare(t, cluster.Config{Tablets: 16, Release: from.commit}), upgraded: map[string]bool{}}
+	r := &rollout{T: t, from: from, c: prepare(t, cluster.Config{Tablets: 16, Release: from.commit}), upgraded: map[string]bool{}, cursors: map[string]string{}}
 	var err error
 	r.release, err = cluster.Release(from.commit)
 	must(t, err)
@@ -45,6 +46,10 @@ func rollOut(t *testing.T, from release) {
 	must(t, err)
 	c := r.c
 	must(t, c.StartAll(step(t, "starting the release")))
+	if from.format >= 3 {
+		from.run(t, "set", "history", "1h", "--addr", c.Nodes[0].Addr)
+		from.run(t, "set", "together", "manual", "--addr", c.Nodes[0].Addr) // the twins have to stay in several tablets
+	}
 	r.load = startLoad(t, c, from)
 
 	r.restart(c.Nodes[0], r.today)
@@ -72,6 +77,7 @@ func rollOut(t *testing.T, from release) {
 	}
 	r.generate(false)
 	r.wantUsers()
+	r.wantHistory()
 
 	t.Log("upgrade")
 	for _, n := range c.Nodes {
@@ -101,6 +107,7 @@ func rollOut(t *testing.T, from release) {
 	must(t, n.Start())
 	r.awaitHealth(n)
 	r.load.stopAndVerify(t, c)
+	r.wantHistory()
 	r.wantUsers()
 	r.check()
 }
@@ -177,6 +184,9 @@ func (r *rollout) operate(n *cluster.Node, prefix string) {
 	if r.from.format >= 2 {
 		r.operateInFormat2(n, prefix)
 	}
+	if r.from.format >= 3 {
+		r.operateInFormat3(n, prefix)
+	}
 	r.check()
 }
 
@@ -190,6 +200,26 @@ func (r *rollout) operateInFormat2(n *cluster.Node, prefix string) {
 	quord(r.T, r.c, n, "backup", backups)
 	r.from.run(r.T, "verify-backup", backups)
 	r.wantUsers()
+}
+
+// operateInFormat3 limits and moves the counters of the load, and notes a cursor of the history.
+func (r *rollout) operateInFormat3(n *cluster.Node, prefix string) {
+	r.Helper()
+	quord(r.T, r.c, n, "keyspace", "set", "count:", "--maxmemory", "1GiB")
+	quord(r.T, r.c, n, "keyspace", "set", "count:"+strconv.Itoa(1+len(r.cursors)), "--together")
+	r.cursors[prefix+"change"] = firstCursor(r.T, n)
+	must(r.T, connect(r.T, n, 0).Set(r.Context(), prefix+"change", 1, 0).Err())
+	r.wantHistory()
+}
+
+// wantHistory checks that each node goes on from the cursors.
+func (r *rollout) wantHistory() {
+	r.Helper()
+	for key, cursor := range r.cursors {
+		for _, n := range r.c.Nodes {
+			eventually(r.T, "the change of "+key+" at "+n.Name, func() error { return findChange(r.T, n, cursor, key) })
+		}
+	}
 }
 
 // wantUsers checks that each node lets the users run a script on their own keys, and on no others.
