@@ -72,6 +72,7 @@ func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.D
 		if !tryFirst {
 			problem, ended := c.awaitData(&asked, cmd, since, until)
 			c.pipeline.Waited()
+			b.resumed = time.Now()
 			if ended {
 				k.muted = k.muted || c.gaveUp
 				b.inline = c.appendUnblocked(b.inline, problem)

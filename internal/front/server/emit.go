@@ -12,7 +12,11 @@ import (
 // emit appends the replies of all calls to the output in order, and counts them.
 func (c *session) emit(b *batch, start time.Time) error {
 	took := time.Since(start)
-	c.noteSlow(b, took)
+	if b.resumed.After(start) {
+		c.noteSlow(b, time.Since(b.resumed))
+	} else {
+		c.noteSlow(b, took)
+	}
 	if c.pipeline.Failed() {
 		b.More() // long replies reach the client at once
 	}

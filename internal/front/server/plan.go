@@ -147,6 +147,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		return
 	}
 	b.inline = k.entry.handle(c, cmd.Args, b.inline)
+	if k.entry.waits {
+		b.resumed = time.Now()
+	}
 	if k.entry.asksTablets {
 		b.noteReply(k, slot.All, spec.IsWrite())
 	}

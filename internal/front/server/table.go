@@ -22,6 +22,8 @@ type entry struct {
 	barrier bool
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
+	// waits: the handler may wait for as long as the client says.
+	waits bool
 	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
 	// confirms: its reply is a push.
 	publishes, forSubscribers, confirms bool
@@ -108,6 +110,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e := &entry{spec: spec, name: spec.FullName()}
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
+		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
