@@ -57,6 +57,7 @@ type Node struct {
 	saver     *operator.Saver
 	audit     *audit.Log // nil without --audit
 
+	listening   atomic.Bool   // all ports for clients accept connections
 	outOfMemory atomic.Bool   // the data of the cluster exceeds maxmemory
 	busy        atomic.Uint64 // the bits of web.Machine.Busy
 	self        ident.NodeID
@@ -404,6 +405,7 @@ func (n *Node) serve(l listeners) error {
 	if err == nil {
 		err = n.sentinel.start(l, ofSentinel)
 	}
+	n.listening.Store(err == nil)
 	return err
 }
 
@@ -428,8 +430,13 @@ func (n *Node) Ready() error {
 	if errors.Is(stuck, errStalled) || n.worker.disk.stalled.Load() {
 		return errStalled
 	}
+	if err == nil && !n.listening.Load() {
+		return errNotListening
+	}
 	return err
 }
+
+var errNotListening = errors.New("this node does not accept clients yet")
 
 // expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not.
 func (n *Node) expendable(ctx context.Context) error {

@@ -102,8 +102,8 @@ func (h *sentinelHost) stop() {
 
 // serving returns nil if clients should use this node now, or the reason why not.
 func (n *Node) serving() error {
-	if n.server.Load() == nil {
-		return errors.New("this node does not accept clients yet")
+	if !n.listening.Load() {
+		return errNotListening
 	}
 	err := errStopping
 	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { err = c.Serving() })
