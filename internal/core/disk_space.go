@@ -53,6 +53,13 @@ func (c *Core) ReplicaBytes() (n int64) {
 	return n
 }
 
+// GrowDisk replaces Config.DiskSize and Config.MinFree if the disk has been enlarged.
+func (c *Core) GrowDisk(size, minFree uint64) {
+	if size > c.cfg.DiskSize {
+		c.cfg.DiskSize, c.cfg.MinFree = size, minFree
+	}
+}
+
 // SetDiskFree reports the number of free bytes on the node's disk. Call it after each measurement.
 func (c *Core) SetDiskFree(free uint64) {
 	r := &c.disk

@@ -52,6 +52,19 @@ func TestLowDiskHandsLeadershipAway(t *testing.T) {
 	w.until(20*time.Second, "the return of leadership with free space", func() bool { return leads(n) == before })
 }
 
+// A volume is enlarged while its node runs. The node then keeps the share of the new size free.
+func TestAnEnlargedDiskGetsAHigherFloor(t *testing.T) {
+	n := newLowRing(t, 1).nodes[0]
+	n.Do(func(c *core.Core) {
+		c.GrowDisk(64*testMinFree, 4*testMinFree)
+		c.GrowDisk(16*testMinFree, testMinFree) // some file systems seem to shrink while others of their pool fill
+	})
+	setDiskFree(n, 3*testMinFree)
+	if m := n.Core().Metrics(); !m.DiskLow || m.MinFree != 4*testMinFree {
+		t.Errorf("the floor is %d, and the disk is low: %t", m.MinFree, m.DiskLow)
+	}
+}
+
 // While the disk of one replica is almost full, even a follower's, all replicas keep only the latest changes for readers.
 func TestALowDiskTrimsHistory(t *testing.T) {
 	w := newLowRing(t, 8)

@@ -53,7 +53,10 @@ func (n *Node) watchDiskSpace() {
 			if free/4 > minFree(total) {
 				timer.Reset(spaceEvery)
 			}
-			n.worker.do(n.ctx, func(c *core.Core) { c.SetDiskFree(free) })
+			n.worker.do(n.ctx, func(c *core.Core) {
+				c.GrowDisk(total, minFree(total))
+				c.SetDiskFree(free)
+			})
 			ballast := min(maxBallast, total/ballastShare)
 			if free > 2*minFree(total)+ballast {
 				err := n.store.KeepBallast(int64(ballast))

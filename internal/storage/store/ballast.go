@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	iofs "io/fs"
+	"math"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -18,10 +20,10 @@ const (
 	newBallast  = "BALLAST.new"
 )
 
-// ballast records whether the file exists, and how often it was removed because the disk was full.
+// ballast records the space that the file reserves, and how often it was removed because the disk was full.
 type ballast struct {
 	mu       sync.Mutex
-	exists   bool // guarded by mu
+	bytes    int64 // guarded by mu; 0 if there is no ballast
 	removals atomic.Uint64
 }
 
@@ -38,8 +40,8 @@ func (s *Store) DiskSpace() (free, total uint64, err error) {
 	return usage.AvailBytes, usage.TotalBytes, nil
 }
 
-// KeepBallast allocates a ballast of this size unless there is one. It returns an error if the file system cannot
-// reserve space.
+// KeepBallast allocates a ballast of this size unless there is one of more than half of it. It returns an error if the
+// file system cannot reserve space.
 func (s *Store) KeepBallast(bytes int64) error {
 	if !s.reads.enter() {
 		return kv.ErrClosed
@@ -47,7 +49,7 @@ func (s *Store) KeepBallast(bytes int64) error {
 	defer s.reads.leave()
 	s.ballast.mu.Lock()
 	defer s.ballast.mu.Unlock()
-	if s.ballast.exists {
+	if s.ballast.bytes > bytes/2 {
 		return nil
 	}
 	name := s.bareFS.PathJoin(s.cfg.Dir, newBallast)
@@ -62,7 +64,7 @@ func (s *Store) KeepBallast(bytes int64) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("store: set room aside: %w", err), s.bareFS.Remove(name))
 	}
-	s.ballast.exists = true
+	s.ballast.bytes = bytes
 	return nil
 }
 
@@ -76,10 +78,10 @@ func (s *Store) freeBallast(before uint64) bool {
 	if b.removals.Load() != before {
 		return true
 	}
-	if !b.exists {
+	if b.bytes == 0 {
 		return false
 	}
-	b.exists = false
+	b.bytes = 0
 	b.removals.Add(1)
 	err := s.bareFS.Remove(s.bareFS.PathJoin(s.cfg.Dir, ballastFile))
 	s.cfg.Logger.Warn("the disk is full: the room set aside for this is given up", "dir", s.cfg.Dir, "error", err)
@@ -92,10 +94,21 @@ func (s *Store) findBallast() error {
 	if err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return err
 	}
-	_, err = s.bareFS.Stat(s.bareFS.PathJoin(s.cfg.Dir, ballastFile))
-	if err != nil && !errors.Is(err, iofs.ErrNotExist) {
-		return err
+	info, err := s.bareFS.Stat(s.bareFS.PathJoin(s.cfg.Dir, ballastFile))
+	if errors.Is(err, iofs.ErrNotExist) {
+		return nil
 	}
-	s.ballast.exists = err == nil
-	return nil
+	if err == nil {
+		s.ballast.bytes = reservedBy(info)
+	}
+	return err
+}
+
+// reservedBy returns the disk space of a ballast. That space lies behind the end of the file, so a copy by cp, tar or rsync has none.
+// If the file system does not tell, the ballast counts as large enough.
+func reservedBy(info iofs.FileInfo) int64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return stat.Blocks * 512
+	}
+	return math.MaxInt64
 }
