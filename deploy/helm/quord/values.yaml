@@ -19,6 +19,7 @@ existingSecret: ""
 settings: {}
 
 storage:
+  # To enlarge the disks, raise it. `helm upgrade` then names two commands that have to come first.
   size: 10Gi
   className: ""
 

@@ -62,3 +62,34 @@ a certificate or other names: a node refuses tls-name beside tls-cert.
 {{ join "," $names }}
 {{- end -}}
 {{- end -}}
+
+{{/*
+The size of a volume. Kubernetes refuses to change it in a StatefulSet, so an upgrade to another size stops here, and names the way.
+Sizes are compared by value, because Kubernetes stores 1024Gi as 1Ti.
+*/}}
+{{- define "quord.storageSize" -}}
+{{- $size := toString .Values.storage.size -}}
+{{- $name := include "quord.name" . -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "volumeClaimTemplates" list) -}}
+{{- $installed := .spec.resources.requests.storage -}}
+{{- $old := include "quord.bytes" $installed | int64 -}}
+{{- $new := include "quord.bytes" $size | int64 -}}
+{{- if and $old $new (lt $new $old) -}}
+{{- fail (printf "storage.size is %s, but the volumes have %s and cannot shrink" $size $installed) -}}
+{{- else if and $old $new (gt $new $old) -}}
+{{- $kubectl := printf "kubectl -n %s" $.Release.Namespace -}}
+{{- $claims := printf "$(%s get pvc -o name -l app.kubernetes.io/name=quord,app.kubernetes.io/instance=%s)" $kubectl $.Release.Name -}}
+{{- $patch := printf `%s patch %s -p '{"spec":{"resources":{"requests":{"storage":"%s"}}}}'` $kubectl $claims $size -}}
+{{- $orphan := printf "%s delete statefulset %s --cascade=orphan" $kubectl $name -}}
+{{- fail (printf "to enlarge the volumes from %s to %s, run these commands, and then this upgrade again. The pods go on running.\n  %s &&\n  %s" $installed $size $patch $orphan) -}}
+{{- end -}}
+{{- end -}}
+{{- $size -}}
+{{- end -}}
+
+{{/* The bytes of a quantity such as 10Gi, or 0 if it has a rare unit. */}}
+{{- define "quord.bytes" -}}
+{{- $units := dict "" 1 "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $number := regexFind "^[0-9.]*" . -}}
+{{- mulf $number (get $units (trimPrefix $number .) | default 0) | int64 -}}
+{{- end -}}

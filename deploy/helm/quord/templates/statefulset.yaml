@@ -150,4 +150,4 @@ spec:
       storageClassName: {{ quote . }}
       {{- end }}
       resources:
-        requests: {storage: {{ .Values.storage.size | quote }}}
+        requests: {storage: {{ include "quord.storageSize" . | quote }}}
