@@ -58,6 +58,7 @@ func (a *app) leave() *cobra.Command {
 			}
 			result.Answer = fmt.Sprint(reply)
 		} else {
+			a.warnOfFewCopies(&r, self.ID)
 			result.Answer, err = a.leaveNow(ctx, t, c, self)
 			if err != nil {
 				return err
@@ -66,6 +67,13 @@ func (a *app) leave() *cobra.Command {
 		return a.printMemberChange(t, result)
 	}
 	return cmd
+}
+
+// warnOfFewCopies prints a warning if the other nodes are too few for the wanted replicas.
+func (a *app) warnOfFewCopies(r *admin.Ring, id string) {
+	if few := admin.FewCopies(r.Remaining(id), r.Replicas); few != "" {
+		fmt.Fprintf(a.err, "warning: without node %s, %s\n", short(id), few)
+	}
 }
 
 // ownEntry returns the entry of the node that c talks to. It reads the id of the node from INFO.
@@ -206,6 +214,7 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 		if err != nil {
 			return err
 		}
+		a.warnOfFewCopies(&r, id)
 		request := []any{command, id}
 		if force {
 			request = append(request, "FORCE")

@@ -82,6 +82,9 @@ func (a *app) printStatus(s admin.Status) error {
 	}
 	fmt.Fprintf(a.out, "tablets  %s\n", tabletCounts(s.Tablets))
 	fmt.Fprintf(a.out, "data     %s\n", dataCounts(s.Tablets))
+	if s.HistoryBytes > 0 && s.Settings != nil {
+		fmt.Fprintf(a.out, "history  %s of changes, with `quord set history %s`\n", bytesText(s.HistoryBytes), s.Settings.History)
+	}
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
 	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)

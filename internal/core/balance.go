@@ -231,13 +231,13 @@ func (c *Core) updatePlacement() {
 			counted++
 		}
 	}
-	if b.revision == c.members.Registry().Revision() && b.counted == counted {
+	if b.revision == c.members.Rearranged() && b.counted == counted {
 		return
 	}
 	if b.counted != counted && c.cfg.MovesSoon != nil {
 		c.cfg.MovesSoon()
 	}
-	b.revision, b.counted = c.members.Registry().Revision(), counted
+	b.revision, b.counted = c.members.Rearranged(), counted
 	b.changed(c.now.Mono)
 	c.growAt = c.now.Mono
 	var err error

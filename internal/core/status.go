@@ -154,6 +154,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		p.Keys += uint64(s.Keys.Total())
 		p.Expiring += uint64(s.Expiring.Total())
 		p.Bytes += uint64(s.Bytes.Total())
+		p.History += uint64(tablet.HistoryOf(g).Size())
 		if g.Disputed() {
 			p.Disputed++
 		}
@@ -243,7 +244,7 @@ func (c *Core) StatusInfo() admin.Status {
 		if p.Disputed > 0 {
 			out.Why = append(out.Why, fmt.Sprintf("the replicas of %s led by node %s differ, and no majority tells which one is right: add a node", plural(int(p.Disputed), "tablet", "tablets"), m.ID.Short()))
 		}
-		if c.members.Live(m.ID) && p.Revision < c.members.Registry().Revision() {
+		if c.members.Live(m.ID) && p.Revision < c.members.Rearranged() {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
@@ -266,6 +267,7 @@ func (c *Core) StatusInfo() admin.Status {
 		pending += int(p.Pending)
 		out.Tablets.Keys += int64(p.Keys)
 		out.Tablets.Bytes += int64(p.Bytes)
+		out.HistoryBytes += int64(p.History)
 		if report, err := survey.Decode(p.Tablets); err == nil { // an absent node has none
 			for _, t := range report {
 				important = append(important, reportedTablet{t, m.ID})
@@ -317,6 +319,9 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Why = append(out.Why, absent)
 	default:
 		out.Warnings = append(out.Warnings, absent)
+	}
+	if few := c.advice.FewCopies(); few != "" {
+		out.Warnings = append(out.Warnings, few)
 	}
 	c.clocks.Explain(&out)
 	layouts.ExplainWritable(&out, c.members.Registry().Layout())

@@ -19,6 +19,7 @@ func (n *Node) healthMetrics(e httpd.Emitter) {
 	e.Gauge("quord_cluster_healthy", "1 while this node finds the cluster healthy.", gauge(s.Healthy))
 	e.Gauge("quord_cluster_tablets", "Tablets of the cluster.", float64(s.Tablets.Total))
 	e.Gauge("quord_cluster_tablets_leaderless", "Tablets of the cluster for which this node knows no leader.", float64(s.Tablets.Unavailable))
+	e.Gauge("quord_cluster_history_bytes", "Size of the changes that all tablets keep, without their other replicas.", float64(s.HistoryBytes))
 	for state, count := range map[string]int{"up": s.Nodes.Up, "suspect": s.Nodes.Suspect, "down": s.Nodes.Down} {
 		e.Gauge("quord_cluster_nodes", "Members of the cluster, by their state at this node.", float64(count), "state", state)
 	}

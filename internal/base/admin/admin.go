@@ -1,6 +1,6 @@
 // Package admin defines the JSON in which a node describes itself: the answers of QUORD.RING, QUORD.LOOKUP and
 // QUORD.STATUS, and the output of the command line with --json. Other programs rely on these fields, so fields are only
-// ever added. The package is pure. Its only behaviour is to format time differences for people.
+// ever added. The package is pure. Its only behaviour is to describe some of them for people.
 package admin
 
 import "strconv"
@@ -130,6 +130,8 @@ type Status struct {
 	LostHints     int64 `json:"lost_hints"`
 	// CommandMemory is the memory that a script or a command may take, or 0 in a format with fixed limits.
 	CommandMemory int `json:"command_memory_bytes,omitempty"`
+	// HistoryBytes is the size of the changes that the tablets keep, without its other replicas.
+	HistoryBytes int64 `json:"history_bytes,omitempty"`
 	// PlainClients is nil if the node that answers is too old for TLS.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 	// EmptyNodes is nil if every node holds data, and while the cluster is not healthy.

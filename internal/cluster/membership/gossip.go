@@ -135,6 +135,9 @@ func (m *Membership) setRegistry(reg *registry.Registry) {
 	}
 }
 
+// Rearranged returns the latest revision of the registry that may concern the tablets or their placement.
+func (m *Membership) Rearranged() uint64 { return m.gossip.history.Rearranged() }
+
 // sendRegistry sends this node's registry to another node.
 func (m *Membership) sendRegistry(to ident.NodeID) {
 	m.out.Add(to, false, &wire.Registry{Encoded: m.encodedRegistry()})

@@ -44,6 +44,7 @@ func (r *Registry) fields() (f fields) {
 // zero value is empty.
 type History struct {
 	first   uint64 // the oldest revision that the node has seen
+	changed uint64 // see Rearranged
 	latest  *Registry
 	sum     []byte // of latest; nil until needed
 	fields  fields
@@ -54,6 +55,10 @@ type History struct {
 // First returns the oldest revision that the node has seen.
 func (h *History) First() uint64 { return h.first }
 
+// Rearranged returns the latest revision that may concern the tablets or their placement. Those after it have changed only
+// parameters, users or join tokens. A continuous backup changes a parameter every few seconds.
+func (h *History) Rearranged() uint64 { return h.changed }
+
 // Add records a newer registry, which must not change afterwards. It reports whether more has changed than the members and the
 // tablets.
 func (h *History) Add(r *Registry) (settingsChanged bool) {
@@ -61,6 +66,7 @@ func (h *History) Add(r *Registry) (settingsChanged bool) {
 	h.latest, h.fields, h.sum = r, r.fields(), nil
 	if old == nil {
 		h.first, h.fieldAt, h.nodeAt = r.revision, map[string]uint64{}, map[ident.NodeID]uint64{}
+		h.changed = r.revision
 		return false
 	}
 	for _, names := range []fields{oldFields, h.fields} {
@@ -68,19 +74,22 @@ func (h *History) Add(r *Registry) (settingsChanged bool) {
 			if !bytes.Equal(oldFields[name], h.fields[name]) {
 				h.fieldAt[name] = r.revision
 				settingsChanged = settingsChanged || name != "revision" && name != "ring" && name != "slots"
+				if name != "revision" && name != "parameters" && name != "users" && name != "join_tokens" {
+					h.changed = r.revision
+				}
 			}
 		}
 	}
 	for i := range r.members {
 		m := &r.members[i]
 		if k, ok := old.find(m.ID); !ok || !m.equal(&old.members[k]) {
-			h.nodeAt[m.ID] = r.revision
+			h.nodeAt[m.ID], h.changed = r.revision, r.revision
 		}
 	}
 	forgotten := old.removedSet()
 	for _, g := range r.removed {
 		if !forgotten[g.ID] {
-			h.nodeAt[g.ID] = r.revision
+			h.nodeAt[g.ID], h.changed = r.revision, r.revision
 		}
 		delete(forgotten, g.ID)
 	}

@@ -168,7 +168,7 @@ func TestCutShort(t *testing.T) {
 	}
 	// Kinds that end with a number or have a fixed head must also reject a body that is cut while the frame's length is
 	// right.
-	for _, m := range []Message{&NodeStatus{}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
+	for _, m := range []Message{&NodeStatus{History: 300}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
 		whole := m.append(nil)
 		cut := append([]byte{byte(m.kind()), byte(len(whole) - 1)}, whole[:len(whole)-1]...)
 		if _, err := apart(cut); !errors.Is(err, ErrDamaged) {

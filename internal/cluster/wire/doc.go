@@ -34,7 +34,7 @@
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
 //	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies,
 //	                    those of kept and lost rejected hints; unless the node knows only format 2: Transactions.Independent, its Growth (likewise),
-//	                    and its report of package limits with its length
+//	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
 //	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)

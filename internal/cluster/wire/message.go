@@ -198,6 +198,9 @@ type NodeStatus struct {
 	Growth Growth
 	// Limits is the node's report of package limits. It is empty while there are none.
 	Limits []byte
+
+	// History is the size of the history in the tablets that the node leads. Nodes of format 3 do not send it.
+	History uint64
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -417,7 +420,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
-	return codec.AppendBlob(b, m.Limits)
+	return binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -611,6 +614,9 @@ func decode(kind Kind, body []byte) (any, error) {
 			if len(r.Rest()) > 0 {
 				p.Growth, p.Limits = decodeGrowth(&r), append([]byte(nil), r.Blob()...)
 			}
+		}
+		if len(r.Rest()) > 0 {
+			p.History = r.Uvarint()
 		}
 		m = p
 	case KindRegistryRequest:

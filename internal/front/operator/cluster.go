@@ -162,12 +162,7 @@ func (c call) leaveDryRun(ctx context.Context) (string, error) {
 
 // afterLeaving returns a warning if the remaining nodes are too few for the replication factor, else "".
 func afterLeaving(ring admin.Ring, id string) string {
-	remain := 0
-	for _, n := range ring.Nodes {
-		if n.ID != id && (n.State == "up" || n.State == "suspect" || n.State == "joining") {
-			remain++
-		}
-	}
+	remain := ring.Remaining(id)
 	switch {
 	case remain >= ring.Replicas:
 		return ""

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/serving"
 )
@@ -106,6 +107,16 @@ func (c *Advice) Absence() string {
 		return ""
 	}
 	return fmt.Sprintf("tablets without a leader may need %s: start them again. If their disks are lost for good, `quord status` at the other nodes names the tablets and the way to recover them", c.List(away))
+}
+
+// FewCopies returns a warning if nodes have left or were removed, and the others are fewer than the wanted replicas. A cluster that
+// has always been that small gets none, because most single nodes keep the default of three.
+func (c *Advice) FewCopies() string {
+	r := c.Node.Members.Registry()
+	if len(r.RemovedMembers()) == 0 {
+		return ""
+	}
+	return admin.FewCopies(len(c.Node.Members.Members()), r.Settings().Replicas)
 }
 
 // tabletList formats a list of tablets for a message.
