@@ -317,7 +317,8 @@ func TestALargeKeyCancelsAMove(t *testing.T) {
 	w.mustHaveOnce(n, k[1:])
 }
 
-// EXEC notices each change of a watched key, before, during and after its move. Other keys keep their WATCH and their lease reads.
+// With the WATCH of format 3, EXEC notices each change of a key, before, during and after its move.
+// Other keys keep their WATCH and their lease reads.
 func TestWatchAcrossAMove(t *testing.T) {
 	w := newRing(t, 8, 1)
 	n, k := w.nodes[0], jobKeys(2)

@@ -1,12 +1,14 @@
 package core_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -36,6 +38,11 @@ func TestWhatWatchNotices(t *testing.T) {
 		{"absent", "set absent 1; flushdb", true},
 		{"absent", "set absent 1; swapdb 0 2", true},
 		{"s", "flushall", true},
+		{"s", "swapdb 0 1; swapdb 0 1", true},
+		{"s", "swapdb 0 0", false},
+		{"absent", "flushall", false},
+		{"absent", "swapdb 0 1", false},
+		{"absent", "set absent 1; del absent", true},
 	} {
 		for changer, change := range ways {
 			for executor, execute := range ways {
@@ -45,7 +52,7 @@ func TestWhatWatchNotices(t *testing.T) {
 				if got := w.reply(change(line("EVAL", scriptOf(c.calls), "0"))); !strings.HasSuffix(got, "_\r\n") {
 					t.Fatalf("%s: %q", c.calls, got)
 				}
-				if got := w.reply(execute(multi(watched, "SET done 1"))); (got == "*-1\r\n") != c.noticed {
+				if got := w.reply(execute(multi(watched, "SET done 1"))); (got == "*-1\r\n") != c.noticed || got[0] == '-' {
 					t.Errorf("after %q at %s, EXEC at %s replies %q", c.calls, changer, executor, got)
 				}
 			}
@@ -67,14 +74,59 @@ func TestWatchIgnoresGroupsWithinABatch(t *testing.T) {
 	}
 }
 
-// watch returns a key with its version.
+// EXEC judges the earlier commands of its own batch like those of an earlier batch.
+func TestWatchWithinABatch(t *testing.T) {
+	w := newRing(t, 374, 1)
+	n := w.nodes[0]
+	const done, null, unknown = "*0\r\n", "*-1\r\n", "-" + command.ErrWatchUnknown + "\r\n"
+	for _, c := range []struct{ key, calls, want string }{
+		{"absent", "del absent present; flushdb", done},
+		{"absent", "set absent 1; del absent", null},
+		{"absent", "set absent 1; flushdb", null},
+		{"absent", "swapdb 0 1; set absent 1; swapdb 0 1", unknown},
+		{"absent", "swapdb 0 1; set absent 1; del absent", unknown},
+		{"present", "set absent 1; swapdb 1 2", done},
+		{"present", "set present 1", null},
+		{"present", "flushdb", null},
+		{"present", "swapdb 0 1; swapdb 0 1", null},
+	} {
+		w.reply(n.Coordinate(multi(nil, "flushall", "set present 1")))
+		exec := multi(w.watch(n, c.key))
+		call := n.Coordinate(multi(nil, "dbsize"), multi(nil, strings.Split(c.calls, "; ")...), exec)
+		w.reply(call)
+		got, _ := call.ReplyTo(2)
+		w.want("EXEC in the batch of "+c.calls, got, c.want)
+		w.want("EXEC after the batch of "+c.calls, w.reply(n.Coordinate(exec)), c.want)
+	}
+}
+
+// The coordinator may find a record that has expired and is not deleted yet. Its deletion is no change.
+func TestWatchOfAnExpiredKeyAtTheCoordinator(t *testing.T) {
+	w := newRing(t, 375, 1)
+	n := w.nodes[0]
+	w.plain(n, "SET", "k", "1", "PX", "2")
+	w.run(3 * time.Millisecond)
+	exec := multi(w.watchedIn(w.reply(n.Coordinate(line("_watch", "k"))), "k"))
+	w.want("EXEC", w.reply(n.Coordinate(exec)), "*0\r\n")
+	w.plain(n, "SET", "k", "1", "PX", "2")
+	w.run(3 * time.Millisecond)
+	w.want("EXEC after another expiry", w.reply(n.Coordinate(exec)), "*-1\r\n")
+}
+
+// watch returns a key with its token.
 func (w *world) watch(n *sim.Machine, key string) []eval.WatchedKey {
 	w.t.Helper()
-	watched := eval.WatchedKey{Key: []byte(key)}
-	if _, err := fmt.Sscanf(w.plain(n, "_versions", key), "*1\r\n:%d", &watched.Version); err != nil {
-		w.t.Fatal(err)
+	return w.watchedIn(w.client(n, "_watch", key), key)
+}
+
+// watchedIn returns a key with the token in a reply to _watch.
+func (w *world) watchedIn(reply, key string) []eval.WatchedKey {
+	w.t.Helper()
+	v, _, err := resp.Parse([]byte(reply))
+	if err != nil || len(v.Elems) != 1 {
+		w.t.Fatalf("WATCH: %q", reply)
 	}
-	return []eval.WatchedKey{watched}
+	return []eval.WatchedKey{{Key: []byte(key), Token: v.Elems[0].Text}}
 }
 
 // scriptOf returns a script with the commands between the semicolons.

@@ -23,7 +23,7 @@
 //   - periodically: Zave's invariant, while her operating assumption holds; the bounds of queues, caches and logs
 //   - at the end: within --replace-after and 100 s, all nodes are in one ring, all tablets in their places, and all requests
 //     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
-//   - with --transactions: the history across tablets is strictly serializable
+//   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster
 //   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
@@ -41,6 +41,7 @@
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
+//   - watchers: clients that know whether their watched key has changed
 //   - carts: clients of an always-writable keyspace, checked by package carts
 //   - limits: limits of keyspaces, and a client that overflows them
 //   - follower: a reader of the feed, whose replay (package mirror) must give the keys of the cluster

@@ -98,8 +98,8 @@ type Result struct {
 	Direct    int // reads that a session answered without its node's worker
 	Messages  int // published messages, each counted for every subscriber that received it
 	Pipelines Pipelines
-	// Transactions counts the operations of the Transactors that had a reply.
-	Transactions int
+	// Transactions counts the operations of the Transactors that had a reply, and Watches the EXECs of their watchers.
+	Transactions, Watches int
 	// Followed counts the transactions that the reader of the feed has replayed, and Restored the backups from which it has restored moments.
 	Followed, Restored int
 	// Hints counts the writes of the Shoppers that became hints.
@@ -189,7 +189,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 		res.Pipelines = l.pipelines
 	}
 	if r.transactions != nil {
-		res.Transactions = r.transactions.History.Done
+		res.Transactions, res.Watches = r.transactions.History.Done, r.transactions.Watches
 	}
 	if r.carts != nil {
 		res.Hints = r.carts.Hinted
@@ -488,7 +488,7 @@ func (r *run) judge(ctx context.Context) error {
 	l.Stop()
 	if r.transactions != nil {
 		r.transactions.Check()
-		l.unjudged += r.transactions.History.Keys()
+		l.unjudged += r.transactions.History.Keys() + r.transactions.watchedKeys
 	}
 	if r.carts != nil {
 		r.carts.Check()

@@ -15,19 +15,24 @@ import (
 // draws the operations and checks that they are strictly serializable.
 type Transactions struct {
 	History *serial.History
+	// Watches counts the replies to EXEC that the watchers have checked.
+	Watches int
 
 	w       *World
 	think   time.Duration
 	stopped bool
 	busy    int           // clients that wait for a reply
 	settled time.Duration // an operation that begins later must not fail; 0 while there are faults
+	// watchedKeys is the number of keys that the watchers may have left.
+	watchedKeys int
 }
 
-// Transactions starts clients. Each pauses for think between two operations, on average.
+// Transactions starts clients, and as many watchers. Each client pauses for think between two operations, on average.
 func (w *World) Transactions(clients int, think time.Duration) *Transactions {
 	t := &Transactions{History: serial.New("t"), w: w, think: think}
 	for i := range clients {
 		t.pause(w.generator("transactions of client %d", i))
+		(&watcher{t: t, name: i, chance: w.generator("watcher %d", i)}).begin()
 	}
 	return t
 }
@@ -63,9 +68,12 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		return
 	}
 	var commands [][]string
-	layout := m.proc.core.Slots().Layout()
+	layout, ask, tokens := m.proc.core.Slots().Layout(), "_versions", m.proc.core.Rules().WatchTokens
+	if tokens {
+		ask = "_watch"
+	}
 	for _, key := range o.Watch {
-		commands = append(commands, []string{"_versions", key}, []string{"GET", key})
+		commands = append(commands, []string{ask, key}, []string{"GET", key})
 	}
 	t.send(m, commands, func(replies []string) {
 		var watched []eval.WatchedKey
@@ -76,6 +84,8 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 			case reply[0] == '-':
 				end(replies[:i+1])
 				return
+			case i%2 == 0 && tokens:
+				watched = append(watched, eval.WatchedKey{Key: []byte(o.Watch[i/2]), Token: v.Elems[0].Text})
 			case i%2 == 0:
 				version, _ := resp.ParseInt(v.Elems[0].Text)
 				watched = append(watched, eval.WatchedKey{Key: []byte(o.Watch[i/2]), Version: uint64(version)})
@@ -87,7 +97,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 			end(nil)
 			return
 		}
-		for i := 0; i < len(watched) && m.proc.core.Slots() != nil && m.proc.core.Slots().Layout().MovesBegun() > 0; i++ {
+		for i := 0; i < len(watched) && !tokens && m.proc.core.Slots() != nil && m.proc.core.Slots().Layout().MovesBegun() > 0; i++ {
 			watched[i].Mark = layout.Mark(0, watched[i].Key)
 		}
 		o.Watched(values)

@@ -6,8 +6,9 @@ import (
 )
 
 // Commands, transactions and scripts over several tablets are strictly serializable while tablets are split, nodes fail and the format is raised.
+// EXEC answers null only after a change, also while keys move.
 func TestTransactionsAreStrictlySerializable(t *testing.T) {
-	for i, faults := range []string{"kill,isolate,pause", "divide,divide,power", "kill,divide"} {
+	for i, faults := range []string{"kill,isolate,pause", "divide,divide,power", "kill,divide", "relocate,relocate,kill"} {
 		t.Run(faults, func(t *testing.T) {
 			res := newRun(t, Options{
 				Config: Config{Seed: uint64(1 + i), Tablets: 4, Quiet: true}, Nodes: 3, Clients: 1, Transactors: 6, Upgrade: i == 2,
@@ -16,8 +17,8 @@ func TestTransactionsAreStrictlySerializable(t *testing.T) {
 			for _, v := range res.Violations {
 				t.Error(v)
 			}
-			if res.Transactions < 200 {
-				t.Errorf("only %d operations had a reply", res.Transactions)
+			if res.Transactions < 200 || res.Watches < 20 {
+				t.Errorf("only %d operations and %d EXECs of watchers had a reply", res.Transactions, res.Watches)
 			}
 		})
 	}

@@ -56,7 +56,7 @@ func (c *session) planExec(b *batch, k *call) {
 		if c.srv.backend.Slots().Layout().MovesBegun() == 0 {
 			then.mark = 0
 		}
-		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Version: then.version, Mark: then.mark})
+		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Token: then.token, Version: then.version, Mark: then.mark})
 		p.needs(w.database, key)
 	}
 	if p.scattered {

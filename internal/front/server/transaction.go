@@ -36,8 +36,9 @@ type watchedKey struct {
 	key      string
 }
 
-// watchedState is the version of a watched key, and where it was then.
+// watchedState is the state of a key at WATCH, as in eval.WatchedKey.
 type watchedState struct {
+	token   []byte
 	version uint64
 	mark    slot.Mark
 }
@@ -52,6 +53,8 @@ type queuedCommand struct {
 const (
 	// queuedSize and queuedArgSize are the memory that a queued command and each argument take in addition to their bytes.
 	queuedSize, queuedArgSize = 64, 24
+	// watchedSize is the same for a watched key.
+	watchedSize = 128
 	// freeTransaction is the size up to which a transaction needs no memory of Server.input.
 	freeTransaction = 16 << 10
 )
@@ -177,7 +180,7 @@ func (c *session) keepTransaction() bool {
 	return true
 }
 
-// watch implements WATCH: it asks the leaders for the versions of the keys, which EXEC compares. On an error, it watches no
+// watch implements WATCH: it asks the leaders for the states of the keys, which EXEC compares. On an error, it watches no
 // further key.
 func (c *session) watch(args [][]byte, out []byte) []byte {
 	t := &c.transaction
@@ -185,6 +188,10 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, "ERR WATCH inside MULTI is not allowed")
 	}
 	slots, size, database := c.srv.backend.Slots(), 0, uint8(c.database.Load())
+	name, tokens := "_versions", c.srv.backend.Rules().WatchTokens
+	if tokens {
+		name = "_watch"
+	}
 	var reqs []*request.Request
 	of := map[uint32]*request.Request{}
 	versions := map[watchedKey]watchedState{}
@@ -198,14 +205,14 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, c.srv.cfg.longKey(len(key)))
 		}
 		versions[w] = watchedState{} // until the leader replies
-		size += len(key) + queuedSize
+		size += len(key) + watchedSize
 		tablet := slots.TabletOf(database, key)
 		if slots.Layout().HasTwoPlaces(database, key) {
 			tablet = pipeline.Several
 		}
 		r := of[tablet]
 		if r == nil {
-			if ask := c.command([]byte("_versions")); tablet == pipeline.Several {
+			if ask := c.command([]byte(name)); tablet == pipeline.Several {
 				r = fanout.Coordinated(slots, ask)
 			} else {
 				r = fanout.AboutKeys(slots, tablet, false, ask)
@@ -235,11 +242,19 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 			return appendInternal(out, reply)
 		}
 		for _, key := range keys {
-			var version int64
-			if version, rest, err = resp.IntAt(rest); err != nil {
+			var then watchedState
+			if tokens {
+				then.token, rest, err = resp.BulkAt(rest)
+				then.token = bytes.Clone(then.token)
+			} else {
+				var version int64
+				version, rest, err = resp.IntAt(rest)
+				then.version, then.mark = uint64(version), slots.Layout().Mark(database, key)
+			}
+			if err != nil {
 				return appendInternal(out, reply)
 			}
-			versions[watchedKey{database, string(key)}] = watchedState{uint64(version), slots.Layout().Mark(database, key)}
+			versions[watchedKey{database, string(key)}] = then
 		}
 	}
 	if len(t.watched) == 0 {
@@ -264,7 +279,7 @@ func (c *session) forgetWatched() {
 		return
 	}
 	for w := range t.watched {
-		t.size -= len(w.key) + queuedSize
+		t.size -= len(w.key) + watchedSize
 	}
 	t.watched = nil
 	c.srv.watching.Add(-1)

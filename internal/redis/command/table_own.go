@@ -202,6 +202,10 @@ var internalCommands = []eval.Spec{
 		Flags: eval.ReadOnly | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalVersions,
 	},
 	{
+		Name: "_watch", Summary: "Returns the states of keys that EXEC compares.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -2, Format: format.RememberedDeletions.Since,
+		Flags: eval.ReadOnly | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalWatch,
+	},
+	{
 		Name: "_look", Summary: "Returns the applied index and the versions of keys.", Since: "0.1.0", Complexity: eval.PerKey, Arity: -2, Format: format.OneLook.Since,
 		Flags: eval.ReadOnly | eval.Internal, First: 1, Last: -1, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalLook,
 	},

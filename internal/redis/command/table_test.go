@@ -15,7 +15,7 @@ func everything() []*eval.Spec {
 		specs = append(append(specs, s), s.Subcommands...)
 	}
 	for _, name := range []string{
-		"_len", "_scan", "_random", "_clear", "_settime", "_exec", "_execread", "_versions",
+		"_len", "_scan", "_random", "_clear", "_settime", "_exec", "_execread", "_versions", "_watch",
 		"_loadscript", "_script", "_knownscripts", "_flushscripts",
 	} {
 		specs = append(specs, command.Find([]byte(name)))

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/watch"
 )
 
 // maxTransactionWork returns the bound for the work of a transaction, and of SORT (see View.Spend). Beyond it, they have no effect. All
@@ -17,18 +17,21 @@ func maxTransactionWork(v eval.View) int { return max(128<<20, v.Memory().Limit/
 // changed.
 func execute(v eval.View, exec *eval.Command, out []byte) []byte {
 	t, err := exec.Transaction()
-	if t.HasMarks() && !v.Format().Has(format.MovedKeys) {
+	if t.WatchFormat() > v.Format() {
 		err = eval.ErrTransaction
 	}
 	if err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	defer v.Select(v.Selected())
-	for _, w := range t.Watched {
-		v.Select(w.Database)
-		if v.Version(w.Key) != w.Version || w.Version >= eval.Unwatchable || v.Layout().MayHaveMoved(w.Mark, w.Database, w.Key) {
-			return resp.AppendNullArray(out)
-		}
+	switch judgeWatched(v, t.Watched) {
+	case watch.Changed:
+		return resp.AppendNullArray(out)
+	case watch.Unknown:
+		return resp.AppendError(out, ErrWatchUnknown)
+	case watch.Elsewhere:
+		v.Refuse(eval.Missing{Key: []byte{}}) // the session sends the transaction to the coordinator
+		return resp.AppendError(out, errNoWatches)
 	}
 	undo, start, work := v.Savepoint(), len(out), transactionWork{view: v, spent: v.Spend(0)}
 	out = slices.Grow(out, 8+8*len(t.Commands)) // enough for writes that reply OK
@@ -64,7 +67,7 @@ func evaluateInner(v eval.View, c *eval.Command, out []byte) []byte {
 	return evaluate(v, s, c.Args, out)
 }
 
-// evalVersions returns the versions of keys, for WATCH.
+// evalVersions returns the versions of keys, for WATCH before format.RememberedDeletions.
 func evalVersions(v eval.View, args [][]byte, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-1)
 	for _, key := range args[1:] {

@@ -160,9 +160,8 @@ func (c *Command) Needs() format.Number {
 		}
 	})
 	if c.Spec != nil && c.Spec.Flags&Nested != 0 {
-		if t, _ := c.Transaction(); t.HasMarks() {
-			needs = max(needs, format.MovedKeys.Since)
-		}
+		t, _ := c.Transaction()
+		needs = max(needs, t.WatchFormat())
 	}
 	return needs
 }

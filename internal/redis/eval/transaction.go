@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -17,7 +18,8 @@ import (
 //
 // The arguments of the internal command are the layout, the watched keys, and the commands one after the other. The layout
 // consists of uvarints: the number of watched keys, the version of each and its mark times 16 plus its database, and for each
-// command the number of its arguments, times 16 plus the number of its database.
+// command the number of its arguments, times 16 plus the number of its database. A key with a token has the mark hasToken, which the
+// length and the bytes of the token follow.
 type Transaction struct {
 	Watched  []WatchedKey
 	Commands []Command // Encode needs only their Args and Database
@@ -25,14 +27,19 @@ type Transaction struct {
 	encoded [][]byte // the arguments from which it was decoded
 }
 
-// WatchedKey is a key with its version at the time of WATCH (see View.Version).
+// WatchedKey is a key with its state at the time of WATCH.
 type WatchedKey struct {
 	Key      []byte
 	Database uint8
-	Version  uint64
+	// Token is an encoded watch.Token. Before format.RememberedDeletions it is nil, and Version (see View.Version) and Mark are set.
+	Token   []byte
+	Version uint64
 	// Mark tells where the key was then. It must be 0 until a move of keys has begun in the cluster.
 	Mark slot.Mark
 }
+
+// hasToken is a number that is no Mark of any key.
+const hasToken slot.Mark = 1<<15 - 1
 
 // Unwatchable is the least of the versions that stand for a change since every WATCH, even for one that has seen them.
 const Unwatchable = math.MaxUint64 - 1
@@ -50,8 +57,14 @@ func (t *Transaction) Encode(write bool) [][]byte {
 	layout := binary.AppendUvarint(make([]byte, 0, 4+10*len(t.Watched)+2*len(t.Commands)), uint64(len(t.Watched)))
 	args := append(make([][]byte, 0, n), []byte(name), nil)
 	for _, w := range t.Watched {
+		if w.Token != nil {
+			w.Mark = hasToken
+		}
 		layout = binary.AppendUvarint(layout, w.Version)
 		layout = binary.AppendUvarint(layout, uint64(w.Mark)*record.Databases+uint64(w.Database))
+		if w.Token != nil {
+			layout = codec.AppendBlob(layout, w.Token)
+		}
 		args = append(args, w.Key)
 	}
 	for _, c := range t.Commands {
@@ -62,9 +75,15 @@ func (t *Transaction) Encode(write bool) [][]byte {
 	return args
 }
 
-// HasMarks reports whether a watched key has a Mark, which needs format.MovedKeys.
-func (t *Transaction) HasMarks() bool {
-	return slices.ContainsFunc(t.Watched, func(w WatchedKey) bool { return w.Mark != 0 })
+// WatchFormat returns the oldest format that can judge the watched keys.
+func (t *Transaction) WatchFormat() format.Number {
+	switch {
+	case slices.ContainsFunc(t.Watched, func(w WatchedKey) bool { return w.Token != nil }):
+		return format.RememberedDeletions.Since
+	case slices.ContainsFunc(t.Watched, func(w WatchedKey) bool { return w.Mark != 0 }):
+		return format.MovedKeys.Since
+	}
+	return format.Oldest
 }
 
 // ErrTransaction is the error for a transaction that cannot be decoded.
@@ -81,6 +100,9 @@ func decodeTransaction(args [][]byte, resolve func(args [][]byte) *Spec) (*Trans
 		w := WatchedKey{Key: rest[0], Version: r.Uvarint()}
 		where := r.Uvarint()
 		w.Database, w.Mark = uint8(where%record.Databases), slot.Mark(where/record.Databases)
+		if w.Mark == hasToken {
+			w.Mark, w.Token = 0, r.Blob()
+		}
 		t.Watched, rest = append(t.Watched, w), rest[1:]
 	}
 	t.Commands = make([]Command, 0, min(len(r.Rest()), len(rest)))

@@ -19,7 +19,8 @@
 //
 //	kind (1 byte)  flags (1 byte; bit 0: has an expiry, bit 1: has elements, bit 2: has parts that expire,
 //	      bit 3: its elements are being moved, bit 4, since format 2: a restore has not finished it,
-//	      bit 5, since format 3: has a version for WATCH, bit 6, since format 3: has a Moment)
+//	      bit 5, since format 3: has a version for WATCH, bit 6, since format 3: has a Moment,
+//	      bit 7, since format 4: has a ChangeID of its own)
 //	version (8 bytes: the log position of the write)
 //	expiry (8 bytes, milliseconds since 1970 of tablet time; only with the flag)
 //	earliest expiry of a part (8), only with the flag
@@ -28,6 +29,7 @@
 //	the number of parts that the restore has stored (uvarint), only with the flag
 //	the version for WATCH (8), only with the flag
 //	the moves of keys before the write, and its position if that is not the version, or 0 (uvarint each), only with the flag
+//	the ChangeID (uvarint), only with the flag
 //	value  CRC32C (4 bytes) of the stored key and all of the record before it
 //
 // The value of a deletion is its log position (8 bytes), with CRC32C (4) of the stored key and the value. It stands for the

@@ -67,6 +67,8 @@ type Record struct {
 	Version uint64
 	// Watched is the version that WATCH sees, if the later writes have changed only the consumer groups of a stream; otherwise 0.
 	Watched uint64
+	// Change is the ChangeID if that does not follow from the Moment; otherwise 0.
+	Change uint64
 	// Unfinished is the number of parts that a restore has stored, while others are to follow; otherwise 0. Commands do not see such
 	// a record: it counts as expired. It is deleted at ExpireAt.
 	Unfinished uint64
@@ -104,6 +106,13 @@ type Moment struct {
 // Moment returns when a client has written the record.
 func (r *Record) Moment() Moment { return Moment{r.Moves, cmp.Or(r.Written, r.Version)} }
 
+// ID returns a number other than 0 that tells the moment from the others of its key.
+func (m Moment) ID() uint64 { return uint64(m.Moves)<<44 ^ m.Position }
+
+// ChangeID identifies the latest change of the key that WATCH notices, in whichever slot the record is. Unlike the Moment, it ignores
+// changes of consumer groups, and includes the expiry of fields.
+func (r *Record) ChangeID() uint64 { return cmp.Or(r.Change, r.Moment().ID()) }
+
 // NewerThan reports whether a client has written the record after one of the same key in another place. Among equal Moves, one that is
 // still where it was written is not the newer one: the other has left that place.
 func (r *Record) NewerThan(other *Record) bool {
@@ -139,7 +148,7 @@ const (
 	flagUnfinished
 	flagWatched
 	flagMoment
-	knownFlags = 1<<iota - 1
+	flagChange
 )
 
 // Overhead is the maximum size of a record in addition to its value.
@@ -168,6 +177,9 @@ func (r *Record) Size() int {
 	}
 	if r.hasMoment() {
 		n += uvarintSize(uint64(r.Moves)) + uvarintSize(r.Written)
+	}
+	if r.Change != 0 {
+		n += uvarintSize(r.Change)
 	}
 	return n
 }
@@ -217,12 +229,16 @@ func (r *Record) Append(dst, stored []byte) []byte {
 		dst[start+1] |= flagMoment
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(r.Moves)), r.Written)
 	}
+	if r.Change != 0 {
+		dst[start+1] |= flagChange
+		dst = binary.AppendUvarint(dst, r.Change)
+	}
 	dst = append(dst, r.Value...)
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
 }
 
 // Decode decodes a record encoded by Append with the same stored key. Value aliases b. The error wraps kv.ErrCorrupt, or
-// format.ErrUnknown for an intact record with an unknown kind or flag.
+// format.ErrUnknown for an intact record with an unknown kind.
 func Decode(stored, b []byte) (Record, error) {
 	if len(b) < 14 {
 		return Record{}, fmt.Errorf("%w: %d bytes are too few", ErrChecksum, len(b))
@@ -240,7 +256,7 @@ func DecodeOwn(b []byte) (Record, error) { return decodeBody(b[:len(b)-4]) }
 // decodeBody decodes a record without its checksum.
 func decodeBody(body []byte) (Record, error) {
 	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
-	if r.Kind > LastKind || body[1]&^knownFlags != 0 {
+	if r.Kind > LastKind {
 		return Record{}, format.Unknown(fmt.Sprintf("a record of the kind %d with the flags %#x", body[0], body[1]))
 	}
 	rest := body[10:]
@@ -304,6 +320,14 @@ func decodeBody(body []byte) (Record, error) {
 			return Record{}, fmt.Errorf("%w: the moment of the write is damaged", ErrChecksum)
 		}
 		r.Moves, r.Written, rest = uint32(moves), written, rest[n+m:]
+	}
+	if body[1]&flagChange != 0 {
+		n := 0
+		r.Change, n = binary.Uvarint(rest)
+		if n <= 0 || r.Change == 0 {
+			return Record{}, fmt.Errorf("%w: the id of the latest change is damaged", ErrChecksum)
+		}
+		rest = rest[n:]
 	}
 	r.Value = rest
 	return r, nil

@@ -47,6 +47,7 @@ func TestDamageIsNoticed(t *testing.T) {
 			PartsExpireAt: rapid.Int64().Draw(rt, "part"),
 			Elements:      record.Elements{Slot: rapid.Uint16().Draw(rt, "slot"), Number: rapid.Uint64Min(1).Draw(rt, "number")},
 		}
+		r.Change = rapid.Uint64().Draw(rt, "change")
 		r.Moves, r.Written = rapid.Uint32().Draw(rt, "moves"), rapid.Uint64().Draw(rt, "written")
 		if next := some.Draw(rt, "next"); len(next) > 0 {
 			r.Elements.Target, r.Elements.Next = rapid.Uint16().Draw(rt, "target"), string(next)

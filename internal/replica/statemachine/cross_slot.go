@@ -20,7 +20,7 @@ func (v *view) noteCrossSlot(c *request.Command, f format.Number, written int, l
 	case scans:
 	case v.slots.several && c.Spec.Split != eval.None && c.Spec.IsWrite():
 		kind = growth.Divisible
-	case !v.crossSlot(c) || c.Spec == specVersions || c.Spec == specLook:
+	case !v.crossSlot(c) || c.Spec == specWatch || c.Spec == specVersions || c.Spec == specLook:
 		return false
 	case readsSingleKeys(c):
 		kind = growth.Reading
@@ -55,4 +55,4 @@ func (v *view) sample(seed uint64, position int, l *Lookups) {
 }
 
 // These commands are divided by tablets, for WATCH and for the looks of MGET.
-var specVersions, specLook = command.Find([]byte("_versions")), command.Find([]byte("_look"))
+var specWatch, specVersions, specLook = command.Find([]byte("_watch")), command.Find([]byte("_versions")), command.Find([]byte("_look"))

@@ -35,7 +35,7 @@
 //	'w' tablet (4) node (16)                        a parked session: a deduplication table with only this one, sealed
 //
 // The stamps, marks and rejected hints of always-writable keyspaces are described in stamps.go and hint_state.go, and the
-// records of history in package backlog.
+// records of history in package backlog. Package deletions describes the deletions that a tablet remembers for WATCH.
 //
 // Format of a log entry (numbers are uvarint unless a size is given):
 //

@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/redis/watch"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -51,6 +52,8 @@ type Source interface {
 	Record(k txn.Key, needsValue bool) (r *record.Record, short bool)
 	// Version is like eval.View.Version.
 	Version(k txn.Key) uint64
+	// Inspect is like that of watch.View.
+	Inspect(k txn.Key, q watch.Query) watch.Finding
 	// Element and Scan read the elements of a key's collection.
 	Element(k txn.Key, name string) (value []byte, ok bool)
 	Scan(k txn.Key, r txn.Range, descend bool, fn func(name string, value []byte) bool)

@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/backlog"
@@ -33,7 +34,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 	for _, op := range heads {
 		change := txn.Change{Key: d.store.keyOf(op.Key)}
 		change.Writer = d.writers[change.Key.Name]
-		if op.Kind == kv.Set {
+		if d.tx.find(op.Key).Kind == kv.Set {
 			r, err := record.Decode(op.Key, op.Value)
 			if err != nil {
 				return c, err
@@ -47,6 +48,7 @@ func (d *Draft) Changes() (txn.Changes, error) {
 		}
 		c.Keys = append(c.Keys, change)
 	}
+	c.Swaps = append(c.Swaps, d.hiddenSwaps(&c)...)
 	if d.libraries {
 		v.Libraries().Scan(nil, nil, func(key, value []byte) bool {
 			c.Libraries = append(c.Libraries, txn.Element{Key: bytes.Clone(key), Value: bytes.Clone(value)})
@@ -57,12 +59,13 @@ func (d *Draft) Changes() (txn.Changes, error) {
 }
 
 // lastChanges returns the last change of each record, and the edits of each collection that existed before the batch, by its number.
+// It includes the records that a flush has deleted afterwards, because WATCH has to notice that they have existed.
 func (d *Draft) lastChanges() (heads []*kv.Op, edits map[uint64][]txn.Edit) {
 	edits = map[uint64][]txn.Edit{}
 	for i := range d.tx.ops {
 		op := &d.tx.ops[i]
 		area, _, _ := record.AreaOf(op.Key)
-		if area == record.Head && op.Kind != kv.DeleteRange && d.tx.find(op.Key) == op {
+		if area == record.Head && op.Kind != kv.DeleteRange && d.tx.findKey(op.Key) == i {
 			heads = append(heads, op)
 		}
 		number, prefix := splitElement(op.Key)
@@ -108,6 +111,20 @@ func (d *Draft) swaps() (list [][2]uint8) {
 	for db := range uint8(record.Databases) {
 		if other := order.client(d.context.Databases.Stored(db)); other != db {
 			order, list = order.swap(db, other), append(list, [2]uint8{db, other})
+		}
+	}
+	return list
+}
+
+// hiddenSwaps returns a pair of equal numbers for each swapped database, unless the changes show all keys that it has had during the batch.
+func (d *Draft) hiddenSwaps(c *txn.Changes) (list [][2]uint8) {
+	swapped := d.context.swapped
+	if swapped.twice == 0 && !slices.ContainsFunc(c.Keys, func(k txn.Change) bool { return k.Record == nil }) && c.Cleared == 0 {
+		return nil
+	}
+	for db := range uint8(record.Databases) {
+		if swapped.once&(1<<db) != 0 {
+			list = append(list, [2]uint8{db, db})
 		}
 	}
 	return list

@@ -63,11 +63,14 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 		if r.Watched != 0 {
 			r.Watched = watchedVersion(r, v.r.Swaps.at(v.selected))
 		}
-	case w.Kind == txn.Version:
+	case w.Kind == txn.Version || w.Kind == txn.Watch:
 		f.Version = v.Version(key)
 	}
+	if w.Kind == txn.Watch {
+		f.Elements = v.findWatched(w, r != nil)
+	}
 	switch {
-	case w.Kind == txn.Record || w.Kind == txn.Version:
+	case w.Kind == txn.Record || w.Kind == txn.Version || w.Kind == txn.Watch:
 		f.Record = r
 		if r != nil && w.Bytes > 0 && len(r.Value) > int(w.Bytes) && r.Elements.Number == 0 {
 			r.Value, f.Short = nil, true

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -36,6 +37,12 @@ func (a *Applier) setFormat(e *Entry) error {
 		return err
 	}
 	a.state.RaiseFormat(f)
+	if m := &a.context; !m.remembers() { // a WATCH may precede this entry, and the deletions since then are not known
+		m.Format = a.state.Format()
+		for database := range uint8(record.Databases) {
+			m.rememberUnlisted(database)
+		}
+	}
 	return nil
 }
 

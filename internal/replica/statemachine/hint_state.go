@@ -9,14 +9,16 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// prefixHints begins the stored keys about hints, attempts and families that belong to no slot: 'k' first slot of the tablet (2 bytes), and a
+// prefixHints begins the stored keys about hints, attempts, deletions and families that belong to no slot: 'k' first slot of the tablet (2 bytes), and a
 // kind (1). The values are sealed.
 const prefixHints = 'k'
 
-// The kinds of these keys. A split copies the first four. The rejected hints stay with the lower half.
+// The kinds of these keys. A split copies the first five. The rejected hints stay with the lower half.
 const (
 	// storedDatabaseStamp, and a database of clients (1 byte): the time of its stamp (8).
 	storedDatabaseStamp = 'd'
+	// storedDeletions: see package deletions.
+	storedDeletions = 'e'
 	// storedLayout: the encoded slot.Layout, if it has families.
 	storedLayout = 'f'
 	// storedAttempts: see attempts.go.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/recorder"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/deletions"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -66,6 +67,9 @@ type ApplyContext struct {
 	tally       *quota.Tally // that of State, changed in place
 	// history records the changes of keys. It is nil while history is off.
 	history *recorder.Recorder
+	// deleted lists the deletions of this entry, and swapped the databases that it has exchanged.
+	deleted []deletions.ID
+	swapped swappedDatabases
 	// Removed, Swaps and Collections are those of State.
 	Removed     uint64
 	Swaps       *Swaps
@@ -141,6 +145,8 @@ type savepoint struct {
 	swaps       *Swaps
 	collections uint64
 	events      int
+	deleted     int
+	swapped     swappedDatabases
 	history     recorder.Mark
 }
 
@@ -154,6 +160,7 @@ func (m *ApplyContext) save(p *savepoint) {
 	p.changes, p.pages, p.size, p.kept = m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), len(m.keptChanges)
 	p.databases, p.removed, p.swaps, p.collections, p.events = m.Databases, m.Removed, m.Swaps, m.Collections, len(m.Events)
 	p.sizes, p.tally = m.Sizes, m.tally.Mark()
+	p.deleted, p.swapped = len(m.deleted), m.swapped
 	if m.history != nil {
 		p.history = m.history.Mark()
 	}
@@ -166,7 +173,7 @@ func (m *ApplyContext) rollback(p savepoint) {
 	m.Tx.pages.journal.Rollback(p.pages)
 	m.Tx.rollback(p.changes)
 	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
-	m.Swaps = p.swaps
+	m.Swaps, m.deleted, m.swapped = p.swaps, m.deleted[:p.deleted], p.swapped
 	m.rollbackKept(p.kept)
 	m.tally.Rollback(p.tally)
 	m.Events = m.Events[:p.events]
@@ -205,8 +212,9 @@ type ReadContext struct {
 	Found, Missed uint64
 	// Applied is that of eval.Looker.
 	Applied uint64
-	// Removed is State.Removed. It is unknown if Sizes is nil.
+	// Removed and Format are those of the State. They are unknown if Sizes is nil.
 	Removed uint64
+	Format  format.Number
 	// Locks are those of the State. Read sets Locked if a command has used a locked key; the replies are then only a hint.
 	Locks  *txn.Locks
 	Locked bool

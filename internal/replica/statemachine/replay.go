@@ -39,6 +39,10 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 	v.replayStamps(c)
 	for _, s := range c.Swaps {
 		v.Swap(s[0], s[1])
+		if s[0] == s[1] {
+			v.noteRemoval(s[0], s[0])
+			m.rememberUnlisted(s[0])
+		}
 	}
 	if c.NewLibraries {
 		l := v.Libraries()
@@ -56,6 +60,9 @@ func (v *writeView) replayKey(c *txn.Change) {
 	old, had := v.stored(key)
 	switch {
 	case c.Record == nil && had:
+		if old.Expired(v.now) { // the batch has replaced it first
+			v.rememberDeletion()
+		}
 		v.Delete(key)
 		return
 	case c.Record == nil: // the batch has created and deleted the key, which WATCH has to notice
@@ -80,6 +87,7 @@ func (v *writeView) replayKey(c *txn.Change) {
 		edit(v.Elements(r.Elements), c.Edits)
 	}
 	v.SetWatched(r.Watched == 0)
+	v.change = r.Change
 	v.Put(key, r)
 	if had && r.Kind != record.String { // it may have more elements in fewer bytes
 		v.m.noteChange(Change{Database: v.selected, Key: key, Kind: r.Kind, Grown: true})

@@ -33,6 +33,7 @@ func BenchmarkStore(b *testing.B) {
 	for _, c := range []struct{ name, fill, measured string }{
 		{"SET", "", set},
 		{"GET", set, "get key:#"},
+		{"DEL", "set key:@ " + value, "del key:@"},
 		{"INCR", "", "incr counter:#"},
 		{"LPUSH", "", push},
 		{"RPOP", push, "rpop mylist"},

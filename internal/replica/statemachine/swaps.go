@@ -72,3 +72,11 @@ func decodeSwaps(r *codec.Reader) *Swaps {
 	}
 	return s
 }
+
+// swappedDatabases has bit i set if database i was exchanged at least once, or at least twice.
+type swappedDatabases struct{ once, twice uint16 }
+
+func (s *swappedDatabases) add(a, b uint8) {
+	both := uint16(1)<<a | 1<<b
+	s.once, s.twice = s.once|both, s.twice|s.once&both
+}

@@ -15,7 +15,8 @@ import (
 
 // A key that does not exist has a version too: the log position of the latest deletion near it, or of a deletion of all keys of its database.
 // So WATCH notices a key that was created and deleted meanwhile. Keys are near each other if they have the same slot and the
-// same first 8 bits of their hash. A deletion of another such key makes a transaction fail for no reason, which is rare.
+// same first 8 bits of their hash. If this shared version has changed, EXEC searches the remembered deletions (watch.go). Before
+// format.RememberedDeletions it fails, even if the deletion was of another key.
 
 // noteDeletion records the deletion of the key with the stored key v.key.
 func (v *writeView) noteDeletion() {
@@ -24,6 +25,7 @@ func (v *writeView) noteDeletion() {
 	b = binary.BigEndian.AppendUint64(b, v.m.Index)
 	b = binary.BigEndian.AppendUint32(b, codec.Checksum(b))
 	v.m.Tx.Set(stored, b[len(stored):])
+	v.rememberDeletion()
 }
 
 // watchedVersion returns the version of a live record that WATCH sees. swapped is Swaps.at for its database.
@@ -33,6 +35,19 @@ func watchedVersion(r *record.Record, swapped uint64) uint64 {
 
 // SetWatched implements eval.Watcher.
 func (v *writeView) SetWatched(on bool) { v.unwatched = !on && v.Format().Has(format.ExactWatches) }
+
+// changeOf returns record.Record.Change for a Put. old is the live record that it replaces, if the Put is hidden from WATCH.
+func (v *writeView) changeOf(old *record.Record, hidden bool) uint64 {
+	switch {
+	case !hidden && v.change == 0, !v.Format().Has(format.RememberedDeletions):
+		return 0
+	case !hidden:
+		return v.change
+	case old.Moment().Position == draftVersion: // only the tablet will know the position of this write
+		return old.Change
+	}
+	return old.ChangeID()
+}
 
 // noteRemoval records that all keys of two databases were deleted or exchanged. They may be the same.
 func (v *writeView) noteRemoval(a, b uint8) {
@@ -50,6 +65,8 @@ func (v *writeView) Version(key []byte) uint64 { return v.version(key, true) }
 func (v *writeView) version(key []byte, watched bool) uint64 {
 	r, found := v.stored(key)
 	switch {
+	case found && r.Expired(v.now) && !watched:
+		return eval.ExpiredVersions + r.Version
 	case found && r.Expired(v.now):
 		return math.MaxUint64 // it has changed since every WATCH, which sees no expired key
 	case found && watched:

@@ -16,7 +16,8 @@ type Changes struct {
 	// Cleared has bit i set if database i loses all keys.
 	Cleared uint16
 	Keys    []Change
-	// Swaps lists pairs of databases that are exchanged.
+	// Swaps lists pairs of databases that are exchanged. A pair of equal numbers tells WATCH that the database may have had
+	// other keys during the batch.
 	Swaps [][2]uint8
 	// NewLibraries is set if Libraries replace the tablet's libraries of functions.
 	NewLibraries bool

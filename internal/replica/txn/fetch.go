@@ -57,6 +57,9 @@ const (
 	// Listing is like Elements for the keys of a database. The key of an element is a stored key without its first byte, and the value is
 	// the record without value and elements.
 	Listing
+	// Watch is like Version, and answers a query about a watched key. The lower bound of the range is the encoded watch.Query, and the
+	// value of the only element is the watch.Finding. It needs format.RememberedDeletions.
+	Watch
 )
 
 // Append appends the encoded message.
@@ -75,7 +78,7 @@ func DecodeFetch(b []byte) (Fetch, error) {
 	r := codec.NewReader(b)
 	f := Fetch{Batch: DecodeID(&r), Reserve: Reserve(below(&r, uint64(Whole)+1))}
 	f.Wants = decodeList(&r, func() Want {
-		return Want{WantKind(below(&r, uint64(Listing)+1)), decodeKey(&r), decodeRange(&r), decodeBool(&r), r.Uvarint32()}
+		return Want{WantKind(below(&r, uint64(Watch)+1)), decodeKey(&r), decodeRange(&r), decodeBool(&r), r.Uvarint32()}
 	})
 	return f, end(&r)
 }

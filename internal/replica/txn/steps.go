@@ -30,7 +30,8 @@ type Prepare struct {
 type Check struct {
 	Key     Key
 	Present bool
-	// Versioned is set if the key must still have the Version. An absent key otherwise only has to be absent.
+	// Versioned is set if the key must still have the Version. An absent key otherwise only has to be absent. The version of an
+	// expired record includes eval.ExpiredVersions.
 	Versioned bool
 	Version   uint64
 }

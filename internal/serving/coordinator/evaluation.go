@@ -74,6 +74,7 @@ func (e *evaluation) wantDeclared() {
 			}
 			return true
 		})
+		e.data.wantFindings(c)
 	}
 }
 

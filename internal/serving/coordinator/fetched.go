@@ -97,6 +97,7 @@ type keyData struct {
 	versioned bool
 	// used is set once a command has used the key, and watched once one has used its version.
 	used, watched bool
+	findings      *findings // nil unless the key is watched with a token
 	contents
 }
 
@@ -129,6 +130,7 @@ type guess struct {
 	item     int
 	key      *keyData // for the first two
 	version  bool
+	finding  bool // the command lacked a watch.Finding, so the guess is wrong
 	contents *contents
 	within   txn.Range
 }
@@ -136,6 +138,8 @@ type guess struct {
 // right reports whether the fetched data confirms the guess.
 func (g *guess) right() bool {
 	switch {
+	case g.finding:
+		return false
 	case g.contents != nil:
 		return g.contents.pages.empty(g.within)
 	case g.version:
@@ -409,6 +413,10 @@ func (f *fetched) learn(p *part, wants []txn.Want, a *txn.Answer, cache *cache) 
 			if !f.learnRecord(d, w, found, cache) {
 				return errConflict
 			}
+		case w.Kind == txn.Watch:
+			if !f.learnRecord(d, w, found, cache) || !f.learnFinding(d, w, found) {
+				return errConflict
+			}
 		case found.Version != d.version: // pages of different versions are never mixed
 			return errConflict
 		default:
@@ -493,7 +501,11 @@ func (p *part) checks() (list []txn.Check) {
 	for _, d := range p.keys {
 		if d.used && d.known {
 			present := d.record != nil
-			list = append(list, txn.Check{Key: d.key, Present: present, Versioned: present || d.watched && d.versioned, Version: d.version})
+			c := txn.Check{Key: d.key, Present: present, Versioned: present || d.watched && d.versioned, Version: d.version}
+			if d.findings != nil {
+				c.Versioned, c.Version = true, d.findings.version
+			}
+			list = append(list, c)
 		}
 	}
 	return list

@@ -36,7 +36,7 @@
 //   - The Mover stores nothing but its progress for operators. The next leader begins at the first key, and so does this one after the
 //     recovery of a tablet.
 //
-// WATCH (slot.Mark) and SCAN (command.Rounds) find out by themselves that keys have moved.
+// EXEC (package watch) and SCAN (command.Rounds) find out by themselves that keys have moved.
 //
 // Concurrency: One goroutine uses a Mover. The package is pure.
 package mover

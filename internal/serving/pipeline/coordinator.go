@@ -25,6 +25,8 @@ type Rules struct {
 	Independent bool
 	// OneLook is set if the tablets know _look. Then Floors may save the second look, and a transaction that only reads is divided.
 	OneLook bool
+	// WatchTokens is set if the tablets know _watch.
+	WatchTokens bool
 }
 
 // Several stands for the tablet of a command whose keys lie in several.
