@@ -157,6 +157,7 @@ func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
 // EachTablet sends the same command to each of the tablets in next, InFlight at a time. It calls fn with each group of ended
 // requests until fn returns false. It returns the number of tablets, because they may be split meanwhile. After a
 // timeout, all further groups together get only pipeline.Grace, so that the client does not repeat the command.
+// A tablet with a newer layout refuses a read at first, so afterwards this node knows of every move that has affected the replies.
 func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
 	tablets = len(next)
 	var deadline time.Duration
@@ -165,6 +166,9 @@ func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, f
 		for _, t := range next[:min(InFlight, len(next))] {
 			r := About(t, write, cmd)
 			r.Deadline = deadline
+			if !write {
+				r.Layout = f.node.Slots().Layout().Number()
+			}
 			reqs = append(reqs, r)
 		}
 		next = next[len(reqs):]

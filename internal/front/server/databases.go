@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // selectDB implements SELECT index.
@@ -111,11 +112,31 @@ func (s *Server) countKeys() (counts keyCounts, problem string) {
 }
 
 func (c *session) dbSize(_ [][]byte, out []byte) []byte {
+	before := c.srv.backend.Slots().Layout()
 	counts, problem := c.srv.countKeys()
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
+	if c.keysHaveMoved(before) {
+		return c.readAllTablets("dbsize", out)
+	}
 	return resp.AppendInt(out, counts.in(c.srv.tablets(c.clusterAware)).total(int(c.database.Load())).keys)
+}
+
+// keysHaveMoved reports whether keys may have gone to other tablets since the node had a layout. Questions to each tablet may then have
+// found a key twice, or not at all. Clients of Redis Cluster ask only for this node's tablets, and expect that.
+func (c *session) keysHaveMoved(since *slot.Layout) bool {
+	now := c.srv.backend.Slots()
+	return !c.clusterAware && now.Len() > 1 && (since.IsMoving() || now.Layout().MovesBegun() > since.MovesBegun())
+}
+
+// readAllTablets has the coordinator execute a read without arguments, which then sees all tablets at one moment.
+func (c *session) readAllTablets(name string, out []byte) []byte {
+	r := c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request { return fanout.Coordinated(slots, c.command([]byte(name))) })
+	if f := pipeline.OfRead(r.Failure); f != nil {
+		return resp.AppendError(out, f.Error())
+	}
+	return appendAnswer(out, r)
 }
 
 func (c *session) flushAll(args [][]byte, out []byte) []byte {

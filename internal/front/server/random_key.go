@@ -17,7 +17,7 @@ const randomAttempts = 8
 // randomKey implements RANDOMKEY. It selects a tablet, each with a probability in proportion to its keys, and asks it
 // for a key.
 func (c *session) randomKey(_ [][]byte, out []byte) []byte {
-	db := c.database.Load()
+	db, before := c.database.Load(), c.srv.backend.Slots().Layout()
 	sizes, fresh := c.srv.recentSizes(db), false
 	if c.clusterAware {
 		sizes = nil
@@ -54,6 +54,12 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 			return append(out, reply...)
 		}
 		t.keys = 0 // all its keys have expired or were deleted
+		if !fresh {
+			sizes = nil // a move may have emptied the other tablets, too
+		}
+	}
+	if c.keysHaveMoved(before) {
+		return c.readAllTablets("randomkey", out)
 	}
 	return resp.AppendNull(out)
 }
