@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
@@ -108,20 +107,6 @@ func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
 		d.unfenced, err = masters[0].isQuord(ctx)
 	}
 	return err
-}
-
-// Members returns the other servers that a Quord node names as the members of its cluster, or none.
-func (d *Deployment) Members(ctx context.Context, m Master) (others []*Server) {
-	var ring admin.Ring
-	if !m.quord || d.Sharded() || m.client(0).Ask(ctx, &ring, "QUORD.RING") != nil {
-		return nil
-	}
-	for _, n := range ring.Nodes {
-		if n.State == "up" && n.Addr != m.Addr {
-			others = append(others, d.server(n.Addr))
-		}
-	}
-	return others
 }
 
 // isQuord reports whether a server is Quord. If the user may not run INFO, it sends a command of all releases without its argument.

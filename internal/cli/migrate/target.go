@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
@@ -88,11 +87,7 @@ func (t *Target) evicted(ctx context.Context) map[string]int64 {
 	masters, _ := t.Masters(ctx) // the import reports such an error
 	counts := map[string]int64{}
 	for _, m := range masters {
-		servers := []*deployment.Server{m.Server}
-		if memory, _ := m.Info(ctx, "memory"); strings.Contains(memory["maxmemory_policy"], "-") { // all but noeviction
-			servers = append(servers, t.Members(ctx, m)...)
-		}
-		for _, s := range servers {
+		for _, s := range t.Evictors(ctx, m) {
 			info, _ := s.Info(ctx, "stats")
 			if n, err := strconv.ParseInt(info["evicted_keys"], 10, 64); err == nil {
 				counts[s.Addr] = n

@@ -1,0 +1,43 @@
+package deployment
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// Evictors returns the servers that may evict the keys of a master: itself, and the other members of a cluster of Quord that has a policy
+// of eviction, or a keyspace with one.
+func (d *Deployment) Evictors(ctx context.Context, m Master) []*Server {
+	all := []*Server{m.Server}
+	if !m.quord || d.Sharded() {
+		return all
+	}
+	login := m.Login
+	login.Protocol, login.Attempt = 3, 0 // the replies are maps
+	c := client.New(login, client.ReplyTimeout)
+	defer c.Close()
+	var list admin.Keyspaces
+	unlisted := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST")
+	memory, _ := m.Info(ctx, "memory") // without INFO, no member would tell its evictions
+	isCache := func(k admin.Keyspace) bool { return k.Limit != nil && evicts(k.Limit.Policy) }
+	if unlisted == nil && !evicts(memory["maxmemory_policy"]) && !slices.ContainsFunc(list.Keyspaces, isCache) {
+		return all
+	}
+	var ring admin.Ring
+	if err := c.Ask(ctx, &ring, "QUORD.RING"); err != nil {
+		return all
+	}
+	for _, n := range ring.Nodes {
+		if n.State == "up" && n.Addr != m.Addr {
+			all = append(all, d.server(n.Addr))
+		}
+	}
+	return all
+}
+
+// evicts reports whether a maxmemory-policy is another one than noeviction.
+func evicts(policy string) bool { return strings.Contains(policy, "-") }
