@@ -25,6 +25,7 @@ import (
 type dataLimit struct {
 	registry *registry.Registry // its parameters are in force
 	bytes    int64              // 0 means no limit
+	excess   int64              // by which a restore lets the data exceed it
 	evicts   bool
 	full     bool // the last value for Config.OutOfMemory
 	by       eviction.Settings
@@ -70,9 +71,9 @@ func (c *Core) adoptLimit(r *registry.Registry) {
 	begins := l.bytes == 0 && bytes > 0
 	l.step = bytes / int64(unreported*len(r.Members()))
 	l.registry, l.bytes, l.by = r, bytes, eviction.SettingsOf(parameters)
-	restoring := parameters[admin.RestoreParameter] != ""
-	l.evicts = l.by.Order != eviction.Never && !restoring // a restore fails instead
-	s := limits.Settings{MaxMemory: bytes, Eviction: l.by, Keyspaces: r.Policies().Limits(), Restoring: restoring, Members: len(r.Members())}
+	leeway := admin.BackupsOf(parameters).Leeway()
+	l.evicts, l.excess = l.by.Order != eviction.Never && !leeway.Cluster.NoEviction, leeway.Cluster.Bytes
+	s := limits.Settings{MaxMemory: bytes, Eviction: l.by, Keyspaces: r.Policies().Limits(), Leeway: leeway, Members: len(r.Members())}
 	if l.keeper.Adopt(s, c.now.Wall) || begins {
 		if begins {
 			l.own = membership.DataSize{}
@@ -122,7 +123,7 @@ func (c *Core) measure(p *tabletState) {
 
 // noteFull tells Config.OutOfMemory if the data of the cluster has crossed the limit, and reports whether it has.
 func (l *dataLimit) noteFull(all membership.DataSize, tell func(bool)) (crossed bool) {
-	full := l.bytes > 0 && all.Bytes > l.bytes && (!l.evicts || l.by.Volatile && all.Expiring == 0)
+	full := l.bytes > 0 && all.Bytes-l.bytes > l.excess && (!l.evicts || l.by.Volatile && all.Expiring == 0)
 	crossed, l.full = full != l.full, full
 	if crossed && tell != nil {
 		tell(full)
@@ -149,7 +150,7 @@ func (c *Core) checkLimit() request.Outcome {
 	l, all := &c.limit, c.stored()
 	over := all.Bytes - l.bytes
 	switch {
-	case over <= 0:
+	case over <= l.excess:
 		return request.Accepted
 	case !l.evicts && c.sweepSoon():
 		return request.Expiring // until it is known whether the expired keys make enough room

@@ -326,6 +326,7 @@ func (c *Core) StatusInfo() admin.Status {
 	c.clocks.Explain(&out)
 	layouts.ExplainWritable(&out, c.members.Registry().Layout())
 	layouts.ExplainMoves(&out, c.members.Registry())
+	out.Backups.Explain(&out, c.now.Wall)
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
 	out.Families = describeLearning(c)

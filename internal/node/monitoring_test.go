@@ -34,6 +34,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	c.must("v", "GET", "k")
 	c.must("-ERR value is not an integer or out of range", "INCR", "k")
 	backup := map[string]string{admin.LatestBackupParameter: `{"name":"b","time_ms":1500}`, admin.ArchiveParameter: `{"time_ms":2500,"gap_ms":500}`}
+	backup[admin.StandbyParameter] = `{"time_ms":3500,"ended":true}`
 	if err := (&backend{m.node}).SetParameters(t.Context(), backup); err != nil {
 		t.Fatal(err)
 	}
@@ -45,6 +46,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 		for _, want := range []string{
 			"quord_cluster_healthy 1", "quord_cluster_tablets_leaderless 0", `quord_cluster_nodes{state="up"} 1`, "quord_backup_time_seconds 1.5",
 			"quord_archive_time_seconds 2.5", "quord_archive_gap_time_seconds 0.5",
+			"quord_standby_time_seconds 3.5", "quord_standby_incomplete 1", "quord_restore_unfinished 0",
 		} {
 			if !strings.Contains(page, "\n"+want+"\n") {
 				return fmt.Errorf("the metrics lack %q", want)

@@ -20,10 +20,11 @@ const parametersKnown = 2 * time.Second
 // SetParameters implements server.Backend.
 func (b *backend) SetParameters(ctx context.Context, values map[string]string) error {
 	w := b.node.worker
-	progress := false // of a restore, which is recorded every second, and changes no node's behaviour
-	if len(values) == 1 && values[admin.RestoreParameter] != "" {
-		w.do(ctx, func(c *core.Core) { progress = c.Membership().Registry().Parameters()[admin.RestoreParameter] != "" })
-	}
+	progress := false
+	w.do(ctx, func(c *core.Core) {
+		r := c.Membership().Registry()
+		progress = r != nil && isProgress(r.Parameters(), values)
+	})
 	err := b.changeHere(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}}, func(r *registry.Registry) bool {
 		for name, value := range values {
 			if r.Parameters()[name] != value {
@@ -39,6 +40,17 @@ func (b *backend) SetParameters(ctx context.Context, values map[string]string) e
 		b.awaitMembers(ctx)
 	}
 	return err
+}
+
+// isProgress reports whether new parameters only tell how far a restore or a standby has come. They change no node's behaviour, so the
+// command need not wait until all nodes know them.
+func isProgress(old, values map[string]string) bool {
+	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter} {
+		if len(values) == 1 && values[name] != "" && old[name] != "" {
+			return admin.BackupsOf(values).Leeway() == admin.BackupsOf(map[string]string{name: old[name]}).Leeway()
+		}
+	}
+	return false
 }
 
 // RecordAttempt implements server.Backend.

@@ -34,6 +34,8 @@ type Backups struct {
 	Restore *Restore `json:"restore"`
 	// Archive is nil unless changes have been written to an archive.
 	Archive *Archive `json:"archive,omitempty"`
+	// Standby is set from the start of `quord restore --follow` on this cluster until its success.
+	Standby *Standby `json:"standby,omitempty"`
 }
 
 // Archive describes the archive of `quord backup --follow`.
@@ -66,6 +68,9 @@ type Restore struct {
 	Lasting int64 `json:"lasting"`
 	// ShiftTTL is the option with which it began.
 	ShiftTTL bool `json:"shift_ttl"`
+	// ClusterExcess and KeyspaceExcess are the bytes by which the data may meanwhile exceed maxmemory, and the limit of a keyspace.
+	ClusterExcess  int64 `json:"cluster_excess,omitempty"`
+	KeyspaceExcess int64 `json:"keyspace_excess,omitempty"`
 }
 
 // The parameters of the registry that hold the fields of Backups as JSON. An empty one stands for nil.
@@ -74,6 +79,7 @@ const (
 	FailedBackupParameter = "backup-failed"
 	RestoreParameter      = "backup-restore"
 	ArchiveParameter      = "backup-archive"
+	StandbyParameter      = "backup-standby"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
@@ -83,6 +89,7 @@ func BackupsOf(parameters map[string]string) Backups {
 		Failed:  recorded[Backup](parameters[FailedBackupParameter]),
 		Restore: recorded[Restore](parameters[RestoreParameter]),
 		Archive: recorded[Archive](parameters[ArchiveParameter]),
+		Standby: recorded[Standby](parameters[StandbyParameter]),
 	}
 }
 

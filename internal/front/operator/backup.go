@@ -35,7 +35,7 @@ type BackupNode interface {
 }
 
 const usageBackup = errSyntax + ": QUORD.BACKUP CUT id | READ id tablet index node cursor pattern | KEEP id | CLOSE id tablet | END id | " +
-	"RECORD <LATEST | FAILED | RESTORE> json | ARCHIVED json; the id is a number above 0 that the caller chooses"
+	"RECORD <LATEST | FAILED | RESTORE> json | ARCHIVED json | STANDBY json; the id is a number above 0 that the caller chooses"
 
 // quordBackup implements QUORD.BACKUP.
 func (c call) quordBackup(args [][]byte, out []byte) []byte {
@@ -47,6 +47,9 @@ func (c call) quordBackup(args [][]byte, out []byte) []byte {
 	}
 	if len(args) == 3 && is(args[1], "archived") { // unlike RECORD it is not in the audit log, because it comes every ten seconds
 		return c.appendOK(out, c.record("archive", args[2]))
+	}
+	if len(args) == 3 && is(args[1], "standby") { // the same holds for this one
+		return c.appendOK(out, c.record("standby", args[2]))
 	}
 	var numbers [3]uint64 // id, tablet, index
 	for i, arg := range args[2:min(len(args), 2+len(numbers))] {
@@ -144,6 +147,8 @@ func (c call) record(field string, value []byte) (err error) {
 		values[admin.RestoreParameter], err = normalized[admin.Restore](value)
 	case "archive":
 		values[admin.ArchiveParameter], err = normalized[admin.Archive](value)
+	case "standby":
+		values[admin.StandbyParameter], err = normalized[admin.Standby](value)
 	default:
 		err = errors.New("want LATEST, FAILED or RESTORE")
 	}

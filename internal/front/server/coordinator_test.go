@@ -163,6 +163,7 @@ func TestTheCoordinatorGetsTheAttempt(t *testing.T) {
 	c := s.dial()
 	c.raw("QUORD.ATTEMPT JOIN 7\r\nFUNCTION FLUSH\r\nFLUSHALL\r\nSWAPDB 0 1\r\n", ":7\r\n"+strings.Repeat("+OK\r\n", 3))
 	s.wantCoordinated("_function 7", "_clearall 7", "_swap 7")
+	c.want(`"leader"`, "QUORD.LEVEL") // whatever level a keyspace has
 	c.pipeline("QUORD.ATTEMPT BEGIN job")
 	s.wantCoordinated("_attempt 0")
 }

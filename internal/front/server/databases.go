@@ -192,6 +192,7 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errSyntax+": QUORD.ATTEMPT BEGIN job | JOIN attempt")
 	}
 	c.pipeline.Attempt = attempt
+	c.level.CompareAndSwap(nil, new(request.Level)) // a copy compares before it writes, so no keyspace may give it stale reads
 	return resp.AppendInt(out, int64(attempt))
 }
 

@@ -12,7 +12,7 @@ var backupCommands = []eval.Spec{
 		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets, or the size of a page.", Format: format.Backups.Since,
 		Arity: -3, Flags: operator | eval.NoMulti, Where: eval.Cluster,
 		Arguments: []eval.Argument{
-			{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("CUT"), eval.Word("READ"), eval.Word("KEEP"), eval.Word("CLOSE"), eval.Word("END"), eval.Word("RECORD"), eval.Word("ARCHIVED")}},
+			{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("CUT"), eval.Word("READ"), eval.Word("KEEP"), eval.Word("CLOSE"), eval.Word("END"), eval.Word("RECORD"), eval.Word("ARCHIVED"), eval.Word("STANDBY")}},
 			{Name: "argument", Type: "string", Multiple: true},
 		},
 	},

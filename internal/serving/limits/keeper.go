@@ -42,9 +42,9 @@ type Settings struct {
 	MaxMemory int64
 	Eviction  eviction.Settings
 	Keyspaces policy.Policies // those with a limit
-	// Restoring is set during a restore, which fails instead of evicting keys.
-	Restoring bool
-	Members   int
+	// Leeway is that of a restore or a standby.
+	Leeway  admin.Leeway
+	Members int
 }
 
 // Keeper is one node's part in keeping the limits.
@@ -109,8 +109,8 @@ func (k *Keeper) active() bool { return k.cluster.limit > 0 || len(k.keyspaces) 
 // Adopt adopts the limits of a new registry. wall is the time in milliseconds since 1970. If it returns true, the caller calls Measure for
 // all tablets.
 func (k *Keeper) Adopt(s Settings, wall int64) (changed bool) {
-	limit := func(bytes int64, p eviction.Policy) int64 {
-		if s.Restoring || p.Order == eviction.Never {
+	limit := func(bytes int64, p eviction.Policy, a admin.Allowance) int64 {
+		if a.NoEviction || p.Order == eviction.Never {
 			return 0
 		}
 		return bytes
@@ -123,12 +123,13 @@ func (k *Keeper) Adopt(s Settings, wall int64) (changed bool) {
 		k.rename(names)
 	}
 	k.members = s.Members
-	changed = k.cluster.configure(limit(s.MaxMemory, s.Eviction.Policy), s.Eviction, k.now) || changed
+	changed = k.cluster.configure(limit(s.MaxMemory, s.Eviction.Policy, s.Leeway.Cluster), s.Eviction, k.now) || changed
 	var scopes []eviction.Scope
 	for i, ks := range k.keyspaces {
 		by := s.Eviction
 		ks.limit, by.Policy = s.Keyspaces[i].Limit, s.Keyspaces[i].Evicts()
-		changed = ks.evictor.configure(limit(ks.limit.MaxMemory, by.Policy), by, k.now) || changed
+		ks.excess = s.Leeway.Keyspaces.Bytes
+		changed = ks.evictor.configure(limit(ks.limit.MaxMemory, by.Policy, s.Leeway.Keyspaces), by, k.now) || changed
 		scopes = append(scopes, eviction.Scope{Keyspace: ks.name, Order: by.Order, Counts: ks.counts})
 	}
 	k.cfg.Accesses.Configure(s.Eviction, wall, scopes...)

@@ -16,6 +16,8 @@ import (
 type keyspace struct {
 	name  slot.Keyspace
 	limit policy.Limit
+	// excess is how far it may exceed the limit before it is full: 0 except during a restore.
+	excess int64
 	// inner are the prefixes that take keys from it, apart from those that take their keys from one of these.
 	inner []slot.Keyspace
 	account
@@ -122,7 +124,7 @@ func (k *keyspace) room() (full, behind bool) {
 	case k.limit.MaxMemory == 0 || over <= 0:
 		return false, false
 	case e.limit == 0 || e.search.Volatile && k.total.Expiring == 0:
-		return true, false
+		return over > k.excess, false
 	}
 	return false, over > k.limit.MaxMemory/tolerated
 }

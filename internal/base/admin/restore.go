@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+)
+
+// SomeKeys is part of the name of a restore with --match or --db.
+const SomeKeys = " (some keys, "
+
+// IsWhole reports whether there is a restore, and whether it has all keys of its backup.
+func (r *Restore) IsWhole() bool { return r != nil && !strings.Contains(r.Name, SomeKeys) }
+
+// Standby describes the work of `quord restore --follow` on this cluster.
+type Standby struct {
+	// Source is the beginning of the id of the cluster that the archive comes from.
+	Source string `json:"source"`
+	// TimeMillis is the moment of the source that this cluster has, since 1970. It is 0 until the first copy is complete.
+	TimeMillis int64 `json:"time_ms"`
+	// Problem tells what the cluster lacks of that moment, or is empty. It names no keys, because any user may read it.
+	Problem string `json:"problem"`
+	// Ended tells that the command has failed.
+	Ended bool `json:"ended"`
+	// Keyspaces tells that the keyspaces are copied too.
+	Keyspaces bool `json:"keyspaces"`
+}
+
+// Leeway is the effect of a restore or a standby on maxmemory and on the limits of keyspaces. The zero value has none.
+type Leeway struct{ Cluster, Keyspaces Allowance }
+
+// Allowance changes how a limit is kept.
+type Allowance struct {
+	// NoEviction makes every policy act as noeviction.
+	NoEviction bool
+	// Bytes is how far the data may exceed the limit before writes answer OOM.
+	Bytes int64
+}
+
+// Leeway returns the present one.
+func (b Backups) Leeway() (l Leeway) {
+	if r := b.Restore; r != nil {
+		l.Cluster = Allowance{r.IsWhole(), max(r.ClusterExcess, 0)}
+		l.Keyspaces = Allowance{r.IsWhole(), max(r.KeyspaceExcess, 0)}
+	}
+	if s := b.Standby; s != nil && s.Keyspaces && !s.Ended { // the source keeps these limits, and its evictions arrive as deletions
+		l.Keyspaces = Allowance{true, math.MaxInt64}
+	}
+	return l
+}
+
+// maxStandbyLag is the lag above which the status warns. An idle source writes a file every ten seconds, and the record is as old.
+const maxStandbyLag = time.Minute
+
+// Explain adds an unfinished restore and the trouble of a standby to a status. now is in milliseconds since 1970.
+func (b Backups) Explain(out *Status, now int64) {
+	const advice = "the same command continues it, and `quord restore --abandon` gives it up"
+	switch {
+	case b.Restore.IsWhole():
+		out.Why = append(out.Why, "a restore is unfinished, so no key is evicted and backups are refused: "+advice)
+	case b.Restore != nil:
+		out.Warnings = append(out.Warnings, "a restore of some keys is unfinished: "+advice)
+	}
+	s := b.Standby
+	if s == nil {
+		return
+	}
+	var trouble string
+	switch {
+	case s.Ended:
+		trouble = "has failed"
+	case s.TimeMillis == 0:
+		trouble = "has not finished its first copy"
+	case now-s.TimeMillis > maxStandbyLag.Milliseconds():
+		trouble = "is more than a minute behind"
+	case s.Problem != "":
+		trouble = "is incomplete"
+	default:
+		return
+	}
+	out.Warnings = append(out.Warnings, fmt.Sprintf("this standby %s: read the output of `quord restore --follow`. "+
+		"If that has ended for good, run `quord restore --abandon`", trouble))
+}
