@@ -261,7 +261,10 @@ func printBackups(w io.Writer, all admin.Backups, now time.Time) {
 		fmt.Fprintf(w, "archive  %s\n", text)
 	}
 	if r := all.Restore; r != nil {
-		fmt.Fprintf(w, "restore  of %s is unfinished: %s so far, at chunk %d of %d. No key is evicted until it ends\n",
+		fmt.Fprintf(w, "restore  of %s is unfinished: %s so far, at chunk %d of %d\n",
 			printable(r.Name), plural(r.Stored, "key"), r.Chunk+1, r.Chunks)
+	}
+	if s := all.Standby; s != nil {
+		fmt.Fprintf(w, "standby  %s\n", standbyText(s, since(s.TimeMillis)))
 	}
 }

@@ -12,8 +12,6 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
-	"github.com/quorddb/quord/internal/cli/deployment"
-	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -73,6 +71,8 @@ type restoring struct {
 	from   *source
 	to     *target
 	status *progress
+
+	keyspaces, deleteSurplus bool // of a standby
 }
 
 func (a *app) restore() *cobra.Command {
@@ -87,7 +87,7 @@ func (a *app) restore() *cobra.Command {
 			"If a restore is interrupted, the same command continues it.\n\n" +
 			"--at and --follow need the changes that `quord backup --follow` writes.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users --at latest\n" +
-			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --addr standby:6379",
+			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --users --keyspaces --addr standby:6379",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	r.to = a.targetFlags(cmd)
@@ -98,7 +98,9 @@ func (a *app) restore() *cobra.Command {
 	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite those that the backup has")
 	cmd.Flags().BoolVar(&r.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
 	cmd.Flags().BoolVar(&r.Users, "users", false, "store the users of the backup in the place of those with the same names")
-	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore; its keys stay")
+	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "with --follow: copy the keyspaces too, as other restores always do")
+	cmd.Flags().BoolVar(&r.deleteSurplus, "delete-surplus", false, "with --follow --replace: delete the target's keys that the source lacks, within --match and --db")
+	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore or standby; its keys stay")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		timed := cmd.Flags().Changed("at")
 		switch r.Only, err = selection(); {
@@ -108,10 +110,14 @@ func (a *app) restore() *cobra.Command {
 			return usagef("want either SRC or --abandon")
 		case abandon && (timed || follow || r.DryRun || !r.Only.All()):
 			return usagef("--abandon: want none of --at, --follow, --dry-run, --match and --db")
+		case r.deleteSurplus && (!follow || !r.Replace):
+			return usagef("--delete-surplus: want --follow and --replace too")
+		case r.keyspaces && (!follow || !r.Only.All()):
+			return usagef("--keyspaces: want --follow too, and neither --match nor --db")
 		case abandon:
 			return a.abandonRestore(cmd, r.to)
-		case follow && (timed || r.ShiftTTL || r.Users):
-			return usagef("--follow: want none of --at, --shift-ttl and --users")
+		case follow && (timed || r.ShiftTTL):
+			return usagef("--follow: want none of --at and --shift-ttl")
 		}
 		var m archive.Moment
 		if timed {
@@ -221,6 +227,9 @@ func (r *restoring) store(ctx context.Context, b *backup.Backup, result restored
 	if r.Users {
 		warnOfOpenUsers(r.err, done.Users())
 	}
+	if done.Others > 0 {
+		fmt.Fprintf(r.Log, "quord: the cluster also keeps %s that the backup lacks\n", plural(done.Others, "key"))
+	}
 	if r.Only.All() {
 		result.Settings = done.Differing
 		r.remind(b, done.Differing)
@@ -295,54 +304,15 @@ func (r *restoring) print(result restoredJSON) error {
 	return err
 }
 
-// standby keeps the target at the end of the archive.
-func (r *restoring) standby(ctx context.Context) error {
-	p, err := r.plan(ctx, archive.Moment{})
-	if err != nil {
-		return err
-	}
-	if c, err := backup.Connect(ctx, r.to.login(3)); err == nil { // a Redis refuses, and the next step reports other errors
-		own := c.ID() == p.Backup().Cluster
-		if c.Close(); own {
-			return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", r.to.addr)
-		}
-	}
-	to := &migrate.Target{Deployment: deployment.New(r.to.login(2)), Database: migrate.AllDatabases, DryRun: r.DryRun}
-	defer to.Close()
-	mirror := &migrate.Mirror{Match: func(name string) bool { return r.Only.Matches([]byte(name)) }, NoFunctions: !r.Only.All()}
-	for database := range uint8(record.Databases) {
-		if r.Only.HasDatabase(database) {
-			mirror.Databases = append(mirror.Databases, int(database))
-		}
-	}
-	copied := migrate.NewProgress(r.status, r.status.show)
-	keys, err := mirror.Open(ctx, "archive:"+short(p.Backup().Cluster), to, copied)
-	if err != nil {
-		return err
-	}
-	if keys > 0 && !r.Replace {
-		return fmt.Errorf("%s is not empty (keys: %d): want an empty server, or --replace to overwrite the keys that the archive has", r.to.addr, keys)
-	}
-	at, err := p.Standby(ctx, mirror, r.DryRun, r.Progress)
-	if r.status.show(""); at.IsZero() {
-		return err
-	}
-	switch {
-	case r.DryRun:
-		return errors.Join(err, r.copied(r.to, "restored", copied, true))
-	case r.to.asJSON:
-		err = errors.Join(err, printJSON(r.out, restoredJSON{backupJSON: describeBackup(p.Backup()), AtMillis: at.UnixMilli()}))
-	default:
-		fmt.Fprintln(r.Log, "quord: a standby gets no users, keyspaces, scripts and settings")
-		fmt.Fprintf(r.out, "%s has the keys as of %s\n", r.to.addr, momentText(at))
-	}
-	return errors.Join(err, copied.Missing())
-}
-
 func (a *app) abandonRestore(cmd *cobra.Command, t *target) error {
-	r, err := backup.Abandon(cmd.Context(), t.login(3))
+	r, standby, err := backup.Abandon(cmd.Context(), t.login(3))
 	switch {
 	case err != nil:
+		return err
+	case standby != nil && t.asJSON:
+		return printJSON(a.out, standby)
+	case standby != nil:
+		_, err = fmt.Fprintf(a.out, "the cluster is no longer a standby of %s; its keys stay\n", printable(standby.Source))
 		return err
 	case t.asJSON:
 		return printJSON(a.out, r)

@@ -101,6 +101,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.job }} has a gap, whose moments cannot be restored"
+      - alert: QuordRestoreUnfinished
+        expr: max by (job) (quord_restore_unfinished) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A restore into {{ $labels.job }} is unfinished"
+      - alert: QuordStandbyBehind
+        expr: time() - max by (job) (quord_standby_time_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.job }} is more than a minute behind its source"
+      - alert: QuordStandbyIncomplete
+        expr: max by (job) (quord_standby_incomplete) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.job }} lacks keys, users or keyspaces, or its command has failed"
       - alert: QuordCertificateExpires
         expr: (quord_tls_certificate_expiry_seconds > 0) - time() < 7 * 86400 and increase(quord_tls_handshakes_total[1d]) > 0
         for: 15m

@@ -275,7 +275,7 @@ func TestARestoreRefusesOrContinues(t *testing.T) {
 		must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory", "10mb", "maxmemory-policy", "allkeys-random").Err())
 		fillBlobs(ctx, t, db, "other:", 5)
 		expect(ctx, t, n, 1, "OOM", "restore", dest, "--replace")
-		expect(ctx, t, n, 0, "is unfinished", "status")
+		expect(ctx, t, n, 0, "\n  a restore is unfinished, so no key is evicted", "status") // a reason why it is not healthy
 		expect(ctx, t, n, 1, "is unfinished: continue it", "backup", dest)
 		if left := db.Keys(ctx, "other:*").Val(); len(left) != 160 {
 			t.Fatalf("%d of 160 keys are left", len(left))

@@ -214,7 +214,8 @@ var layout = map[string]struct {
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
 	"internal/cli/scratch":    {shell, "eval format kv parts record request resp slot statemachine store tempdir"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch types/stream"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb redisfile"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb redisfile scratch"},
+	"internal/cli/standby":    {shell, "admin archive backup client deployment keycopy migrate moment record"},
 }
 
 // commands may import any package of the module except those for tests.

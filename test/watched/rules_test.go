@@ -48,6 +48,9 @@ var troubles = []trouble{
 	{"QuordBackupOld", "quord_backup_time_seconds", "-172200x90", 24, 27},
 	{"QuordArchiveOld", "quord_archive_time_seconds", "-10+60x9 530x80", 14, 16},
 	{"QuordArchiveGap", "quord_archive_gap_time_seconds", "0x9 590x80", 71, 10},
+	{"QuordRestoreUnfinished", "quord_restore_unfinished", "0x9 1x80", 69, 71},
+	{"QuordStandbyBehind", "quord_standby_time_seconds", "-10+60x9 530x80", 14, 16},
+	{"QuordStandbyIncomplete", "quord_standby_incomplete", "0x9 1x80", 14, 16},
 	{"QuordCertificateExpires", "quord_tls_certificate_expiry_seconds", "605400x90", 24, 27},
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -47,19 +46,18 @@ func (c *fakeCluster) hideAfter(n int) (show func()) {
 // counterMirror is a target that has only the key n.
 type counterMirror struct{ n any }
 
-func (m *counterMirror) Compare(ctx context.Context, in func(int) keycopy.Ask) error {
-	replies, err := in(0)(ctx, [][]any{{"GET", "n"}})
+func (m *counterMirror) Copy(ctx context.Context, s *State) error {
+	replies, err := s.Keys.In(0)(ctx, [][]any{{"GET", "n"}})
 	if err == nil {
 		m.n = replies[0]
 	}
 	return err
 }
 
-func (m *counterMirror) Renew(ctx context.Context, in func(int) keycopy.Ask, _ int, _ []string) error {
-	return m.Compare(ctx, in)
-}
-func (*counterMirror) HasRestarted(context.Context) (bool, error) { return false, nil }
-func (*counterMirror) IsTemporary(error) bool                     { return false }
+func (*counterMirror) Finish(context.Context, *State) error { return nil }
+func (*counterMirror) Only() backup.Selection               { return backup.Selection{} }
+func (*counterMirror) Cluster() string                      { return "" }
+func (*counterMirror) IsTemporary(error) bool               { return false }
 
 // standby returns a standby at the latest moment, and its log.
 func (c *fakeCluster) standby() (*standby, *strings.Builder) {
@@ -67,6 +65,8 @@ func (c *fakeCluster) standby() (*standby, *strings.Builder) {
 	must(c.t, err)
 	log := new(strings.Builder)
 	s := &standby{Archive: p.archive, Progress: backup.Progress{Log: log, Show: quiet.Show}, to: new(counterMirror)}
+	s.lookout, err = newLookout(c.t.Context(), p, "", log)
+	must(c.t, err)
 	must(c.t, s.load(c.t.Context(), p))
 	t := c.t
 	t.Cleanup(func() { must(t, s.close()) })

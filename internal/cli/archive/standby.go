@@ -17,16 +17,30 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// Mirror is a server that gets the keys of another one, which in returns for each database. Its methods can be repeated after an error.
+// Mirror is a server that gets the states of a standby.
 type Mirror interface {
-	// Compare copies all that differs, and deletes the copies of keys that are gone.
-	Compare(ctx context.Context, in func(database int) keycopy.Ask) error
-	// Renew does that for some keys.
-	Renew(ctx context.Context, in func(database int) keycopy.Ask, database int, names []string) error
-	// HasRestarted reports whether the server may have lost keys since the latest comparison.
-	HasRestarted(ctx context.Context) (bool, error)
-	// IsTemporary reports whether an error of these may pass.
+	// Copy brings the server to a state. It can be repeated after an error, and IsTemporary reports whether that may pass.
+	Copy(ctx context.Context, s *State) error
 	IsTemporary(err error) bool
+	// Finish follows the last Copy. It returns an error that names what the server lacks.
+	Finish(ctx context.Context, s *State) error
+	// Cluster returns the id of the server's cluster, or "" if it is not Quord.
+	Cluster() string
+	// Only returns the keys that the server gets.
+	Only() backup.Selection
+}
+
+// State is one moment of the source. It is valid during a call of a Mirror.
+type State struct {
+	Time time.Time
+	// Keys has the keys and libraries. Omitted tells that it omits some keys.
+	Keys    keycopy.Private
+	Omitted bool
+	// Policies holds the keyspaces and users as items of package parts.
+	Policies []byte
+	// Changed has the keys that have changed since the last successful Copy, by database. With All, any other may differ too.
+	Changed [record.Databases][]string
+	All     bool
 }
 
 const (
@@ -47,7 +61,10 @@ var errCutOff = errors.New("the archive has a gap")
 type standby struct {
 	*Archive
 	backup.Progress
-	to Mirror
+	to      Mirror
+	lookout *lookout
+
+	policies []byte // see State
 
 	store *scratch.Server
 	base  base
@@ -69,21 +86,23 @@ type standby struct {
 func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backup.Progress) (_ time.Time, err error) {
 	s := &standby{Archive: p.archive, Progress: progress, to: to}
 	defer func() { err = errors.Join(err, s.close()) }()
+	if s.lookout, err = newLookout(ctx, p, to.Cluster(), s.Log); err != nil {
+		return time.Time{}, err
+	}
 	if err := s.load(ctx, p); err != nil {
 		return time.Time{}, err
 	}
 	if err := s.copy(ctx); err != nil {
-		return time.Time{}, fmt.Errorf("%w\nthe target may have some of the keys: repeat the command with --replace", err)
+		return time.Time{}, fmt.Errorf("%w\nthe target may have some of the keys: the same command continues", err)
 	}
 	if once {
-		return time.UnixMilli(s.time), nil
+		return time.UnixMilli(s.time), s.omitted()
 	}
-	fmt.Fprintf(s.Log, "quord: all keys as of %s are copied, and the changes are followed: press Ctrl-C before programs use the target\n", show(s.time))
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	reading, writing := trouble{log: s.Log}, trouble{log: s.Log}
 	for polls := new(poller); ctx.Err() == nil; pause(ctx, pollEvery) {
 		if err := polls.poll(ctx, s); errors.Is(err, bucket.ErrCredentials) {
-			return time.Time{}, err
+			return s.endWith(rest, err)
 		} else if err != nil && ctx.Err() == nil {
 			reading.note(err)
 			pause(ctx, retryPause)
@@ -93,12 +112,15 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 		switch err := s.copy(rest); {
 		case err == nil:
 			writing.end("the target is written again")
-			s.Show("the standby is at " + show(s.time))
+			s.Show(fmt.Sprintf("the standby is at %s, %v behind", show(s.time), time.Since(time.UnixMilli(s.time)).Round(time.Second)))
 		case !to.IsTemporary(err):
-			return time.Time{}, err
+			return time.Time{}, notOneMoment(err)
 		default:
 			s.all = true // the target may have lost keys
 			writing.note(err)
+		}
+		if err := s.lookout.watch(ctx, s.time); err != nil {
+			return s.endWith(rest, err)
 		}
 	}
 	return s.finish(rest)
@@ -110,10 +132,10 @@ func (s *standby) finish(ctx context.Context) (time.Time, error) {
 	s.heard = time.Time{} // whatever is the latest moment now, the target gets it
 	unread := s.advance(ctx)
 	if s.partial {
-		return time.Time{}, fmt.Errorf("%w\nthe target is not one moment: repeat the command", unread)
+		return time.Time{}, notOneMoment(unread)
 	}
 	if err := s.copy(ctx); err != nil {
-		return time.Time{}, fmt.Errorf("%w\nthe target is not one moment: repeat the command", err)
+		return time.Time{}, notOneMoment(err)
 	}
 	if unread != nil {
 		unread = fmt.Errorf("%w\nthe target has the moment %s, and the archive may have later ones", unread, show(s.time))
@@ -122,7 +144,19 @@ func (s *standby) finish(ctx context.Context) (time.Time, error) {
 		fmt.Fprintf(s.Log, "quord: warning: the target has the moment %s, but it is %s: `quord backup --follow` lags or has ended, or a clock is wrong. "+
 			"Unless the writers were paused before that moment, acknowledged writes are missing\n", show(s.time), show(time.Now().UnixMilli()))
 	}
-	return time.UnixMilli(s.time), unread
+	return time.UnixMilli(s.time), errors.Join(unread, s.omitted(), s.lookout.check(ctx, s.time), s.to.Finish(ctx, s.state()))
+}
+
+// endWith ends a standby that cannot go on. It is no switch-over, so the mirror is not finished.
+func (s *standby) endWith(ctx context.Context, reason error) (time.Time, error) {
+	if err := s.copy(ctx); err != nil || s.partial {
+		return time.Time{}, notOneMoment(errors.Join(reason, err))
+	}
+	return time.UnixMilli(s.time), reason
+}
+
+func notOneMoment(err error) error {
+	return fmt.Errorf("%w\nthe target is not one moment: unless programs use it already, repeat the command with --replace", err)
 }
 
 func (s *standby) close() error {
@@ -134,13 +168,23 @@ func (s *standby) close() error {
 
 // load replaces the store by one with the moment of a plan. After an error the former one stays.
 func (s *standby) load(ctx context.Context, p *Plan) (err error) {
-	next := &standby{Archive: s.Archive, Progress: s.Progress, to: s.to, base: p.base, all: true}
+	next := &standby{Archive: s.Archive, Progress: s.Progress, to: s.to, lookout: s.lookout, base: p.base, all: true}
 	if next.store, err = scratch.OpenForReplay(); err != nil {
 		return err
 	}
+	named := 0
+	next.store.Tolerate(func(k scratch.Spoiled) {
+		if isChosen(s.to.Only(), k) && named < maxNamed {
+			named++
+			fmt.Fprintf(s.Log, "quord: a change cannot be replayed, so the target keeps what it has of %v\n", k)
+		}
+	})
 	ledgers := false
 	err = p.Backup().Each(ctx, s.Progress, func(item parts.Item) error {
 		ledgers = ledgers || item.Kind == parts.LeafItem
+		if item.Kind == parts.KeyspaceItem || item.Kind == parts.UsersItem {
+			next.policies = item.Append(next.policies)
+		}
 		return load(next.store, item)
 	})
 	if err == nil {
@@ -164,6 +208,11 @@ func (s *standby) load(ctx context.Context, p *Plan) (err error) {
 // replay applies the transactions of a file to the store.
 func (s *standby) replay(l *loaded) error {
 	s.Show("replaying the changes until " + show(l.until))
+	for _, p := range l.policies {
+		if !has(&s.base.cursor, &l.from) || p.time >= s.base.Time.UnixMilli() {
+			s.policies = slices.Clone(p.items)
+		}
+	}
 	for _, t := range l.transactions {
 		for i := range t.Commands {
 			c := &t.Commands[i]
@@ -367,27 +416,30 @@ func (s *standby) copy(ctx context.Context) error {
 	if s.partial {
 		return nil
 	}
-	in := func(database int) keycopy.Ask {
+	if err := s.to.Copy(ctx, s.state()); err != nil {
+		return err
+	}
+	s.all, s.count, s.changed = false, 0, [record.Databases]map[string]struct{}{}
+	return nil
+}
+
+// state describes the store for the mirror.
+func (s *standby) state() *State {
+	state := &State{Time: time.UnixMilli(s.time), Policies: s.policies, All: s.all, Omitted: s.omitted() != nil}
+	state.Keys.In = func(database int) keycopy.Ask {
 		return func(ctx context.Context, commands [][]any) ([]any, error) {
 			return s.store.Ask(ctx, database, commands)
 		}
 	}
-	restarted, err := s.to.HasRestarted(ctx)
-	if err != nil {
-		return err
-	}
-	if s.all = s.all || restarted; s.all {
-		if err := s.to.Compare(ctx, in); err != nil {
-			return err
-		}
-	}
+	state.Keys.Omits = s.store.IsSpoiled
 	for database, names := range s.changed {
-		if !s.all && len(names) > 0 {
-			if err := s.to.Renew(ctx, in, database, slices.Collect(maps.Keys(names))); err != nil {
-				return err
-			}
-		}
+		state.Changed[database] = slices.Collect(maps.Keys(names))
 	}
-	s.all, s.count, s.changed = false, 0, [record.Databases]map[string]struct{}{}
-	return nil
+	return state
+}
+
+// omitted returns an error that names the chosen keys whose changes cannot be replayed, or nil.
+func (s *standby) omitted() error {
+	chosen := slices.DeleteFunc(s.store.Spoiled(), func(k scratch.Spoiled) bool { return !isChosen(s.to.Only(), k) })
+	return spoiledError(chosen, "they are left as they were in the target")
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
-	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -41,13 +40,11 @@ func (c *fakeCluster) hide(filesAfter, backupsAfter int64) (show func()) {
 }
 
 // brokenMirror fails to copy.
-type brokenMirror struct{ Mirror }
+type brokenMirror struct{ *counterMirror }
 
-func (brokenMirror) HasRestarted(context.Context) (bool, error) { return false, nil }
+func (brokenMirror) Copy(context.Context, *State) error { return io.ErrClosedPipe }
 
-func (brokenMirror) Compare(context.Context, func(int) keycopy.Ask) error { return io.ErrClosedPipe }
-
-// A standby whose first copy fails leaves keys for which the same command would be refused. So it tells how to go on, and names no moment.
+// A standby whose first copy fails tells how to go on, and names no moment.
 func TestAFailedFirstCopy(t *testing.T) {
 	c := inCluster(t, func(c *fakeCluster) {
 		defer c.follow(FollowOptions{})()
@@ -56,8 +53,25 @@ func TestAFailedFirstCopy(t *testing.T) {
 	p, err := c.archive().Plan(t.Context(), Moment{}, io.Discard)
 	must(t, err)
 	at, err := p.Standby(t.Context(), brokenMirror{}, false, quiet)
-	if !at.IsZero() || !errors.Is(err, io.ErrClosedPipe) || !strings.Contains(err.Error(), "repeat the command with --replace") {
+	if !at.IsZero() || !errors.Is(err, io.ErrClosedPipe) || !strings.Contains(err.Error(), "the same command continues") {
 		t.Errorf("the moment %v, and the error %v", at, err)
+	}
+}
+
+// A change that cannot be replayed costs a standby only its key, which it names at once and at its end.
+func TestAStandbyOmitsASpoiledKey(t *testing.T) {
+	c := inCluster(t, func(c *fakeCluster) {
+		defer c.follow(FollowOptions{})()
+		c.write(0, "SET bad 1", "LPUSH bad x")
+		c.count(2)
+	})
+	s, log := c.standby()
+	if state := s.state(); !state.Omitted || !state.Keys.Omits(0, "bad") || !strings.Contains(log.String(), `key "bad"`) {
+		t.Errorf("the state is %+v, and the log has %q", state, log)
+	}
+	_, err := s.finish(t.Context())
+	if n := s.to.(*counterMirror).n; n != "2" || err == nil || !strings.Contains(err.Error(), `key "bad"`) {
+		t.Errorf("n is %v, and the error %v", n, err)
 	}
 }
 

@@ -52,9 +52,9 @@ func TestARestoreWaitsForAMove(t *testing.T) {
 			return s.flush(ctx)
 		},
 		"a keyspace": func(ctx context.Context, r *restoring) error {
-			k := keyspace{}
+			k := Keyspace{}
 			k.Prefix, k.Together = "job:", true
-			return r.keepTogether(ctx, []keyspace{k})
+			return r.keepTogether(ctx, []Keyspace{k})
 		},
 	}
 	steps["a key beside others"] = steps["a key"]

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
@@ -35,12 +35,14 @@ type Restored struct {
 	*Content
 	// Stored and Expired count the keys of the backup, also those of an earlier run that was interrupted.
 	Stored, Expired int64
+	// Others is about the number of keys that the cluster has besides. It is 0 after a restore of some keys.
+	Others int64
 	// Differing holds the settings in which the cluster differs from the backup.
 	Differing []Setting
 }
 
 // Restore verifies the backup, and stores its content in the cluster of a node. It continues a restore of the same backup that has not
-// finished. If only policies or users could not be set, it returns the result and an error.
+// finished. If it fails after the last key, it returns the result and an error.
 func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOptions) (*Restored, error) {
 	if b.Locked() {
 		return nil, fmt.Errorf("%s is encrypted: want --identity with the file of its private key", b.Path())
@@ -51,7 +53,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	}
 	defer c.close()
 	b.checked = newChecked()
-	r := &restoring{RestoreOptions: o, backup: b, cluster: c}
+	r := &restoring{RestoreOptions: o, backup: b, cluster: c, began: time.Now()}
 	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
 		return nil, err
 	}
@@ -91,16 +93,29 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 		return nil, err
 	}
 	restored.Stored, restored.Expired = r.done.Stored, restored.Expired+r.done.Expired
-	unset := r.setPolicies(ctx, content.keyspaces) // after the keys, because W may need nodes that have not joined yet
-	if err := c.record(ctx, "RESTORE", nil); err != nil {
-		return nil, unfinished(err)
+	return restored, r.finish(ctx, restored)
+}
+
+// finish follows the last key. After an error the restore stays unfinished, so that the same command tries the rest again.
+func (r *restoring) finish(ctx context.Context, restored *Restored) error {
+	keys, err := r.countKeys(ctx)
+	if r.Only.All() {
+		restored.Others = max(keys-r.done.Stored, 0)
 	}
-	if o.Users && content.HasUsers() { // last, because the password of this connection may change
-		if _, err := c.do(ctx, "QUORD.USERS", "LOAD", content.users); err != nil {
-			unset = errors.Join(unset, fmt.Errorf("the users are not restored: %w", err))
+	err = errors.Join(err, r.setPolicies(ctx, restored.keyspaces)) // after the keys, because W may need nodes that have not joined yet
+	err = errors.Join(err, r.checkLimits(ctx, restored.Content, restored.Others))
+	if err == nil {
+		err = r.cluster.record(ctx, "RESTORE", nil)
+	}
+	if r.Users && restored.HasUsers() { // last, because the password of this connection may change
+		if _, refused := r.cluster.do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
+			err = errors.Join(err, fmt.Errorf("the users are not restored: %w", refused))
 		}
 	}
-	return restored, unset
+	if err != nil {
+		return r.fail(ctx, err)
+	}
+	return nil
 }
 
 // CheckTarget returns why the cluster of a node would refuse the restore of a Draft of the backup. named is that of NewDraft.
@@ -121,26 +136,37 @@ func (b *Backup) CheckTarget(ctx context.Context, node client.Login, o RestoreOp
 	return (&restoring{RestoreOptions: o, backup: &like, cluster: c}).findStart(ctx)
 }
 
-func unfinished(err error) error {
+// fail records how far the restore has come, and adds the way on to its error.
+func (r *restoring) fail(ctx context.Context, err error) error {
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	done := r.done
+	if !r.Only.All() { // programs go on meanwhile, within their limits
+		done.KeyspaceExcess = 0
+	}
+	_ = r.cluster.record(ctx, "RESTORE", done) // otherwise the next run repeats some keys
 	return fmt.Errorf("%w\nthe restore is unfinished: the same command continues it, and `quord restore --abandon` gives it up", err)
 }
 
-// Abandon makes the cluster of a node forget its unfinished restore, and returns that. The keys stay.
-func Abandon(ctx context.Context, node client.Login) (*admin.Restore, error) {
+// Abandon makes the cluster of a node forget its unfinished restore, or else its standby, and returns that one. The keys stay.
+func Abandon(ctx context.Context, node client.Login) (*admin.Restore, *admin.Standby, error) {
 	c, err := connect(ctx, node)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer c.close()
 	var s admin.Status
 	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if s.Backups.Restore == nil {
-		return nil, errors.New("the cluster has no unfinished restore")
+	switch b := s.Backups; {
+	case b.Restore != nil:
+		c.begin("restore") // a stalled node must not end a later one
+		return b.Restore, nil, c.record(ctx, "RESTORE", nil)
+	case b.Standby != nil:
+		return nil, b.Standby, c.record(ctx, "STANDBY", nil)
 	}
-	c.begin("restore") // a stalled node must not end a later one
-	return s.Backups.Restore, c.record(ctx, "RESTORE", nil)
+	return nil, nil, errors.New("the cluster has no unfinished restore, and is no standby")
 }
 
 // restoring is a restore under way.
@@ -148,6 +174,9 @@ type restoring struct {
 	RestoreOptions
 	backup   *Backup
 	cluster  *cluster
+	began    time.Time
+	keys     int64         // of the cluster, before this run
+	evicts   bool          // the cluster has a maxmemory and a policy of eviction
 	maxValue int           // of the cluster
 	memory   int           // see admin.Status.CommandMemory
 	done     admin.Restore // all keys before its position are stored
@@ -167,13 +196,13 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.memory = s.CommandMemory
+	r.keys, r.memory = keys, s.CommandMemory
 	r.done = admin.Restore{Name: r.Only.job(r.backup), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	// The keys of an earlier run may have been deleted since.
 	earlier := s.Backups.Restore
 	continues := earlier != nil && earlier.Name == r.done.Name && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
-	case earlier != nil && isWhole(earlier.Name) && !r.Only.All(): // its end would make the cluster look complete
+	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
 		return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", earlier.Name)
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
 		r.done = *earlier
@@ -183,6 +212,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	case keys == 0 || r.Replace:
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
+	case earlier != nil && earlier.Name == r.done.Name && !r.Only.All(): // some of its keys were evicted, so it begins again
 	case earlier != nil && earlier.Name != r.done.Name:
 		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
@@ -210,12 +240,15 @@ func (r *restoring) countKeys(ctx context.Context) (keys int64, err error) {
 // checkRoom returns an error if the limits of the cluster are too low for the content.
 func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	var limits map[string]string
-	if err := r.cluster.ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory"); err != nil {
+	if err := r.cluster.ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy"); err != nil {
 		return err
 	}
 	maxValue, err1 := strconv.Atoi(limits["proto-max-bulk-len"])
 	maxMemory, err2 := strconv.ParseInt(limits["maxmemory"], 10, 64)
 	_, size := r.backup.data()
+	r.evicts = evicts(maxMemory, limits["maxmemory-policy"])
+	r.askForLeeway(c, maxMemory)
+	exceeds := maxMemory > 0 && size > maxMemory && r.backup.Match == "" && r.Only.All()
 	switch err := errors.Join(err1, err2); {
 	case err != nil:
 		return fmt.Errorf("the limits of the cluster: %w", err)
@@ -225,79 +258,11 @@ func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	case r.memory > 0 && memoryFor(c.longestPart)<<20 > r.memory:
 		return fmt.Errorf("%s is too large for the %d MiB that a command may take here: give the nodes more memory, or CONFIG SET %s %dmb",
 			c.longestKey, r.memory>>20, eval.MemoryLimit, memoryFor(c.longestPart))
-	case maxMemory > 0 && size > maxMemory && r.backup.Match == "" && r.Only.All():
+	case exceeds && r.done.ClusterExcess == 0:
 		return fmt.Errorf("the backup has %d bytes of data, and the cluster's maxmemory is %d: raise it", size, maxMemory)
+	case exceeds:
+		fmt.Fprintf(r.Log, "quord: warning: the backup has %d bytes of data, and maxmemory is %d: after the restore, the cluster is as full as its source was\n", size, maxMemory)
 	}
 	r.maxValue = maxValue
 	return nil
-}
-
-// set returns the command that sets policies of the keyspace.
-func (k *keyspace) set(policies ...any) []any {
-	if k.Prefix == "" {
-		return append([]any{"QUORD.KEYSPACE", "SET", "DB", k.DB}, policies...)
-	}
-	return append([]any{"QUORD.KEYSPACE", "SET", "PREFIX", k.Prefix}, policies...)
-}
-
-// keepTogether sets the policies that decide the slots of the keys.
-func (r *restoring) keepTogether(ctx context.Context, all []keyspace) error {
-	for _, k := range all {
-		if !k.Together {
-			continue
-		}
-		if err := r.changeLayout(ctx, k.set("TOGETHER")...); err != nil {
-			return fmt.Errorf("a keyspace of the backup cannot be kept together: %w\nno key was written", err)
-		}
-	}
-	return nil
-}
-
-// setPolicies sets the policies for reads and writes, and returns the errors of those that the cluster refuses.
-func (r *restoring) setPolicies(ctx context.Context, all []keyspace) (unset error) {
-	unset = r.setLimits(ctx, all)
-	for _, k := range all {
-		var policies []any
-		if k.Read != "" {
-			policies = append(policies, "READ", k.Read)
-		}
-		if k.W > 0 {
-			policies = append(policies, "W", k.W)
-		}
-		if k.Always {
-			policies = append(policies, "WRITABLE", "ALWAYS")
-		}
-		if policies == nil {
-			continue
-		}
-		if err := r.changeLayout(ctx, k.set(policies...)...); err != nil {
-			unset = errors.Join(unset, fmt.Errorf("the policies %v of the keyspace %v are not restored: %w", policies, k.set()[2:], err))
-		}
-	}
-	return unset
-}
-
-// setLimits sets the limits, each with a command that no other policy can make fail. The most specific keyspace comes first. Without its
-// limit, its keys would be evicted for that of a keyspace around it, so none is set after a failure.
-func (r *restoring) setLimits(ctx context.Context, all []keyspace) (unset error) {
-	for _, k := range slices.SortedStableFunc(slices.Values(all), func(a, b keyspace) int { return len(b.Prefix) - len(a.Prefix) }) {
-		var limit []any
-		if k.MaxMemory > 0 {
-			limit = append(limit, "MAXMEMORY", k.MaxMemory)
-		}
-		if k.Eviction != "" {
-			limit = append(limit, "MAXMEMORY-POLICY", k.Eviction)
-		}
-		if limit == nil {
-			continue
-		}
-		err := errors.New("it might cover the keys of a keyspace above: set those limits first")
-		if unset == nil {
-			err = r.changeLayout(ctx, k.set(limit...)...)
-		}
-		if err != nil {
-			unset = errors.Join(unset, fmt.Errorf("the limit %v of the keyspace %v is not restored: %w", limit, k.set()[2:], err))
-		}
-	}
-	return unset
 }

@@ -43,7 +43,7 @@ func refusingCluster(l net.Listener, refused string) (accepted []string) {
 
 // Whatever the cluster refuses, the jobs do not come under the limit of their database.
 func TestARestoreLeavesNoProtectedKeysUnderALimit(t *testing.T) {
-	all := []keyspace{{MaxMemory: 2000, Eviction: "allkeys-lru"}, {Prefix: "job:", W: 3, Eviction: "noeviction"}}
+	all := []Keyspace{{MaxMemory: 2000, Eviction: "allkeys-lru"}, {Prefix: "job:", W: 3, Eviction: "noeviction"}}
 	for _, c := range []struct {
 		refused, named string
 		want           []string

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -36,8 +37,6 @@ func (s Selection) hasKind(kind parts.Kind) bool {
 	return s.All() || kind == parts.KeyItem || kind == parts.TimeItem || kind == parts.UsersItem
 }
 
-const someKeys = " (some keys, "
-
 // job returns the name under which the cluster records the restore of a backup. A restore continues only one with the same name.
 func (s Selection) job(b *Backup) string {
 	if s.All() {
@@ -48,8 +47,5 @@ func (s Selection) job(b *Backup) string {
 		database = int(*s.Database)
 	}
 	patterns := strings.Join(s.Match.Patterns(), "\x00") // no argument of a program has this byte
-	return fmt.Sprintf("%s%s%.16s)", b.Name, someKeys, checksum(fmt.Appendf(nil, "%d %s", database, patterns)))
+	return fmt.Sprintf("%s%s%.16s)", b.Name, admin.SomeKeys, checksum(fmt.Appendf(nil, "%d %s", database, patterns)))
 }
-
-// isWhole reports whether a job restores everything.
-func isWhole(job string) bool { return !strings.Contains(job, someKeys) }

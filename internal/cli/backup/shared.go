@@ -7,13 +7,14 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
-// This file has what package archive shares with this one: connections, the sealing of files, and the reading of backups.
+// This file has what the packages archive and standby share with this one: connections, the sealing of files, and the reading of backups.
 
 // Cluster is a connection to a cluster. If its node fails, it goes on with another member. One goroutine uses it.
 type Cluster struct{ c *cluster }
@@ -35,6 +36,9 @@ func (c *Cluster) Login() client.Login { return c.c.login }
 
 // Another returns a second connection.
 func (c *Cluster) Another() *Cluster { return &Cluster{c.c.another()} }
+
+// Begin makes the following commands part of a job, so that each connection supersedes the writes of the earlier ones.
+func (c *Cluster) Begin(job string) { c.c.begin(job) }
 
 // Next makes the following commands go to another node.
 func (c *Cluster) Next() { c.c.next() }
@@ -66,6 +70,11 @@ func Seal(content []byte, to Recipients) ([]byte, error) { return seal(content, 
 
 // Unseal reverses Seal. keys is empty if the file is not encrypted.
 func Unseal(file []byte, keys Identities) ([]byte, error) { return unseal(file, keys, largeDecoder) }
+
+// IsBefore reports whether a name is that of a backup before a time.
+func IsBefore(name string, at time.Time) bool {
+	return backupName.MatchString(name) && name < nameOf(at, "")
+}
 
 // ClusterOf returns the beginning of the cluster's id in the name of a backup, or "" for another name.
 func ClusterOf(name string) string {

@@ -71,10 +71,7 @@ func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 	if err == nil {
 		return nil
 	}
-	ctx, cancel := afterwards(ctx)
-	defer cancel()
-	_ = r.cluster.record(ctx, "RESTORE", r.done) // otherwise the next run repeats some keys
-	return unfinished(err)
+	return r.fail(ctx, err)
 }
 
 // storer sends the items of a backup in pipelines.

@@ -188,10 +188,10 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	return nil, err
 }
 
-// checkWhole returns an error during a restore. A timer would otherwise make half of the keys the latest backup, and delete whole ones.
+// checkWhole returns an error during a restore of all keys. A timer would otherwise make half of the keys the latest backup, and delete whole ones.
 func (t *taking) checkWhole(ctx context.Context) error {
 	var s admin.Status
-	if err := t.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore == nil {
+	if err := t.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || !s.Backups.Restore.IsWhole() {
 		return err
 	}
 	return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", s.Backups.Restore.Name)
@@ -234,11 +234,7 @@ func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
 		return nil, err
 	}
 	for _, k := range all.Keyspaces {
-		saved := keyspace{Prefix: k.Prefix, DB: k.DB, Together: k.Together, Read: k.Read, W: k.W, Always: k.Writable == "always" || k.Writable == "starting"}
-		if k.Limit != nil {
-			saved.MaxMemory, saved.Eviction = k.Limit.MaxMemory, k.Limit.Policy
-		}
-		b, err := json.Marshal(saved)
+		b, err := json.Marshal(KeyspaceOf(k))
 		if err != nil {
 			return nil, err
 		}
@@ -249,19 +245,6 @@ func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
 		items = parts.Item{Kind: parts.UsersItem, Body: []byte(users)}.Append(items)
 	}
 	return items, err
-}
-
-// keyspace is the body of a parts.KeyspaceItem. Its fields are those of admin.Keyspace.
-type keyspace struct {
-	Prefix   string `json:"prefix"`
-	DB       int    `json:"db"`
-	Together bool   `json:"together"`
-	Read     string `json:"read"`
-	W        int    `json:"w"`
-	Always   bool   `json:"always_writable,omitempty"`
-	// These are those of admin.Limit.
-	MaxMemory int64  `json:"maxmemory,omitempty"`
-	Eviction  string `json:"maxmemory_policy,omitempty"`
 }
 
 // copyTablet copies the snapshot of a tablet, and has it closed.

@@ -24,7 +24,8 @@ type Content struct {
 	dead      int64 // those that had expired before
 	allKeys   int64
 	items     int64
-	keyspaces []keyspace
+	size      int64 // see storedSize
+	keyspaces []Keyspace
 	users     string
 	ledgers   []backedLedger
 	// maxValue is the lowest --max-value with which a node takes all commands of a restore. largest names the cause.
@@ -119,7 +120,7 @@ func (c *Content) add(item parts.Item) (err error) {
 	case parts.UsersItem:
 		c.users = string(item.Body)
 	case parts.KeyspaceItem:
-		var k keyspace
+		var k Keyspace
 		err = json.Unmarshal(item.Body, &k)
 		c.keyspaces = append(c.keyspaces, k)
 	}
@@ -156,6 +157,7 @@ func (c *Content) addKey(item parts.Item) error {
 
 // addChosen notes a part that a restore would store.
 func (c *Content) addChosen(k parts.Key, h parts.Head) {
+	c.size += storedSize(k)
 	if n := maxValueFor(k); n > c.maxValue {
 		c.maxValue, c.largest = n, describe(k)
 	}

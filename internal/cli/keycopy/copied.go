@@ -1,24 +1,40 @@
 package keycopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // Copied knows the keys that were copied from a server, so that a later copy can delete those that are gone there, and no others. The
 // target stores their names as a set. So FLUSHALL deletes both, and the next copy can run on any machine.
+//
+// The set has no expiry while a copy runs, because that may take months, and a policy such as volatile-lru would evict it.
 type Copied struct {
 	// Read and Write send commands to the target, in the database of the set.
 	Read, Write Ask
 	// Name is the key of the set.
 	Name string
+	// Spare, if not nil, is a second set at another server, for a target that may evict any key. A name counts if either set has it.
+	Spare *Copied
 }
 
-// keepCopied is the time from the last change of the set, or from the end of a copy, until the set expires, in milliseconds.
+// The set has names other than those of keys under these numbers of databases. Libraries have -1.
+const (
+	Marks         = -2
+	UserNames     = -3
+	KeyspaceNames = -4
+)
+
+// keepCopied is the time from the end of a copy until the set expires, in milliseconds.
 const keepCopied = 30 * 24 * 3600 * 1000
+
+// shortName is a length of names that every target takes.
+const shortName = 1000
 
 // member returns the member for a key: its database and its name.
 func member(database int, name string) string { return strconv.Itoa(database) + ":" + name }
@@ -26,32 +42,42 @@ func member(database int, name string) string { return strconv.Itoa(database) + 
 // Add adds keys. It must return before they are copied, because the copy may be interrupted. It leaves out names that are too long for
 // the target, because the target refuses these keys, too.
 func (c *Copied) Add(ctx context.Context, database int, names []string) error {
-	err := c.change(ctx, "SADD", database, names)
+	return c.changeEach(ctx, "SADD", database, names)
+}
+
+// Remove removes keys that the target does not have any more.
+func (c *Copied) Remove(ctx context.Context, database int, names []string) error {
+	return c.changeEach(ctx, "SREM", database, names)
+}
+
+// changeEach is like change, but leaves out the names that the target refuses.
+func (c *Copied) changeEach(ctx context.Context, command string, database int, names []string) error {
+	err := c.change(ctx, command, database, names)
 	if err == nil || !isRefusal(errors.Unwrap(err)) {
 		return err
 	}
 	for _, name := range names {
-		if err := c.change(ctx, "SADD", database, []string{name}); err != nil && !isRefusal(errors.Unwrap(err)) {
+		if err := c.change(ctx, command, database, []string{name}); err != nil && !isRefusal(errors.Unwrap(err)) {
 			return err
 		}
 	}
 	return nil
 }
 
-// Remove removes keys that the target does not have any more.
-func (c *Copied) Remove(ctx context.Context, database int, names []string) error {
-	return c.change(ctx, "SREM", database, names)
-}
-
 func (c *Copied) change(ctx context.Context, command string, database int, names []string) error {
 	if len(names) == 0 {
 		return nil
+	}
+	if c.Spare != nil {
+		if err := c.Spare.change(ctx, command, database, names); err != nil {
+			return err
+		}
 	}
 	change := []any{command, c.Name}
 	for _, name := range names {
 		change = append(change, member(database, name))
 	}
-	return c.write(ctx, change, c.renew())
+	return c.write(ctx, change, c.persist())
 }
 
 // Adopt adds keys that the target has already, for example from a file of the same source. It writes nothing if the set has them, or
@@ -60,9 +86,12 @@ func (c *Copied) Adopt(ctx context.Context, database int, names []string) error 
 	if c == nil {
 		return nil
 	}
-	known, err := c.Contains(ctx, database, names)
-	if err != nil && !isRefusal(errors.Unwrap(err)) || len(known) == len(names) {
+	known, err := c.lookUp(ctx, database, names)
+	if err != nil {
 		return err
+	}
+	if len(known) == len(names) {
+		return c.Spare.Adopt(ctx, database, names)
 	}
 	return c.Add(ctx, database, names)
 }
@@ -72,8 +101,13 @@ func (c *Copied) Len(ctx context.Context) (int64, error) {
 	return (&Reader{Ask: c.Read}).length(ctx, &Key{Name: c.Name, Type: Set})
 }
 
-// renew returns the command that renews the expiry. Each change needs it, because a copy may follow changes for months.
-func (c *Copied) renew() []any { return []any{"PEXPIRE", c.Name, keepCopied} }
+// persist returns the command that ends the expiry. Each change needs it, because the copy of another database may have ended meanwhile.
+func (c *Copied) persist() []any { return []any{"PERSIST", c.Name} }
+
+// Release lets the set expire, at the end of a copy.
+func (c *Copied) Release(ctx context.Context) error {
+	return c.write(ctx, []any{"PEXPIRE", c.Name, keepCopied})
+}
 
 func (c *Copied) write(ctx context.Context, commands ...[]any) error {
 	replies, err := c.Write(ctx, commands)
@@ -87,7 +121,17 @@ func (c *Copied) write(ctx context.Context, commands ...[]any) error {
 }
 
 // Contains returns those of the named keys that were copied.
-func (c *Copied) Contains(ctx context.Context, database int, names []string) (copied []string, err error) {
+func (c *Copied) Contains(ctx context.Context, database int, names []string) ([]string, error) {
+	copied, err := c.lookUp(ctx, database, names)
+	if err != nil || c.Spare == nil {
+		return copied, err
+	}
+	more, err := c.Spare.Contains(ctx, database, without(names, copied))
+	return append(copied, more...), err
+}
+
+// lookUp is Contains for the set of the target. That cannot have a name which is too long for it.
+func (c *Copied) lookUp(ctx context.Context, database int, names []string) (copied []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -96,6 +140,14 @@ func (c *Copied) Contains(ctx context.Context, database int, names []string) (co
 		set.Elements = append(set.Elements, member(database, name))
 	}
 	found, err := (&Reader{Ask: c.Read}).lookUp(ctx, set)
+	if isRefusal(errors.Unwrap(err)) && slices.ContainsFunc(names, func(name string) bool { return len(name) > shortName }) {
+		if len(names) == 1 {
+			return nil, nil
+		}
+		first, err1 := c.lookUp(ctx, database, names[:len(names)/2])
+		second, err2 := c.lookUp(ctx, database, names[len(names)/2:])
+		return append(first, second...), cmp.Or(err1, err2)
+	}
 	for i := range found {
 		if found[i] != nil {
 			copied = append(copied, names[i])
@@ -104,10 +156,16 @@ func (c *Copied) Contains(ctx context.Context, database int, names []string) (co
 	return copied, err
 }
 
-// Each calls yield for the names of all copied keys, some at a time, at the end of a copy. Each call has names of one database.
+// Each calls yield for the names of all copied keys, some at a time, at the end of a copy. Each call has names of one database. With a
+// Spare, a name may come twice.
 func (c *Copied) Each(ctx context.Context, yield func(database int, names []string) error) error {
-	if err := c.write(ctx, c.renew()); err != nil {
+	if err := c.write(ctx, c.persist()); err != nil {
 		return err
+	}
+	if c.Spare != nil {
+		if err := c.Spare.Each(ctx, yield); err != nil {
+			return err
+		}
 	}
 	r := Reader{Ask: c.Read}
 	return r.readAll(ctx, []string{c.Name}, func(part *Key) error {

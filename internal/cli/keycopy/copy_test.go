@@ -330,7 +330,7 @@ func TestARefusedNameIsForgotten(t *testing.T) {
 		Writer: &Writer{Ask: func(ctx context.Context, _ int, commands [][]any) ([]any, error) { return write(ctx, commands) }},
 	}
 	n, err := d.RemoveGone(t.Context(), []string{"kept", "old", "expired", "long"})
-	want := []string{"DEL old", "SREM copied 0:old 0:expired 0:long", "PEXPIRE copied 2592000000"}
+	want := []string{"DEL old", "SREM copied 0:old 0:expired 0:long", "PERSIST copied"}
 	if n != 1 || err != nil || !reflect.DeepEqual(sent, want) {
 		t.Errorf("%d keys deleted, %v; sent %q, want %q", n, err, sent, want)
 	}

@@ -74,7 +74,7 @@ func (f *follower) finish(ctx context.Context) error {
 		f.p.Keys = keys
 	}
 	f.p.Same, f.p.Deleted, f.p.Libraries = 0, f.deleted, int64(len(f.libraries))
-	return nil
+	return f.release(ctx)
 }
 
 func (f *follower) stillWritten() error {

@@ -36,11 +36,11 @@ func (m *Migration) storeLibraries(ctx context.Context, wanted []keycopy.Library
 		}
 	}
 	for _, l := range wanted {
+		if err := m.copied.Adopt(ctx, libraryDatabase, []string{l.Name}); err != nil {
+			return err
+		}
 		if allHave(present, l) {
 			continue
-		}
-		if err := m.copied.Add(ctx, libraryDatabase, []string{l.Name}); err != nil {
-			return err
 		}
 		if err := m.to.store(ctx, l, m.p); err != nil {
 			return err
@@ -51,13 +51,7 @@ func (m *Migration) storeLibraries(ctx context.Context, wanted []keycopy.Library
 
 // removeLibraries deletes those of the present libraries that were copied and are not wanted any more.
 func (m *Migration) removeLibraries(ctx context.Context, present, wanted []keycopy.Library) error {
-	var others []string
-	for _, l := range present {
-		if !slices.ContainsFunc(wanted, func(w keycopy.Library) bool { return w.Name == l.Name }) {
-			others = append(others, l.Name)
-		}
-	}
-	gone, err := m.copied.Contains(ctx, libraryDatabase, others)
+	gone, err := m.copied.Contains(ctx, libraryDatabase, unwanted(present, wanted))
 	if err != nil {
 		return err
 	}
@@ -67,4 +61,15 @@ func (m *Migration) removeLibraries(ctx context.Context, present, wanted []keyco
 		}
 	}
 	return m.copied.Remove(ctx, libraryDatabase, gone)
+}
+
+// unwanted returns the names of the present libraries that are not wanted.
+func unwanted(present, wanted []keycopy.Library) []string {
+	var others []string
+	for _, l := range present {
+		if !slices.ContainsFunc(wanted, func(w keycopy.Library) bool { return w.Name == l.Name }) {
+			others = append(others, l.Name)
+		}
+	}
+	return others
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -24,6 +25,9 @@ type Migration struct {
 	sizes   map[string]size // of the source's masters at the latest look, by address
 	masters []string        // their addresses
 	total   int64           // their keys
+
+	// refuse takes each key that cannot be copied.
+	refuse func(ctx context.Context, database int, name string, reason error) error
 
 	unsure      unsure
 	libraries   []string // the names of those of the source, at the latest comparison
@@ -49,28 +53,44 @@ func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration
 	return m, m.compareClocks(ctx)
 }
 
+// copiedPrefix begins the name of each set of copied keys.
+const copiedPrefix = "quord:imported:"
+
 // toTarget returns a migration that knows only the name of its source.
 func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Migration, error) {
 	n, err := countDatabases(ctx, to.Deployment)
 	if err != nil {
 		return nil, err
 	}
-	m := &Migration{to: to, p: p, sizes: map[string]size{}}
+	m := &Migration{to: to, p: p, refuse: p.refuse, sizes: map[string]size{}}
 	if m.writer, err = to.writer(ctx, p); err != nil {
 		return nil, err
 	}
 	last := max(n-1, 0)
 	m.copied = &keycopy.Copied{
-		Name:  "quord:imported:" + source,
+		Name:  copiedPrefix + source,
 		Read:  to.In(last),
 		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return to.write(ctx, last, commands) },
 	}
 	m.writer.Before = m.copied.Add
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
 		m.unsure.add(database, name)
-		return errors.Join(p.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
+		return errors.Join(m.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
 	}
 	return m, nil
+}
+
+// release lets the set of the copied keys expire, unless that would allow the target to evict it before the next copy.
+func (m *Migration) release(ctx context.Context) error {
+	masters, err := m.to.Masters(ctx)
+	if err != nil {
+		return err
+	}
+	memory, _ := masters[0].Info(ctx, "memory") // the user may lack the right
+	if strings.HasPrefix(memory["maxmemory_policy"], "volatile-") {
+		return nil
+	}
+	return m.copied.Release(ctx)
 }
 
 // maxClockOffset is the difference between the clocks of the source and the target above which a migration warns.
@@ -111,7 +131,10 @@ func (m *Migration) Run(ctx context.Context) error {
 		if _, err := m.look(ctx); err != nil {
 			return err
 		}
-		return m.run(ctx)
+		if err := m.run(ctx); err != nil {
+			return err
+		}
+		return m.release(ctx)
 	})
 }
 
@@ -241,7 +264,7 @@ func (m *Migration) add(ctx context.Context, d *keycopy.Differ, k *keycopy.Key) 
 		return d.Add(ctx, k)
 	}
 	m.unsure.add(k.Database, k.Name)
-	return cmp.Or(m.p.refuse(ctx, k.Database, k.Name, reason), keycopy.ErrSkip)
+	return cmp.Or(m.refuse(ctx, k.Database, k.Name, reason), keycopy.ErrSkip)
 }
 
 // differ returns the comparison of a database.

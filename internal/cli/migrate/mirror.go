@@ -2,34 +2,100 @@ package migrate
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/scratch"
 )
 
 // Mirror copies the keys and libraries of a private server to a target. The caller knows what changes there, and changes nothing during a call.
 type Mirror struct {
 	// Databases and Match choose the keys. With NoFunctions the libraries are left out.
 	Databases   []int
-	Match       func(name string) bool
+	Match       *pattern.Set
 	NoFunctions bool
+	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys and libraries that only the target has.
+	Replace, DeleteSurplus bool
 
-	m    *Migration // without a source
-	name string
-	runs []string // of the target's masters at the latest comparison
+	m       *Migration // without a source
+	name    string
+	runs    []string        // of the target's masters at the latest comparison
+	spare   *scratch.Server // has a second set of the copied keys
+	surplus int64           // at the latest comparison
+	marks   []string        // of unfinished first copies, at the latest comparison
+	missing
 }
 
-// Open prepares the copy of the server with a name. It returns the number of keys that the target has in the chosen databases.
-func (r *Mirror) Open(ctx context.Context, name string, to *Target, p *Progress) (keys int64, err error) {
-	if r.m, err = toTarget(ctx, name, to, p); err != nil {
-		return 0, err
+// archivePrefix begins the name of a mirror's source.
+const archivePrefix = "archive:"
+
+// firstCopy returns the mark that the set of the copied keys has from the start in an empty target until all keys are copied. Until then
+// no program can use the target, so the same command may continue. Later it might overwrite the work of programs that have switched over.
+func (r *Mirror) firstCopy() []string {
+	return []string{fmt.Sprintf("first copy of %v %.200s", r.Databases, r.Match.String())}
+}
+
+// Open prepares the copy of the keys of a cluster. The caller calls Close, also after an error.
+func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progress) (err error) {
+	r.name = archivePrefix + cluster
+	r.missing = missing{refused: map[changedKey]error{}, named: map[changedKey]bool{}, evictions: map[string]int64{}}
+	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
+		return err
 	}
-	r.name = name
+	if !r.Replace {
+		err = r.claim(ctx)
+	}
+	if err != nil || to.DryRun {
+		return err
+	}
+	if r.spare, err = scratch.Open(); err != nil {
+		return err
+	}
+	ask := func(ctx context.Context, commands [][]any) ([]any, error) { return r.spare.Ask(ctx, 0, commands) }
+	r.m.copied.Spare, r.m.refuse = &keycopy.Copied{Read: ask, Write: ask, Name: r.m.copied.Name}, r.refuse
+	return nil
+}
+
+// claim returns an error unless the chosen databases of the target are empty, or have an unfinished first copy.
+func (r *Mirror) claim(ctx context.Context) error {
 	databases := map[int]int64{}
 	for _, database := range r.Databases {
 		databases[database] = 0
 	}
-	return to.count(ctx, databases)
+	keys, err := r.m.to.count(ctx, databases)
+	if err != nil {
+		return err
+	}
+	if keys == 0 {
+		if err := r.m.to.begin(ctx, r.name); err != nil {
+			return err
+		}
+		return r.m.copied.Add(ctx, keycopy.Marks, r.firstCopy())
+	}
+	marks, err := r.m.copied.Contains(ctx, keycopy.Marks, r.firstCopy())
+	if err == nil && len(marks) == 0 {
+		return fmt.Errorf("%s is not empty (keys: %d): want an empty server, or --replace to overwrite the keys that the archive has", r.m.to.Name(), keys)
+	}
+	return err
+}
+
+// Close deletes the temporary files.
+func (r *Mirror) Close() error {
+	if r.spare == nil {
+		return nil
+	}
+	return r.spare.Close()
+}
+
+// Copied returns the set of the copied names.
+func (r *Mirror) Copied() *keycopy.Copied { return r.m.copied }
+
+func (r *Mirror) logf(format string, args ...any) {
+	fmt.Fprintf(r.m.p.log, "quord: "+format+"\n", args...)
 }
 
 // IsTemporary reports whether an error may be caused by a target that fails or starts.
@@ -49,12 +115,16 @@ func (r *Mirror) currentRuns(ctx context.Context) (runs []string, err error) {
 	return runs, err
 }
 
-func (r *Mirror) chosen(names []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { return !r.Match(name) })
+// chosen removes the names that the mirror leaves alone. A source that was a standby itself has a set of copied keys, which would take the
+// place of the target's own when they change roles again.
+func (r *Mirror) chosen(from keycopy.Private, database int, names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool {
+		return !r.Match.Matches([]byte(name)) || strings.HasPrefix(name, copiedPrefix+archivePrefix) || from.Omits(database, name)
+	})
 }
 
-// Compare copies all that differs, and deletes the copies of the keys and libraries that are gone. in gives access to a database of the server.
-func (r *Mirror) Compare(ctx context.Context, in func(database int) keycopy.Ask) (err error) {
+// Compare copies all that differs. First it deletes the copies of the keys that are gone, because the others may need their room.
+func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) {
 	m := r.m
 	if err := m.to.begin(ctx, r.name); err != nil {
 		return err
@@ -63,30 +133,65 @@ func (r *Mirror) Compare(ctx context.Context, in func(database int) keycopy.Ask)
 		return err
 	}
 	m.p.reset()
+	clear(r.refused)
+	maps.Copy(r.evictions, m.to.evicted(ctx))
+	r.tooMany, r.hasEvicted, r.surplus = false, false, 0
+	for _, step := range []func(context.Context, keycopy.Private) error{r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries} {
+		if err := step(ctx, from); err != nil {
+			return err
+		}
+	}
+	r.sumUpSurplus()
+	r.forgetMended()
+	r.Match.Warn(m.p.log)
+	return m.copied.Remove(ctx, keycopy.Marks, r.marks)
+}
+
+func (r *Mirror) removeGone(ctx context.Context, from keycopy.Private) error {
+	r.marks = nil
+	return r.m.copied.Each(ctx, func(database int, names []string) error {
+		if database == keycopy.Marks {
+			r.marks = append(r.marks, names...)
+		}
+		if !slices.Contains(r.Databases, database) {
+			return nil
+		}
+		n, err := r.m.differFrom(from.In(database), database).RemoveGone(ctx, r.chosen(from, database, names))
+		r.m.p.Deleted += int64(n)
+		return err
+	})
+}
+
+func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 	for _, database := range r.Databases {
-		d := m.differFrom(in(database), database)
+		d := r.m.differFrom(from.In(database), database)
 		if err := r.compare(ctx, d, func(ctx context.Context, yield func([]string) error) error {
-			return keycopy.Scan(ctx, in(database), "", func(names []string) error { return yield(r.chosen(names)) })
+			return keycopy.Scan(ctx, d.From.Ask, "", func(names []string) error {
+				names = slices.DeleteFunc(names, func(name string) bool { return !r.Match.Choose([]byte(name)) })
+				return yield(r.chosen(from, database, names))
+			})
 		}); err != nil {
 			return err
 		}
 	}
-	err = m.copied.Each(ctx, func(database int, names []string) error {
-		if !slices.Contains(r.Databases, database) {
-			return nil
-		}
-		n, err := m.differFrom(in(database), database).RemoveGone(ctx, r.chosen(names))
-		m.p.Deleted += int64(n)
-		return err
-	})
-	if err != nil || r.NoFunctions {
-		return err
+	return nil
+}
+
+func (r *Mirror) compareLibraries(ctx context.Context, from keycopy.Private) error {
+	if r.NoFunctions || from.Omits(scratch.Functions, "") {
+		return nil
 	}
-	wanted, err := keycopy.ReadLibraries(ctx, in(0))
-	if err != nil {
-		return err
+	wanted, err := keycopy.ReadLibraries(ctx, from.In(0))
+	if err == nil {
+		err = r.findSurplusLibraries(ctx, wanted)
 	}
-	return m.storeLibraries(ctx, wanted, true)
+	if err == nil {
+		err = r.m.storeLibraries(ctx, wanted, true)
+	}
+	for _, refusal := range r.m.p.lacking {
+		r.logf("%v", refusal)
+	}
+	return err
 }
 
 // compare compares the whole values of some keys.
@@ -103,12 +208,15 @@ func (r *Mirror) compare(ctx context.Context, d *keycopy.Differ, names func(cont
 }
 
 // Renew is Compare for some keys of a database.
-func (r *Mirror) Renew(ctx context.Context, in func(database int) keycopy.Ask, database int, names []string) error {
+func (r *Mirror) Renew(ctx context.Context, from keycopy.Private, database int, names []string) error {
 	if !slices.Contains(r.Databases, database) {
 		return nil
 	}
-	for some := range slices.Chunk(r.chosen(names), renewAtOnce) {
-		d, whole := r.m.differFrom(in(database), database), some
+	for some := range slices.Chunk(r.chosen(from, database, names), renewAtOnce) {
+		for _, name := range some {
+			delete(r.refused, changedKey{database, name})
+		}
+		d, whole := r.m.differFrom(from.In(database), database), some
 		if r.m.to.lacks(ctx, database) == nil { // otherwise the comparison names the keys
 			whole = nil
 			d.Unsure = func(k *keycopy.Key) {
@@ -124,5 +232,6 @@ func (r *Mirror) Renew(ctx context.Context, in func(database int) keycopy.Ask, d
 			return err
 		}
 	}
+	r.forgetMended()
 	return nil
 }

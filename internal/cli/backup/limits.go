@@ -1,0 +1,163 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/parts"
+)
+
+// Data that has reached a limit lies a little above it, so its backup would not fit under the same limit. A restore therefore asks the
+// cluster for leeway (admin.Leeway), and checks at its end that evictions do not undo its work.
+
+// storedSize returns a generous estimate of the bytes that a part adds to the data of a cluster.
+func storedSize(k parts.Key) int64 { return 2*int64(len(k.Name)+len(k.Part)) + 64 }
+
+// askForLeeway notes in the record how far the restore may exceed limits. That is always allowed for keyspaces. The cluster's maxmemory
+// protects its disks, so it gives way only if the cluster will have the same data as the source, whose limit was not higher.
+func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
+	atSource, _ := strconv.ParseInt(r.backup.Settings["maxmemory"], 10, 64) // 0 if it is unknown
+	beganEmpty := r.keys == 0 || r.done.ClusterExcess > 0
+	r.done.KeyspaceExcess, r.done.ClusterExcess = c.size, 0
+	if r.Only.All() && beganEmpty && atSource > 0 && atSource <= maxMemory {
+		r.done.ClusterExcess = c.size
+	}
+}
+
+func evicts(maxMemory int64, policy string) bool { return maxMemory > 0 && policy != "noeviction" }
+
+// limited returns the keyspaces of the cluster that have a maxmemory. It waits until their keys are counted, as long as the patience lasts.
+func (r *restoring) limited(ctx context.Context) ([]admin.Keyspace, error) {
+	for until := time.Now().Add(r.cluster.patience); ; {
+		var list admin.Keyspaces
+		if err := r.cluster.ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
+			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
+		}
+		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
+		if time.Now().After(until) || !slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 }) {
+			return all, nil
+		}
+		if err := pause(ctx, retryPause); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the
+// source. others is the number of keys that do not come from the backup.
+func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) error {
+	limited, err := r.limited(ctx)
+	for _, k := range limited {
+		own, l := KeyspaceOf(k), k.Limit
+		over := fmt.Sprintf("the keyspace %s has %d bytes, and its limit is %d", own.Name(), l.Bytes, l.MaxMemory)
+		sourceHadIt := slices.ContainsFunc(c.keyspaces, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory })
+		switch {
+		case l.Bytes <= l.MaxMemory:
+		case !evicts(l.MaxMemory, l.Policy):
+			fmt.Fprintf(r.Log, "quord: warning: %s, so writes that add to it answer OOM\n", over)
+		case !r.Only.All(), sourceHadIt && (others == 0 || l.Bytes <= l.MaxMemory+l.MaxMemory/4): // the usual excess of a busy cache
+			fmt.Fprintf(r.Log, "quord: warning: %s, so it evicts some keys now\n", over)
+		case sourceHadIt:
+			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: delete those that the backup lacks, or give the restore up", over))
+		default:
+			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: raise the limit, or give the restore up", over))
+		}
+	}
+	caches := slices.DeleteFunc(limited, func(k admin.Keyspace) bool { return !evicts(k.Limit.MaxMemory, k.Limit.Policy) })
+	if err != nil || r.Only.All() || !r.evicts && len(caches) == 0 {
+		return err
+	}
+	return r.checkPresence(ctx, func(key parts.Key) bool {
+		return r.evicts || slices.ContainsFunc(caches, func(k admin.Keyspace) bool {
+			return k.DB == int(key.Database) || k.Prefix != "" && strings.HasPrefix(string(key.Name), k.Prefix)
+		})
+	})
+}
+
+// checkPresence returns an error if the cluster lacks a restored key that it may have evicted. The next run then begins again.
+func (r *restoring) checkPresence(ctx context.Context, evictable func(parts.Key) bool) error {
+	p := presence{cluster: r.cluster}
+	_, err := r.backup.read(ctx, r.Only, r.meter("looking for evicted keys", 0, r.backup.Keys), func(item parts.Item) error {
+		if item.Kind != parts.KeyItem {
+			return nil
+		}
+		k, err := item.Key()
+		if err != nil || !r.Only.Has(k) || !evictable(k) {
+			return err
+		}
+		part, err := parts.Parse(k.Part)
+		if err != nil || !part.Last || r.mayHaveExpired(&part) {
+			return err
+		}
+		return p.add(ctx, k)
+	})
+	if err == nil {
+		err = p.flush(ctx)
+	}
+	if err != nil || p.absent == 0 {
+		return err
+	}
+	r.done.Chunk, r.done.Item, r.done.Stored, r.done.Expired, r.done.Lasting = 0, 0, 0, 0, 0
+	return fmt.Errorf("the cluster has evicted %d of the restored keys, or a program has deleted them: raise maxmemory. Among them:%s", p.absent, p.named)
+}
+
+// mayHaveExpired reports whether the expiry of a key, or of all fields in its last part, can explain its absence.
+func (r *restoring) mayHaveExpired(p *parts.Part) bool {
+	now := time.Now()
+	if r.ShiftTTL {
+		now = r.backup.Time.Add(now.Sub(r.began))
+	}
+	soon := now.Add(time.Minute).UnixMilli() // clocks differ
+	for _, f := range p.Fields {
+		if f.ExpireAt == 0 || f.ExpireAt > soon {
+			return hasExpired(p.Head, soon)
+		}
+	}
+	return len(p.Fields) > 0 || hasExpired(p.Head, soon)
+}
+
+// presence counts the keys that a cluster lacks.
+type presence struct {
+	cluster *cluster
+	batch   []write
+	absent  int
+	named   string // a line for each of the first ones
+}
+
+func (p *presence) add(ctx context.Context, k parts.Key) error {
+	k = parts.Key{Database: k.Database, Name: slices.Clone(k.Name)} // so that the batch holds no chunks
+	p.batch = append(p.batch, write{command: []any{"EXISTS", k.Name}, key: k})
+	if len(p.batch) < batchCommands {
+		return nil
+	}
+	return p.flush(ctx)
+}
+
+func (p *presence) flush(ctx context.Context) error {
+	if len(p.batch) == 0 {
+		return nil
+	}
+	commands, asked := pipeline(p.batch)
+	p.batch = nil
+	replies, err := p.cluster.exchange(ctx, commands)
+	for i, reply := range replies {
+		if refusal, refused := reply.(client.ReplyError); refused {
+			return fmt.Errorf("look for evicted keys: %w", refusal)
+		}
+		if reply != int64(0) {
+			continue
+		}
+		p.absent++
+		if p.absent <= maxExamples {
+			p.named += "\n  " + describe(asked[i].key)
+		}
+	}
+	return err
+}

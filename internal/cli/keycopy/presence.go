@@ -1,0 +1,59 @@
+package keycopy
+
+import (
+	"context"
+	"slices"
+)
+
+// Private is a server that has no other clients, and whose keys never expire.
+type Private struct {
+	// In returns the function that sends commands to a database.
+	In func(database int) Ask
+	// Omits reports whether the value of a key is unknown. Such a key is neither copied nor deleted.
+	Omits func(database int, name string) bool
+}
+
+// Surplus returns those of some keys of To that From lacks, and that were not copied from there.
+func (d *Differ) Surplus(ctx context.Context, names []string) ([]string, error) {
+	_, gone, err := exist(ctx, d.From.Ask, names)
+	if err != nil {
+		return nil, err
+	}
+	copied, err := d.Copied.Contains(ctx, d.From.Database, gone)
+	return without(gone, copied), err
+}
+
+// Lacking returns those of some keys of From that To lacks, although they last beyond a Unix time in milliseconds.
+func (d *Differ) Lacking(ctx context.Context, names []string, at int64) (lacking []string, err error) {
+	_, absent, err := exist(ctx, d.To.Ask, names)
+	if err != nil {
+		return nil, err
+	}
+	err = d.From.readAll(ctx, absent, func(k *Key) error {
+		if k.lastsBeyond(at) && (len(lacking) == 0 || lacking[len(lacking)-1] != k.Name) {
+			lacking = append(lacking, k.Name)
+		}
+		return nil
+	})
+	return lacking, err
+}
+
+// lastsBeyond reports whether something of this part of a key is left after a time.
+func (k *Key) lastsBeyond(at int64) bool {
+	expired := 0
+	for _, expiry := range k.FieldExpiresAt {
+		if expiry <= at {
+			expired++
+		}
+	}
+	return (k.ExpiresAt == 0 || k.ExpiresAt > at) && (k.Type != Hash || expired < len(k.Elements)/2)
+}
+
+// without returns the names that are not among others.
+func without(names, others []string) []string {
+	sorted := slices.Sorted(slices.Values(others))
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, found := slices.BinarySearch(sorted, name)
+		return found
+	})
+}

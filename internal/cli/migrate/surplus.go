@@ -1,0 +1,93 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/pattern"
+)
+
+// A surplus key or library is one that the target has, that the source lacks, and that was not copied from there. It may belong to another
+// program. But if the target is the former source, it is a job or a lock that programs have deleted since they left it.
+
+// findSurplus names the chosen surplus keys, and deletes them if the user has asked for that.
+func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
+	for _, database := range r.Databases {
+		if r.m.to.lacks(ctx, database) != nil {
+			continue
+		}
+		d := r.m.differFrom(from.In(database), database)
+		// With the same set, keys of the target would count as matches.
+		err := r.m.to.Scan(ctx, database, pattern.NewSet(r.Match.Patterns()...), func(names []string) error {
+			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, copiedPrefix) })
+			surplus, err := d.Surplus(ctx, r.chosen(from, database, names))
+			if err != nil {
+				return err
+			}
+			for _, name := range surplus {
+				r.noteSurplus(describeKey(changedKey{database, name}))
+			}
+			if !r.DeleteSurplus {
+				return nil
+			}
+			n, err := d.RemoveGone(ctx, surplus)
+			r.m.p.Deleted += int64(n)
+			return err
+		})
+		switch {
+		case err == nil:
+		case r.DeleteSurplus || isTemporary(err) || ctx.Err() != nil:
+			return fmt.Errorf("look for surplus keys: %w", err)
+		default: // the copy itself needs no right to SCAN
+			r.logf("warning: the target may have keys that the source lacks: %v", err)
+			return nil
+		}
+	}
+	return nil
+}
+
+// findSurplusLibraries names the surplus libraries. To have them deleted, it counts them as copied.
+func (r *Mirror) findSurplusLibraries(ctx context.Context, wanted []keycopy.Library) error {
+	present, err := r.m.to.libraries(ctx)
+	if err != nil {
+		return err
+	}
+	others := unwanted(present[0], wanted)
+	copied, err := r.m.copied.Contains(ctx, libraryDatabase, others)
+	if err != nil {
+		return err
+	}
+	for _, name := range others {
+		if !slices.Contains(copied, name) {
+			r.noteSurplus(fmt.Sprintf("the library %q", name))
+		}
+	}
+	if !r.DeleteSurplus {
+		return nil
+	}
+	return r.m.copied.Add(ctx, libraryDatabase, others)
+}
+
+func (r *Mirror) noteSurplus(what string) {
+	r.surplus++
+	if r.surplus == 1 {
+		r.logf("the target has these, and the source does not:")
+	}
+	if r.surplus <= maxRefusals || r.m.to.DryRun {
+		fmt.Fprintf(r.m.p.log, "  %s\n", what)
+	}
+}
+
+// sumUpSurplus tells what has become of the surplus of the latest comparison.
+func (r *Mirror) sumUpSurplus() {
+	switch {
+	case r.surplus == 0:
+	case !r.DeleteSurplus:
+		r.logf("warning: surplus keys and libraries that stay at the target: %d. --dry-run names all, and --delete-surplus deletes them", r.surplus)
+	case !r.m.to.DryRun:
+		r.logf("surplus keys and libraries that were deleted: %d", r.surplus)
+	}
+}

@@ -1,0 +1,202 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/archive"
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/moment"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// Options describe a standby.
+type Options struct {
+	// Source is the id of the cluster that the archive comes from.
+	Source string
+	// Only chooses the keys.
+	Only backup.Selection
+	// Replace allows a server that has keys. DeleteSurplus deletes the chosen ones that the source lacks.
+	Replace, DeleteSurplus bool
+	// Users and Keyspaces copy those too. Loaded is then called with the users that were stored, as a users.acl.
+	Users, Keyspaces bool
+	Loaded           func(users string)
+	// DryRun drops all writes.
+	DryRun bool
+	backup.Progress
+}
+
+const (
+	// lookEvery is the interval at which the server is asked for its evictions, and told its moment.
+	lookEvery = 10 * time.Second
+	// retryEvery is the interval at which refused keys, keyspaces and users are sent again.
+	retryEvery = time.Minute
+)
+
+// Target is the server of a standby. It implements archive.Mirror.
+type Target struct {
+	// Counts are those of the latest comparison of all keys.
+	Counts *migrate.Progress
+
+	o        Options
+	server   *migrate.Target
+	keys     *migrate.Mirror
+	cluster  *backup.Cluster // nil unless the server is Quord
+	policies *policies       // nil unless users or keyspaces are copied
+	status   *status         // nil unless the server has taken the record
+
+	ready           bool // the first copy has ended
+	looked, retried time.Time
+}
+
+// Open checks that the server of a login can be the standby, and prepares it. The caller calls Close unless there is an error.
+func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
+	t := &Target{o: o, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
+	t.server = &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases, DryRun: o.DryRun}
+	t.keys = &migrate.Mirror{Match: o.Only.Match, NoFunctions: !o.Only.All(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus}
+	for database := range uint8(record.Databases) {
+		if o.Only.HasDatabase(database) {
+			t.keys.Databases = append(t.keys.Databases, int(database))
+		}
+	}
+	if err := t.open(ctx, login); err != nil {
+		return nil, errors.Join(err, t.Close(ctx, err))
+	}
+	return t, nil
+}
+
+func (t *Target) open(ctx context.Context, login client.Login) error {
+	source, withPolicies := fmt.Sprintf("%.8s", t.o.Source), t.o.Users || t.o.Keyspaces
+	var unrecorded error
+	t.cluster, unrecorded = backup.Connect(ctx, login) // a Redis refuses, and the next step reports other errors
+	switch {
+	case unrecorded != nil && withPolicies:
+		return fmt.Errorf("--users and --keyspaces need a cluster of Quord: %w", unrecorded)
+	case t.Cluster() == t.o.Source:
+		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", login.Addr)
+	}
+	if err := t.keys.Open(ctx, source, t.server, t.Counts); err != nil || t.o.DryRun {
+		return err
+	}
+	if t.cluster == nil {
+		return nil
+	}
+	t.cluster.Begin("standby of " + source)
+	t.status, unrecorded = newStatus(ctx, t.cluster, admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}, t.o.Log)
+	switch {
+	case unrecorded != nil && t.o.Keyspaces: // their limits would hold twice
+		return fmt.Errorf("--keyspaces needs nodes of this version, and the right to QUORD.BACKUP: %w", unrecorded)
+	case unrecorded != nil:
+		fmt.Fprintf(t.o.Log, "quord: warning: the status of the target will not show its lag: %v\n", unrecorded)
+	}
+	if withPolicies {
+		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
+	}
+	return nil
+}
+
+// Cluster implements archive.Mirror.
+func (t *Target) Cluster() string {
+	if t.cluster == nil {
+		return ""
+	}
+	return t.cluster.ID()
+}
+
+// Only implements archive.Mirror.
+func (t *Target) Only() backup.Selection { return t.o.Only }
+
+// IsTemporary implements archive.Mirror.
+func (t *Target) IsTemporary(err error) bool { return t.keys.IsTemporary(err) }
+
+// Copy implements archive.Mirror.
+func (t *Target) Copy(ctx context.Context, s *archive.State) error {
+	restarted, err := t.keys.HasRestarted(ctx)
+	if err != nil {
+		return err
+	}
+	retries := isDue(&t.retried, retryEvery)
+	t.policies.follow(ctx, s.Policies, retries) // first, so that new keys need not move to the slot of their keyspace
+	if err := t.copyKeys(ctx, s, restarted, retries); err != nil || t.o.DryRun {
+		return err
+	}
+	looks := isDue(&t.looked, lookEvery)
+	if looks {
+		t.keys.LookForEvictions(ctx)
+	}
+	problem := t.problem(s)
+	t.status.update(ctx, s.Time, problem, looks)
+	if !t.ready {
+		t.ready = true
+		copied := "all keys as of " + moment.Format(s.Time) + " are copied, and the"
+		if problem != "" {
+			copied = fmt.Sprintf("the copy as of %s is incomplete: %s. The", moment.Format(s.Time), problem)
+		}
+		fmt.Fprintf(t.o.Log, "quord: %s changes are followed: press Ctrl-C before programs use the target\n", copied)
+	}
+	return nil
+}
+
+// isDue reports whether an interval has passed since last. Then it begins the next one.
+func isDue(last *time.Time, interval time.Duration) bool {
+	if time.Since(*last) < interval {
+		return false
+	}
+	*last = time.Now()
+	return true
+}
+
+func (t *Target) copyKeys(ctx context.Context, s *archive.State, restarted, retries bool) error {
+	if s.All || restarted {
+		return t.keys.Compare(ctx, s.Keys)
+	}
+	for database, names := range s.Changed {
+		if err := t.keys.Renew(ctx, s.Keys, database, names); err != nil {
+			return err
+		}
+	}
+	if retries {
+		return t.keys.Retry(ctx, s.Keys)
+	}
+	return nil
+}
+
+// problem returns admin.Standby.Problem.
+func (t *Target) problem(s *archive.State) string {
+	all := t.keys.Problems()
+	if s.Omitted {
+		all = append(all, "the changes of some keys cannot be replayed")
+	}
+	if t.policies != nil && t.policies.missing != nil {
+		all = append(all, "users or keyspaces are not copied")
+	}
+	return strings.Join(all, ", ")
+}
+
+// Finish implements archive.Mirror.
+func (t *Target) Finish(ctx context.Context, s *archive.State) error {
+	err := errors.Join(t.keys.Finish(ctx, s.Keys), t.policies.finish(ctx))
+	t.status.update(ctx, s.Time, t.problem(s), false)
+	return err
+}
+
+// Close tells the server that the command ends, with an error or with nil.
+func (t *Target) Close(ctx context.Context, failure error) error {
+	ctx = context.WithoutCancel(ctx)
+	err := t.status.end(ctx, failure != nil)
+	if refused := t.policies.storeOwnUser(ctx); refused != nil { // last, because this connection may lose its rights
+		err = errors.Join(refused, t.status.end(ctx, true))
+	}
+	if t.cluster != nil {
+		t.cluster.Close()
+	}
+	t.server.Close()
+	return errors.Join(err, t.keys.Close())
+}
