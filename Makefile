@@ -200,9 +200,10 @@ portable: ## the tests of the journal, of tasks, hung syncs and power cuts, chao
 	@QUORD_BINARY= QUORD_TAGS=portable $(MAKE) --no-print-directory --keep-going chaos upgrade job
 
 .PHONY: s3
-s3: ## encrypted backups to a real S3 server on loopback, and a restore
+s3: ## encrypted backups to a real S3 server on loopback, a restore, and the archive of a week
 	@tools/conda.sh seaweedfs 4.18 seaweedfs
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run BackupToS3 ./e2e
+	$(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run OfAWeek ./internal/cli/archive
 
 .PHONY: failover
 failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time
