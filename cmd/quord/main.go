@@ -26,6 +26,7 @@ const (
 )
 
 func main() {
+	abortOnCrash()
 	useLocalZone()
 	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode}
 	if isTerminal(a.out) {

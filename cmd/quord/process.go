@@ -12,13 +12,13 @@ import (
 // abortOnCrash makes a panic or a fatal error of the runtime end the process with SIGABRT. Go's default is exit code 2, which here
 // tells a service manager that a restart is useless. The process leaves no core file, which would hold its keys and values and
 // could fill the disk, unless GOTRACEBACK=crash asks for one.
-func abortOnCrash(log *slog.Logger) {
+func abortOnCrash() {
 	debug.SetTraceback("crash")
 	if os.Getenv("GOTRACEBACK") == "crash" {
 		return
 	}
 	if err := syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}); err != nil {
-		log.Warn("a crash may leave a core file", "error", err)
+		slog.Warn("a crash may leave a core file", "error", err)
 	}
 }
 

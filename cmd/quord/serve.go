@@ -80,7 +80,6 @@ func serveFlagError(cmd *cobra.Command, err error) error {
 func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 	tuneCollector(ctx, cfg)
 	log := newLogger(a.err, cfg)
-	abortOnCrash(log)
 	surviveHangups(ctx, log)
 	if len(a.overridden) > 0 {
 		log.Warn("flags are given with different values, and only the last one of each counts", "flags", a.overridden)
