@@ -60,4 +60,12 @@ func TestChangesThatWereHeldBackBriefly(t *testing.T) {
 	}
 }
 
+// --since finds the changes that other tablets made during an outage, although their files have the time of its beginning.
+func TestASearchDuringAnOutage(t *testing.T) {
+	files := []file{{until: 1000}, {until: 2000}, {until: 2000}, {until: 2000}, {until: 900_000}}
+	if got := (&Query{Since: time.UnixMilli(500_000)}).files([]chain{{files: files}}, io.Discard); len(got) != 4 {
+		t.Errorf("the search reads %v", got)
+	}
+}
+
 func matching(text string) backup.Selection { return backup.Selection{Match: pattern.NewSet(text)} }

@@ -80,8 +80,12 @@ func (q *Query) of(l *loaded) (all []Change) {
 func (q *Query) files(chains []chain, log io.Writer) (all []file) {
 	before := int64(0) // the time of the previous file
 	for n, c := range slices.Backward(chains) {
+		next := 0 // the first later file with another time. While a tablet holds that time back, the changes of others go on
 		for i, f := range c.files {
-			if (q.Since.IsZero() || max(before, f.until) >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || min(before, f.until) <= q.Until.UnixMilli()+slack) {
+			for next < len(c.files)-1 && (next <= i || c.files[next].until == f.until) {
+				next++
+			}
+			if (q.Since.IsZero() || max(before, f.until, c.files[next].until) >= q.Since.UnixMilli()-slack) && (q.Until.IsZero() || min(before, f.until) <= q.Until.UnixMilli()+slack) {
 				if all = append(all, f); i == 0 && n < len(chains)-1 && !errors.Is(c.broken, bucket.ErrCold) {
 					fmt.Fprintf(log, "quord: changes between %s and %s are missing\n", show(before), show(f.until))
 				}

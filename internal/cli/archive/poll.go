@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 )
 
-// peekEvery is the interval at which a standby that cannot go on looks for a new backup.
+// peekEvery is the interval at which a standby that cannot go on looks for news.
 const peekEvery = 5 * time.Second
 
 // poller keeps a standby at one listing a second on average, although a search for another way through the archive lists all of it.
@@ -28,6 +28,9 @@ func (p *poller) poll(ctx context.Context, s *standby) error {
 	}
 	if now.Before(p.retry) && !p.hasNews(ctx, s) {
 		p.next = now.Add(peekEvery)
+		if s.last != nil { // each thousand files behind it have taken a listing
+			p.next = p.next.Add(2 * pollEvery * time.Duration((s.seen.next-s.last.number)/perFolder))
+		}
 		return p.err
 	}
 	p.err, p.retry = s.advance(ctx), time.Time{}
@@ -40,11 +43,14 @@ func (p *poller) poll(ctx context.Context, s *standby) error {
 	return p.err
 }
 
-// hasNews reports whether there is a new backup, or the first file after the standby's backup. The next search reports errors.
+// hasNews reports whether there is a new backup, or the file that the standby waits for. The next search reports errors.
 func (p *poller) hasNews(ctx context.Context, s *standby) bool {
 	if latest, _ := backup.Latest(ctx, s.bucket, s.base.Cluster, 1); len(latest) > 0 && latest[0].Name != p.backup && latest[0].Name != s.base.Name {
 		p.backup = latest[0].Name
 		return true
+	}
+	if s.last != nil { // the files of a copied archive may arrive in any order
+		return s.readOn(ctx) == nil
 	}
 	if p.err != nil {
 		return false

@@ -170,27 +170,36 @@ func TestASwitchOverDoesNotListTheArchive(t *testing.T) {
 	a.switchOver(s, a.n)
 }
 
-// A standby that waits behind a damaged file does not list the archive again and again, and goes on soon after the next backup.
+// A standby that waits behind a damaged file does not list the archive again and again, and goes on soon after a repair or a backup.
 func TestAStandbyThatWaitsListsLittle(t *testing.T) {
 	a := newAged(t)
 	a.pass(2)
 	s, _ := a.standby()
 	a.pass(3)
-	a.Store(a.files()[2].in(s.folder), []byte("damaged"))
+	name := a.files()[2].in(s.folder)
+	intact, err := a.dest.Get(t.Context(), name, smallFile)
+	must(t, err)
+	a.Store(name, []byte("damaged"))
 	var p poller
 	if err := p.poll(t.Context(), s); !isLost(err) || p.retry.IsZero() {
 		t.Fatalf("the error is %v, and the next search is at %v", err, p.retry)
 	}
 	p.retry = time.Now().Add(time.Hour) // as for a large archive
-	var err error
-	if counts := a.requests(func() { err = p.poll(t.Context(), s) }); counts["LIST"] != 1 || !isLost(err) {
+	if counts := a.requests(func() { err = p.poll(t.Context(), s) }); counts["LIST"] != 2 || !isLost(err) {
 		t.Errorf("while it waits, the requests are %v, and the error is %v", counts, err)
 	}
-	a.backUp()
-	a.pass(1)
+	a.Store(name, intact)
 	p.next = time.Time{}
 	must(t, p.poll(t.Context(), s))
-	a.switchOver(s, 6)
+
+	a.pass(2)
+	a.Store(a.files()[5].in(s.folder), []byte("damaged"))
+	a.backUp()
+	a.pass(1)
+	p.retry = time.Now().Add(time.Hour)
+	p.next = time.Time{}
+	must(t, p.poll(t.Context(), s))
+	a.switchOver(s, 8)
 }
 
 // A search reads the indexes and a few files, and finds the same without them. The indexes are encrypted, and --keep deletes them.
