@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
@@ -136,6 +137,9 @@ func compare(t *testing.T, redis *Redis, cfg gen.Config, protocol int) {
 	do(t, redis, "SCRIPT", "FLUSH")
 	do(t, redis, "FUNCTION", "LOAD", "REPLACE", gen.Library)
 	view := &memview.View{Max: maxValue}
+	if cfg.Group == "stream" && !cfg.Format3 { // Redis 7.0 has the wrong lags too: see TestLagsAgreeWithRedis8
+		view.Rules = format.GroupLags.Since - 1
+	}
 	command.Evaluate(view, command.Find([]byte("_function")), [][]byte{[]byte("_function"), []byte("load"), []byte(gen.Library)}, nil)
 	view.SetRESP3(protocol == 3)
 	cfg.Now, cfg.MaxValue, cfg.Databases = time.Now().UnixMilli(), maxValue, true

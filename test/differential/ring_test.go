@@ -129,6 +129,9 @@ func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config, com
 		do(t, r, "SELECT", "0")
 	}
 	cfg.Now, cfg.MaxValue, cfg.Databases = time.Now().UnixMilli(), maxValue, true
+	if cfg.Group == "stream" {
+		cfg.Without = []string{"dump"} // a payload has the counts that withoutLags hides
+	}
 	sequence := gen.New(cfg)
 	var history [][][]byte
 	for i := range commands {
@@ -147,7 +150,7 @@ func compareRing(t *testing.T, redis *Redis, nodes []*Redis, cfg gen.Config, com
 		if err != nil {
 			t.Fatalf("command %d, %s, node %d: %v", i, gen.Format(args), i%len(nodes), err)
 		}
-		if !gen.Same(args, want, got) {
+		if !gen.Same(args, withoutLags(want), withoutLags(got)) {
 			t.Fatalf("command %d of seed %d differs from Redis:\n%s\nredis: %s\nring:  %s\nbefore that:\n%s",
 				i, cfg.Seed, gen.Format(args), shorten(want), shorten(got), concerning(history))
 		}

@@ -2,9 +2,11 @@ package collection
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -53,6 +55,9 @@ func OpenStream(s Store, key []byte) (x Stream, found, ok bool) {
 	x.Producers = decodeProducers(r.Rest())
 	return x, true, true
 }
+
+// Format returns the format whose rules hold.
+func (x *Stream) Format() format.Number { return x.store.Format() }
 
 // Create creates the stream if it does not exist.
 func (x *Stream) Create() {
@@ -113,7 +118,9 @@ func (x *Stream) Add(id StreamID, fields [][]byte) {
 		x.first = id
 	}
 	x.Length++
-	x.Added++
+	if x.Added < math.MaxInt64 || !x.Format().Has(format.GroupLags) { // XSETID can set it that high, and no higher
+		x.Added++
+	}
 	x.tryConvert = x.tryConvert || x.Added%convertEvery == 0
 	x.Last = id
 }

@@ -98,6 +98,9 @@ func (x *Stream) decodeGroup(name, b []byte) Group {
 	r := codec.NewReader(b)
 	g := Group{stream: x, Name: bytes.Clone(name), number: r.Uvarint()}
 	g.Last, g.Read, g.Pending = decodeStreamID(r.Bytes(16)), r.Varint(), r.Uvarint()
+	if g.Read < -1 && x.Format().Has(format.GroupLags) { // it has overflowed in an earlier format, or in Redis
+		g.Read = -1
+	}
 	if len(r.Rest()) > 0 {
 		g.Released, g.turns, g.indexed = r.Uvarint(), r.Uvarint(), decodeStreamID(r.Bytes(16))
 	}

@@ -55,7 +55,7 @@ var chosen = []struct {
 	{form{after: (*call).memberMoved}, `smove`},
 	{form{after: (*call).documentsSet}, `json.mset`},
 	{form{after: (*call).arrayPopped}, `json.arrpop`},
-	{form{before: (*call).countEntries, after: (*call).entryAdded}, `xadd`},
+	{form{before: (*call).countDuplicates, after: (*call).entryAdded}, `xadd`},
 	{form{after: (*call).trimmed}, `xtrim`},
 	{form{before: (*call).beforeRead, after: (*call).entriesRead}, `xreadgroup`},
 	{form{before: (*call).beforeClaim, after: (*call).claimed}, `xclaim`},

@@ -19,17 +19,16 @@ func (c *call) withStream(key []byte, fn func(x *collection.Stream)) {
 	})
 }
 
-// countEntries notes how many entries the stream of XADD has ever got.
-func (c *call) countEntries() {
-	c.count = -1
-	c.withStream(c.args[1], func(x *collection.Stream) { c.count = int64(x.Added) })
+// countDuplicates notes how many duplicates the stream of XADD has ever got.
+func (c *call) countDuplicates() {
+	c.withStream(c.args[1], func(x *collection.Stream) { c.count = int64(x.Producers.Duplicates) })
 }
 
 // entryAdded records XADD with the ID of the entry, and with the length that trimming has left. A duplicate of a message leaves nothing.
 func (c *call) entryAdded() {
 	key, a := c.args[1], stream.AdditionOf(c.args)
 	c.withStream(key, func(x *collection.Stream) {
-		if int64(x.Added) == c.count {
+		if int64(x.Producers.Duplicates) != c.count {
 			return
 		}
 		words, id := [][]byte{key}, x.Last.AppendText(nil)

@@ -555,6 +555,9 @@ func evalXAutoClaim(v eval.View, args [][]byte, out []byte) []byte {
 
 // countDelivery counts a delivery of a pending entry. The maximum marks a job that has failed for good.
 func countDelivery(f format.Number, p *collection.PendingEntry) {
+	if f.Has(format.GroupLags) { // RESTORE can bring any count
+		p.Deliveries = min(p.Deliveries, math.MaxInt64)
+	}
 	if p.Deliveries != math.MaxInt64 || !f.Has(format.FatalDeliveries) {
 		p.Deliveries++
 	}

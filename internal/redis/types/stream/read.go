@@ -263,9 +263,14 @@ func (r *streamReply) deliver(x *collection.Stream, g *collection.Group, c *coll
 	if len(ids) > 0 && !o.noAck {
 		c.ActiveAt = r.view.Now()
 	}
+	exact := x.Format().Has(format.GroupLags)
+	if exact && len(ids) > 0 {
+		g.Read = readAfter(x, g, ids)
+	}
 	for _, id := range ids {
 		switch {
-		case g.Read >= 0 && !hasDeleted(x, id):
+		case exact:
+		case g.Read >= 0 && !hasDeleted(x, id): // this overlooks trimmed entries
 			g.Read++
 		case x.Added > 0:
 			g.Read = entriesUpTo(x, id)
