@@ -12,6 +12,8 @@ import (
 type form struct {
 	// before is called before the evaluation, whose arguments may be invalid. It may be nil.
 	before func(c *call)
+	// evaluate replaces the evaluation of the write by one that also takes notes. It may be nil.
+	evaluate func(c *call, out []byte) []byte
 	// after is called after a write that has stored or deleted a record, and has not failed. If it is nil, the write leaves nothing.
 	after func(c *call)
 	// withoutRecords is set if the write changes something else than records. after is then called unless it has failed.
@@ -36,7 +38,7 @@ var chosen = []struct {
 		zadd zincrby zrem zpopmin zpopmax zremrangebylex zremrangebyrank zremrangebyscore geoadd
 		xack xackdel xdel xdelex xnack xsetid xcfgset xidmprecord
 		xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid
-		json.set json.merge json.del json.forget json.clear json.toggle json.strappend json.numincrby json.nummultby json.numpowby
+		json.set json.merge json.del json.forget json.clear json.toggle json.strappend
 		json.arrappend json.arrinsert json.arrtrim bf.add bf.madd bf.insert bf.reserve bf.loadchunk`},
 	{form{after: (*call).expiry}, `expire pexpire expireat pexpireat persist getex`},
 	{form{after: (*call).renamed}, `rename renamenx`},
@@ -54,6 +56,7 @@ var chosen = []struct {
 	{form{after: (*call).membersPopped}, `spop`},
 	{form{after: (*call).memberMoved}, `smove`},
 	{form{after: (*call).documentsSet}, `json.mset`},
+	{form{evaluate: (*call).calculate, after: (*call).calculated}, `json.numincrby json.nummultby json.numpowby`},
 	{form{after: (*call).arrayPopped}, `json.arrpop`},
 	{form{before: (*call).countDuplicates, after: (*call).entryAdded}, `xadd`},
 	{form{after: (*call).trimmed}, `xtrim`},

@@ -145,7 +145,11 @@ func (r *Recorder) Record(v eval.View, s *eval.Spec, args [][]byte, out []byte) 
 		f.before(c)
 	}
 	r.evaluating = true
-	out = s.Evaluation()(v, args, out)
+	if f.evaluate != nil {
+		out = f.evaluate(c, out)
+	} else {
+		out = s.Evaluation()(v, args, out)
+	}
 	c.reply = out[start:]
 	switch failed := len(c.reply) == 0 || c.reply[0] == '-'; {
 	case f.after == nil:
@@ -170,6 +174,7 @@ type call struct {
 	// A form notes here what it has found before the evaluation.
 	count  int64
 	groups []groupBefore
+	wide   bool // see json.Calculate
 }
 
 // add appends a command on the database of the write.

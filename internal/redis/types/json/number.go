@@ -3,6 +3,7 @@ package json
 import (
 	"bytes"
 	"math"
+	"math/big"
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
@@ -22,13 +23,14 @@ const (
 type operation struct {
 	event    string
 	integers func(a, b int64) (_ int64, ok bool)
+	wide     func(z, a, b *big.Int) *big.Int // see applyWide
 	floats   func(a, b float64) float64
 }
 
 var (
-	addition       = operation{"json.numincrby", eval.AddInt, func(a, b float64) float64 { return a + b }}
-	multiplication = operation{"json.nummultby", multiply, func(a, b float64) float64 { return a * b }}
-	exponentiation = operation{"json.numpowby", power, elementary.Pow} // math.Pow differs between processors
+	addition       = operation{"json.numincrby", eval.AddInt, (*big.Int).Add, func(a, b float64) float64 { return a + b }}
+	multiplication = operation{"json.nummultby", multiply, (*big.Int).Mul, func(a, b float64) float64 { return a * b }}
+	exponentiation = operation{"json.numpowby", power, widePower, elementary.Pow} // math.Pow differs between processors
 )
 
 // operationWork is the work of the slowest operation.
@@ -68,7 +70,9 @@ func (o operation) apply(a, b jsontext.Number) (jsontext.Number, error) {
 }
 
 // run is the handler of COMMAND key path number. RESP3 gets an array of numbers for either kind of path, and RESP2 a JSON text.
-func (o operation) run(c *call, args [][]byte) error {
+func (o operation) run(c *call, args [][]byte) error { return o.runIn(c, args, widthOf(c.view)) }
+
+func (o operation) runIn(c *call, args [][]byte, w *width) error {
 	path, err := c.openExisting(args[1], args[2])
 	if err != nil {
 		return err
@@ -82,10 +86,17 @@ func (o operation) run(c *call, args [][]byte) error {
 	}
 	operand := jsontext.ReadNumber(text)
 	isNumber := func(v jsondoc.Value) bool { return v.Kind().IsNumber() }
-	e := edit{o.event, isNumber, errNoNumber, func(_ place, v jsondoc.Value) (jsondoc.Value, error) {
+	e := edit{o.event, isNumber, errNoNumber, func(p place, v jsondoc.Value) (jsondoc.Value, error) {
 		c.meter.Spend(jsontext.NumberWork(v) + operationWork)
 		n, err := o.apply(jsontext.ReadNumber(v), operand)
-		if v = n.Append(nil); c.view.RESP3() {
+		var exact []byte
+		if (err != nil || !n.IsInt) && w.isWideAt(p) {
+			exact = o.applyWide(v, text)
+		}
+		if v = n.Append(nil); exact != nil {
+			v, n, err, w.used = exact, jsontext.ReadNumber(exact), nil, true
+		}
+		if c.view.RESP3() {
 			c.out = appendNumber(c.out, n)
 		} else {
 			c.out = append(c.out, v...)
