@@ -88,6 +88,9 @@ func (c call) quordChanges(args [][]byte, out []byte) []byte {
 			c.cfg.Fanout.AskLeaders(reads)
 			r.Ended(reads)
 		}
+		if problem := c.recheck(); problem != "" { // after the read, which may have waited for a leader
+			return resp.AppendError(out, problem)
+		}
 		reply, err := r.Reply()
 		left := time.Until(end)
 		switch {

@@ -43,6 +43,7 @@ type call struct {
 	*Operator
 	ctx      context.Context
 	database uint8 // that the client has selected
+	recheck  func() (problem string)
 }
 
 // commands are the commands of operators, by their names in the command table.
@@ -68,9 +69,10 @@ var commands = map[string]func(c call, args [][]byte, out []byte) []byte{
 // Handles reports whether a name of the command table is that of a command of operators.
 func Handles(name string) bool { return commands[name] != nil }
 
-// Handle executes a command for which Handles is true, and appends its reply.
-func (o *Operator) Handle(ctx context.Context, database uint8, args [][]byte, out []byte) []byte {
-	return commands[strings.ToLower(string(args[0]))](call{o, ctx, database}, args, out)
+// Handle executes a command for which Handles is true, and appends its reply. A command that waits for data calls recheck, which returns
+// the text of an error if the user has lost the right to the command, or "".
+func (o *Operator) Handle(ctx context.Context, database uint8, recheck func() (problem string), args [][]byte, out []byte) []byte {
+	return commands[strings.ToLower(string(args[0]))](call{o, ctx, database, recheck}, args, out)
 }
 
 const (

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -53,10 +54,12 @@ func (v Viewer) visibleArgs(s *Slow) [][]byte {
 func (v Viewer) seesArgs(spec *eval.Spec, s *Slow) bool {
 	switch {
 	case spec.Name == "publish" || spec.Name == "spublish":
-		return len(s.Args) > 1 && !isCut(s.Args[1]) && v.Rights.AllowsChannel(s.Args[1], false)
+		return len(s.Args) > 1 && !isCut(s.Args[1]) && v.Require(0, strings.TrimSuffix(spec.Name, "publish")+"subscribe", string(s.Args[1])) == nil
 	case spec.ACL()&eval.PubSubCategory != 0:
 		return false
-	case v.Rights.ReadsAllKeys():
+	case spec.Flags&eval.Admin != 0 && spec.First == 0 && spec.CheckRights(v.Rights, 0, s.Args).Reason != acl.Allowed: // settings and users
+		return false
+	case v.readsAllKeys(readersOf(spec)):
 		return true
 	case spec.IsScript(), spec.Derived: // any argument may name a key
 		return false
@@ -66,15 +69,44 @@ func (v Viewer) seesArgs(spec *eval.Spec, s *Slow) bool {
 		return false
 	}
 	keys := spec.UsedKeys(s.Args)
-	return len(keys) > 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return isCut(key) || !v.readsValue(s.Database, key) })
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return isCut(key) || !v.readsValue(readersOf(spec), s.Database, key) })
 }
 
 func isCut(arg []byte) bool { return len(arg) > ShownBytes }
 
-// readsValue reports whether the viewer may GET a key in a database, which may be AnyDatabase.
-func (v Viewer) readsValue(database int, key []byte) bool {
+// readers has, for the groups of the command table, a command that reads the values which the group's commands write.
+var readers = map[string]string{
+	"string": "GET", "bitmap": "GET", "hyperloglog": "GET", "hash": "HGETALL", "list": "LRANGE", "set": "SMEMBERS",
+	"sorted-set": "ZRANGE", "geo": "ZRANGE", "stream": "XRANGE", "json": "JSON.GET", "bf": "BF.EXISTS",
+}
+
+// readersOf returns the commands that a viewer needs for the values in the arguments of a command.
+func readersOf(spec *eval.Spec) []string {
+	if reader, ok := readers[spec.Group]; ok {
+		return []string{reader}
+	}
+	if spec.IsScript() || spec.Flags&eval.DenyOOM != 0 { // like RESTORE, it may bring a value of any type
+		return slices.Sorted(maps.Values(readers))
+	}
+	return []string{"GET"}
+}
+
+// readsAllKeys reports whether the viewer may run some commands on every key. One selector must allow both the keys and the commands.
+func (v Viewer) readsAllKeys(commands []string) bool {
+	for i := range v.Rights.Selectors {
+		one := Viewer{Rights: &acl.Rights{Selectors: v.Rights.Selectors[i : i+1]}}
+		if one.Rights.ReadsAllKeys() && one.readsValue(commands, 0, []byte("any")) {
+			return true
+		}
+	}
+	return false
+}
+
+// readsValue reports whether the viewer may run some commands on a key in a database, which may be AnyDatabase.
+func (v Viewer) readsValue(commands []string, database int, key []byte) bool {
 	for db := range record.Databases {
-		if (db == database || database < 0 || database >= record.Databases) && v.Require(uint8(db), "GET", string(key)) != nil {
+		denied := func(name string) bool { return v.Require(uint8(db), name, string(key)) != nil }
+		if (db == database || database < 0 || database >= record.Databases) && slices.ContainsFunc(commands, denied) {
 			return false
 		}
 	}

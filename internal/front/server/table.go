@@ -155,7 +155,8 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 }
 
 func operate(c *session, args [][]byte, out []byte) []byte {
-	return c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), args, out)
+	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
+	return c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), recheck, args, out)
 }
 
 func describeCommands(_ *session, args [][]byte, out []byte) []byte {
