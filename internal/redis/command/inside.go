@@ -62,29 +62,57 @@ func evalRandomKey(v eval.View, _ [][]byte, out []byte) []byte {
 // evalKeys returns all keys that match a pattern. It stops when its transaction or script has reached its limits. Without
 // format.WholeResults it stops at those of a transaction also in a script, and returns the keys that it has found.
 func evalKeys(v eval.View, args [][]byte, out []byte) []byte {
-	o := eval.ScanOptions{Match: args[1]}
-	if len(o.Match) > eval.MaxPattern {
-		return resp.AppendError(out, eval.PatternTooLong(o.Match))
+	if len(args[1]) > eval.MaxPattern {
+		return resp.AppendError(out, eval.PatternTooLong(args[1]))
 	}
-	var keys []byte
-	found, start, now := 0, v.Spend(0), v.Now()
-	memory, mostWork, whole, more := v.Memory(), maxTransactionWork(v), v.Format().Has(format.WholeResults), true
-	if whole {
+	return scanKeys(v, args[1], out, func([]byte) {})
+}
+
+// scanKeys appends the reply to KEYS with a valid pattern. It calls live for each live key, whether that matches or not.
+func scanKeys(v eval.View, pattern, out []byte, live func(key []byte)) []byte {
+	o, reply, now := eval.ScanOptions{Match: pattern}, newKeysReply(v), v.Now()
+	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
+		if !r.Expired(now) {
+			live(key)
+		}
+		accepted, work := accept(&o, key, &r, now)
+		reply.add(key, accepted, work)
+		return !reply.stopped
+	})
+	return reply.append(out)
+}
+
+// keysReply collects the reply to KEYS, until it is stopped by a limit.
+type keysReply struct {
+	view               eval.View
+	keys               []byte
+	found              int
+	maxBytes, lastWork int
+	stopped            bool
+}
+
+func newKeysReply(v eval.View) *keysReply {
+	mostWork := maxTransactionWork(v)
+	if v.Format().Has(format.WholeResults) {
 		mostWork = max(mostWork, v.ScriptLimits().Milliseconds*stepsPerMillisecond*workPerStep)
 	}
-	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
-		accepted, work := accept(&o, key, &r, now)
-		if accepted {
-			keys = resp.AppendBulk(keys, key)
-			found++
-		}
-		more = len(keys) <= memory.Reply && v.Spend(work)-start <= mostWork
-		return more
-	})
-	if whole && !more { // with too much work, the transaction or the script ends too, and names its limit
-		return resp.AppendError(out, eval.ResultTooLarge(v))
+	return &keysReply{view: v, maxBytes: v.Memory().Reply, lastWork: v.Spend(0) + mostWork}
+}
+
+// add counts the work of checking a key, and adds the key if it is accepted.
+func (r *keysReply) add(key []byte, accepted bool, work int) {
+	if accepted {
+		r.keys = resp.AppendBulk(r.keys, key)
+		r.found++
 	}
-	return append(resp.AppendArray(out, found), keys...)
+	r.stopped = len(r.keys) > r.maxBytes || r.view.Spend(work) > r.lastWork
+}
+
+func (r *keysReply) append(out []byte) []byte {
+	if r.stopped && r.view.Format().Has(format.WholeResults) { // with too much work, the transaction or the script ends too, and names its limit
+		return resp.AppendError(out, eval.ResultTooLarge(r.view))
+	}
+	return append(resp.AppendArray(out, r.found), r.keys...)
 }
 
 // The following functions are for scripts only. In a transaction, the session executes these commands.
