@@ -45,7 +45,9 @@ func (h *sentinelHost) start(l listeners, maxClients int) error {
 	if err != nil {
 		return err
 	}
-	s := sentinel.New(sentinel.Config{Self: n.self, Names: n.cfg.SentinelNames, MaxClients: maxClients, Gate: n.tls.gate, Log: n.log})
+	s := sentinel.New(sentinel.Config{
+		Self: n.self, Names: n.cfg.SentinelNames, MaxClients: maxClients, RedisVersion: n.server.Load().RedisVersion, Gate: n.tls.gate, Log: n.log,
+	})
 	h.mu.Lock()
 	h.sentinel, h.listener = s, listener
 	h.mu.Unlock()

@@ -138,7 +138,7 @@ func (c *client) hello(args []string) {
 		}
 	}
 	c.protocol, c.name = protocol, name
-	b := appendStrings(resp.AppendMap(nil, 6), "server", "redis", "version", resp.RedisVersion, "proto")
+	b := appendStrings(resp.AppendMap(nil, 6), "server", "redis", "version", c.server.cfg.RedisVersion(), "proto")
 	b = resp.AppendInt(appendStrings(resp.AppendInt(b, protocol), "id"), c.id)
 	c.reply(resp.AppendArray(appendStrings(b, "mode", "sentinel", "modules"), 0))
 }

@@ -94,7 +94,7 @@ func (c *client) info(sections []string) {
 	if wanted("server") {
 		_, port := split(c.socket.LocalAddr().String())
 		parts = append(parts, fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:sentinel\r\nrun_id:%s\r\ntcp_port:%s\r\n",
-			resp.RedisVersion, runID(v.self), port))
+			c.server.cfg.RedisVersion(), runID(v.self), port))
 	}
 	if wanted("clients") {
 		parts = append(parts, fmt.Sprintf("# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n", c.server.Clients(), c.server.cfg.MaxClients))

@@ -29,7 +29,7 @@ func stateOf(master int) *failover.State {
 }
 
 func start(t testing.TB, clients int) *Server {
-	s := New(Config{Self: ident.NodeID{2}, Names: []string{"one", "two"}, MaxClients: clients, Log: slog.New(slog.DiscardHandler)})
+	s := New(Config{Self: ident.NodeID{2}, Names: []string{"one", "two"}, MaxClients: clients, RedisVersion: resp.Redis74.String, Log: slog.New(slog.DiscardHandler)})
 	s.Update(stateOf(0))
 	t.Cleanup(s.Close)
 	return s

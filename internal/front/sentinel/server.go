@@ -35,6 +35,8 @@ type Config struct {
 	Names []string
 	// MaxClients is the maximum number of connections, at least 1.
 	MaxClients int
+	// RedisVersion returns the version for HELLO and INFO.
+	RedisVersion func() string
 	// Gate lets clients use TLS, or requires it. It may be nil.
 	Gate *secure.Gate
 	Log  *slog.Logger

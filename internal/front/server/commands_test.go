@@ -30,13 +30,13 @@ func TestHandshakes(t *testing.T) {
 	c.want(`"x"`, "ECHO", "x")
 	c.wantPrefix("(error) ERR wrong number of arguments for 'ping' command", "PING", "a", "b")
 	c.wantPrefix("(error) ERR wrong number of arguments for 'echo' command", "ECHO")
-	c.wantPrefix(`["server" "redis" "version" "7.2.4" "proto" (integer) 2 "id" (integer) 1 "mode" "standalone" "role" "master" "modules" [["name" `,
+	c.wantPrefix(`["server" "redis" "version" "7.4.0" "proto" (integer) 2 "id" (integer) 1 "mode" "standalone" "role" "master" "modules" [["name" `,
 		"HELLO")
 	c.wantPrefix(`[["name" "ReJSON" "ver" (integer) 80800 "path" "" "args" []]`, "MODULE", "LIST")
 	c.want(`(error) NOPROTO unsupported protocol version`, "HELLO", "4")
 	c.want(`(error) ERR Protocol version is not an integer or out of range`, "HELLO", "x")
 	c.want(`(error) ERR Syntax error in HELLO option 'what'`, "HELLO", "3", "what")
-	c.raw("HELLO 3 SETNAME me\r\n", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n"+
+	c.raw("HELLO 3 SETNAME me\r\n", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n"+
 		"$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n"+string(command.AppendModules(nil, format.Newest)))
 	c.want(`"me"`, "CLIENT", "GETNAME")
 	c.raw("GET none\r\nHELLO 2\r\n", "_\r\n*14\r\n")
@@ -190,7 +190,7 @@ func TestInfo(t *testing.T) {
 	}
 	all := text("INFO", "everything")
 	for _, line := range []string{
-		"# Server", "redis_version:7.2.4", "redis_mode:standalone", "loading:0", "role:master", "cluster_enabled:0",
+		"# Server", "redis_version:7.4.0", "redis_mode:standalone", "loading:0", "role:master", "cluster_enabled:0",
 		"connected_clients:1", "db0:keys=1,expires=1,avg_ttl=0", "# Commandstats", "errorstat_ERR:count=1", "maxmemory:0",
 		"durability:an acknowledged write is on the disks (fsync) of a majority of the replicas of its tablet",
 	} {

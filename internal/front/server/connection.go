@@ -161,7 +161,7 @@ func (c *session) hello(args [][]byte, out []byte) []byte {
 	c.setProto(proto)
 	out = resp.AppendMap(out, 7)
 	out = appendPair(out, "server", "redis")
-	out = appendPair(out, "version", resp.RedisVersion)
+	out = appendPair(out, "version", c.srv.RedisVersion())
 	out = resp.AppendInt(resp.AppendBulk(out, "proto"), int64(proto))
 	out = resp.AppendInt(resp.AppendBulk(out, "id"), c.id)
 	out = appendPair(out, "mode", mode(c.clusterAware))

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
@@ -31,3 +32,6 @@ func (s *Server) checkPolicy(name string) (problem string) {
 	}
 	return ""
 }
+
+// RedisVersion returns the version of Redis that the node reports in the format of the cluster.
+func (s *Server) RedisVersion() string { return command.RedisVersion(s.backend.Format()).String() }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/process"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -29,6 +30,7 @@ var sections = []section{
 	{"Stats", true, (*infoText).writeStats},
 	{"Replication", true, (*infoText).writeReplication},
 	{"CPU", true, (*infoText).writeCPU},
+	{"Modules", true, (*infoText).writeModules},
 	{"Commandstats", false, (*infoText).writeCommands},
 	{"Errorstats", true, (*infoText).writeErrors},
 	{"Latencystats", false, (*infoText).writeLatency},
@@ -83,12 +85,18 @@ func (p *infoText) writeServer() {
 	id, now := p.srv.backend.Identity(), p.srv.cfg.Now()
 	up := max(0, now.Sub(id.Started))
 	p.lines(
-		"redis_version", resp.RedisVersion, "redis_git_sha1", "00000000", "redis_git_dirty", 0, "quord_version", id.Version, "redis_mode", mode(p.clusterAware),
+		"redis_version", p.srv.RedisVersion(), "redis_git_sha1", "00000000", "redis_git_dirty", 0, "quord_version", id.Version, "redis_mode", mode(p.clusterAware),
 		"os", runtime.GOOS+" "+runtime.GOARCH, "arch_bits", 64, "go_version", runtime.Version(),
 		"process_id", os.Getpid(), "run_id", p.srv.runID, "tcp_port", p.port,
 		"server_time_usec", now.UnixMicro(), "uptime_in_seconds", int64(up.Seconds()),
 		"uptime_in_days", int64(up.Hours()/24), "hz", 0, "executable", "quord", "config_file", "", "availability_zone", id.Zone,
 	)
+}
+
+func (p *infoText) writeModules() {
+	for _, m := range command.Modules(p.srv.backend.Format()) {
+		p.line("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
+	}
 }
 
 func portOf(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }

@@ -35,7 +35,7 @@ func (c *session) lolwut(_ [][]byte, out []byte) []byte {
     o.     .o
       '-o-'
 `
-	return resp.AppendVerbatim(out, ring+"\nQuord "+c.srv.backend.Identity().Version+", like Redis ver. "+resp.RedisVersion+"\n")
+	return resp.AppendVerbatim(out, ring+"\nQuord "+c.srv.backend.Identity().Version+", like Redis ver. "+c.srv.RedisVersion()+"\n")
 }
 
 func moduleList(c *session, _ [][]byte, out []byte) []byte {
@@ -123,16 +123,21 @@ func quordUsage(c *session, args [][]byte, out []byte) []byte {
 	o.Abandoned = c.abandoned
 	ctx, cancel := context.WithTimeout(c.srv.stopping, usage.Timeout)
 	defer cancel()
-	result, err := measureUsage(ctx, c.srv, viewerOf(c.rights.account.Load()), o)
+	result, err := measureUsage(ctx, c.srv, c.rights.account.Load(), o)
 	return appendReport(c, out, result, err)
 }
 
-// measureUsage measures the keys that a user may list and read. The console needs the right to QUORD.USAGE too.
-func measureUsage(ctx context.Context, s *Server, v report.Viewer, o usage.Options) (admin.Usage, error) {
+// measureUsage measures the keys that a user may list and read. The console needs the right to QUORD.USAGE too. This may take a
+// minute, so each key is checked against the rights of that moment.
+func measureUsage(ctx context.Context, s *Server, a *users.Account, o usage.Options) (admin.Usage, error) {
 	o.Lists = func(database uint8) error {
+		v := viewerOf(a)
 		return cmp.Or(v.Require(database, "QUORD.USAGE"), v.Require(database, "SCAN", "0"))
 	}
-	o.Reads = func(database uint8, key []byte) bool { return v.Rights.All() || mayRead(v.Rights, database, key) }
+	o.Reads = func(database uint8, key []byte) bool {
+		r := &a.Now().Rights
+		return r.All() || mayRead(r, database, key)
+	}
 	return s.usage.Measure(ctx, o)
 }
 

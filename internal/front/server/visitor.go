@@ -66,7 +66,7 @@ func (v *Visitor) Viewer() report.Viewer { return viewerOf(v.account) }
 
 // Usage measures the keys that the user may read.
 func (v *Visitor) Usage(ctx context.Context, o usage.Options) (admin.Usage, error) {
-	return measureUsage(ctx, v.srv, v.Viewer(), o)
+	return measureUsage(ctx, v.srv, v.account, o)
 }
 
 // Name returns the name of the user.

@@ -75,7 +75,7 @@ func (c catalog) find(name []byte) (*script.Library, *script.Function) {
 	library, function := string(ref[n+1:n+1+int(ref[n])]), string(ref[n+1+int(ref[n]):])
 	text, _ := c.v.Libraries().Get(under(libraryText, library))
 	c.v.CountCompilation(d, len(text))
-	l, err := script.CompileLibraryAs(d, text)
+	l, err := script.CompileLibraryAs(d, text, versionOfScripts(c.v))
 	if err != nil {
 		return nil, nil
 	}
@@ -95,7 +95,7 @@ func (c catalog) add(text []byte, replace bool) (l *script.Library, problem stri
 		return nil, fmt.Sprintf("ERR Library '%s' already exists", name)
 	}
 	c.remove(name)
-	l, err = script.CompileLibrary(text)
+	l, err = script.CompileLibrary(text, versionOfScripts(c.v))
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -118,14 +118,28 @@ func (c catalog) remove(name string) bool {
 	if !exists {
 		return false
 	}
-	l, err := script.CompileLibrary(text)
-	if err == nil {
+	// The library may have registered other functions under an earlier version, whose names another library may have now.
+	newest, d := versionOfScripts(c.v), script.DigestOf(text)
+	for version := range newest + 1 {
+		l, err := script.CompileLibraryAs(d, text, version)
+		if err != nil {
+			continue
+		}
 		for _, f := range l.Functions {
-			c.v.Libraries().Delete(under(libraryOf, string(bytes.ToLower([]byte(f.Name)))))
+			key := under(libraryOf, string(bytes.ToLower([]byte(f.Name))))
+			if newest == resp.Redis72 || c.refersTo(key, d) {
+				c.v.Libraries().Delete(key)
+			}
 		}
 	}
 	c.v.Libraries().Delete(under(libraryText, name))
 	return true
+}
+
+// refersTo reports whether the key of a function names the library with a digest.
+func (c catalog) refersTo(key []byte, d script.Digest) bool {
+	ref, _ := c.v.Libraries().Get(key)
+	return bytes.HasPrefix(ref, d[:])
 }
 
 // change makes a change of the libraries, which counts if it succeeds and is undone otherwise.
@@ -257,7 +271,7 @@ func evalFunctionList(v eval.View, args [][]byte, out []byte) []byte {
 	n := 0
 	var list []byte
 	for _, text := range (catalog{v}).texts() {
-		l, err := script.CompileLibrary(text)
+		l, err := script.CompileLibrary(text, versionOfScripts(v))
 		if err != nil || pattern != nil && !eval.Match(bytes.ToLower(pattern), bytes.ToLower([]byte(l.Name))) {
 			continue
 		}
@@ -307,7 +321,7 @@ const engine = "LUA"
 func evalFunctionStats(v eval.View, _ [][]byte, out []byte) []byte {
 	texts, functions := catalog{v}.texts(), 0
 	for _, text := range texts {
-		if l, err := script.CompileLibrary(text); err == nil {
+		if l, err := script.CompileLibrary(text, versionOfScripts(v)); err == nil {
 			functions += len(l.Functions)
 		}
 	}

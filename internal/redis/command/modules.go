@@ -10,14 +10,19 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// AppendModules appends the reply to MODULE LIST. It names a module of Redis if the format has its type.
-func AppendModules(out []byte, f format.Number) []byte {
-	var modules []*eval.Module
+// Modules returns the modules of Redis whose types a format has.
+func Modules(f format.Number) (modules []*eval.Module) {
 	for _, t := range types {
 		if t.Module != nil && t.Since() <= f {
 			modules = append(modules, t.Module)
 		}
 	}
+	return modules
+}
+
+// AppendModules appends the reply to MODULE LIST.
+func AppendModules(out []byte, f format.Number) []byte {
+	modules := Modules(f)
 	out = resp.AppendArray(out, len(modules))
 	for _, m := range modules {
 		out = resp.AppendBulk(resp.AppendBulk(resp.AppendMap(out, 4), "name"), m.Name)

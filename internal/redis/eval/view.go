@@ -131,4 +131,6 @@ type ScriptLimits struct {
 	Interrupt func() bool
 	// Large is lua.Limits.Large.
 	Large sync.Locker
+	// Format is that of the tablet in a read, or 0 if View.Format tells it. It decides which version of Redis a script sees.
+	Format format.Number
 }

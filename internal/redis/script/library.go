@@ -87,12 +87,14 @@ func (l *Library) Function(name string) *Function {
 	return &l.Functions[i]
 }
 
-// CompileLibrary compiles the text of a library. The error is the text of an error reply.
-func CompileLibrary(text []byte) (*Library, error) { return CompileLibraryAs(DigestOf(text), text) }
+// CompileLibrary compiles the text of a library, whose functions may depend on the version. The error is the text of an error reply.
+func CompileLibrary(text []byte, v resp.RedisVersion) (*Library, error) {
+	return CompileLibraryAs(DigestOf(text), text, v)
+}
 
 // CompileLibraryAs is like CompileLibrary, for a text with a known digest.
-func CompileLibraryAs(d Digest, text []byte) (*Library, error) {
-	if l := libraries.find(d); l != nil {
+func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, error) {
+	if l := libraries[v].find(d); l != nil {
 		return l, nil
 	}
 	if len(text) > MaxText {
@@ -107,8 +109,8 @@ func CompileLibraryAs(d Digest, text []byte) (*Library, error) {
 		return nil, fmt.Errorf("ERR Error compiling function: %w", err)
 	}
 	l := &Library{Name: name, code: code}
-	r := Run{Limits: DefaultLimits, Host: noHost{}}
-	s := lua.NewState(loadGlobals, r.Limits)
+	r := Run{Limits: DefaultLimits, Host: noHost{}, Version: v}
+	s := lua.NewState(globals[r.Version].load, r.Limits)
 	defer s.Close()
 	if err := r.load(s, l); err != nil {
 		message := err.Error()
@@ -126,7 +128,7 @@ func CompileLibraryAs(d Digest, text []byte) (*Library, error) {
 		l.Functions = append(l.Functions, f)
 	}
 	slices.SortFunc(l.Functions, func(a, b Function) int { return cmp.Compare(a.Name, b.Name) })
-	libraries.add(d, l, code.Size()+len(text))
+	libraries[v].add(d, l, code.Size()+len(text))
 	return l, nil
 }
 
@@ -152,7 +154,7 @@ func (r *Run) load(s *lua.State, l *Library) error {
 // Call executes a function of a library and appends its reply to out. Errors are those of Execute.
 func (r *Run) Call(l *Library, name string, out []byte) (reply []byte, err error) {
 	return r.guard(out, func() ([]byte, error) {
-		s := lua.NewState(loadGlobals, r.Limits)
+		s := lua.NewState(globals[r.Version].load, r.Limits)
 		defer r.end(s)
 		r.begin(s)
 		if err := r.load(s, l); err != nil {
@@ -162,7 +164,7 @@ func (r *Run) Call(l *Library, name string, out []byte) (reply []byte, err error
 		if i < 0 {
 			return resp.AppendError(out, "ERR Function not found"), nil // it depends on something that has changed
 		}
-		s.SetGlobals(functionGlobals)
+		s.SetGlobals(globals[r.Version].function)
 		s.Freeze()
 		v, err := s.Call(r.functions[i].callback, array(s, r.Keys), array(s, r.Args))
 		if err != nil {
@@ -172,15 +174,9 @@ func (r *Run) Call(l *Library, name string, out []byte) (reply []byte, err error
 	})
 }
 
-// loadGlobals holds the global variables of a library that is being loaded, and functionGlobals those of its functions.
-var (
-	loadGlobals     = newLoadGlobals()
-	functionGlobals = newGlobals(nil)
-)
-
-func newLoadGlobals() *lua.Table {
+func newLoadGlobals(v resp.RedisVersion) *lua.Table {
 	api := lua.Library("redis", map[string]lua.Native{"register_function": registerFunction, "log": logLine})
-	api.SetAll(redisConstants)
+	api.SetAll(redisConstants(v))
 	api.SetMetatable(missingVariable)
 	g := lua.Library("globals", nil)
 	g.SetAll(map[string]lua.Value{"redis": api.Value()})

@@ -116,7 +116,7 @@ const sliceWork = 160_000
 
 // ScriptLimits implements eval.View.
 func (v *readView) ScriptLimits() eval.ScriptLimits {
-	l := eval.ScriptLimits{Milliseconds: cmp.Or(int(v.r.Known.ScriptLimit()), command.DefaultScriptTimeLimit)}
+	l := eval.ScriptLimits{Milliseconds: cmp.Or(int(v.r.Known.ScriptLimit()), command.DefaultScriptTimeLimit), Format: v.r.Format}
 	if v.maxWork > 0 {
 		work := v.work
 		l.Interrupt = func() bool {

@@ -29,6 +29,8 @@ type Tablet struct {
 	recorded atomic.Int64
 	// databases is the statemachine.DatabaseOrder of the state.
 	databases atomic.Int64
+	// format is the format.Number of the tablet.
+	format atomic.Int64
 	// swaps is the Swaps of the group.
 	swaps atomic.Pointer[statemachine.Swaps]
 	// locks is never nil.
@@ -79,6 +81,7 @@ func (l *Tablet) Publish(g *tablet.Group, now time.Duration) {
 	}
 	l.publishLocks(g)
 	replace(&l.databases, int64(g.Databases()))
+	replace(&l.format, int64(g.Format()))
 	if l.swaps.Load() != g.Swaps() {
 		l.swaps.Store(g.Swaps())
 	}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/eviction"
@@ -182,7 +183,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
 		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
 		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class, Accesses: l.reader.Accesses.Accesses(),
-		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied,
+		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied, Format: format.Number(g.format.Load()),
 	}
 	if l.reader.Slow != nil {
 		l.reading.Shared = &l.reader.shared

@@ -13,6 +13,7 @@ import (
 const introduction = `# Commands
 
 Quord follows the commands, options and error texts of Redis 7.2, and has what Redis 8.8 and Valkey 9.1 have added for the same types.
+It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches.
 This page is generated from the command table; COMMAND DOCS and
 COMMAND INFO return the same at run time, for tools. A cluster that was upgraded lacks [some of them](upgrading.md#what-each-format-changes) until its format is raised.
 
