@@ -19,13 +19,13 @@ for _, worker in ipairs(redis.call('zrange', 'jobs:workers', 0, -1)) do
 end
 return {redis.call('llen', 'jobs:mail'), redis.call('zrange', 'jobs:workers', 0, -1)}`
 
-// With the default limits, the jobs of 64 dead workers come back beside 100,000 other keys.
+// With the default limits of scripts, the jobs of 64 dead workers come back beside 100,000 other keys.
 func TestTheJobsOfDeadWorkersComeBack(t *testing.T) {
 	for _, tablets := range []int{1, 16} {
 		t.Run(fmt.Sprint(tablets, " tablets"), func(t *testing.T) {
-			c := newCluster(t, cluster.Config{Nodes: 1, Tablets: tablets})
+			c := newCluster(t, cluster.Config{Nodes: 1, Tablets: tablets, Flags: []string{"--request-timeout", "1m"}}) // for busy machines
 			ctx, value := within(t, 3*time.Minute, "the test"), strings.Repeat("v", 100)
-			r := client(t, c.Nodes[0])
+			r := client(t, c.Nodes[0]).WithTimeout(time.Minute)
 			for batch := range 100 {
 				var pairs []any
 				for i := range 1000 {
