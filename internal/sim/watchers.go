@@ -25,7 +25,7 @@ type watcher struct {
 // watchRound is the use of one key, from its creation to its deletion.
 type watchRound struct {
 	key             string
-	before, between [][]string // the commands up to WATCH, and those between WATCH and EXEC
+	before, between [][]string // the commands before WATCH, and those between WATCH and EXEC
 	queued          [][]string // from MULTI to EXEC
 	changes         bool       // a command in between changes the key
 	moves           uint64     // that had begun before WATCH
@@ -46,7 +46,7 @@ func (c *watcher) draw() *watchRound {
 	key := fmt.Sprintf([]string{"tw%d:%d", "tw{%d:%d}"}[c.chance.IntN(2)], c.name, c.rounds)
 	near := Neighbour(key)
 	r := &watchRound{key: key, between: [][]string{{"SET", near, "1"}, {"DEL", near}}}
-	r.before = append([][]string{{"SET", key, "1"}, {"DEL", key}}[:c.chance.IntN(3)], []string{"_watch", key})
+	r.before = [][]string{{"GET", key}, {"SET", key, "1"}, {"DEL", key}}[:1+c.chance.IntN(3)]
 	if r.changes = c.chance.IntN(3) == 0; r.changes {
 		r.between = append([][]string{{"SET", key, "1"}, {"DEL", key}}[:1+c.chance.IntN(2)], r.between...)
 	}
@@ -69,7 +69,12 @@ func (c *watcher) begin() {
 	r := c.draw()
 	r.moves = m.proc.core.Slots().Layout().MovesBegun()
 	c.t.watchedKeys += 2
-	c.step(r, r.before, func(reply string) {
+	c.step(r, r.before, func(string) { c.watch(r) })
+}
+
+// watch goes on with WATCH. As in a session, the earlier commands have their replies.
+func (c *watcher) watch(r *watchRound) {
+	c.step(r, [][]string{{"_watch", r.key}}, func(reply string) {
 		v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
 		exec := asOneCommand(r.queued, []eval.WatchedKey{{Key: []byte(r.key), Token: v.Elems[0].Text}})
 		c.step(r, r.between, func(string) {

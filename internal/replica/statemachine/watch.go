@@ -162,7 +162,7 @@ func (v *readView) findWatched(w *txn.Want, stored bool) []txn.Element {
 }
 
 // Inspect implements watch.View. WATCH sees the state before the batch, because the log positions of its changes are not known yet. That
-// is a valid order: no command of the batch has its reply.
+// is a valid order: no command of the batch has its reply, and a session sends WATCH only after the replies to its earlier commands.
 func (v *draftView) Inspect(key []byte, q watch.Query) (f watch.Finding, ok bool) {
 	v.Spend(0)
 	source, k := v.draft.cfg.Source, txn.KeyIn(v.data.layout, v.selected, key, q.Then.Slot)
