@@ -130,3 +130,15 @@ func TestAnExpiryInSecondsIsRefused(t *testing.T) {
 	file := tempFile(t, []byte(`{"key":"k","value":"v","expires_at_ms":4000000000}`))
 	verb(t, 1, "looks like seconds", "import", file, "--addr", addrOf(newTestRedis(t)))
 }
+
+// The user learns of a refused key before the writers wait, and the import succeeds if that key is gone by then.
+func TestAFollowerNamesARefusedKeyAtOnce(t *testing.T) {
+	t.Parallel()
+	from, to := newTestRedis8(t), newTestRedis(t)
+	must(t, from, "SET plain 1")
+	run := startFollowing(t, addrOf(from), addrOf(to))
+	must(t, from, "ARSET numbers 0 1")
+	eventually(t, "the name of the key", func() bool { return strings.Contains(run.String(), `cannot be copied: "numbers"`) })
+	must(t, from, "DEL numbers")
+	run.interrupt(t, 0, "imported 1 key")
+}

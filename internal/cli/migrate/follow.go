@@ -42,9 +42,8 @@ func (m *Migration) Follow(ctx context.Context) error {
 		return err
 	}
 	m.reached, f.deleted = true, m.p.Deleted
-	if err := m.p.Missing(); err != nil {
-		fmt.Fprintln(m.p.log, err)
-	}
+	trouble := alarm{p: m.p, evictions: evictions, told: map[string]bool{}}
+	trouble.ring(rest)
 	fmt.Fprintf(m.p.log, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Name())
 	pause := renewEvery
 	for ended := false; !ended; {
@@ -58,6 +57,7 @@ func (m *Migration) Follow(ctx context.Context) error {
 		if err := f.renew(rest); err != nil {
 			return err
 		}
+		trouble.ring(rest)
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
 	defer evictions(rest, m.p)
@@ -113,13 +113,14 @@ func (f *follower) renewKnown(ctx context.Context) (done bool, err error) {
 		}
 	}
 	for database, names := range keys {
-		lacking := f.to.lacks(ctx, database) != nil
+		lacking := f.to.lacks(ctx, database)
 		for _, name := range names {
-			if delete(f.unsure.keys, changedKey{database, name}); lacking {
+			if delete(f.unsure.keys, changedKey{database, name}); lacking != nil {
 				f.unsure.add(database, name)
 			}
 		}
-		if lacking {
+		if lacking != nil {
+			f.p.lack(lacking)
 			continue
 		}
 		d := f.differ(database)
