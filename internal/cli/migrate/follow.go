@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,7 +33,7 @@ type follower struct {
 // Follow copies all keys, and afterwards those that change, until ctx ends. It compares all keys again whenever it may
 // have missed a notification. At the end it compares what servers do not announce (cutover.go). Follow returns an error
 // if programs still write to the source.
-func (m *Migration) Follow(ctx context.Context) error {
+func (m *Migration) Follow(ctx context.Context) (err error) {
 	f := follower{Migration: m, feed: newFeed(m.from.Database, m.p.log)}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	defer f.feed.close(rest)
@@ -60,7 +61,12 @@ func (m *Migration) Follow(ctx context.Context) error {
 		trouble.ring(rest)
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
-	defer evictions(rest, m.p)
+	defer func() {
+		evictions(rest, m.p)
+		if err != nil { // keys that the target evicts look like changes of the source
+			err = errors.Join(errors.Join(m.p.lacking...), err)
+		}
+	}()
 	return m.retry(rest, func() error { return f.finish(rest) })
 }
 

@@ -71,7 +71,11 @@ func (t *Target) watchEvictions(ctx context.Context) (report func(context.Contex
 	before := t.evicted(ctx)
 	return func(ctx context.Context, p *Progress) {
 		for addr, n := range t.evicted(ctx) {
-			if earlier, known := before[addr]; known && n > earlier {
+			earlier, known := before[addr]
+			if n < earlier { // the server has restarted
+				earlier = 0
+			}
+			if known && n > earlier {
 				p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it",
 					addr, plural(n-earlier, "key")))
 			}
