@@ -135,6 +135,7 @@ func (a *app) restore() *cobra.Command {
 		case follow:
 			return r.standby(cmd.Context())
 		case timed:
+			r.Typed = at
 			return r.moment(cmd.Context(), m)
 		}
 		return r.backup(cmd.Context())
@@ -177,6 +178,15 @@ func (r *restoring) plan(ctx context.Context, m archive.Moment) (*archive.Plan, 
 // moment restores a backup with the changes up to a moment.
 func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 	p, err := r.plan(ctx, m)
+	if err != nil {
+		return err
+	}
+	begun, err := backup.UnfinishedMoment(ctx, r.to.login(3), r.RestoreOptions)
+	if err == nil && !begun.IsZero() && begun.UnixMilli() != p.Time.UnixMilli() {
+		fmt.Fprintf(r.Log, "quord: --at %q meant another moment when the unfinished restore began, and it continues with that one\n", r.Typed)
+		m = archive.Moment{Time: begun}
+		p, err = r.plan(ctx, m)
+	}
 	if err != nil {
 		return err
 	}

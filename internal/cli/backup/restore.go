@@ -25,6 +25,8 @@ type RestoreOptions struct {
 	Users bool
 	// Only chooses the keys.
 	Only Selection
+	// Typed is the moment of a Draft as the user has typed it, or empty.
+	Typed string
 	// DryRun ends the restore after its checks, before the first write.
 	DryRun bool
 	Progress
@@ -197,10 +199,10 @@ func (r *restoring) findStart(ctx context.Context) error {
 		return err
 	}
 	r.keys, r.memory = keys, s.CommandMemory
-	r.done = admin.Restore{Name: r.Only.job(r.backup), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	r.done = admin.Restore{Name: r.Only.job(r.backup) + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	// The keys of an earlier run may have been deleted since.
 	earlier := s.Backups.Restore
-	continues := earlier != nil && earlier.Name == r.done.Name && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
+	continues := earlier != nil && sameJob(earlier, &r.done) && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
 	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
 		return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", earlier.Name)
@@ -212,8 +214,8 @@ func (r *restoring) findStart(ctx context.Context) error {
 	case keys == 0 || r.Replace:
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
-	case earlier != nil && earlier.Name == r.done.Name && !r.Only.All(): // some of its keys were evicted, so it begins again
-	case earlier != nil && earlier.Name != r.done.Name:
+	case earlier != nil && sameJob(earlier, &r.done) && !r.Only.All(): // some of its keys were evicted, so it begins again
+	case earlier != nil && !sameJob(earlier, &r.done):
 		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)

@@ -1,0 +1,54 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// "latest" and "10 minutes ago" mean another moment in each run. So the name of a restore ends with a checksum of what the user has
+// typed, and the same command finds its moment again.
+
+const typedAs = " #"
+
+// typedMark returns the end of the name of the restore.
+func (o RestoreOptions) typedMark() string {
+	if o.Typed == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s%.8s", typedAs, checksum([]byte(o.Typed)))
+}
+
+// sameJob reports whether two restores store the same content, however their moments were typed.
+func sameJob(a, b *admin.Restore) bool {
+	x, _, _ := strings.Cut(a.Name, typedAs)
+	y, _, _ := strings.Cut(b.Name, typedAs)
+	return x == y
+}
+
+// UnfinishedMoment returns the moment of the restore that the same command has begun in the cluster of a node. It returns zero if there
+// is none, or if the command can begin again: in an empty cluster, or with Replace.
+func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) (at time.Time, err error) {
+	if o.Replace || o.Typed == "" {
+		return at, nil
+	}
+	c, err := connect(ctx, node)
+	if err != nil {
+		return at, err
+	}
+	defer c.close()
+	var s admin.Status
+	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore == nil || !strings.HasSuffix(s.Backups.Restore.Name, o.typedMark()) {
+		return at, err
+	}
+	if keys, err := (&restoring{cluster: c}).countKeys(ctx); keys == 0 || err != nil {
+		return at, err
+	}
+	_, text, _ := strings.Cut(s.Backups.Restore.Name, atMoment)
+	text, _, _ = strings.Cut(text, ",")
+	return time.Parse(time.RFC3339, text)
+}
