@@ -20,7 +20,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 TEST_STAGES := race-live differential e2e examples
 TEST_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
+SOAK_STAGES := s3 copies failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := overload repeat
 
@@ -33,6 +33,7 @@ export SEED
 CHECKS ?= 100
 SEQUENCES ?= 4
 WORLDS ?= 30
+DRAWS ?= 70
 POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
 AGING_TIME ?= 20m
@@ -204,6 +205,10 @@ s3: ## encrypted backups to a real S3 server on loopback, a restore, and the arc
 	@tools/conda.sh seaweedfs 4.18 seaweedfs
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run BackupToS3 ./e2e
 	$(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run OfAWeek ./internal/cli/archive
+
+.PHONY: copies
+copies: ## DRAWS restores, standbys and imports with drawn limits, targets and interruptions, from fresh seeds
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -run DrawnCopies ./e2e -draw $(SEED) -draws $(DRAWS)
 
 .PHONY: failover
 failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time

@@ -1,0 +1,322 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+var (
+	firstDraw = flag.Uint64("draw", 1, "the seed of the first copy of TestDrawnCopies")
+	draws     = flag.Uint64("draws", 3, "the number of its copies")
+)
+
+// way is a way of copying keys from one cluster to another.
+type way struct {
+	name     string
+	restores bool   // from a backup
+	replays  bool   // with the archive of changes
+	follows  bool   // until Ctrl-C
+	format   string // of an exported file
+}
+
+var ways = []way{
+	{name: "restore", restores: true},
+	{name: "moment", restores: true, replays: true},
+	{name: "standby", restores: true, replays: true, follows: true},
+	{name: "import"},
+	{name: "following import", follows: true},
+	{name: "lines", format: "jsonl"},
+	{name: "rdb", format: "rdb"},
+}
+
+// draw describes a copy.
+type draw struct {
+	way
+	seed                     uint64
+	sourceLimit, targetLimit dataLimit
+	kept, learned, users     bool   // features of the source
+	only                     string // the flag that chooses keys, or ""
+	nodes, tablets           int    // of the target
+	used                     bool   // the target has keys
+	interruption             string
+}
+
+func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+
+// newDraw returns the draw of a seed. Consecutive seeds take all ways in turn.
+func newDraw(seed uint64) draw {
+	r := rand.New(rand.NewPCG(seed, 0))
+	d := draw{
+		way: ways[seed%uint64(len(ways))], seed: seed, sourceLimit: drawLimit(r), targetLimit: drawLimit(r),
+		kept: r.IntN(2) == 0, learned: r.IntN(5) == 0, users: r.IntN(2) == 0,
+		nodes: oneOf(r, 1, 1, 3), tablets: oneOf(r, 1, 4), used: r.IntN(2) == 0,
+		interruption: oneOf(r, "none", "kill", "ctrl-c", "crash of a node"),
+	}
+	if d.restores || d.format != "" {
+		d.only = oneOf(r, "", "", "--match", "--db")
+	}
+	return d
+}
+
+func (d draw) selection() []string {
+	return map[string][]string{"--match": {"--match", "cache:*", "--match", "jobs:*"}, "--db": {"--db", "0"}}[d.only]
+}
+
+// chooses reports whether the selection has a key of allValues.
+func (d draw) chooses(key string) bool {
+	if d.only == "--match" {
+		return strings.Contains(key, ` "cache:`) || strings.Contains(key, ` "jobs:`)
+	}
+	return d.only == "" || strings.HasPrefix(key, "0 ")
+}
+
+// drawnCopy is the run of a draw.
+type drawnCopy struct {
+	draw
+	t              *testing.T
+	from           *cluster.Node
+	to             *cluster.Cluster
+	source, target *redis.Client
+	place          string            // of the backup or the file
+	args           []string          // of the command that writes to the target
+	earlier        map[string]string // the keys of the target before the copy
+	final          map[string]string // those of the source after its last write
+}
+
+// Exit code 0 means that every chosen key is at the target as it is at the source. After a failure, written keys stay, the status tells of
+// an unfinished restore, and the same command continues. The faults lie where features meet, so the test draws their combination.
+func TestDrawnCopies(t *testing.T) {
+	t.Parallel()
+	for seed := *firstDraw; seed < *firstDraw+*draws; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			c := &drawnCopy{draw: newDraw(seed), t: t, place: filepath.Join(t.TempDir(), "copy")}
+			t.Logf("-draw %d -draws 1: %+v", seed, c.draw)
+			ctx := within(t, 5*time.Minute, "the copy")
+			c.startSource(ctx)
+			c.startTarget(ctx)
+			c.prepare(ctx)
+			said := c.copy(ctx)
+			c.checkKeys(ctx, said)
+			c.checkCluster(ctx)
+		})
+	}
+}
+
+// prepare writes the backup or the file, and sets the arguments of the command.
+func (c *drawnCopy) prepare(ctx context.Context) {
+	if c.replays {
+		expect(ctx, c.t, c.from, 0, "", "set", "history", "1h")
+		startFollowing(ctx, c.t, "backup", c.place, "--addr", c.from.Addr).await(ctx, " as of ", 1)
+	}
+	if !c.follows {
+		c.changeSource(ctx)
+	}
+	switch {
+	case c.format != "":
+		export := append([]string{"export", c.place, "--format", c.format}, c.selection()...)
+		if c.format == "rdb" {
+			export = append(export, "--field-ttl", "redis")
+		}
+		expect(ctx, c.t, c.from, 0, "exported", export...)
+		c.args = []string{"import", c.place}
+	case !c.restores:
+		c.args = []string{"import", "--from", c.from.Addr}
+	default:
+		if !c.replays {
+			expect(ctx, c.t, c.from, 0, " as of ", "backup", c.place)
+		}
+		// To overwrite the keys of another cluster, a restore wants the name of the folder.
+		folders, err := filepath.Glob(filepath.Join(c.place, "2*"))
+		must(c.t, err)
+		c.args = append([]string{"restore", folders[0]}, c.selection()...)
+	}
+	c.addIf(c.follows, "--follow")
+	c.addIf(c.replays && !c.follows, "--at=latest")
+	c.addIf(c.restores && c.used, "--replace")
+	c.addIf(c.restores && c.users, "--users")
+	c.addIf(c.restores && c.follows && c.only == "", "--keyspaces")
+}
+
+func (c *drawnCopy) addIf(wanted bool, flag string) {
+	if wanted && !slices.Contains(c.args, flag) {
+		c.args = append(c.args, flag)
+	}
+}
+
+// copy repeats the command until it succeeds, and returns its last output. Each failure needs a cause, and each cause counts once.
+func (c *drawnCopy) copy(ctx context.Context) string {
+	interruption, tight, expiring := c.interruption, c.targetLimit.tight, c.follows
+	for {
+		said, ok := c.attempt(ctx, interruption)
+		c.t.Logf("quord %v, interruption: %s, success: %t\n%.3000s", c.args, interruption, ok, said)
+		switch {
+		case ok:
+			return said
+		case interruption != "none":
+			interruption = "none"
+			if c.replays && !c.follows { // "latest" becomes another moment
+				c.send(ctx, [][]any{{"SWAPDB", 13, 14}})
+				awaitChange(ctx, c.t, c.place, "--command", "swapdb")
+			}
+		case tight && (strings.Contains(said, "maxmemory") || strings.Contains(said, "evict")):
+			tight = false
+			c.targetLimit.set(ctx, c.t, c.target, roomyLimit)
+		case expiring && strings.Contains(said, "has changed during the last comparison"):
+			expiring = false
+		case c.follows && !slices.Contains(c.args, "--replace") && strings.Contains(said, "--replace") && c.final != nil:
+			c.args = append(c.args, "--replace") // programs may use a standby that was complete once
+		default:
+			c.t.Fatal("the command has failed without a cause")
+		}
+	}
+}
+
+// attempt runs the command once. The interruption comes as soon as the target has a new key.
+func (c *drawnCopy) attempt(ctx context.Context, interruption string) (said string, ok bool) {
+	v := startCopying(ctx, c.t, append(slices.Clone(c.args), "--addr", c.to.Nodes[0].Addr))
+	var written []string
+	for interruption != "none" && len(written) == 0 && !v.hasEnded() { // each request waits for the busy node
+		written = c.target.Keys(ctx, "cache:blob:*").Val()
+	}
+	switch n := c.to.Nodes[0]; interruption {
+	case "kill":
+		v.signal(os.Kill)
+	case "ctrl-c":
+		v.signal(os.Interrupt)
+	case "crash of a node":
+		must(c.t, n.Kill())
+		must(c.t, n.Start())
+		must(c.t, n.WaitReady(ctx))
+	}
+	if c.follows && interruption != "kill" && interruption != "ctrl-c" {
+		until(ctx, c.t, func() bool { return v.hasEnded() || strings.Contains(v.output(), "Ctrl-C") }, v.output)
+		if c.final == nil && !v.hasEnded() {
+			written = nil // the source may evict them
+			c.changeSource(ctx)
+		}
+		v.signal(os.Interrupt)
+	}
+	<-v.ended
+	if ok = v.ProcessState.Success(); !ok && len(written) > 0 {
+		c.checkUnfinished(ctx, written)
+	}
+	return v.output(), ok
+}
+
+// checkUnfinished checks the target after a failure. It had some keys before that.
+func (c *drawnCopy) checkUnfinished(ctx context.Context, written []string) {
+	n, err := c.target.Exists(ctx, written...).Result()
+	must(c.t, err)
+	if int(n) != len(written) && !c.targetLimit.evicts() && !c.sourceLimit.evicts() {
+		c.t.Errorf("%d of %d written keys have stayed", n, len(written))
+	}
+	if !c.restores || len(c.target.Keys(ctx, "cache:blob:*").Val()) >= len(c.source.Keys(ctx, "cache:blob:*").Val()) {
+		return
+	}
+	_, err = c.to.WaitStatus(within(c.t, time.Minute, "a status that tells of the unfinished copy"), c.to.Nodes[0], func(s admin.Status) bool {
+		return strings.Contains(fmt.Sprint(s.Why, s.Warnings), "quord restore")
+	})
+	must(c.t, err)
+}
+
+// checkKeys compares the target with the source, and with its own earlier keys.
+func (c *drawnCopy) checkKeys(ctx context.Context, said string) {
+	if c.final == nil { // Ctrl-C has ended a complete copy before the changes
+		c.final = allValues(ctx, c.t, c.source)
+	}
+	got := allValues(ctx, c.t, c.target)
+	source, all, equal := allValues(ctx, c.t, c.source), maps.Clone(got), 0
+	maps.Copy(all, source)
+	maps.Copy(all, c.earlier)
+	for key := range all {
+		want, copied := source[key]
+		if copied = copied && c.chooses(key); !copied {
+			want = c.earlier[key]
+		}
+		switch gone := got[key] == ""; {
+		case source[key] != c.final[key]: // the source has evicted it since, or it has expired
+		case got[key] == want && copied:
+			equal++
+		case got[key] == want:
+		case gone && !copied && (c.targetLimit.evicts() || c.sourceLimit.evicts() && c.follows):
+		case gone && strings.Contains(key, ` "cache:`) && strings.Contains(said, "so it evicts some keys now"):
+		default:
+			c.t.Errorf("%s is\n%.300s, want\n%.300s", key, got[key], want)
+		}
+	}
+	if equal < 10 {
+		c.t.Errorf("only %d keys were compared", equal)
+	}
+}
+
+// checkCluster checks that nothing is unfinished, and that the target has what was asked for besides keys.
+func (c *drawnCopy) checkCluster(ctx context.Context) {
+	_, err := c.to.WaitStatus(ctx, c.to.Nodes[0], func(s admin.Status) bool { return s.Backups.Restore == nil })
+	must(c.t, err)
+	users, err := c.target.Do(ctx, "ACL", "USERS").StringSlice()
+	if err != nil || slices.Contains(users, "reader") != (c.restores && c.users) {
+		c.t.Errorf("the users are %v, %v", users, err)
+	}
+	if c.only != "" {
+		return
+	}
+	if got, err := c.target.FCallRO(ctx, "f", nil).Result(); got != "called" {
+		c.t.Errorf("the function answers %v, %v", got, err)
+	}
+	if c.restores && c.kept {
+		expect(ctx, c.t, c.to.Nodes[0], 0, "jobs:", "keyspace", "list")
+	}
+}
+
+// copying is a verb that may end by itself.
+type copying struct {
+	following
+	ended chan struct{}
+}
+
+func startCopying(ctx context.Context, t *testing.T, args []string) *copying {
+	t.Helper()
+	binary, err := cluster.Binary()
+	must(t, err)
+	log, err := os.CreateTemp(t.TempDir(), "output")
+	must(t, err)
+	defer log.Close()
+	v := &copying{following{Cmd: exec.CommandContext(ctx, binary, args...), t: t, log: log.Name()}, make(chan struct{})}
+	v.Stdout, v.Stderr, v.Env = log, log, append(os.Environ(), "TMPDIR="+t.TempDir())
+	must(t, v.Start())
+	go func() {
+		defer close(v.ended)
+		_ = v.Wait() // ProcessState has the outcome
+	}()
+	t.Cleanup(func() { <-v.ended }) // the end of ctx kills it
+	return v
+}
+
+func (v *copying) hasEnded() bool {
+	select {
+	case <-v.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (v *copying) signal(s os.Signal) {
+	_ = v.Process.Signal(s) // it may have ended
+}
