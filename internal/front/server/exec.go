@@ -202,7 +202,7 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 		}
 	}
 	clients := b.publishAll(c.srv, queue)
-	start := len(out)
+	start, room := len(out), c.srv.mergeBound()
 	out = resp.AppendArray(out, len(queue))
 	c.transaction.executing = true
 	defer func() { c.transaction.executing = false }()
@@ -214,7 +214,7 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 			if q.entry.barrier {
 				c.task.Leave()
 			}
-			out = q.entry.handle(c, q.args, out)
+			out = c.execOwn(&q, &room, out)
 		default:
 			n, err := resp.Len(replies)
 			if err != nil {
@@ -223,6 +223,20 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 			out, replies = append(out, replies[:n]...), replies[n:]
 		}
 	}
+	return out
+}
+
+const errLongReplies = "ERR the command was executed, but the replies of its transaction are too long (CONFIG SET " + eval.MemoryLimit + ")"
+
+// execOwn executes a command of the session in a transaction, and takes its reply from room. A short command such as COMMAND has a long
+// reply, so an error replaces those that do not fit.
+func (c *session) execOwn(q *queuedCommand, room *int, out []byte) []byte {
+	start := len(out)
+	out = q.entry.handle(c, q.args, out)
+	if len(out)-start > max(*room, len(errLongReplies)) {
+		out = resp.AppendError(out[:start], errLongReplies)
+	}
+	*room -= len(out) - start
 	return out
 }
 
