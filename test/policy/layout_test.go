@@ -72,7 +72,7 @@ var layout = map[string]struct {
 	"internal/redis/collection":      {pure, "codec format pages record"},
 	"internal/redis/longstring":      {pure, "codec collection format record"},
 	"internal/redis/acl":             {pure, ""},
-	"internal/redis/recorder":        {pure, "codec collection command eval history longstring parts record resp types/json types/stream"},
+	"internal/redis/recorder":        {pure, "codec collection command eval format history longstring parts record resp types/bf types/json types/stream"},
 	"internal/redis/history":         {pure, "codec record resp slot"},
 	"internal/redis/eviction":        {pure, "collection format kv record slot"},
 	"internal/redis/quota":           {pure, "codec eval record slot"},

@@ -74,6 +74,7 @@ func open(buffer, valueCache int64) (*Server, error) {
 	}
 	s.state.RaiseFormat(format.Newest)
 	s.applier = statemachine.NewApplier(0, s.data, s.store, &s.state, nil, nil)
+	s.applier.Accepted = true
 	return s, nil
 }
 

@@ -39,11 +39,13 @@ func (m *Map) inSmall(others []Map) map[string]bool {
 			total += others[i].Len()
 		}
 	}
+	m.store.Hold(keyBytes * min(total, m.Len()))
 	keys := make(map[string]bool, min(total, m.Len()))
 	onlyOwn, perCount := 2*m.Len() < total, 1
 	if onlyOwn { // it takes less memory to keep the keys of m, and to look up the others in them
 		perCount = perRead
 		m.Each(func(key, _ []byte) bool {
+			m.store.Hold(len(key))
 			keys[string(key)] = false
 			return true
 		})

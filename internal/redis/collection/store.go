@@ -30,6 +30,10 @@ type Store interface {
 	// CountRead counts an entry of a small collection like an element that is read, so that the limits of a command apply to commands
 	// that read many small collections. bytes is the size of its value.
 	CountRead(bytes int)
+	// Hold counts memory that the command is about to keep besides its changes and its reply. A negative number gives memory back, and so
+	// does the end of the command. With format.CountedMemory, a command that holds too much ends without effects. So bytes must follow from
+	// the log alone.
+	Hold(bytes int)
 	// Stamp describes a write, for the keys of an always-writable keyspace. A Put or a Delete counts as record.KeyReplaced, unless it
 	// directly follows a call with record.KeyEdited or record.TTLSet. The other stamps need no Put: a write that finds its effect already
 	// there still supersedes earlier hints. field is nil unless s.OfField. key stays unchanged until the command ends.

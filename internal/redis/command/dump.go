@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -29,6 +30,7 @@ func evalDump(v eval.View, args [][]byte, out []byte) []byte {
 	start, t, m := len(out), typeOf[r.Kind], v.Memory()
 	tooLarge := t.LeastDump != nil && t.LeastDump(&r) > int64(m.Reply)
 	if !tooLarge {
+		m.Need(int(collection.ElementBytes(&r)))
 		out = t.Dump(v, args[1], &r, slices.Grow(out, len(r.Value)+64))
 	}
 	if tooLarge || len(out)-start > m.Reply {
@@ -77,6 +79,10 @@ func parseRestore(words [][]byte) (o restoreOptions, problem string) {
 	return o, ""
 }
 
+// decodedBytes is the memory for an element of a payload or of a part, without its bytes. Storing the element counts more than that, so
+// no value is refused for it that would fit. It is part of the format.
+const decodedBytes = 64
+
 // evalRestore stores a value that DUMP of any Redis has returned.
 func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	o, problem := parseRestore(args[4:])
@@ -105,7 +111,7 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 	if grown {
 		limit = memory.Reply
 	}
-	value, err := rdb.ParseUpTo(newest, args[3], limit)
+	value, err := rdb.ParseUpTo(newest, args[3], limit, v.Hold)
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
 		return resp.AppendError(out, errChecksum)
@@ -134,6 +140,9 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendOK(out)
 	}
 	if t.Module == nil {
+		if value.Kind != rdb.String {
+			v.Hold(value.Len * decodedBytes)
+		}
 		t.Restore(v, args[1], value)
 	} else if problem = t.Module.Load(v, args[1], value.Module()); problem != "" {
 		undo()

@@ -95,6 +95,7 @@ func (c catalog) add(text []byte, replace bool) (l *script.Library, problem stri
 		return nil, fmt.Sprintf("ERR Library '%s' already exists", name)
 	}
 	c.remove(name)
+	c.v.Memory().Need(int(script.DefaultLimits.Bytes)) // the text runs with these limits
 	l, err = script.CompileLibrary(text, versionOfScripts(c.v))
 	if err != nil {
 		return nil, err.Error()

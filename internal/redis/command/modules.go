@@ -51,7 +51,9 @@ func formatOfRestore(args [][]byte) format.Number {
 // formatOfStore is the OptionFormat of QUORD.STORE: the first format with the type and the elements of the part.
 func formatOfStore(args [][]byte) format.Number {
 	if parts.TypeOf(args[3]) == parts.Stream {
-		if p, err := parts.Parse(bytes.Join(args[3:], nil)); err == nil && p.NeedsStreams3() {
+		room := parts.Size // no backup has a part with more elements, and the tablet checks the format too
+		p, err := parts.ParseWhile(bytes.Join(args[3:], nil), func() bool { room--; return room >= 0 })
+		if err == nil && p.NeedsStreams3() {
 			return format.Streams3.Since
 		}
 	}

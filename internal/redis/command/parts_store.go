@@ -33,7 +33,7 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		encoded = bytes.Join(args[3:], nil)
 	}
 	since, ok := resp.ParseInt(args[2])
-	p, err := parts.Parse(encoded)
+	p, err := parts.ParseWhile(encoded, func() bool { v.Hold(decodedBytes); return true })
 	t := typeOfPart(encoded)
 	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || t.Since() > v.Format()) {
 		err = kind.Unknown()

@@ -45,7 +45,7 @@ func limitsOfScripts(v eval.View) lua.Limits {
 		l = lua.Limits{Steps: ms * stepsPerMillisecond, Bytes: cmp.Or(int64(v.Memory().Limit), ScriptMemory(ms))}
 		l.Weighted = true
 	}
-	l.Interrupt, l.Large = set.Interrupt, set.Large
+	l.Interrupt, l.Large, l.LargeBytes = set.Interrupt, set.Large, int64(set.LargeBytes)
 	return l
 }
 

@@ -71,6 +71,7 @@ func sortElements(v eval.View, args [][]byte, mayStore bool, out []byte) []byte 
 	c := eval.Collect(v, out)
 	s.result(func(value []byte, found bool) bool {
 		if !found {
+			v.Hold(len("_\r\n")) // it may have taken no work
 			c.Out, c.N = resp.AppendNull(c.Out), c.N+1
 			return true
 		}
@@ -313,6 +314,7 @@ func (s *sorting) store(out []byte) []byte {
 	s.result(func(value []byte, _ bool) bool {
 		values = eval.AppendDoubling(values, c.Add(value))
 		size += len(value) + eval.ElementCost
+		s.view.Memory().Need(size)
 		return size <= s.mostBytes
 	})
 	if problem := s.problem(); problem != "" {

@@ -21,6 +21,21 @@ type Memory struct {
 	Limit int
 	// Reply bounds the reply of a command, and a result that it collects before it stores it.
 	Reply int
+	// Allowance may be nil.
+	Allowance Allowance
+}
+
+// Allowance lets a write wait while other tablets of its node use much memory.
+type Allowance interface {
+	// Need announces memory that no counted work stands for. It may panic to end the evaluation, which then begins again later.
+	Need(bytes int)
+}
+
+// Need calls the Allowance for a size that is worth it. It changes no result.
+func (m Memory) Need(bytes int) {
+	if bytes > LongValue && m.Allowance != nil {
+		m.Allowance.Need(bytes)
+	}
 }
 
 // FixedMemory is the Memory of a format without format.CommandMemory.

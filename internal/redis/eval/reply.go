@@ -14,6 +14,9 @@ type Collector struct {
 	N     int
 	Full  bool // the reply is too long
 	Memory
+	// SharesBound makes the values of this Collector count for TooLong in its inner ones. outer is their size there.
+	SharesBound bool
+	outer       int
 }
 
 // Collect returns a Collector that appends to out.
@@ -23,8 +26,15 @@ func Collect(v View, out []byte) Collector {
 
 // Inner returns a Collector for the next value of the reply.
 func (c *Collector) Inner() Collector {
-	return Collector{Out: c.Out, Start: len(c.Out), Memory: c.Memory}
+	inner := Collector{Out: c.Out, Start: len(c.Out), Memory: c.Memory, SharesBound: c.SharesBound}
+	if c.SharesBound {
+		inner.outer = c.outer + len(c.Out) - c.Start
+	}
+	return inner
 }
+
+// TooLong reports whether the values so far exceed the bound.
+func (c *Collector) TooLong() bool { return c.outer+len(c.Out)-c.Start > c.Reply }
 
 // Bulk adds a string. It returns false when the reply is too long, and the command should stop.
 func (c *Collector) Bulk(b []byte) bool {
@@ -32,6 +42,7 @@ func (c *Collector) Bulk(b []byte) bool {
 		c.Full = true
 		return false
 	}
+	c.Need(len(c.Out) + len(b))
 	c.Out = resp.AppendBulk(resp.Grow(c.Out, len(b)), b)
 	c.N++
 	return true

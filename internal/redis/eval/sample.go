@@ -119,6 +119,7 @@ func (c *Sample) Distinct(v View, from Population, add func(element, value []byt
 		})
 		return
 	}
+	v.Hold(int(count) * ElementCost)
 	seen := make(map[string]bool, count)
 	addNew := func(element, value []byte) bool {
 		if seen[string(element)] {

@@ -24,7 +24,7 @@ type Type struct {
 
 	// Encoding returns the reply of OBJECT ENCODING: the encoding that Redis 7.0 gives to such a value when it is new.
 	Encoding func(v View, key []byte, r *record.Record) string
-	// Dump appends the payload of DUMP.
+	// Dump appends the payload of DUMP. One that is longer than Memory.Reply may be incomplete (see PayloadRoom).
 	Dump func(v View, key []byte, r *record.Record, out []byte) []byte
 	// LeastDump is set if a payload may be far larger than the stored value. It returns a lower bound for its size.
 	LeastDump func(r *record.Record) int64

@@ -44,11 +44,12 @@ type View interface {
 	// Take removes the record of key but not its elements, and returns it if it was live. The caller gives the elements to
 	// another key of the same database: Put stores the record there.
 	Take(key []byte) (record.Record, bool)
-	// NewElements, Elements, NoteExpired, CountRead and Stamp are for collections, see collection.Store.
+	// NewElements, Elements, NoteExpired, CountRead, Hold and Stamp are for collections, see collection.Store.
 	NewElements(key []byte) record.Elements
 	Elements(e record.Elements) collection.Elements
 	NoteExpired(key []byte, at int64)
 	CountRead(bytes int)
+	Hold(bytes int)
 	Stamp(s record.Stamp, key, field []byte)
 	// Scan calls fn for the records at or after the given slot and hash, ascending by slot, hash and key, until fn
 	// returns false. It includes expired records, so that the caller can bound its work; fn checks Record.Expired. key
@@ -129,8 +130,9 @@ type ScriptLimits struct {
 	Milliseconds int
 	// Interrupt is lua.Limits.Interrupt. For a write it must return false.
 	Interrupt func() bool
-	// Large is lua.Limits.Large.
-	Large sync.Locker
+	// Large and LargeBytes are those of lua.Limits.
+	Large      sync.Locker
+	LargeBytes int
 	// Format is that of the tablet in a read, or 0 if View.Format tells it. It decides which version of Redis a script sees.
 	Format format.Number
 }

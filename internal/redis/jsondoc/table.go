@@ -36,6 +36,10 @@ const emptyBucket = "\x00"
 // sortWork is the work of putting a member into its place.
 const sortWork = 96
 
+// sortBytes is the memory that counts for it. That is less than a stored member takes, so only filters that visit an object within its
+// own visit can exceed a limit by it.
+const sortBytes = 8
+
 // weigh returns the weight of a member with a stored size. A very long name needs only one bucket.
 func weigh(size int) int { return min(size, maxText) }
 
@@ -160,6 +164,7 @@ func (d *Document) eachMember(r *reference, yield func(name []byte, value Value)
 		bucket, at int32
 	}
 	d.Meter.Spend(sortWork * r.length)
+	d.Meter.Hold(sortBytes * r.length)
 	buckets, places := make([][]byte, r.members.buckets), make([]place, 0, r.length)
 	for i := range buckets {
 		buckets[i] = d.readBucket(&r.members, i)
@@ -169,12 +174,12 @@ func (d *Document) eachMember(r *reference, yield func(name []byte, value Value)
 		}
 	}
 	slices.SortFunc(places, func(a, b place) int { return cmp.Compare(a.serial, b.serial) })
-	for _, p := range places {
-		if m, _ := memberAt(buckets[p.bucket], int(p.at)); !yield(m.name, m.value) {
-			return false
-		}
-	}
-	return true
+	stopped := slices.ContainsFunc(places, func(p place) bool {
+		m, _ := memberAt(buckets[p.bucket], int(p.at))
+		return !yield(m.name, m.value)
+	})
+	d.Meter.Hold(-sortBytes * r.length)
+	return !stopped
 }
 
 // dropTable deletes the pieces of a table and of its members.

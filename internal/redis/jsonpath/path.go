@@ -58,6 +58,7 @@ func (p Path) Each(d *jsondoc.Document, yield func(steps []jsondoc.Step, v jsond
 	w := &walker{doc: d}
 	w.steps = w.room[:0]
 	w.walk(d.Root, p.segments, func(v jsondoc.Value) bool { return yield(w.steps, v) })
+	w.hold(-w.held)
 }
 
 // stepWork is the work of applying a selector or a test to a value, apart from reading it.
@@ -69,6 +70,8 @@ type walker struct {
 	steps    []jsondoc.Step // to the current value
 	room     [4]jsondoc.Step
 	patterns map[string]pattern
+	// held is the memory of the patterns, and onePass the part of it for one-pass programs.
+	held, onePass int
 }
 
 // step counts a step, and reports whether the evaluation may go on.

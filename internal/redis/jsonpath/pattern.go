@@ -15,7 +15,7 @@ import (
 const (
 	patternByteWork = 50_000     // to parse a byte; the longest pattern has about 20 KiB
 	foldedRangeWork = 10_000_000 // to fold the case of a range of characters beyond ASCII
-	stateWork       = 10_000     // to compile a state; it also bounds their memory
+	stateWork       = 10_000     // to compile a state
 	matchWork       = 8          // to try a state at a byte
 )
 
@@ -57,12 +57,13 @@ func (w *walker) compile(source string) (p pattern) {
 	if !w.afford(work) {
 		return p
 	}
+	w.hold(treeBytes(source))
 	tree, err := syntax.Parse(source, syntax.Perl)
 	if err != nil {
 		return p
 	}
 	if p.states = states(tree); w.afford(int64(p.states) * stateWork) {
-		p.regexp, _ = regexp.Compile(source) // only Parse can fail, and it has succeeded
+		p.regexp = w.program(source, tree, p.states)
 	}
 	return p
 }

@@ -1,6 +1,9 @@
 package jsonpath
 
 import (
+	"math/rand/v2"
+	"regexp"
+	"strings"
 	"testing"
 	"unicode"
 
@@ -32,6 +35,35 @@ func TestRegularExpressionsArePartOfTheFormat(t *testing.T) {
 		w := walker{doc: &d}
 		if p := w.compile(source); p.states != want || (p.regexp == nil) != (want == invalid) {
 			t.Errorf("%s has %d states, want %d; it is valid: %t", source, p.states, want, p.regexp != nil)
+		}
+	}
+}
+
+// Replicas of format 3 have one-pass programs where this version saves their memory. Both must delete the same values.
+func TestASmallerProgramMatchesAlike(t *testing.T) {
+	tokens := strings.Fields(`a b K é . ^ $ | ( ) (?: (?i) (?m) (?s) * + ? {2} {0,2} [ab] [^a] \pL \b \B \n \Q \E \x{D800} [\x{D800}] \x{FFFD}`)
+	letters := []string{"a", "b", "k", "\u212a", "é", " ", "\n", "\ufffd"}
+	chance := rand.New(rand.NewPCG(1, 2))
+	draw := func(from []string, most int) (s string) {
+		for range chance.IntN(most + 1) {
+			s += from[chance.IntN(len(from))]
+		}
+		return s
+	}
+	for range 5000 {
+		inner := draw(tokens, 6)
+		for _, source := range []string{inner, "^" + inner, "^(?:" + inner + ")$"} {
+			plain, err := regexp.Compile(source)
+			if err != nil {
+				continue
+			}
+			d := jsondoc.Open(nil, nil, &jsontext.Meter{Left: jsontext.MaxWork})
+			smaller := (&walker{doc: &d, onePass: maxOnePass + 1}).compile(source).regexp
+			for range 30 {
+				if s := draw(letters, 3); smaller.MatchString(s) != plain.MatchString(s) {
+					t.Fatalf("%s and %s differ for %q", smaller, plain, s)
+				}
+			}
 		}
 	}
 }

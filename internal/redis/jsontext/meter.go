@@ -27,8 +27,18 @@ var (
 type Meter struct {
 	// Left is the work that remains. It is negative once the work has exceeded its bound.
 	Left int64
-	// Total gets all work, too, unless it is nil.
-	Total interface{ Spend(n int) (sum int) }
+	// Total gets all work, too, and the memory, unless it is nil.
+	Total interface {
+		Spend(n int) (sum int)
+		Hold(bytes int)
+	}
+}
+
+// Hold counts memory that the caller is about to keep; a negative number gives it back. Total may panic to end the evaluation.
+func (m *Meter) Hold(bytes int) {
+	if m.Total != nil {
+		m.Total.Hold(bytes)
+	}
 }
 
 // Spend counts work, and reports whether the sum is still within the bound.

@@ -193,7 +193,7 @@ func (p *parser) object(depth int) error {
 	if mayRepeat(hashes) {
 		p.flush(p.at)
 		p.meter.Spend(byteWork * (len(p.out) - start))
-		p.out = append(p.out[:start], withoutRepeats(p.out[start:])...)
+		p.out = append(p.out[:start], withoutRepeats(p.out[start:], p.meter)...)
 	}
 	return nil
 }
@@ -235,8 +235,11 @@ func mayRepeat(hashes []uint64) bool {
 	return false
 }
 
+// memberBytes is the memory of withoutRepeats for a member.
+const memberBytes = 64
+
 // withoutRepeats returns an object in which each name has its first place and its last value.
-func withoutRepeats(object []byte) []byte {
+func withoutRepeats(object []byte, m *Meter) []byte {
 	var members [][]byte
 	places := map[string]int{}
 	for c := Children(object); c.Next(); {
@@ -244,7 +247,9 @@ func withoutRepeats(object []byte) []byte {
 			members[i] = object[c.Start:c.End]
 			continue
 		}
+		m.Hold(memberBytes)
 		places[string(c.Name)], members = len(members), append(members, object[c.Start:c.End])
 	}
+	m.Hold(-memberBytes * len(members))
 	return slices.Concat([]byte("{"), bytes.Join(members, []byte(",")), []byte("}"))
 }

@@ -156,6 +156,7 @@ func (s *String) change(n, size int) []byte {
 		s.head.bytes += pieceOverhead
 	}
 	missing := max(size-len(p.bytes), 0)
+	s.store.Hold(missing)
 	if !p.changed {
 		p.bytes, p.changed = append(make([]byte, 0, len(p.bytes)+missing), p.bytes...), true
 		s.changed = append(s.changed, n)

@@ -116,7 +116,10 @@ func parseHead(r *codec.Reader) (Head, error) {
 }
 
 // Parse decodes a part. It has at least one element.
-func Parse(b []byte) (p Part, err error) {
+func Parse(b []byte) (Part, error) { return ParseWhile(b, func() bool { return true }) }
+
+// ParseWhile is like Parse, and calls hasRoom before each element. If that returns false, the error is ErrElements.
+func ParseWhile(b []byte, hasRoom func() bool) (p Part, err error) {
 	r := codec.NewReader(b)
 	if p.Head, err = parseHead(&r); err != nil {
 		return Part{}, err
@@ -126,6 +129,9 @@ func Parse(b []byte) (p Part, err error) {
 		return p, nil
 	}
 	for more := true; more; more = len(r.Rest()) > 0 {
+		if !hasRoom() {
+			return Part{}, ErrElements
+		}
 		p.parseElement(&r)
 	}
 	if r.Failed() || p.Type == Stream && p.Last != (p.Counters != nil) {

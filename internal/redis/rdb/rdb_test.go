@@ -157,7 +157,7 @@ func TestPayloadsOfVersion15(t *testing.T) {
 			for f := range v.Fields() {
 				got += fmt.Sprintf("%s=%s ", f.Name, f.Value)
 			}
-			if _, err := rdb.ParseUpTo(rdb.Redis88, payload, limit); got != "f=v g=5 " || !errors.Is(err, rdb.ErrChecksum) {
+			if _, err := rdb.ParseUpTo(rdb.Redis88, payload, limit, nil); got != "f=v g=5 " || !errors.Is(err, rdb.ErrChecksum) {
 				t.Errorf("%q has %s; up to version 14: %v", payload, got, err)
 			}
 		}

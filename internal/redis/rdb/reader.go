@@ -30,6 +30,8 @@ type reader struct {
 	left    int
 	longest int // of the texts so far
 	err     error
+	// hold is that of ParseUpTo.
+	hold func(bytes int)
 	// source has the bytes after b, if they are those of a file.
 	source *source
 	// skipping is set while a text of a file that exceeds left is skipped, and no error. skipped is set after such a text.

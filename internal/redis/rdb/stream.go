@@ -185,7 +185,7 @@ func (r *reader) streamID() StreamID { return StreamID{r.number(), r.number()} }
 // entries decodes the nodes of a stream until yield returns false.
 func (r *reader) entries(yield func(StreamEntry) bool) {
 	var id, node text
-	var n nodeReader
+	n := nodeReader{hold: r.hold}
 	var last StreamID
 	for range r.count(2) {
 		r.text(&id)
@@ -220,7 +220,12 @@ type nodeReader struct {
 	texts  []text // of the entry
 	number text
 	entry  StreamEntry
+	hold   func(bytes int) // may be nil
+	widest int             // of the lists so far
 }
+
+// fieldBytes is the memory for a name and its value in a nodeReader. It is part of the format.
+const fieldBytes = 128
 
 func (n *nodeReader) int() int64 {
 	if !n.pack.read(&n.number) || !n.number.isNumber {
@@ -242,6 +247,10 @@ func (n *nodeReader) count() int {
 
 // fill decodes count elements into list, and reuses its buffers.
 func (n *nodeReader) fill(list []text, count int) []text {
+	if n.hold != nil && count > n.widest {
+		n.hold((count - n.widest) * fieldBytes)
+		n.widest = count
+	}
 	list = slices.Grow(list[:0], count)[:count]
 	for i := range list {
 		if !n.pack.read(&list[i]) {

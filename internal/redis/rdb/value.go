@@ -112,10 +112,13 @@ type Value struct {
 
 // Parse checks a payload and returns its value. limit is the maximum size in bytes of all texts in it, uncompressed.
 // Elements may occur several times in a set, a sorted set or a hash; then the last one counts.
-func Parse(payload []byte, limit int) (*Value, error) { return ParseUpTo(Redis810, payload, limit) }
+func Parse(payload []byte, limit int) (*Value, error) {
+	return ParseUpTo(Redis810, payload, limit, nil)
+}
 
-// ParseUpTo is like Parse, but takes the versions of Redis up to newestRedis.
-func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
+// ParseUpTo is like Parse, but takes the versions of Redis up to newestRedis. Unless hold is nil, it is told of the memory for
+// the fields of a stream's entry before that is taken, and may panic.
+func ParseUpTo(newestRedis uint16, payload []byte, limit int, hold func(bytes int)) (*Value, error) {
 	n := len(payload) - footerSize
 	if n < 1 {
 		return nil, ErrChecksum
@@ -140,6 +143,7 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int) (*Value, error) {
 		return nil, ErrFormat
 	}
 	r := v.reader()
+	r.hold = hold
 	switch v.Kind {
 	case String:
 		var t text

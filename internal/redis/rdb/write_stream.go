@@ -17,6 +17,11 @@ const (
 // AppendStream appends the payload of a stream. s describes it, and entries yields its entries by ascending id. Unless
 // s.IsPlain, the payload has the version of Redis 8.8.
 func AppendStream(dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []byte {
+	return AppendStreamUpTo(math.MaxInt, dst, s, entries)
+}
+
+// AppendStreamUpTo is like AppendStream, but takes no further entry when the payload has more than most bytes.
+func AppendStreamUpTo(most int, dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []byte {
 	start, encoding := len(dst), byte(typeStream5)
 	if s.IsPlain() {
 		encoding = typeStream2
@@ -35,6 +40,9 @@ func AppendStream(dst []byte, s *StreamInfo, entries iter.Seq[StreamEntry]) []by
 			nodes.n++
 		}
 		n.add(e)
+		if len(dst)-start+len(n.body) > most {
+			break
+		}
 	}
 	if n.entries > 0 {
 		dst = n.appendTo(dst)

@@ -13,7 +13,7 @@
 //     as stored. A write that replaces an expired key is preceded by its DEL.
 //   - A key that a restore has not finished counts as absent.
 //   - The commands follow from the log alone. Recording changes no reply, and counts towards no limit of the write.
-//   - A Recorder that cannot tell a change, or would exceed MaxBytes, says so with Lost.
+//   - A Recorder that cannot tell a change, or would exceed MaxBytes or the memory of a command, says so with Lost.
 //
 // The package is pure. One goroutine uses a Recorder.
 package recorder

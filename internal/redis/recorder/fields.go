@@ -12,20 +12,20 @@ import (
 
 // oneField records a write that sets the field in its second argument.
 func (c *call) oneField() {
-	present, _ := c.storedFields(c.args[2:3], 1)
+	present, _ := c.storedFields(c.args[2:3], 1, true)
 	c.setFields(c.database, c.args[1], present)
 }
 
 // fieldsSet records HSETEX.
 func (c *call) fieldsSet() {
-	present, absent := c.storedFields(c.listedFields(), 2)
+	present, absent := c.storedFields(c.listedFields(), 2, true)
 	c.setFields(c.database, c.args[1], present)
 	c.FieldsExpired(c.database, c.args[1], absent)
 }
 
 // fieldExpiries records a write that changes the expiries of fields, or deletes them.
 func (c *call) fieldExpiries() {
-	present, absent := c.storedFields(c.listedFields(), 1)
+	present, absent := c.storedFields(c.listedFields(), 1, false)
 	c.setExpiries(c.database, c.args[1], present, true)
 	c.FieldsExpired(c.database, c.args[1], absent)
 }
@@ -37,15 +37,23 @@ func (c *call) listedFields() [][]byte {
 }
 
 // storedFields looks up fields in the hash of the write. step is the distance between their names.
-func (c *call) storedFields(names [][]byte, step int) (present []collection.Field, absent [][]byte) {
+func (c *call) storedFields(names [][]byte, step int, withValues bool) (present []collection.Field, absent [][]byte) {
 	c.inspect(c.database, func(v eval.View) {
 		h, _ := collection.OpenHash(v, c.args[1])
-		for i := 0; i < len(names); i += step {
-			if value, expiry, found := h.Get(names[i]); found {
-				present = append(present, collection.Field{Name: names[i], Value: bytes.Clone(value), ExpireAt: expiry})
-			} else {
+		size := len(c.commands)
+		for i := 0; i < len(names) && !c.lost; i += step {
+			value, expiry, found := h.Get(names[i])
+			if !found {
 				absent = append(absent, names[i])
+				continue
 			}
+			field := collection.Field{Name: names[i], ExpireAt: expiry}
+			if withValues { // a write may name one field many times
+				size += len(value)
+				v.Memory().Need(size)
+				field.Value, c.lost = bytes.Clone(value), size > c.most
+			}
+			present = append(present, field)
 		}
 	})
 	return present, absent

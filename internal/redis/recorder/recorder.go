@@ -1,6 +1,8 @@
 package recorder
 
 import (
+	"encoding/binary"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -17,6 +19,8 @@ const MaxBytes = 128 << 20
 type Recorder struct {
 	commands []byte
 	lost     bool
+	// most bounds the size of commands, and start is their size before the current command of the entry.
+	most, start int
 	// evaluating is set while a write is evaluated, and changes then holds what it has done so far.
 	evaluating bool
 	changes    []change
@@ -32,7 +36,7 @@ type change struct {
 }
 
 // recorders is a pool, because a node has thousands of tablets, and few of them apply entries at a time.
-var recorders = sync.Pool{New: func() any { return new(Recorder) }}
+var recorders = sync.Pool{New: func() any { return &Recorder{most: MaxBytes} }}
 
 // A Recorder with more memory for commands or changes is not used again.
 const maxSpareBytes, maxSpareChanges = 1 << 20, 1 << 10
@@ -44,7 +48,7 @@ func New() *Recorder { return recorders.Get().(*Recorder) }
 func (r *Recorder) Release() {
 	if cap(r.commands) <= maxSpareBytes && cap(r.changes) <= maxSpareChanges {
 		clear(r.changes[:cap(r.changes)])
-		*r = Recorder{commands: r.commands[:0], changes: r.changes[:0]}
+		*r = Recorder{most: MaxBytes, commands: r.commands[:0], changes: r.changes[:0]}
 		recorders.Put(r)
 	}
 }
@@ -52,11 +56,27 @@ func (r *Recorder) Release() {
 // Commands returns the stored commands (history.ReadCommand). They are incomplete if lost is set.
 func (r *Recorder) Commands() (commands []byte, lost bool) { return r.commands, r.lost }
 
+// BeginCommand bounds what the next command, transaction or script may record by its memory (eval.MemoryLimit). A quarter more is for the
+// names and lengths. r may be nil.
+func (r *Recorder) BeginCommand(memory int) {
+	if r != nil {
+		r.start, r.most = len(r.commands), min(len(r.commands)+memory+memory/4, MaxBytes)
+	}
+}
+
+// Size returns the size of the commands. r may be nil.
+func (r *Recorder) Size() int {
+	if r == nil {
+		return 0
+	}
+	return len(r.commands)
+}
+
 // fullBytes is the size of the commands from which a log entry takes no further write. It is part of the log format.
 const fullBytes = 8 << 20
 
 // Full reports whether further writes belong into another log entry, so that they do not exceed MaxBytes together. r may be nil.
-func (r *Recorder) Full() bool { return r != nil && len(r.commands) > fullBytes }
+func (r *Recorder) Full() bool { return r.Size() > fullBytes }
 
 // Mark is a state of a Recorder.
 type Mark struct {
@@ -110,10 +130,16 @@ func (r *Recorder) emitList(database uint8, name string, first, rest [][]byte) {
 	if r.lost {
 		return
 	}
-	b := history.BeginCommand(r.commands, database, name, len(first)+len(rest))
+	b, size := history.BeginCommand(r.commands, database, name, len(first)+len(rest)), 0
 	for _, words := range [...][][]byte{first, rest} {
 		for _, w := range words {
-			if len(b)+len(w) > MaxBytes {
+			size += binary.MaxVarintLen32 + len(w)
+		}
+	}
+	b = slices.Grow(b, max(min(size, r.most-len(b)), 0)) // so a long word is not copied again for the next one
+	for _, words := range [...][][]byte{first, rest} {
+		for _, w := range words {
+			if len(b)+len(w) > r.most {
 				r.lost = true
 				return
 			}

@@ -4,14 +4,21 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // asSent records the write itself. A record has no protocol and no user, so the write must have the same effect for every client.
 func (c *call) asSent() {
+	size := len(c.commands)
+	for _, arg := range c.args { // a script may pass one long string many times
+		size += len(arg)
+	}
+	c.view.Memory().Need(size)
 	s := c.spec
 	if s.Container != nil {
 		s = s.Container
@@ -35,28 +42,58 @@ func (c *call) expiry() {
 const maxRenamed = 1 << 20
 
 // renamed records RENAME as DEL and the new value, because a reader with a pattern may not have the old key. It stays a RENAME if the
-// value is large, which takes no time to get another key, or if the commands might exceed MaxBytes. The payload of a Bloom filter may be
+// value is large, which takes no time to get another key, or if the commands might exceed their bound. The payload of a Bloom filter may be
 // much larger than what is stored.
 func (c *call) renamed() {
-	small := false
+	small, isStream := false, false
 	c.inspect(c.database, func(v eval.View) {
 		r, found := v.Get(c.args[2])
+		isStream = r.Kind == record.Stream
 		small = !found || sizeOf(&r) <= maxRenamed && command.TypeOf(r.Kind).Part != parts.Bloom
 	})
-	if small && len(c.commands) < MaxBytes/2 {
+	switch {
+	case !small || len(c.commands) >= (c.start+c.most)/2:
+		c.add("RENAME", c.args[1], c.args[2])
+	case isStream && c.view.Format().Has(format.CountedMemory):
+		c.streamRenamed()
+	default:
 		c.newValues()
-	} else {
+	}
+}
+
+// streamRenamed records RENAME of a stream with few entries. Only its payload tells how large its groups are.
+func (c *call) streamRenamed() {
+	before, most := c.Mark(), c.most
+	c.most = min(most, len(c.commands)+2*maxRenamed)
+	c.newValues()
+	c.most = most
+	if c.lost {
+		c.Rollback(before)
 		c.add("RENAME", c.args[1], c.args[2])
 	}
 }
 
-// parsedReply returns the reply of the write.
-func (c *call) parsedReply() resp.Value {
-	v, _, err := resp.Parse(c.reply)
+// parsedReply returns the reply of the write. Only some levels of aggregates have their elements, because the fields of a stream
+// would take ten times their size.
+func (c *call) parsedReply(levels int) resp.Value {
+	v, _ := outline(c.reply, levels)
+	return v
+}
+
+func outline(b []byte, levels int) (v resp.Value, rest []byte) {
+	t, err := resp.Next(b)
+	if err == nil && t.N > 0 && levels == 0 {
+		t.N = 0
+		t.Size, err = resp.Len(b)
+	}
 	if err != nil {
 		panic(err) // the evaluation has built it
 	}
-	return v
+	v, rest = resp.Value{Kind: t.Kind, Text: t.Text, Elems: make([]resp.Value, max(t.N, 0))}, b[t.Size:]
+	for i := range v.Elems {
+		v.Elems[i], rest = outline(rest, levels-1)
+	}
+	return v, rest
 }
 
 // poppedOne returns the form of a write that takes an element from the first of its keys that has one.
@@ -75,7 +112,7 @@ func poppedSeveral(near, atNear, atFar string) form {
 		if eval.EqualFold(c.args[end], near) {
 			name = atNear
 		}
-		c.add(name, c.changes[0].key, number(int64(len(c.parsedReply().Elems[1].Elems))))
+		c.add(name, c.changes[0].key, number(int64(len(c.parsedReply(2).Elems[1].Elems))))
 	}}
 }
 
@@ -93,13 +130,13 @@ func (c *call) elementMoved() {
 
 // moveElement records the push first, so that a list which rotates its only element keeps its expiry.
 func (c *call) moveElement(pop, push string) {
-	c.add(push, c.args[2], c.parsedReply().Text)
+	c.add(push, c.args[2], c.parsedReply(0).Text)
 	c.add(pop, c.args[1])
 }
 
 // membersPopped records SPOP.
 func (c *call) membersPopped() {
-	reply := c.parsedReply()
+	reply := c.parsedReply(1)
 	if len(c.args) == 2 {
 		c.add("SREM", c.args[1], reply.Text)
 	}

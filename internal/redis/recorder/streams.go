@@ -80,7 +80,11 @@ func (c *call) noteGroup(key, group, consumer []byte) {
 
 // entriesRead records XREADGROUP. Its reply has the entries of each key, as a map or as pairs.
 func (c *call) entriesRead() {
-	reply, delivered := c.parsedReply(), map[string][]resp.Value{}
+	levels := 4
+	if c.reply[0] == '%' {
+		levels = 3
+	}
+	reply, delivered := c.parsedReply(levels), map[string][]resp.Value{}
 	pairs := reply.Elems
 	if reply.Kind != '%' {
 		pairs = nil
@@ -105,12 +109,12 @@ func (c *call) claimed() {
 	if end := slices.IndexFunc(named, func(w []byte) bool { _, _, ok := collection.ParseStreamID(w, 0); return !ok }); end >= 0 {
 		named = named[:end]
 	}
-	c.groupChanged(&c.groups[0], c.parsedReply().Elems, named)
+	c.groupChanged(&c.groups[0], c.parsedReply(2).Elems, named)
 }
 
 // autoClaimed records XAUTOCLAIM. Its reply has a cursor, the entries, and the IDs that it has dropped.
 func (c *call) autoClaimed() {
-	reply := c.parsedReply()
+	reply := c.parsedReply(3)
 	var dropped [][]byte
 	for _, id := range reply.Elems[2].Elems {
 		dropped = append(dropped, id.Text)

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/types/bf"
 )
 
 // newValues records what each changed key holds now.
@@ -47,14 +49,19 @@ func (c *call) wholeValue(v eval.View, key []byte) {
 	if r.Kind != record.String || !found {
 		c.emit(database, "DEL", key)
 	}
-	c.lost = c.lost || sizeOf(&r) > int64(MaxBytes-len(c.commands))
+	if r.Kind == record.Bloom && sizeOf(&r) > maxRestoredFilter && v.Format().Has(format.CountedMemory) {
+		c.largeFilter(v, key, &r)
+		return
+	}
+	c.lost = c.lost || sizeOf(&r) > int64(c.most-len(c.commands))
 	if !found || c.lost {
 		return
 	}
+	v.Memory().Need(len(c.commands) + int(sizeOf(&r)))
 	t := command.TypeOf(r.Kind)
 	add := partCommands[t.Part]
 	if add == nil {
-		c.emit(database, "RESTORE", key, number(r.ExpireAt), t.Dump(v, key, &r, nil), word("ABSTTL"))
+		c.emit(database, "RESTORE", key, number(r.ExpireAt), t.Dump(withRoom{v, c.most - len(c.commands)}, key, &r, nil), word("ABSTTL"))
 		return
 	}
 	var b parts.Builder
@@ -71,6 +78,35 @@ func (c *call) wholeValue(v eval.View, key []byte) {
 	}
 	if r.ExpireAt != 0 && r.Kind != record.String {
 		c.emit(database, "PEXPIREAT", key, number(r.ExpireAt))
+	}
+}
+
+// withRoom is a view in which a payload is complete if it fits into the record.
+type withRoom struct {
+	eval.View
+	room int
+}
+
+// Memory implements eval.View.
+func (v withRoom) Memory() eval.Memory {
+	m := v.View.Memory()
+	m.Reply = v.room
+	return m
+}
+
+// maxRestoredFilter is the size of the largest Bloom filter that is recorded as a payload, which has all its zeros.
+const maxRestoredFilter = 1 << 20
+
+// largeFilter records the stored bytes of a Bloom filter.
+func (c *call) largeFilter(v eval.View, key []byte, r *record.Record) {
+	for cursor, data := range bf.Chunks(v, key, r) {
+		c.emit(v.Selected(), "BF.LOADCHUNK", key, number(cursor), data)
+		if c.lost {
+			return
+		}
+	}
+	if r.ExpireAt != 0 {
+		c.emit(v.Selected(), "PEXPIREAT", key, number(r.ExpireAt))
 	}
 }
 

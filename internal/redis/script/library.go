@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/quorddb/quord/internal/redis/lua"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -110,6 +111,7 @@ func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, err
 	}
 	l := &Library{Name: name, code: code}
 	r := Run{Limits: DefaultLimits, Host: noHost{}, Version: v}
+	r.Limits.Large = &largeLibrary
 	s := lua.NewState(globals[r.Version].load, r.Limits)
 	defer s.Close()
 	if err := r.load(s, l); err != nil {
@@ -131,6 +133,9 @@ func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, err
 	libraries[v].add(d, l, code.Size()+len(text))
 	return l, nil
 }
+
+// largeLibrary is lua.Limits.Large while a library registers its functions. All tablets of a node may load it at once.
+var largeLibrary sync.Mutex
 
 // noHost is the Host of a library while it registers its functions. It is not asked for commands.
 type noHost struct{}

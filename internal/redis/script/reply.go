@@ -145,6 +145,16 @@ type encoder struct {
 	s *lua.State
 	// resp3 makes booleans of booleans. In RESP2, true is 1 and false is null.
 	resp3 bool
+	// countsFields is that of the Run.
+	countsFields bool
+}
+
+// text returns the string in a field of a table. A reply may have one table many times.
+func (e *encoder) text(v lua.Value) string {
+	if e.countsFields {
+		e.s.Allocate(len(v.Str()))
+	}
+	return v.Str()
 }
 
 // append appends a value in RESP3. Like Redis, it ends an array at the first nil, and cuts off the fraction of numbers.
@@ -173,21 +183,21 @@ func (e *encoder) append(out []byte, v lua.Value, depth int) []byte {
 
 func (e *encoder) appendTable(out []byte, t *lua.Table, depth int) []byte {
 	if v := t.Get(fieldErr); v.Kind() == lua.String {
-		return resp.AppendError(out, v.Str())
+		return resp.AppendError(out, e.text(v))
 	}
 	if v := t.Get(fieldOK); v.Kind() == lua.String {
-		return resp.AppendSimple(out, v.Str())
+		return resp.AppendSimple(out, e.text(v))
 	}
 	if v := t.Get(fieldDouble); v.Kind() == lua.Number {
 		return resp.AppendDouble(out, v.Number())
 	}
 	if v := t.Get(fieldBig); v.Kind() == lua.String {
-		return resp.AppendBigNumber(out, v.Str())
+		return resp.AppendBigNumber(out, e.text(v))
 	}
 	if v := t.Get(fieldVerbatim).Table(); v != nil {
 		format, text := v.Get(fieldFormat), v.Get(fieldString)
 		if format.Kind() == lua.String && text.Kind() == lua.String {
-			return resp.AppendVerbatimAs(out, format.Str(), text.Str())
+			return resp.AppendVerbatimAs(out, format.Str(), e.text(text))
 		}
 	}
 	if m := t.Get(fieldMap).Table(); m != nil {

@@ -3,8 +3,10 @@ package statemachine
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -57,6 +59,9 @@ func DecodeCommands(b []byte) ([]request.Command, error) { return new(CommandBuf
 
 // CommandBuffer is a reusable buffer for decoded commands.
 type CommandBuffer struct {
+	// Allowance may be nil. Decoding returns ErrPostponed if the commands exceed it.
+	Allowance *Allowance
+
 	commands []request.Command
 	args     [][]byte
 }
@@ -85,6 +90,10 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 		if m == 0 || m > uint64(len(r.Rest())) {
 			return nil, ErrEntry
 		}
+		if !s.Allowance.allows(len(b) + (from+int(m))*eval.ElementCost) {
+			return nil, ErrPostponed
+		}
+		args = slices.Grow(args, int(m))
 		for range m {
 			args = append(args, r.Blob())
 		}

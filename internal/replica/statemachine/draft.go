@@ -156,10 +156,10 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	m := &d.context
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
-	v.start, v.maxRead = m.savepoint(), v.mostRead()
+	v.start = m.savepoint()
 	v.stampAt(m.Time)
 	begin(v, c)
-	m.Tx.beginCommand()
+	v.beginCommand()
 	intact := m.Tx.err == nil
 	defer func() {
 		m.Tx.endCommand()
@@ -179,6 +179,10 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		complete = d.cfg.Source.Guesses() == 0
 		if cause == errLedger {
 			reply = resp.AppendError(nil, errLedger.Error())
+			return
+		}
+		if v.holdsTooMuch() {
+			reply = resp.AppendError(nil, heldTooMuch(v.Memory(), v.maxHeld))
 			return
 		}
 		if cause == errTooMuch {
@@ -225,8 +229,10 @@ func (d *Draft) Undo(to Mark) {
 // Release frees the data and the changes. Afterwards only Scripts, Events and Failure may be called.
 func (d *Draft) Release() { d.tx, d.store, d.context.history = Tx{}, draftStore{}, nil }
 
-// Bytes returns the size of the changes, with their overhead. Pages count as they do for the limit of a command.
-func (d *Draft) Bytes() int { return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit) }
+// Bytes returns the size of the changes, with their overhead, or that of their history. Pages count as they do for the limit of a command.
+func (d *Draft) Bytes() int {
+	return max(d.tx.size(), d.tx.pages.journal.Touched/pagesPerLimit, d.context.history.Size())
+}
 
 // Memory returns the bounds of a command.
 func (d *Draft) Memory() eval.Memory { return d.context.bounds() }

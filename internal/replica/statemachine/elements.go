@@ -168,7 +168,7 @@ func (l *elements) Put(key, value []byte) {
 	b = binary.BigEndian.AppendUint32(b, codec.Checksum(b))
 	l.tx.Set(stored, b[size:])
 	*l.written += len(b)
-	l.view.work += changeWork + len(b)
+	l.view.Spend(changeWork + len(b))
 }
 
 const (

@@ -94,6 +94,10 @@ type ApplyContext struct {
 	ScriptLimit int
 	// Memory is eval.Memory.Limit.
 	Memory int
+	// Accepted is set outside a cluster, for writes that a server has accepted before. They may hold any memory, as in format 3.
+	Accepted bool
+	// allowance may be nil. The effect of the entry must not depend on it.
+	allowance *Allowance
 	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
 	Accesses *eviction.Accesses
 	// Leads is set if this replica counts the evictions in Accesses. The effect of the entry must not depend on it.

@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -93,5 +94,30 @@ func TestAScriptStoresOnlyWhatABackupRestores(t *testing.T) {
 		return {redis.call('rpush', 'k', half, half), redis.call('set', 'k', whole)}`
 	if got := newPart(t).ask(0, "EVAL", text, "0"); got != "*2\r\n:2\r\n+OK\r\n" {
 		t.Errorf("%.200q", got)
+	}
+}
+
+// Only format 4 refuses a command for the memory that it holds. Older entries, and the replay of an archive, keep their results.
+func TestHeldMemoryIsARuleOfTheFormat(t *testing.T) {
+	union := append([]string{"SUNIONSTORE", "to"}, slices.Repeat([]string{"set"}, 30000)...)
+	pattern := []string{"JSON.DEL", "document", `$[?search(@,"` + strings.Repeat("(a?)", 400) + `")]`}
+	for _, c := range []struct {
+		format   format.Number
+		accepted bool
+		want     string
+	}{
+		{format.CountedMemory.Since - 1, false, ":1\r\n"},
+		{format.CountedMemory.Since, true, ":1\r\n"},
+		{format.CountedMemory.Since, false, "-ERR the command has no effect, because it would need more than 8 MiB of memory (CONFIG SET command-memory-limit)\r\n"},
+	} {
+		p := newPart(t)
+		p.state.raised, p.applier.Accepted = c.format, c.accepted
+		p.ask(8, "SADD", "set", "a")
+		p.ask(8, "JSON.SET", "document", "$", `["a"]`)
+		for _, args := range [][]string{union, pattern} {
+			if got := p.ask(8, args...); got != c.want {
+				t.Errorf("%s answers %q in the case %+v", args[0], got, c)
+			}
+		}
 	}
 }

@@ -240,6 +240,7 @@ func (a *Applier) storedChanges(d *Data, parts uint32) (txn.Changes, error) {
 		if err != nil {
 			return txn.Changes{}, fmt.Errorf("the changes of a transaction: %w", err)
 		}
+		a.allowance.Need(len(encoded) + len(part))
 		if i == 0 {
 			encoded = part[:len(part):len(part)]
 		} else {

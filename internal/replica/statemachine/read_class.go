@@ -24,9 +24,10 @@ func (c ReadClass) maxWork() int { return [...]int{Slow: 0, Medium: 32 << 20, Qu
 // errSlow means that a command has exceeded the bound of its ReadClass.
 var errSlow = errors.New("statemachine: the read needs a slower class")
 
-// checkWork panics with errSlow if the current command has exceeded its bound.
+// checkWork panics with errSlow if the current command has exceeded its bound. It also checks the Allowance of a write.
 func (v *view) checkWork() {
 	if v.maxWork > 0 && v.work > v.maxWork {
 		panic(errSlow)
 	}
+	v.checkAllowance()
 }

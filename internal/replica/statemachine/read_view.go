@@ -39,6 +39,7 @@ var errLong = errors.New("statemachine: a long value")
 // evaluate appends the reply of a command to out. If it sets err, there is no reply.
 func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 	v.err, v.read, v.maxRead = nil, 0, v.mostRead()
+	v.held, v.maxHeld = 0, v.mostHeld()
 	if limit := v.r.Class.maxWork(); limit > 0 {
 		v.maxWork = v.work + limit
 	}
@@ -47,7 +48,7 @@ func (v *readView) evaluate(c *request.Command, out []byte) (reply []byte) {
 		if v.maxWork > 0 && v.work > v.maxWork && v.err == nil {
 			v.err = errSlow
 		}
-		if v.read > v.maxRead {
+		if v.read > v.maxRead || v.holdsTooMuch() {
 			v.err = errTooMuch
 		}
 		if v.err != nil {

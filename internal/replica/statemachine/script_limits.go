@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"cmp"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -17,10 +18,10 @@ type RunningScripts struct {
 	Limit atomic.Uint64
 	// Memory is the value of eval.MemoryLimit in MiB, or 0 until the cluster has format.CommandMemory. It is used like Limit.
 	Memory atomic.Uint64
-	// large is lua.Limits.Large for the scripts in log entries, which several goroutines may apply.
-	large sync.Mutex
-	// largeRead is the same for the scripts of reads. They must not hold up the log.
+	// largeRead is lua.Limits.Large for the scripts of reads. Writes have an Allowance instead.
 	largeRead sync.Mutex
+	// leastReply replaces eval.MaxReply for reads unless it is 0; tests lower it.
+	leastReply int
 	// Progress is called at least every few thousand steps of a script in a log entry, on the goroutine that applies it. It may be nil.
 	Progress func()
 }
@@ -56,7 +57,22 @@ func memoryOf(f format.Number, mib uint64) int {
 func (v *writeView) Memory() eval.Memory { return v.m.bounds() }
 
 func (m *ApplyContext) bounds() eval.Memory {
-	return eval.Memory{Limit: m.Memory, Reply: cmp.Or(m.Memory, eval.MaxReply)}
+	return eval.Memory{Limit: m.Memory, Reply: cmp.Or(m.Memory, eval.MaxReply), Allowance: m.allowance}
+}
+
+// beginCommand sets the limits of the next command.
+func (v *writeView) beginCommand() {
+	v.m.Tx.beginCommand()
+	v.read, v.maxRead, v.held = 0, v.mostRead(), 0
+	if v.Format().Has(format.CountedMemory) && !v.m.Accepted {
+		v.maxHeld = v.m.Memory
+		v.m.history.BeginCommand(v.m.Memory)
+	}
+}
+
+// heldTooMuch returns the error text for a command that has held more than some bytes.
+func heldTooMuch(m eval.Memory, bytes int) string {
+	return m.Named(fmt.Sprintf("ERR the command has no effect, because it would need more than %d MiB of memory", bytes>>20))
 }
 
 // Memory implements eval.View. A read changes nothing, so it has room for a longer reply than a low limit permits.
@@ -65,12 +81,13 @@ func (v *readView) Memory() eval.Memory {
 		return eval.FixedMemory
 	}
 	limit := int(v.r.Known.Running.Memory.Load()) << 20
-	return eval.Memory{Limit: limit, Reply: max(limit, eval.MaxReply)}
+	return eval.Memory{Limit: limit, Reply: max(limit, cmp.Or(v.r.Known.Running.leastReply, eval.MaxReply))}
 }
 
 // Emit implements eval.View. The effects of a command, such as its messages, may take as much memory as its changes.
 func (v *writeView) Emit(words ...[]byte) {
 	v.view.Emit(words...)
+	v.allowance.Need(len(v.emitted))
 	if v.m.Memory > 0 && v.m.Tx.limit > 0 && len(v.emitted) > v.m.Tx.maxCommand {
 		panic(errTooMuch)
 	}
@@ -89,6 +106,12 @@ func (v *readView) mostRead() int {
 	return max(maxReadBytes, v.Memory().Limit*(maxReadBytes/eval.DefaultMemory))
 }
 
+// mostHeld returns the memory that a read may hold.
+func (v *readView) mostHeld() int {
+	m := v.Memory()
+	return max(cmp.Or(m.Limit, eval.DefaultMemory), m.Reply)
+}
+
 // exceeded describes the limit of a command that has read or changed too much. fixed is that of a format without format.CommandMemory.
 func (v *writeView) exceeded(fixed int) string {
 	if v.m.Memory > maxCommandBytes && v.read <= v.m.Memory {
@@ -100,12 +123,10 @@ func (v *writeView) exceeded(fixed int) string {
 // ScriptLimits implements eval.View.
 func (v *writeView) ScriptLimits() eval.ScriptLimits {
 	l := eval.ScriptLimits{Milliseconds: cmp.Or(v.m.ScriptLimit, command.DefaultScriptTimeLimit)}
-	long := v.m.Long
-	if long == nil {
-		return l
+	if v.allowance != nil {
+		l.Large, l.LargeBytes = (*largeScript)(v.allowance), v.allowance.Bytes
 	}
-	l.Large = &long.Running.large
-	if long.Running.Progress != nil {
+	if long := v.m.Long; long != nil && long.Running.Progress != nil {
 		l.Interrupt = func() bool { long.Running.Progress(); return false }
 	}
 	return l

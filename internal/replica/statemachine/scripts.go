@@ -48,7 +48,10 @@ func (d *Data) scriptGroup(key []byte) (from, to []byte) {
 }
 
 // NoteScript implements command.View.
-func (v *writeView) NoteScript(name string, work int) { v.m.Long.noteScript(name, work, v.now) }
+func (v *writeView) NoteScript(name string, work int) {
+	v.m.Long.noteScript(name, work, v.now)
+	v.besidesWork = max(v.besidesWork-work, v.written-v.work-work) // only the changes of a script outlast it
+}
 
 // NoteScript implements command.View. Reads on many goroutines do not share a record.
 func (v *readView) NoteScript(string, int) {}

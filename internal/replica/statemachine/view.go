@@ -36,6 +36,11 @@ type view struct {
 	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
 	// effect; 0 means no limit.
 	read, maxRead int
+	// held is the memory that the current command keeps (see Hold). maxHeld is like maxRead.
+	held, maxHeld int
+	// allowance is that of a write, or nil. besidesWork is what the write's memory is more than its work, or less.
+	allowance   *Allowance
+	besidesWork int
 
 	// locked is set when the command uses one of the locks.
 	locks  *txn.Locks
@@ -155,6 +160,17 @@ func (v *view) CountRead(bytes int) {
 	v.checkWork()
 }
 
+// Hold implements eval.View. Beyond the limit, it panics with errTooMuch.
+func (v *view) Hold(bytes int) {
+	v.held += bytes
+	if v.holdsTooMuch() {
+		panic(errTooMuch)
+	}
+	v.checkAllowance()
+}
+
+func (v *view) holdsTooMuch() bool { return v.maxHeld > 0 && v.held > v.maxHeld }
+
 // Random implements eval.View.
 func (v *view) Random() uint64 { return v.random.Uint64() }
 
@@ -181,7 +197,7 @@ func (v *view) RESP3() bool { return v.resp3 }
 func (v *view) SetRESP3(on bool) { v.resp3 = on }
 
 // NextCommand implements eval.View.
-func (v *view) NextCommand() { v.spare.used = false }
+func (v *view) NextCommand() { v.spare.used, v.held = false, 0 }
 
 // Selected implements eval.View.
 func (v *view) Selected() uint8 { return v.selected }
@@ -216,6 +232,8 @@ func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash 
 			return false
 		}
 		v.work += eval.RecordWork + len(value)
+		v.besidesWork += len(key)
+		v.checkAllowance()
 		var rec record.Record
 		rec, bad = record.Decode(stored, value)
 		if bad != nil {
@@ -237,6 +255,7 @@ func (v *view) CountCompilation(d script.Digest, bytes int) {
 	if !slices.Contains(v.compiled, d) {
 		v.compiled = append(v.compiled, d)
 		v.work += compileWork * bytes
+		v.checkAllowance()
 	}
 }
 

@@ -91,6 +91,9 @@ func (w *view) Spend(n int) (sum int) {
 // CountRead implements eval.View.
 func (w *view) CountRead(bytes int) { w.Spend(readWork + bytes) }
 
+// Hold implements eval.View.
+func (w *view) Hold(bytes int) { w.Spend(bytes) }
+
 // Now implements eval.View. It is a little later than the tablet's time, by the way of the fetch to the leader.
 func (w *view) Now() int64 { return w.now }
 

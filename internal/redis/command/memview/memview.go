@@ -256,6 +256,9 @@ func (v *View) ScriptLimits() eval.ScriptLimits { return eval.ScriptLimits{Milli
 // CountRead implements eval.View.
 func (v *View) CountRead(bytes int) { v.Reads, v.work = v.Reads+1, v.work+bytes }
 
+// Hold implements eval.View, without a limit.
+func (v *View) Hold(int) {}
+
 // Spend implements eval.View.
 func (v *View) Spend(n int) int {
 	v.work += n

@@ -1,8 +1,12 @@
 package bf
 
 import (
+	"encoding/binary"
+	"iter"
+
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -71,4 +75,31 @@ func loadChunk(v eval.View, key []byte, cursor int64, chunk []byte) (problem str
 	f.pieces.write(offset, chunk)
 	f.save()
 	return ""
+}
+
+// Chunks yields the cursors and the data with which BF.LOADCHUNK copies the filter in r, which is the record of key. It leaves out the zeros
+// that are not stored. The data is valid until the next step.
+func Chunks(v eval.View, key []byte, r *record.Record) iter.Seq2[int64, []byte] {
+	return func(yield func(cursor int64, data []byte) bool) {
+		f := filterOf(v, key, *r)
+		more := yield(bloom.HeaderCursor, f.AppendHeader(nil))
+		var run []byte // the stored bytes from an offset on
+		var offset uint64
+		flush := func() {
+			for rest := run; more && len(rest) > 0; {
+				n := min(uint64(len(rest)), f.RestOfLayer(offset))
+				offset += n
+				more, rest = yield(bloom.HeaderCursor+int64(offset), rest[:n]), rest[n:]
+			}
+		}
+		f.pieces.elements.Scan(nil, nil, func(key, piece []byte) bool {
+			if start := uint64(binary.BigEndian.Uint32(key)) * pieceSize; start != offset+uint64(len(run)) || len(run) >= bloom.ChunkSize {
+				flush()
+				run, offset = run[:0], start
+			}
+			run = append(run, piece...)
+			return more
+		})
+		flush()
+	}
 }

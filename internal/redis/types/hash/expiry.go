@@ -242,6 +242,7 @@ func takeFields(
 	if size > v.Memory().Reply {
 		return resp.AppendError(out, eval.ResultTooLarge(v))
 	}
+	v.Memory().Need(size)
 	out = resp.AppendArray(out, len(fields))
 	changed := false
 	for _, field := range fields {

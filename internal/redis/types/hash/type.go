@@ -40,9 +40,10 @@ func hashEncoding(v eval.View, key []byte, _ *record.Record) string {
 
 func dumpHash(v eval.View, key []byte, r *record.Record, out []byte) []byte {
 	h, _ := collection.OpenHash(v, key)
+	room := eval.RoomForPayload(v)
 	return rdb.AppendHash(out, r.PartsExpireAt != 0, func(yield func(rdb.Field) bool) {
 		h.Each(func(field, value []byte, expiry int64) bool {
-			return yield(rdb.Field{Name: field, Value: value, ExpireAt: expiry})
+			return yield(rdb.Field{Name: field, Value: value, ExpireAt: expiry}) && room.Take(0, field, value)
 		})
 	})
 }

@@ -121,6 +121,9 @@ func (s selection) append(dst []byte, d *jsondoc.Document) []byte {
 	return append(dst, ']')
 }
 
+// The memory of a compiled path, and for each byte of its text. Both are part of the format.
+const pathBytes, pathByteBytes = 128, 32
+
 // getSeveral answers with an object that has a member for each path. One JSONPath makes all results arrays.
 func (c *call) getSeveral(o *getOptions) error {
 	var names [][]byte
@@ -132,6 +135,7 @@ func (c *call) getSeveral(o *getOptions) error {
 			return err
 		}
 		if !seen[string(text)] {
+			c.view.Hold(pathBytes + pathByteBytes*len(text))
 			names, paths = append(names, jsontext.AppendQuoted(nil, text)), append(paths, p)
 		}
 		legacy, seen[string(text)] = legacy && p.Legacy, true

@@ -49,11 +49,13 @@ func (c *call) replyText(size int64, layout *jsontext.Layout, appendText func(ds
 		return err
 	}
 	c.meter.Spend(int(size / 8))
+	c.view.Memory().Need(len(c.out) + int(size))
 	if layout == nil || layout.IsCompact() {
 		c.out = slices.Grow(resp.AppendBulkHeader(c.out, int(size)), int(size)+len("\r\n"))
 		c.out = append(appendText(c.out), "\r\n"...)
 		return c.doc.Err()
 	}
+	c.view.Memory().Need(c.view.Memory().Reply) // the white space may take all of it
 	text := appendText(make([]byte, 0, size))
 	if err := c.doc.Err(); err != nil {
 		return err

@@ -88,11 +88,17 @@ func load(v eval.View, key []byte, items *rdb.ModuleReader) (problem string) {
 	return c.create(key, text)
 }
 
+// onlyWork counts no memory, because every document of a backup must be restored. The size of a request bounds it.
+type onlyWork struct{ eval.View }
+
+func (onlyWork) Hold(int) {}
+
 func addPart(v eval.View, key []byte, p *parts.Part) (problem string) {
 	if p.Number > 0 || !p.Last || len(p.Texts) != 1 {
 		return "ERR a JSON document has one part with one text"
 	}
 	c := newCopy(v, partWork)
+	c.meter.Total = onlyWork{v}
 	text, err := jsontext.Parse(p.Texts[0], &c.meter)
 	if err != nil {
 		return "ERR the JSON document is damaged: " + err.Error()

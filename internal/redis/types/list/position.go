@@ -64,7 +64,7 @@ func evalLPos(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
-	matches := o.find(&l, args[2])
+	matches := o.find(v, &l, args[2])
 	if !o.counted {
 		if len(matches) == 0 {
 			return resp.AppendNull(out)
@@ -78,8 +78,11 @@ func evalLPos(v eval.View, args [][]byte, out []byte) []byte {
 	return out
 }
 
+// matchBytes is the memory for the index of a match. It is part of the format.
+const matchBytes = 8
+
 // find returns the indexes of the matches.
-func (o *listPosition) find(l *collection.List, value []byte) (matches []int) {
+func (o *listPosition) find(v eval.View, l *collection.List, value []byte) (matches []int) {
 	from, i := 0, 0
 	if o.rank < 0 && o.maxLen > 0 { // only the end of the list counts
 		from = int(max(int64(l.Len())-o.maxLen, 0))
@@ -88,6 +91,7 @@ func (o *listPosition) find(l *collection.List, value []byte) (matches []int) {
 	l.Each(from, func(element []byte) bool {
 		if bytes.Equal(element, value) {
 			if o.rank < 0 || skip == 0 {
+				v.Hold(matchBytes)
 				matches = append(matches, from+i)
 			} else {
 				skip--

@@ -28,7 +28,10 @@ func listLen(v eval.View, key []byte) (int, bool) {
 
 func dumpList(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	l, _ := collection.OpenList(v, key)
-	return rdb.AppendList(out, func(yield func([]byte) bool) { l.Each(0, yield) })
+	room := eval.RoomForPayload(v)
+	return rdb.AppendList(out, func(yield func([]byte) bool) {
+		l.Each(0, func(value []byte) bool { return yield(value) && room.Take(0, value) })
+	})
 }
 
 func restoreList(v eval.View, key []byte, value *rdb.Value) {

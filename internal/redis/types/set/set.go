@@ -138,12 +138,14 @@ type operation func(sets []collection.Map, fn func(member []byte) bool)
 
 // openSets opens sets. ok is false if a key holds another kind of value.
 func openSets(v eval.View, keys [][]byte) (sets []collection.Map, ok bool) {
+	v.Hold(len(keys) * collection.OpenBytes)
 	sets = make([]collection.Map, len(keys))
 	for i, key := range keys {
 		sets[i], ok = openSet(v, key)
 		if !ok {
 			return nil, false
 		}
+		sets[i].Keep()
 	}
 	return sets, true
 }

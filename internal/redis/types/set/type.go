@@ -28,7 +28,10 @@ func setEncoding(v eval.View, key []byte, _ *record.Record) string {
 
 func dumpSet(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	s, _ := openSet(v, key)
-	return rdb.AppendSet(out, func(yield func([]byte) bool) { s.Each(func(member, _ []byte) bool { return yield(member) }) })
+	room := eval.RoomForPayload(v)
+	return rdb.AppendSet(out, func(yield func([]byte) bool) {
+		s.Each(func(member, _ []byte) bool { return yield(member) && room.Take(0, member) })
+	})
 }
 
 func restoreSet(v eval.View, key []byte, value *rdb.Value) {

@@ -11,15 +11,28 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
+// The least sizes of the parts of a payload in bytes, without their names.
+const groupBytes, consumerBytes, pendingBytes, messageBytes = 5, 9, 41, 2
+
+// namedBytes is the memory of a group, a consumer or a message without its name. It is part of the format.
+const namedBytes = 96
+
 // appendStreamPayload appends the payload of a stream with its consumer groups.
 func appendStreamPayload(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	x, _, _ := collection.OpenStream(v, key)
-	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added, Producers: dumpedProducers(&x)}
-	x.Groups(func(g collection.Group) { info.Groups = append(info.Groups, dumpedGroup(&g)) })
+	room := eval.RoomForPayload(v)
+	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added, Producers: dumpedProducers(v, &x, &room)}
+	x.Groups(func(g collection.Group) {
+		if room >= 0 {
+			info.Groups = append(info.Groups, dumpedGroup(v, &g, &room))
+		}
+	})
 	var fields [][]byte
-	return rdb.AppendStream(out, &info, func(yield func(rdb.StreamEntry) bool) {
+	return rdb.AppendStreamUpTo(int(room), out, &info, func(yield func(rdb.StreamEntry) bool) {
 		x.Range(collection.StreamID{}, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
-			fields = fields[:0]
+			n := f.Len()
+			v.Memory().Need(n * eval.ElementCost)
+			fields = slices.Grow(fields[:0], n)
 			f.Each(func(b []byte) { fields = append(fields, b) })
 			return yield(rdb.StreamEntry{ID: dumpedID(id), Fields: fields})
 		})
@@ -34,33 +47,53 @@ func restoredID(id rdb.StreamID) collection.StreamID {
 	return collection.StreamID{Time: id.Time, Seq: id.Number}
 }
 
-func dumpedGroup(g *collection.Group) rdb.Group {
+func dumpedGroup(v eval.View, g *collection.Group, room *eval.PayloadRoom) rdb.Group {
+	v.Hold(namedBytes)
+	room.Take(groupBytes, g.Name)
 	d := rdb.Group{Name: g.Name, Last: dumpedID(g.Last), Read: g.Read}
 	index := map[string]int{}
 	g.Consumers(func(c collection.Consumer) {
+		if *room < 0 {
+			return
+		}
+		v.Hold(namedBytes)
+		room.Take(consumerBytes, c.Name)
 		index[string(c.Name)] = len(d.Consumers)
 		d.Consumers = append(d.Consumers, rdb.Consumer{Name: c.Name, Seen: c.SeenAt, Active: max(c.ActiveAt, 0)})
 	})
+	if *room < 0 {
+		return d
+	}
 	g.Entries(collection.StreamID{}, collection.LastStreamID, func(p collection.PendingEntry) bool {
 		dumped := rdb.Pending{ID: dumpedID(p.ID), Consumer: index[string(p.Consumer)], Delivered: p.DeliveredAt, Deliveries: p.Deliveries}
 		if p.Released {
 			dumped.Consumer, dumped.Turn = -1, p.Turn
 		}
 		d.Pending = append(d.Pending, dumped)
-		return true
+		return room.Take(pendingBytes)
 	})
 	return d
 }
 
-func dumpedProducers(x *collection.Stream) *rdb.Producers {
+func dumpedProducers(v eval.View, x *collection.Stream, room *eval.PayloadRoom) *rdb.Producers {
 	if !x.Producers.Used() {
 		return nil
 	}
 	d := &rdb.Producers{Added: x.Producers.Added, Duplicates: x.Producers.Duplicates}
 	d.Seconds, d.Each = x.Producers.Settings()
 	var messages []rdb.Message
+	var producer []byte
 	x.MessagesByProducer(func(m collection.Message) {
-		messages = append(messages, rdb.Message{Producer: bytes.Clone(m.Producer), Name: bytes.Clone(m.Name), ID: dumpedID(m.ID)})
+		if *room < 0 {
+			return
+		}
+		if !bytes.Equal(m.Producer, producer) {
+			producer = bytes.Clone(m.Producer)
+			room.Take(0, producer)
+		}
+		v.Hold(namedBytes)
+		room.Take(messageBytes, m.Name)
+		messages = append(messages, rdb.Message{Producer: producer, Name: bytes.Clone(m.Name), ID: dumpedID(m.ID)})
 	})
 	d.Messages = slices.Values(messages)
 	return d

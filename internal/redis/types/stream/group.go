@@ -291,6 +291,7 @@ func appendPendingSummary(v eval.View, g *collection.Group, out []byte) []byte {
 	c := eval.Collect(v, out)
 	g.Consumers(func(consumer collection.Consumer) {
 		if consumer.Pending > 0 {
+			v.Hold(len(consumer.Name) + eval.ElementCost)
 			c.Out = resp.AppendBulk(resp.AppendArray(c.Out, 2), consumer.Name)
 			c.Out = resp.AppendBulk(c.Out, fmt.Sprint(consumer.Pending))
 			c.N++

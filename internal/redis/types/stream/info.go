@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -31,6 +32,7 @@ func evalXInfoStream(v eval.View, args [][]byte, out []byte) []byte {
 		}
 	}
 	r := infoReply{Collector: eval.Collect(v, out)}
+	r.SharesBound = v.Format().Has(format.CountedMemory)
 	r.number("length", int64(x.Length))
 	// Quord has no radix tree. These are the numbers of a tree that holds each entry in a node of its own.
 	r.number("radix-tree-keys", int64(x.Length))
@@ -151,9 +153,13 @@ func (r *infoReply) groups(x *collection.Stream, count int64) {
 
 // addMap adds a map to an array.
 func addMap(c *eval.Collector, m *infoReply) {
-	m.Full = m.Full || len(m.Out)-c.Start > c.Reply
+	c.Out = m.Out
+	m.Full = m.Full || c.TooLong()
 	c.Full = c.Full || m.Full
 	c.Out = m.EndPairs()
+	if c.Full { // the reply is an error, but the caller cannot end its scan
+		c.Out = c.Out[:c.Start]
+	}
 	c.N++
 }
 
@@ -176,7 +182,7 @@ func (r *infoReply) pending(name string, count int64, withConsumer bool, scan fu
 			}
 			c.Out = resp.AppendInt(resp.AppendInt(c.Out, p.DeliveredAt), int64(p.Deliveries))
 			c.N++
-			c.Full = len(c.Out)-c.Start > c.Reply
+			c.Full = c.TooLong()
 			return int64(c.N) != count && !c.Full
 		})
 	})

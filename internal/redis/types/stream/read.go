@@ -95,6 +95,7 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
+	v.Hold(len(o.keys) * collection.OpenBytes)
 	streams := make([]collection.Stream, len(o.keys))
 	after := make([]collection.StreamID, len(o.keys))
 	for i, key := range o.keys {
@@ -103,6 +104,7 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 		if !ok {
 			return resp.AppendError(out, eval.ErrWrongType)
 		}
+		streams[i].Keep()
 		switch string(o.ids[i]) {
 		case "$":
 			after[i] = streams[i].Last

@@ -383,6 +383,7 @@ func addEntry(c *eval.Collector, id collection.StreamID, f collection.Fields) bo
 		c.Full = true
 		return false
 	}
+	c.Need(len(c.Out) + len("$0\r\n\r\n")*len(f)) // an empty field is stored in one byte
 	c.Out = appendEntry(c.Out, id, f)
 	c.N++
 	return true

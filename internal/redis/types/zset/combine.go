@@ -72,11 +72,14 @@ func parseScored(v eval.View, name string, form scoredForm, weighted bool, words
 	case n > int64(len(words)-1):
 		return o, eval.ErrSyntax
 	}
+	v.Hold(int(n) * collection.OpenBytes)
+	o.sets = make([]scoredSet, 0, n)
 	for _, key := range words[1 : n+1] {
 		s, ok := openScoredSet(v, key)
 		if !ok {
 			return o, eval.ErrWrongType
 		}
+		s.members.Keep()
 		o.sets = append(o.sets, s)
 	}
 	for words = words[n+1:]; len(words) > 0; {

@@ -245,6 +245,7 @@ func (s *geoSearch) run(v eval.View, z *collection.SortedSet, out []byte) []byte
 			extra++
 		}
 	}
+	v.Hold(len(places) * extra * eval.ElementCost)
 	out = resp.AppendArray(out, len(places))
 	for _, p := range places {
 		if extra > 0 {

@@ -48,7 +48,13 @@ func sortedSetEncoding(v eval.View, key []byte, _ *record.Record) string {
 
 func dumpSortedSet(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	z, _ := collection.OpenSortedSet(v, key)
-	return rdb.AppendSortedSet(out, func(yield func([]byte, float64) bool) { z.Ascend(collection.First, collection.Last, yield) })
+	const scoreBytes = 8
+	room := eval.RoomForPayload(v)
+	return rdb.AppendSortedSet(out, func(yield func([]byte, float64) bool) {
+		z.Ascend(collection.First, collection.Last, func(member []byte, score float64) bool {
+			return yield(member, score) && room.Take(scoreBytes, member)
+		})
+	})
 }
 
 func restoreSortedSet(v eval.View, key []byte, value *rdb.Value) {
