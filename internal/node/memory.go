@@ -48,7 +48,8 @@ func HeapLimit(memory config.Size) int64 {
 }
 
 // commandFactor is the memory that a node needs at worst for a command, as a multiple of eval.MemoryLimit: a script has so much for its
-// values, for its changes and for a reply, and the store and the stored result copy them.
+// values, for its changes and for a reply, and the store and the stored result copy them. Only one of the lanes applies such a
+// command at a time (tablet.Lanes).
 const commandFactor = 6
 
 // commandMemory returns the registry.Joiner.CommandMemory of a node.

@@ -16,11 +16,15 @@ import (
 // apply applies as many committed entries as fit into one Write and into the turn (see lane.full). It adds their changes and the new head to
 // the lane's state, and returns the size of these changes.
 func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
-	g.work.waited = 0
+	g.work.waited, g.work.postponed = 0, false
+	start, allowance, maxPending := g.beforeEntries(l), l.allowanceOf(g), maxStateBytes
+	if allowance != nil {
+		maxPending = min(maxPending, allowance.Bytes)
+	}
 	from := g.head.applied.Index
-	done, events, databases, layout := len(l.done), len(g.events), g.head.state.Databases, g.Layout()
-	derived, corruptCount := g.Format().Has(format.DerivedChanges), g.corruptCount
-	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxStateBytes && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
+	databases, layout := g.head.state.Databases, g.Layout()
+	derived := g.Format().Has(format.DerivedChanges)
+	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxPending && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
 		e := g.work.applying[0]
 		g.work.applying = g.work.applying[1:]
 		derived = derived && g.derives(e)
@@ -30,7 +34,11 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 		switch e.GetType() {
 		case pb.EntryNormal:
 			if len(e.GetData()) > 0 {
-				if err := g.applyNormal(l, e); err != nil {
+				err := g.applyNormal(l, e, allowance)
+				if errors.Is(err, statemachine.ErrPostponed) {
+					return 0, g.postpone(l, &start)
+				}
+				if err != nil {
 					return 0, err
 				}
 			}
@@ -45,13 +53,16 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 		if g.LastCut(e.GetIndex()) != nil {
 			break // the snapshot must not have the next entry
 		}
+		if allowance != nil && !repeatable(e) {
+			break // the next entry may be postponed
+		}
 	}
 	g.clock.follow(&g.head.state, l.now)
 	before := len(l.state.State)
 	ops, err := g.applier.Flush(l.state.State)
 	if errors.Is(err, kv.ErrCorrupt) {
-		l.splits, g.events, g.cut.last = l.splits[:0], g.events[:events], nil
-		return 0, g.stopApplying(l, done, err)
+		l.splits, g.events, g.cut.last = l.splits[:0], g.events[:start.events], nil
+		return 0, g.stopApplying(l, start.done, err)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("tablet %d: apply up to entry %d: %w", g.cfg.Tablet, g.head.applied.Index, err)
@@ -66,7 +77,7 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	g.work.headBytes = len(encoded)
 	ops = append(ops, kv.Op{Kind: kv.Set, Key: g.headKey, Value: encoded})
 	l.state.State = ops
-	if derived && g.corruptCount == corruptCount && g.failure == nil { // the disk may answer differently the next time
+	if derived && g.corruptCount == start.corruptCount && g.failure == nil { // the disk may answer differently the next time
 		g.noteDerived(l, before)
 	}
 	for _, s := range l.splits {
@@ -88,7 +99,8 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 }
 
 // applyNormal applies an entry of the state machine, and notes its result for the waiter.
-func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
+func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allowance) error {
+	l.commands.Allowance = allowance
 	e, err := statemachine.DecodeEntry(raw.GetData(), &l.commands)
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
@@ -100,7 +112,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	}
 	g.applier.Term = raw.GetTerm()
 	slowmotion.Spend(slowmotion.Evaluation, len(e.Commands))
-	r, err := g.applier.Apply(raw.GetIndex(), &e, g.OnlyReplica())
+	r, err := g.applier.ApplyWithin(allowance, raw.GetIndex(), &e, g.OnlyReplica())
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
@@ -145,7 +157,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry) error {
 	key := waitKey{e.ID.Node, e.ID.Boot, e.ID.Number}
 	if w, ok := g.waiting[key]; ok {
 		delete(g.waiting, key)
-		l.done = append(l.done, finished{w, g.explain(r.Outcome), r.Replies})
+		l.done = append(l.done, finished{key, w, g.explain(r.Outcome), r.Replies})
 	}
 	return nil
 }

@@ -27,6 +27,11 @@ type lane struct {
 	next   int // groups before this index have no entries left
 	size   int // estimated work
 
+	// See large_writes.go.
+	lanes     int // of the turn
+	claim     func() bool
+	allowance statemachine.Allowance
+
 	// The results of one call of Turn.Apply.
 	state     kv.Write
 	splits    []*Split
@@ -49,12 +54,13 @@ const maxSpareBytes = 1 << 20
 
 // finished is an applied write whose waiter is called when the new state is visible.
 type finished struct {
+	key     waitKey
 	waiter  Waiter
 	outcome request.Outcome
 	replies [][]byte
 }
 
-func (l *lane) reset(now time.Duration) {
+func (l *lane) reset(now time.Duration, lanes int) {
 	clear(l.done)
 	clear(l.own)
 	clear(l.splits)
@@ -66,7 +72,7 @@ func (l *lane) reset(now time.Duration) {
 	}
 	*l = lane{
 		now: now, state: kv.Write{Log: l.state.Log[:0], State: l.state.State[:0], Derived: l.state.Derived[:0]}, done: l.done[:0], commands: l.commands, own: l.own[:0],
-		splits: l.splits[:0], swapped: l.swapped[:0], abandoned: l.abandoned[:0],
+		splits: l.splits[:0], swapped: l.swapped[:0], abandoned: l.abandoned[:0], lanes: lanes, claim: l.claim,
 	}
 }
 
@@ -87,6 +93,10 @@ func (l *lane) apply(maxState, maxTurn int) {
 			l.next++
 			continue
 		}
+		if g.work.postponed && !l.claim() {
+			l.next++
+			continue
+		}
 		n, err := g.apply(l, maxTurn)
 		if err != nil {
 			l.err = err
@@ -94,7 +104,7 @@ func (l *lane) apply(maxState, maxTurn int) {
 		}
 		size += n
 		l.bytes += n
-		if len(g.work.applying) > 0 && !g.corruption.stuck {
+		if len(g.work.applying) > 0 && !g.corruption.stuck && !g.work.postponed {
 			return // the next entries must see these changes in the store
 		}
 	}
@@ -180,11 +190,12 @@ func (t *Turn) distribute() {
 		n = max(1, min(t.Lanes.Count, busy, commands/max(1, t.Lanes.Commands)))
 	}
 	for len(t.lanes) < n {
-		t.lanes = append(t.lanes, &lane{})
+		t.lanes = append(t.lanes, t.newLane())
 	}
 	for _, l := range t.lanes {
-		l.reset(t.Now)
+		l.reset(t.Now, n)
 	}
+	t.large.Store(nil)
 	t.active = t.lanes[:n]
 	if n == 1 {
 		t.active[0].groups = t.Groups
@@ -200,6 +211,9 @@ func (t *Turn) distribute() {
 	slices.SortFunc(t.shares, func(a, b share) int { return a.group - b.group })
 	for _, s := range t.shares {
 		s.lane.own = append(s.lane.own, t.Groups[s.group])
+		if t.Groups[s.group].work.postponed {
+			s.lane.claim() // the group that has waited longest wins
+		}
 	}
 	for _, l := range t.active {
 		l.groups = l.own

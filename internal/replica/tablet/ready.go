@@ -15,6 +15,7 @@ type work struct {
 	ending    []*pb.Message // tell the library that the Ready is written and applied
 	inTurn    bool          // it is not written and applied yet
 	held      bool          // it ends only with its fsync; see hold
+	postponed bool          // applying has a large write; see large_writes.go
 	waited    int           // number of turns since one of applying was applied
 	priority  int           // see Turn.order
 	proposed  uint64        // entries proposed since the last turn

@@ -122,26 +122,34 @@ func (g *Group) stopApplying(l *lane, done int, cause error) error {
 	g.corruptCount++
 	// Even if it is the only replica by now: a former one may help.
 	g.corruption.err, g.corruption.stuck = cmp.Or(g.corruption.err, cause), true
+	if err := g.restoreHead(); err != nil {
+		return fmt.Errorf("tablet %d: %w, after %w", g.cfg.Tablet, err, cause)
+	}
+	for i := range l.done[done:] {
+		f := &l.done[done+i]
+		f.outcome, f.replies = request.Unknown, nil
+	}
+	l.abandoned = append(l.abandoned, g)
+	return nil
+}
+
+// restoreHead takes the applied index and the state back to those in the store. The applier must have no pending changes.
+func (g *Group) restoreHead() error {
 	b, err := g.cfg.Store.Get(headKey(g.cfg.Tablet))
 	if err != nil {
-		return fmt.Errorf("tablet %d: read head: %w, after %w", g.cfg.Tablet, err, cause)
+		return fmt.Errorf("read head: %w", err)
 	}
 	before, err := decodeHead(b)
 	if err == nil {
 		err = before.state.ReuseFamilies(&g.head.state, g.cfg.Store)
 	}
 	if err != nil {
-		return fmt.Errorf("tablet %d: %w, after %w", g.cfg.Tablet, err, cause)
+		return err
 	}
 	before.descriptor = g.head.descriptor // see applyMembershipOnly
 	g.head = before
 	g.applier.Restore(&before.state)
 	g.cfg.Machine = before.state.MachineFor(g.cfg.Machine)
-	for i := range l.done[done:] {
-		f := &l.done[done+i]
-		f.outcome, f.replies = request.Unknown, nil
-	}
-	l.abandoned = append(l.abandoned, g)
 	return nil
 }
 

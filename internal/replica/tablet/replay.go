@@ -6,7 +6,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -19,8 +18,7 @@ import (
 
 // derives reports whether the changes of an entry may be left to the log. The entry is the next one to be applied.
 func (g *Group) derives(e *pb.Entry) bool {
-	return g.Format().Has(format.DerivedChanges) && !g.settling && e.GetType() == pb.EntryNormal &&
-		(len(e.GetData()) == 0 || statemachine.IsOrdinary(e.GetData()))
+	return g.Format().Has(format.DerivedChanges) && !g.settling && repeatable(e)
 }
 
 // noteDerived marks the changes of the lane from an index on as derived. They end with the head. The commit index goes to the disk in

@@ -1,6 +1,7 @@
 package tablet
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -53,6 +54,7 @@ type Turn struct {
 
 	promises  promises
 	lanes     []*lane
+	large     *atomic.Pointer[lane] // the lane that may apply large writes
 	shares    []share
 	active    []*lane // those of this turn; nil before the first call of Apply
 	readBytes int     // bytes of replies to reads
@@ -84,7 +86,7 @@ func (t *Turn) Reset(now time.Duration) {
 	}
 	*t = Turn{
 		Now: now, Out: t.Out, Groups: t.Groups[:0], scratch: t.scratch, entries: t.entries[:0], Write: kv.Write{Log: t.Write.Log[:0]},
-		Lanes: t.Lanes, lanes: t.lanes, shares: t.shares, promises: t.promises,
+		Lanes: t.Lanes, lanes: t.lanes, large: t.large, shares: t.shares, promises: t.promises,
 	}
 }
 
