@@ -2,15 +2,16 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
+
+	"github.com/quorddb/quord/tools/revision"
 )
 
 // release is a version of Quord that is being built.
@@ -26,47 +27,15 @@ type release struct {
 
 // describe returns the release of the current commit. An empty version is taken from git.
 func describe(version string) (*release, error) {
-	head, err := output(nil, "git", "show", "--no-patch", "--format=%H %ct", "HEAD")
+	head, err := revision.Current()
 	if err != nil {
 		return nil, err
 	}
-	hash, when, _ := strings.Cut(head, " ")
-	seconds, err := strconv.ParseInt(when, 10, 64)
-	if err != nil {
-		return nil, fmt.Errorf("the time of the commit: %w", err)
-	}
-	changes, err := output(nil, "git", "status", "--porcelain")
-	if err != nil {
-		return nil, err
-	}
-	r := &release{version: version, commit: hash[:12], time: time.Unix(seconds, 0).UTC()}
-	if version == "" {
-		described, _ := output(nil, "git", "describe", "--tags", "--long", "--match", "v[0-9]*") // it fails without a tag
-		r.version = versionOf(described, r.time, r.commit, changes != "")
-	}
-	if changes != "" {
-		r.commit += "+changes"
-	}
+	r := &release{version: cmp.Or(version, head.Version), commit: head.Commit, time: head.Time}
 	if semver.Canonical(r.version)+semver.Build(r.version) != r.version {
 		return nil, fmt.Errorf("version %q: want one such as v1.2.3 or v1.2.3-rc.1", r.version)
 	}
 	return r, nil
-}
-
-// versionOf returns the version that `go install` gives a commit. described is the output of `git describe --long`.
-func versionOf(described string, at time.Time, commit string, changed bool) string {
-	tag, distance := "", ""
-	if parts := strings.Split(described, "-"); len(parts) >= 3 {
-		tag, distance = strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-2]
-	}
-	version := tag
-	if distance != "0" {
-		version = module.PseudoVersion(semver.Major(tag), tag, at, commit)
-	}
-	if changed {
-		version += "+dirty"
-	}
-	return version
 }
 
 // number returns the version as packages and charts want it: 1.2.3.
