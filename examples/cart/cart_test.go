@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/examples/internal/rig"
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/links"
 )
@@ -18,6 +19,7 @@ func TestMain(m *testing.M) { rig.Main(m, main) }
 // The leader is cut off, and both sides change the cart. The lone node is killed before anybody else knows its items. They
 // still reach the cart.
 func TestBothSidesOfAPartition(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	t.Parallel()
 	c, network := linkedCluster(t)
 	shops := map[*cluster.Node]string{}

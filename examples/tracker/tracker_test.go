@@ -16,12 +16,14 @@ import (
 
 	"github.com/quorddb/quord/examples/internal/rig"
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 func TestMain(m *testing.M) { rig.Main(m, main) }
 
 // A seed announces itself once. Then the leader of its swarm dies, and a leecher still finds it, through another tracker.
 func TestTwoClientsExchangeAFile(t *testing.T) {
+	short.Skip(t, short.Program)
 	t.Parallel()
 	c, dir := rig.Cluster(t), t.TempDir()
 	file := make([]byte, 1<<20)

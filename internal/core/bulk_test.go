@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -90,6 +91,7 @@ func TestALargeSnapshotIsIngested(t *testing.T) {
 
 // The power fails after any one step of a copy in bulk. The node starts with the old replica or the new one.
 func TestPowerCutDuringACopyInBulk(t *testing.T) {
+	short.Skip(t, short.Size)
 	for step, ingested := 1, false; !ingested; step++ {
 		var watch bulkWatch
 		var w *world

@@ -59,7 +59,8 @@ func (w *world) data() (keys, bytes int) {
 
 // A cache goes on taking writes, and keeps about as much as it may.
 func TestKeysMakeRoomForOthers(t *testing.T) {
-	for _, policy := range slices.DeleteFunc(eviction.PolicyNames(), func(name string) bool { return name == "noeviction" }) {
+	policies := slices.DeleteFunc(eviction.PolicyNames(), func(name string) bool { return name == "noeviction" })
+	for _, policy := range short.First(1, policies) {
 		t.Run(policy, func(t *testing.T) {
 			w := newLimited(t, 1, policy)
 			w.load("permanent", 50)

@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/sim"
 )
 
 // Short-lived keys must not fill the disk, however fast they are written.
 func TestExpiryKeepsUpWithTheWrites(t *testing.T) {
+	short.Skip(t, short.Size)
 	const perStep, step, lifetime = 500, 10 * time.Millisecond, 100 * time.Millisecond // 50,000 keys a second
 	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1, Quiet: true}, 1)
 	n := w.nodes[0]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -129,6 +130,7 @@ func TestTabletsWithCrossSlotCommandsStayWhole(t *testing.T) {
 // A tablet that keeps the worker of its leader busy is split, so that other nodes and processors can help. But there are never
 // more tablets than lanes, and none is split for a short peak or while no processor is idle.
 func TestTabletsGrowWithLoad(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newCluster(t, growing(953, core.Growth{Busy: 6 * time.Second}), 3)
 	load := w.Load()
 	measure := func(p core.Processors) {
@@ -295,7 +297,7 @@ func (w *world) mustExplainEmptyNode(why string) {
 // cluster of one tablet or at the most nodes that eight suffice for. A node that stays gets its share later.
 func TestReplacingAMachineSplitsNothing(t *testing.T) {
 	const probation = 40 * time.Second
-	for nodes, tablets := range map[int]int{3: 1, 4: 8} {
+	for nodes, tablets := range short.Choose(map[int]int{3: 1, 4: 8}, map[int]int{3: 1}) {
 		w := newCluster(t, sim.Config{Seed: 957, Tablets: tablets, Adjust: func(_ *sim.Machine, cfg *core.Config) {
 			cfg.Growth = core.Growth{PerNode: 2, Probation: probation}
 		}}, nodes)

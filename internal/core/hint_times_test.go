@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -35,8 +36,8 @@ func cartsAfterAWrongClock(t *testing.T, w *world, n *sim.Machine, by time.Durat
 // A follower has applied the entries of its leader, so it knows the tablet's time although none of its clients has asked that leader.
 // Its wall clock is wrong all the time, and is never set while the node is down.
 func TestAFollowerWithAWrongClockKeepsTheTimeOfItsHints(t *testing.T) {
-	for _, format := range []uint32{2, 3} {
-		for _, by := range []time.Duration{0, 30 * time.Second, -30 * time.Second, time.Hour} {
+	for _, format := range short.Choose([]uint32{2, 3}, []uint32{3}) {
+		for _, by := range short.First(2, []time.Duration{0, 30 * time.Second, -30 * time.Second, time.Hour}) {
 			t.Run(fmt.Sprint("format ", format, " clock ", by), func(t *testing.T) {
 				w, alone := cartsWithAWrongFollower(t, sim.Config{Seed: 21, Format: format}, 3, by)
 				other := w.Leader(0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -314,8 +315,8 @@ func TestHintsKeepTheirTimeIfTheWallClockIsSet(t *testing.T) {
 		secondProcess
 		never
 	)
-	for _, by := range []time.Duration{-5000 * time.Hour, 5000 * time.Hour} {
-		for wrong := range never {
+	for _, by := range short.First(1, []time.Duration{-5000 * time.Hour, 5000 * time.Hour}) {
+		for wrong := range short.Choose(never, connected+1) {
 			for right := wrong + 1; right <= never; right++ {
 				if wrong == downBefore && right == downAfter {
 					continue // TestAHintIsNoLaterThanItsLoading

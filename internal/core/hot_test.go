@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/sim"
 )
 
 // Copies of hot values keep the promise of the level stale while leaders change, nodes are killed, and the network is cut. The
 // simulator checks it (sim.Popular).
 func TestCopiesKeepTheirPromise(t *testing.T) {
-	for seed := range uint64(2 * *worlds) {
+	for seed := range uint64(short.Choose(2**worlds, 1)) {
 		w := newRing(t, 3100+seed, 6)
 		popular := w.ReadPopular()
 		for step := range 4000 {

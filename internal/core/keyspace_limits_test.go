@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -284,6 +285,7 @@ func TestAFullKeyspaceMergesItsHints(t *testing.T) {
 
 // A hash of 4 MB that is read all the time stays, although it is nearly all of its tablet, and much of its node.
 func TestTheColdestKeysOfTheClusterGoFirst(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newRing(t, 6, 3)
 	w.limit(20_000_000, "allkeys-lru")
 	for field := range 40 {

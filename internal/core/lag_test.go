@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/sim"
 )
 
 // A large tablet is not copied because a leader dies or a follower pauses for a moment: the log has the entries that the
 // others lack. A copy would take so long that the tablet could lose its majority meanwhile.
 func TestShortAbsenceCopiesNothing(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newCluster(t, sim.Config{Seed: 970, Tablets: 1}, 3)
 	value := strings.Repeat("x", 900<<10)
 	for i := range 60 {

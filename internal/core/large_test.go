@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
@@ -42,6 +43,7 @@ func (w *world) everywhere(limit time.Duration, what string, cond func(*core.Cor
 
 // The steps share one cluster, because its start takes longest.
 func TestALargeCluster(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newLarge(t, sim.Config{}, largeNodes)
 	for _, step := range []func(*world){
 		idleNodesWatchFewMembers, aJoinSendsOneWholeRegistry, allConfirmASetting, aBrokenLinkClosesNoOther,

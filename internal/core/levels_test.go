@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
@@ -15,7 +16,7 @@ import (
 // Each level of reads keeps its promise while leaders change, nodes are killed, and the network is cut. The simulator checks it (sim.Levels).
 func TestLevelsKeepTheirPromises(t *testing.T) {
 	direct := 0
-	for seed := range uint64(4 * *worlds) {
+	for seed := range uint64(short.Choose(4**worlds, 1)) {
 		w := newRing(t, 1100+seed, 3)
 		levels := w.ReadLevels()
 		for step := range 6000 {
@@ -223,7 +224,7 @@ func TestTheLeaderIsNeverBehindAQuorum(t *testing.T) {
 	w.must(leader, "SET", key(0), "0")
 	leader.SlowDisk(50 * time.Millisecond)
 	var writes, reads []*sim.Call
-	for i := 1; i <= 60; i++ {
+	for i := 1; i <= short.Choose(60, 8); i++ {
 		for range 4 { // more than a leader applies in one turn
 			writes = append(writes, leader.Ask("SET", "{"+key(0)+"}long", strings.Repeat("v", 600<<10)))
 		}

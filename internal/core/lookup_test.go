@@ -58,7 +58,7 @@ func TestLookupDuringSplits(t *testing.T) {
 	}
 	const late = 250 * time.Millisecond
 	w.run(late) // the leaders before this moment were not observed
-	splits := []uint32{0, 8192, 0, 4096, 12288}
+	splits := short.First(2, []uint32{0, 8192, 0, 4096, 12288})
 	for _, tab := range splits {
 		done := false
 		w.nodes[w.rng.IntN(5)].Do(func(c *core.Core) {

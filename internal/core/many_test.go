@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
@@ -17,6 +18,7 @@ import (
 // budget, for a ring lookup or for a new leader continue at once. They do not wait for the slow scan of all tablets.
 // Afterwards all tablets are quiescent.
 func TestManyTablets(t *testing.T) {
+	short.Skip(t, short.Size)
 	const tablets = 1024
 	w := newWorld(t, sim.Config{Seed: 32, Tablets: tablets})
 	first := w.nodes[0]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -46,6 +47,7 @@ func TestListsReachAsManyNodesAsThereAreReplicas(t *testing.T) {
 // A partition lasts until each side has a ring of its own that is larger than a successor list. After it heals, the
 // rings merge within seconds. No replicas move because of the temporary rings, and no write is lost.
 func TestLargeRingsMerge(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, c := range []struct{ all, apart int }{{9, 4}, {10, 5}} {
 		for seed := range uint64(*worlds) {
 			w := newRing(t, 400+seed, c.all)

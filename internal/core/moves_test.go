@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -429,7 +430,7 @@ func TestFailuresDuringAMove(t *testing.T) {
 		}
 	}
 	k := jobKeys(1500)
-	for _, c := range []struct {
+	for _, c := range short.First(1, []struct {
 		name    string
 		failure func(w *world)
 	}{
@@ -454,7 +455,7 @@ func TestFailuresDuringAMove(t *testing.T) {
 				w.t.Errorf("the backup has %d keys, want each of %d once", len(saved), len(k))
 			}
 		}},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newCluster(t, sim.Config{Seed: 11, Quiet: true}, 3)
 			w.storeOwnNames(w.nodes[0], k)

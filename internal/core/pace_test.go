@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -19,6 +20,7 @@ func fourthApart(m *sim.Machine, cfg *core.Config) {
 
 // A copy to a fourth node takes little time from clients, until something depends on it.
 func TestACopyHurriesOnlyIfItIsNeeded(t *testing.T) {
+	short.Skip(t, short.Size)
 	const values, step, diskSize = 80, 20 * time.Millisecond, 100 * testMinFree
 	write := func(w *world, count int) {
 		for i := range count {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
@@ -84,11 +85,12 @@ func newRealCluster(t *testing.T, seed uint64, nodes int, meanwhile ...driver.Me
 // No acknowledged write is lost by a power cut, of one node or all at once, whatever the store is doing: an fsync, a
 // flush, or the start of a new log.
 func TestPowerLoss(t *testing.T) {
+	cuts := short.Choose(*powerCuts/2, 5)
 	for _, m := range []driver.Meanwhile{driver.Messages, driver.Turns} {
-		t.Run("three nodes, "+m.String(), func(t *testing.T) { powerLoss(t, 3, *powerCuts/2, m) })
+		t.Run("three nodes, "+m.String(), func(t *testing.T) { powerLoss(t, 3, cuts, m) })
 	}
 	for _, m := range []driver.Meanwhile{driver.Reads, driver.Evaluation} {
-		t.Run("one node, "+m.String(), func(t *testing.T) { powerLoss(t, 1, *powerCuts/2, m) })
+		t.Run("one node, "+m.String(), func(t *testing.T) { powerLoss(t, 1, cuts, m) })
 	}
 }
 

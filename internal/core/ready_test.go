@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/serving/readiness"
 	"github.com/quorddb/quord/internal/serving/surveys"
@@ -13,6 +14,7 @@ import (
 
 // The first survey of a founder may come before its elections. It has nothing to copy, so the next one must not wait for copies.
 func TestTabletsWithoutALeaderDelayNoSurvey(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newWorld(t, sim.Config{Seed: 1323, Tablets: 4096})
 	founder := w.nodes[0].Core()
 	w.until(time.Second, "the founder ready", func() bool { return founder.Ready() == nil })

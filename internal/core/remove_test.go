@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
@@ -153,7 +154,7 @@ func TestReplacingOneByOne(t *testing.T) {
 	for seed := range uint64(*worlds) {
 		w := newRing(t, 4500+seed, 3)
 		load := w.Load(w.nodes[0], w.nodes[1], w.nodes[2])
-		for _, old := range w.nodes[:3] {
+		for _, old := range w.nodes[:short.Choose(3, 2)] {
 			w.until(time.Minute, "the next node expendable", func() bool { return w.expendable(old) == nil })
 			old.Kill()
 			w.until(15*time.Second, "a leader for every tablet", func() bool {

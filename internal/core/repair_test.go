@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
@@ -385,7 +386,7 @@ func TestDamagedLogEntries(t *testing.T) {
 
 // Random damage on one node at a time, under load and with crashes, is never visible to a client and is fully repaired.
 func TestDamageAtRandom(t *testing.T) {
-	for seed := range uint64(*damageSeeds) {
+	for seed := range uint64(short.Choose(*damageSeeds, 1)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { damageAtRandom(t, 100+seed) })
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
@@ -86,7 +87,7 @@ func TestStrangerMayOnlyAskToBeAdmitted(t *testing.T) {
 
 // A client of a node that has just joined does not wait because a member has not heard of the new node.
 func TestFirstRequestAtANewNode(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(short.Choose(20, 3)) {
 		w := newRing(t, 960+seed, 2)
 		for range 3 {
 			n := w.join()

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -12,7 +13,7 @@ import (
 // it stays healthy. This includes moments in which leadership changes and neither leader counts the tablet.
 func TestHealthyStays(t *testing.T) {
 	seeds := []uint64{52, 76} // the system group was incomplete in these
-	for seed := range uint64(10 * *worlds) {
+	for seed := range uint64(short.Choose(10**worlds, 0)) {
 		seeds = append(seeds, seed)
 	}
 	for _, seed := range seeds {

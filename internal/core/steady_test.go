@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/sim"
@@ -13,6 +14,7 @@ import (
 // must be right at once. If it were hours behind and stepped minutes later, keys that got a TTL meanwhile would be
 // removed.
 func TestRestartAfterIdleHours(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newWorld(t, sim.Config{Seed: 4800, Adjust: func(n *sim.Machine, cfg *core.Config) {
 		n.SetClock(0, false)
 		var err error

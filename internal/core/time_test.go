@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/sim"
@@ -105,7 +106,7 @@ func TestClocksThatAreWrongForSeconds(t *testing.T) {
 // If most clocks were wrong for so long that the tablets have followed them, an operator can set the time back. New
 // keys then live for their full TTL, whichever node leads.
 func TestTimeIsSetBack(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
+	for _, nodes := range short.First(1, []int{1, 3}) {
 		w := newRing(t, 256, nodes)
 		w.expiresIn("before", time.Hour)
 		w.setClocks(10 * year)
@@ -149,6 +150,7 @@ func TestTimeIsSetBack(t *testing.T) {
 // A cluster that was switched off for a day corrects its time at once if a clock is synchronised, and otherwise when
 // the clocks have been steady. This needs no requests.
 func TestOffForADay(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, synced := range []bool{true, false} {
 		w := newRing(t, 257, 3)
 		w.expiresIn("k", time.Hour)

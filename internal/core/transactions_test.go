@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/seed"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -132,6 +133,7 @@ func TestAScriptFollowsUndeclaredKeys(t *testing.T) {
 
 // A wrong guess makes this script loop, and a right one makes the other search without end.
 func TestGuessesEnd(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newRing(t, 2, 1)
 	n := w.nodes[0]
 	w.plain(n, "SET", "flag", "up")
@@ -365,7 +367,7 @@ func TestStatusOfTransactions(t *testing.T) {
 // While every tablet has a majority, no death leaves a key locked for more than 2 s, and no transfer is half done.
 func TestADeathEndsLocksSoon(t *testing.T) {
 	a, b := key(4*tabletSlots), key(11*tabletSlots)
-	for after := time.Duration(0); after < 12*time.Millisecond; after += 500 * time.Microsecond {
+	for after := time.Duration(0); after < 12*time.Millisecond; after += short.Choose(500*time.Microsecond, 3*time.Millisecond) {
 		w := newCluster(t, sim.Config{Seed: 13, Quiet: true}, 3)
 		coordinator, others := w.nodesOf(0)
 		call := others[0].Coordinate(multi(nil, "DECR "+a, "INCR "+b))

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
@@ -46,6 +47,7 @@ func TestALossyNetworkDoesNotRestartATransfer(t *testing.T) {
 
 // A node with a slow disk receives many snapshots at once. None begins again because others are written first.
 func TestTransfersWaitForASlowDisk(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newBehind(t, 1311, worldTablets)
 	for tab := range slots.Tablets() {
 		w.must(w.nodes[0], "SET", key(tab), strings.Repeat("v", 6<<20))

@@ -6,11 +6,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // All nodes start together with the same command line and form one cluster. If one of them loses its disk, the same
 // command line makes it join the others. It must never create an empty cluster of its own and report that it is ready.
 func TestOneCommandLine(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	t.Parallel()
 	ms := []*machine{newMachine(t), newMachine(t), newMachine(t)}
 	for _, m := range ms {

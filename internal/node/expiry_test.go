@@ -4,11 +4,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // Redis never returns a longer TTL than the client set. If client and node use the same clock, neither does Quord, for
 // absolute and for relative expiry times.
 func TestTTLsAreNotLongerThanAsked(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	const ttl, tries = 10_000, 1000
 	m := newMachine(t)
 	m.start("--init")

@@ -2,16 +2,17 @@ package sim
 
 import (
 	"testing"
-	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // Applications on different nodes rely on each other's messages while nodes die, restart, pause, join and leave. The
 // promises of package pubsub hold in whole clusters, too.
 func TestSubscribersAmongFaults(t *testing.T) {
-	for seed := range uint64(max(*seeds, 2)) {
+	for seed := range uint64(short.Choose(max(*seeds, 2), 1)) {
 		faults := []string{"kill,power,join", "pause,isolate,loss,delay,duplicate,reorder"}[seed%2]
 		res := newRun(t, Options{
-			Config: Config{Seed: 7100 + seed, Quiet: true, Tablets: 4}, Nodes: 3 + int(seed%3), Length: 30 * time.Second,
+			Config: Config{Seed: 7100 + seed, Quiet: true, Tablets: 4}, Nodes: 3 + int(seed%3), Length: short.Choose(30*sec, 10*sec),
 			Mix: newMix(t, faults), Subscribers: 16, Clients: 2,
 		})
 		for _, v := range res.Violations {

@@ -3,13 +3,16 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // All sides of partitions write, while nodes crash and tablets are split. No increment and no member is lost, the later value stands, and
 // the replicas are equal. The clients of other keys keep their linearizable histories.
 func TestCartsSurvivePartitions(t *testing.T) {
 	hints := 0
-	for i, faults := range []string{"split,isolate,asymmetric,flap,divide", "split,isolate,kill,power,divide", "split,loss,duplicate,reorder,blackout"} {
+	mixes := []string{"split,isolate,asymmetric,flap,divide", "split,isolate,kill,power,divide", "split,loss,duplicate,reorder,blackout"}
+	for i, faults := range short.First(1, mixes) {
 		t.Run(faults, func(t *testing.T) {
 			res := newRun(t, Options{
 				Config: Config{Seed: *firstSeed + uint64(i), Tablets: 4, Quiet: true}, Nodes: 5, Clients: 2, Shoppers: 12,

@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // withWrongClocks has no restarts: a replica that restarts while all clocks are wrong may follow them (doc/consistency.md).
@@ -13,7 +15,7 @@ const withWrongClocks = "jump,jump,isolate,split,pause,delay,slow"
 func TestWorldsWithWrongClocks(t *testing.T) {
 	for i := range uint64(max(*seeds/8, 1)) {
 		opts := Options{
-			Config: Config{Seed: *firstSeed + i, Quiet: true}, Nodes: 3, Length: time.Duration(*minutes * float64(time.Minute)),
+			Config: Config{Seed: *firstSeed + i, Quiet: true}, Nodes: 3, Length: time.Duration(short.Choose(*minutes, 0.25) * float64(time.Minute)),
 			Mix: newMix(t, withWrongClocks),
 		}
 		if i%4 == 3 {
@@ -21,7 +23,7 @@ func TestWorldsWithWrongClocks(t *testing.T) {
 		}
 		for _, v := range newRun(t, opts).Violations {
 			t.Errorf("%v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --faults %s",
-				v, opts.Seed, opts.Nodes, *minutes, withWrongClocks)
+				v, opts.Seed, opts.Nodes, opts.Length.Minutes(), withWrongClocks)
 		}
 	}
 }

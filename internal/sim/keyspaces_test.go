@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // Operators keep keys together, and end that, while clients use these keys, tablets are split and nodes fail. No key may be lost:
@@ -21,7 +23,7 @@ func TestKeyspacesChange(t *testing.T) {
 // Keys move while clients use them in commands, transactions and scans, tablets are split, nodes die and the format is raised. All histories are strictly
 // serializable, SCAN misses no key, and each is stored once.
 func TestKeysMove(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(short.Choose(4, 1)) {
 		opts := Options{
 			Config: Config{Seed: 9399 + *firstSeed + seed, Quiet: true, Tablets: []int{1, 4, 16, 4}[seed]}, Nodes: 4, Length: 40 * time.Second, Transactors: 4, Collections: true,
 			Mix: newMix(t, "relocate,relocate,relocate,kill,pause,divide"), Upgrade: seed == 3,

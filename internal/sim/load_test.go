@@ -3,11 +3,14 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // With long values and a slow network, a snapshot travels in several chunks while other events happen. In the default
 // world a snapshot is a single chunk, and no fault interrupts it.
 func TestLongValues(t *testing.T) {
+	short.Skip(t, short.Size)
 	t.Parallel()
 	opts := Options{
 		Config: Config{Seed: 13, Tablets: 2, Bandwidth: 8 << 20, Quiet: true}, Nodes: 4, Length: 90 * time.Second, Fill: 4 << 20,

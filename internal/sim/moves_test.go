@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // created returns how many replicas each tablet has had so far, and the nodes that hold the present ones. Ids of replicas
@@ -27,7 +28,7 @@ func (w *World) created(t *testing.T) (total uint64, nodes [][]ident.NodeID) {
 // A join copies only the replicas that belong on the new node, once each, and a partition shorter than the grace period
 // copies none, even while a node joins. Otherwise replicas would move back and forth, with all their data.
 func TestOnlyNeededReplicasAreCopied(t *testing.T) {
-	for i := range uint64(3 * *seeds) {
+	for i := range uint64(short.Choose(3**seeds, 1)) {
 		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true, Tablets: 64}, Nodes: 3 + int(i)%4}.withDefaults()
 		r := prepare(opts)
 		w := r.w

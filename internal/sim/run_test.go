@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 var (
@@ -36,8 +38,8 @@ func newRun(t *testing.T, opts Options) *Result {
 // overwritten value, or waits forever for a reply; `quordsim world --seed N` shows the details.
 func TestWorlds(t *testing.T) {
 	ringChecks, scripts, supplied, divided := 0, 0, 0, 0
-	for i := range uint64(*seeds) {
-		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, "swarm"), Length: time.Duration(*minutes * float64(time.Minute))}
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, "swarm"), Length: time.Duration(short.Choose(*minutes, 0.3) * float64(time.Minute))}
 		opts.Nodes = 3 + int(i)%3
 		flags := ""
 		switch i % 5 {
@@ -63,7 +65,7 @@ func TestWorlds(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d with %d nodes%s", opts.Seed, opts.Nodes, flags), func(t *testing.T) {
 			res := newRun(t, opts)
 			for _, v := range res.Violations {
-				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --transactions 0%s", v, res.Faults, opts.Seed, opts.Nodes, *minutes, flags)
+				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --transactions 0%s", v, res.Faults, opts.Seed, opts.Nodes, opts.Length.Minutes(), flags)
 			}
 			ringChecks += res.RingChecks
 			scripts, supplied, divided = scripts+res.Pipelines.Scripts, supplied+res.Pipelines.Supplied, divided+res.Pipelines.Divided
@@ -109,7 +111,7 @@ func TestAReplicaThatDiffers(t *testing.T) {
 
 // A failure can be debugged only if it can be repeated: the same seed gives the same run, frame by frame.
 func TestSameSeedSameTrace(t *testing.T) {
-	opts := Options{Config: Config{Seed: 99}, Mix: newMix(t, "all"), Length: 40 * time.Second}
+	opts := Options{Config: Config{Seed: 99}, Mix: newMix(t, "all"), Length: short.Choose(40*sec, 5*sec)}
 	a := newRun(t, opts)
 	opts.Quiet = true // the account does not influence the run
 	b := newRun(t, opts)

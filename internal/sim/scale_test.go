@@ -2,10 +2,13 @@ package sim
 
 import (
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // The measurement of a small cluster counts what the protocols say.
 func TestScale(t *testing.T) {
+	short.Skip(t, short.Size)
 	res, err := Scale{Seed: 1, Nodes: 9}.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)

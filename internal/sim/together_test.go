@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // Nodes that start with one list create a single cluster, even if they are interrupted while they decide. A node that
 // loses its disk later and starts in the same way joins that cluster. When this test fails, a user has two databases
 // and cannot tell which one is right.
 func TestWorldsTogether(t *testing.T) {
-	for i := range uint64(3 * *seeds) {
+	for i := range uint64(short.Choose(3**seeds, 1)) {
 		opts := Options{
 			Config: Config{Seed: *firstSeed + i, Quiet: true}, Together: true, Nodes: 2 + int(i)%4, Mix: newMix(t, "none"),
 			Length: time.Second, Clients: 1,

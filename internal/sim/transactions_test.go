@@ -3,12 +3,14 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // Commands, transactions and scripts over several tablets are strictly serializable while tablets are split, nodes fail and the format is raised.
 // EXEC answers null only after a change, also while keys move.
 func TestTransactionsAreStrictlySerializable(t *testing.T) {
-	for i, faults := range []string{"kill,isolate,pause", "divide,divide,power", "kill,divide", "relocate,relocate,kill"} {
+	for i, faults := range short.First(1, []string{"kill,isolate,pause", "divide,divide,power", "kill,divide", "relocate,relocate,kill"}) {
 		t.Run(faults, func(t *testing.T) {
 			res := newRun(t, Options{
 				Config: Config{Seed: uint64(1 + i), Tablets: 4, Quiet: true}, Nodes: 3, Clients: 1, Transactors: 6, Upgrade: i == 2,

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/lab/original"
 )
 
@@ -38,6 +39,7 @@ func TestOriginalRulesBreakEveryClaim(t *testing.T) {
 // Zave 2017, section IV: the invariant is inductive and holds in every reachable state. A ring that falls apart loses
 // keys permanently.
 func TestInvariantExhaustively(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, e := range []Exhaustive{{4, 2}, {5, 2}, {5, 3}} {
 		if err := e.Validate(); err != nil {
 			t.Fatal(err)

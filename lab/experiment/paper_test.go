@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // scale multiplies the number of rings over which tests average. `make sim` uses a larger value than is practical with
@@ -44,6 +46,7 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 // SIGCOMM 2001, figure 10: path lengths, for every size that is practical in a test. Longer paths add latency to every
 // cold lookup; shorter paths than published would indicate a different way of counting.
 func TestSIGCOMMFigure10(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, pub := range PublishedPaths {
 		if pub.Nodes > 1024**scale {
 			break
@@ -86,6 +89,7 @@ func TestSIGCOMMFigure10Distribution(t *testing.T) {
 // SIGCOMM 2001, figures 8 and 9: without virtual nodes some nodes carry five times the mean load, and with 20 virtual
 // nodes each 1.6 times.
 func TestSIGCOMMFigures8And9(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, pub := range PublishedLoad {
 		if *scale == 1 && pub.Keys > 1e5 {
 			break
@@ -138,6 +142,7 @@ func TestNonsenseIsRefused(t *testing.T) {
 // ToN 2003, table II: half of the nodes die at once, and every lookup still finds the live token that follows its key.
 // A failed lookup means that existing data cannot be read.
 func TestToNTableII(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, pub := range PublishedFailures {
 		f := Failures{Nodes: 1000, Successors: 20, Fail: pub.Fail, Lookups: 500, Seed: 1}
 		if err := f.Validate(); err != nil {
@@ -159,6 +164,7 @@ func TestToNTableII(t *testing.T) {
 // ToN 2003, table III: nodes join and leave continuously. In the paper a few lookups fail, and Chord cannot detect a
 // wrong result. Here the ownership check prevents wrong results; a wrong one could lose a write.
 func TestToNTableIII(t *testing.T) {
+	short.Skip(t, short.Size)
 	for _, pub := range []ChurnPoint{PublishedChurn[0], PublishedChurn[5]} {
 		c := Churn{Nodes: 1000, Successors: 20, Rate: pub.Rate, Hours: 0.15 * float64(*scale), Seed: 1}
 		if err := c.Validate(); err != nil {
@@ -182,6 +188,7 @@ func TestToNTableIII(t *testing.T) {
 // Dynamo 2007, figure 8: with random tokens the fullest of 30 nodes holds far more than the mean, and with balanced
 // tokens it does not. An overloaded node slows down all clients.
 func TestDynamoFigure8(t *testing.T) {
+	short.Skip(t, short.Size)
 	random := Balance{Preset: Paper, Nodes: 30, Tokens: 64, Tablets: 16384, Seed: 1}
 	// 30 nodes with 64 tokens each have 1920 entries of metadata, for which strategy 2 reaches 0.85.
 	near(t, "efficiency of random tokens", random.Result(each(t, 10, random.Run)).Efficiency, 0.85, 0.03)

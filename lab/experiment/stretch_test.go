@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/ring"
 )
 
 // ToN 2003, table IV, on a smaller ring: recursive lookups take about half the time of iterative ones, and close
 // fingers save much of the rest. Both determine the latency for a client on another continent.
 func TestToNTableIV(t *testing.T) {
+	short.Skip(t, short.Size)
 	measure := func(s Stretch) Percentiles {
 		t.Helper()
 		s.Nodes, s.Lookups, s.Seed = 2048, 500, 1

@@ -63,7 +63,7 @@ func (r *round) shrink(n *cluster.Node) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	if err := syscall.Mount("none", dir, "tmpfs", 0, fmt.Sprintf("size=%d", smallDisk)); err != nil {
+	if err := mountTmpfs(dir, smallDisk); err != nil {
 		return fmt.Errorf("mount a small disk for %s: %w", n.Name, err)
 	}
 	n.Dir = filepath.Join(dir, "data")
@@ -100,11 +100,11 @@ func fill(file string, free int64) error {
 	if err != nil {
 		return err
 	}
-	more := int64(fs.Bavail)*fs.Bsize - free
+	more := int64(fs.Bavail)*int64(fs.Bsize) - free
 	if more <= 0 {
 		return nil
 	}
-	if err := syscall.Fallocate(int(f.Fd()), 0, end, more); err != nil && !errors.Is(err, syscall.ENOSPC) {
+	if err := allocate(f, end, more); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("fill the disk: %w", err)
 	}
 	return nil

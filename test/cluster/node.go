@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/test/child"
 )
 
 // The intervals for polling a page and a status. A status costs a process.
@@ -84,9 +85,7 @@ func (n *Node) Start() error {
 	command := append(WithSlowSyncs(n.SyncDelay, n.binary), n.Args()...)
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(environ(), n.Env...), log, log
-	// A process group of its own keeps the node from receiving the Ctrl-C of the terminal. Pdeathsig makes it die with
-	// the test.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.GroupAttr()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/quorddb/quord/test/child"
 )
 
 // Server is a process of another database on loopback, for comparisons.
@@ -29,7 +31,7 @@ func StartServer(ctx context.Context, addr, log, name string, args ...string) (*
 	defer out.Close()
 	s := &Server{Addr: addr, Name: name, cmd: exec.Command(name, args...), done: make(chan struct{})}
 	s.cmd.Stdout, s.cmd.Stderr = out, out
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	s.cmd.SysProcAttr = child.GroupAttr()
 	if err := s.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )
@@ -18,6 +19,7 @@ func TestMain(m *testing.M) {
 // A client with expensive but allowed commands must not block other clients: all their small writes and reads succeed.
 // Some of these commands once made writes time out after 30 s.
 func TestNobodyStopsTheOthers(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 64, Logf: t.Logf})

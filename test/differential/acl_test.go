@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -21,6 +22,7 @@ import (
 
 // Programs and administrators get the decisions, replies and errors of Redis. Quord has the texts of Redis 7.2, as Valkey does.
 func TestUsersAgreeWithRedis(t *testing.T) {
+	short.Skip(t, short.Program)
 	if _, err := cluster.Binary(); err != nil { // so that the start does not include the build
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -19,6 +20,7 @@ import (
 // The keys of a running Redis move to a cluster, from there to a file, and back to another Redis: keys of all types, in several
 // databases, with expiries, and collections that are copied in parts. Nothing is lost or changed.
 func TestKeysMoveFromRedisAndBack(t *testing.T) {
+	short.Skip(t, short.Program)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 64})

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
@@ -86,6 +87,7 @@ func answerAsModule(client net.Conn, addr, kind string) error {
 
 // Documents arrive with their order and expiry, in the encodings of all releases of the module. One in an unknown encoding is named.
 func TestImportOfDocuments(t *testing.T) {
+	short.Skip(t, short.Program)
 	t.Parallel()
 	from := newTestRedis(t)
 	c, err := cluster.Start(t.Context(), cluster.Config{Nodes: 1})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
@@ -37,6 +38,7 @@ func newTestRedis(t *testing.T) *Redis { return newTestServer(t, "redis-server")
 // newTestValkey skips the test if no valkey-server is installed.
 func newTestValkey(t *testing.T) *Redis {
 	t.Helper()
+	short.Skip(t, short.Program)
 	if _, err := os.Stat(*valkey); *valkey == installedValkey && errors.Is(err, fs.ErrNotExist) {
 		t.Skip("valkey-server is not installed: tools/conda.sh installs it, or says why it cannot")
 	}
@@ -45,6 +47,7 @@ func newTestValkey(t *testing.T) *Redis {
 
 func newTestServer(t *testing.T, program string) *Redis {
 	t.Helper()
+	short.Skip(t, short.Program)
 	r, err := StartRedis(program, maxValue)
 	if err != nil {
 		t.Fatal(err)

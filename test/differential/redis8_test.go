@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/command/memview"
@@ -25,6 +26,7 @@ const installedRedis8 = "../../bin/tools/redis/bin/redis-server"
 // newTestRedis8 skips the test if Redis 8 is not installed.
 func newTestRedis8(t *testing.T) *Redis {
 	t.Helper()
+	short.Skip(t, short.Program)
 	if _, err := os.Stat(installedRedis8); errors.Is(err, fs.ErrNotExist) {
 		t.Skip("redis-server 8.8 is not installed: tools/conda.sh installs it, or says why it cannot")
 	}

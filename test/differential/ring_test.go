@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -23,6 +24,7 @@ func TestMain(m *testing.M) {
 // A cluster must reply like Redis too: sessions, forwarding, the log and the conversion of replies may all add errors
 // to a correct evaluation. Each command goes to another node of a cluster of three.
 func TestRingAgreesWithRedis(t *testing.T) {
+	short.Skip(t, short.Program)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 16, Flags: []string{"--max-value", "1MiB"}})

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -21,6 +22,7 @@ var refusedBySentinel = strings.Fields(`shutdown client|kill client|pause comman
 
 // A client that works with the Sentinel of Redis or Valkey finds the same commands, replies and fields in Quord's.
 func TestSentinelAgreesWithARealOne(t *testing.T) {
+	short.Skip(t, short.Program)
 	t.Parallel()
 	c, err := cluster.Start(t.Context(), cluster.Config{Nodes: 3, Tablets: 1, Sentinel: true})
 	if err != nil {

@@ -11,12 +11,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -30,6 +31,7 @@ type process struct {
 // startProcess starts a server with the lines of a configuration, and more arguments.
 func startProcess(t *testing.T, program, config string, args ...string) *process {
 	t.Helper()
+	short.Skip(t, short.Program)
 	port, err := freeport.Take(nil, 10000) // for the bus of a Redis Cluster
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +50,7 @@ func startProcess(t *testing.T, program, config string, args ...string) *process
 func (p *process) start(t *testing.T) {
 	t.Helper()
 	cmd := exec.Command(p.command[0], p.command[1:]...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )
@@ -18,6 +19,7 @@ import (
 // Programs move from a running Redis to a cluster by the steps in doc/migrating.md. They write during the whole copy, and find all their
 // data afterwards. Neither keys that expire at the end of the copy nor the failure of a leader matter.
 func TestProgramsMoveWhileTheyWrite(t *testing.T) {
+	short.Skip(t, short.Program)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3})

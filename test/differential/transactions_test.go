@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
@@ -26,6 +27,7 @@ func TestTransactionsAgreeWithRedis(t *testing.T) {
 }
 
 func compareTransactions(t *testing.T, tablets int) {
+	short.Skip(t, short.Program)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: tablets, Flags: []string{"--max-value", "1MiB"}})

@@ -17,12 +17,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 )
 
 // The verbs on data see all keys at the --cluster-addr of every node, although most nodes lead nothing. Expiries keep
 // their millisecond, and functions move with the keys.
 func TestVerbsAtTheClusterAddress(t *testing.T) {
+	short.Skip(t, short.Program)
 	from, back := newTestValkey(t), newTestValkey(t)
 	c, err := cluster.Start(t.Context(), cluster.Config{Nodes: 3})
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
 )
@@ -62,7 +62,7 @@ func endless(name string, args ...string) func(*testing.T, *application, []strin
 func (a *application) run(t *testing.T, cmd *exec.Cmd, env ...string) {
 	t.Helper()
 	cmd.Env = append(os.Environ(), append(env, "PASSWORD="+applicationPassword)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attr()
 	out, err := cmd.StdoutPipe()
 	must(t, err)
 	cmd.Stderr = cmd.Stdout

@@ -27,7 +27,7 @@ func tool(ctx context.Context, t *testing.T, n *cluster.Node, stdin []byte, name
 	cmd.Stdin = bytes.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	if errors.Is(err, exec.ErrNotFound) {
-		t.Fatalf("%s is missing: apt-get install redis-tools, or make test, which does so", name)
+		t.Fatalf("%s is missing: apt-get install redis-tools, or make check, which does so", name)
 	}
 	if err != nil {
 		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)

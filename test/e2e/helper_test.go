@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/resume"
 	"github.com/quorddb/quord/test/workload"
@@ -37,6 +38,7 @@ func within(t *testing.T, d time.Duration, what string) context.Context {
 // newCluster starts a healthy cluster that ends with the test. After a failure it keeps the directories and logs.
 func newCluster(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 	t.Helper()
+	short.Skip(t, short.RealTime)
 	if cfg.Tablets == 0 {
 		cfg.Tablets = tablets
 	}
@@ -54,6 +56,7 @@ func newCluster(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 // idleCluster prepares a cluster that ends with the test, without starting it.
 func idleCluster(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 	t.Helper()
+	short.Skip(t, short.RealTime)
 	cfg.Logf = t.Logf
 	c, err := cluster.New(cfg)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )
@@ -35,9 +36,7 @@ type job struct {
 // killed, join, leave, and all restart. Every acknowledged byte must be readable through every node, and the counters
 // that are incremented all the time must not lose or double an increment.
 func TestMainJob(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the main job takes minutes; -short leaves it out")
-	}
+	short.Skip(t, short.RealTime)
 	j := newJob(t, "")
 	j.run(func() { j.loadAndKill(j.c.Nodes[0], j.c.Nodes[2]) })
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -121,6 +122,7 @@ var installing sync.Mutex
 // installPrograms installs the npm packages that the programs in the directory programs need, unless they are there.
 func installPrograms(ctx context.Context, t *testing.T) {
 	t.Helper()
+	short.Skip(t, short.Program)
 	installing.Lock()
 	defer installing.Unlock()
 	lock, err := os.ReadFile("programs/package-lock.json")

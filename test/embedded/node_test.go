@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord"
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
@@ -86,6 +87,7 @@ func wantValue(t *testing.T, n *quord.Node, key, want string) {
 
 // Three nodes in one process survive the loss of one, and find each other again at new ports.
 func TestClusterInOneProcess(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	t.Parallel()
 	dir := t.TempDir()
 	start := func() (nodes []*quord.Node) {
@@ -114,6 +116,7 @@ func TestClusterInOneProcess(t *testing.T) {
 
 // A node that ends by itself tells its program, and frees its directory and its address.
 func TestNodeLeaves(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	t.Parallel()
 	addr, err := freeport.Addr()
 	must(t, err)

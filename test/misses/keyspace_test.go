@@ -12,9 +12,9 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -31,7 +31,7 @@ func TestACacheOverflowsBesideJobs(t *testing.T) {
 	ctx := t.Context()
 	program := func(name string, args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, name, args...)
-		cmd.Dir, cmd.Stderr, cmd.SysProcAttr = programs, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd.Dir, cmd.Stderr, cmd.SysProcAttr = programs, os.Stderr, child.Attr()
 		return cmd
 	}
 	if _, err := os.Stat(programs + "/node_modules/bullmq"); err != nil {

@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 )
@@ -159,7 +159,7 @@ func startRedis(t *testing.T, policy string) *redis.Client {
 	port, err := freeport.Take(nil)
 	must(t, err)
 	cmd := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--save", "", "--maxmemory-policy", policy)
-	cmd.Dir, cmd.SysProcAttr = t.TempDir(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Dir, cmd.SysProcAttr = t.TempDir(), child.Attr()
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the context kills it
 	return connect(t, fmt.Sprint("127.0.0.1:", port))

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A reused result must never hide a mutation, also not one of a function that its callers have inlined.
 func TestReuseKeepsEachMutation(t *testing.T) {
+	short.Skip(t, short.Program)
 	dir, kept := t.TempDir(), t.TempDir()
 	write := func(name, text string) {
 		t.Helper()

@@ -53,6 +53,7 @@ var layout = map[string]struct {
 	"internal/base/slowmotion": {pure, ""},
 	"internal/base/freeport":   {support, ""},
 	"internal/base/seed":       {support, ""},
+	"internal/base/short":      {support, ""},
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 const module = "github.com/quorddb/quord/"
@@ -55,6 +57,7 @@ func fusions(t *testing.T, packages ...string) (places []string) {
 
 // A fused multiply-add rounds once where amd64 rounds twice. Replicas on both processors would then diverge.
 func TestEvaluationHasNoFusedOperations(t *testing.T) {
+	short.Skip(t, short.Program)
 	if len(fusions(t, "./testdata/fused")) == 0 {
 		t.Fatal("the compiler does not report the fused operation in testdata/fused, so this test can find none")
 	}

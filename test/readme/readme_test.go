@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -38,6 +40,7 @@ func TestMatch(t *testing.T) {
 		{"first\n...\nlast", "first\nlast", true},
 		{"first\n...\nlast", "first\na\nb", false},
 		{"found in 1 hop, iterative", "found in 2 hops, iterative", true},
+		{"version v0.0.0-20261230105612-5d0e79301234 on 3 nodes", "version devel on 3 nodes", true},
 		{"a   b", "a b", true},
 		{"x\n\ny", "x\ny", true},
 	} {
@@ -49,6 +52,7 @@ func TestMatch(t *testing.T) {
 
 // A new user follows the page in the first five minutes, so its output must be right.
 func TestReadme(t *testing.T) {
+	short.Skip(t, short.Program)
 	root, err := cluster.Root()
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +130,7 @@ func (s *shell) command(ctx context.Context, text string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-c", s.replace.Replace(text))
 	cmd.Dir, cmd.Env = s.dir, s.env
 	// Processes started by the command are in its process group and end with it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.GroupAttr()
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }

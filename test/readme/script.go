@@ -53,6 +53,7 @@ var variable = []struct {
 	pattern *regexp.Regexp
 	becomes string
 }{
+	{regexp.MustCompile(`\b(devel\b|v\d+\.\d+\.\d+\S*)`), "VERSION"},
 	{regexp.MustCompile(`\b[0-9a-f]{8,}(…|\b)`), "ID"},
 	{regexp.MustCompile(`/tmp/[^\s'"]+`), "DIR"},
 	{regexp.MustCompile(`\b(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+\b`), "TIME"},

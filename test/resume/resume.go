@@ -14,7 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
+
+	"github.com/quorddb/quord/test/child"
 )
 
 // childVar is set in the process that runs the tests.
@@ -62,7 +63,7 @@ func (p *progress) runChild(skip string) error {
 		args = append(args, "-test.skip="+strings.TrimSuffix("^("+strings.Join(p.ended, "|")+")$|"+skip, "|"))
 	}
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env, cmd.SysProcAttr = append(os.Environ(), childVar+"=1"), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Env, cmd.SysProcAttr = append(os.Environ(), childVar+"=1"), child.Attr()
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return err

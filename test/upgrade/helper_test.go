@@ -12,6 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 	"github.com/redis/go-redis/v9"
@@ -53,6 +54,7 @@ func eventually(t *testing.T, what string, try func() error) {
 // prepare returns a cluster that is not started yet. After a failure it keeps the directories and logs.
 func prepare(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 	t.Helper()
+	short.Skip(t, short.RealTime)
 	_, err := cluster.Binary() // for the verbs; no step should include the build
 	must(t, err)
 	cfg.Logf = t.Logf

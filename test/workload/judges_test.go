@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -16,6 +17,7 @@ import (
 // syncs before it replies must pass, and one that keeps its data in memory must fail. Otherwise the checks would miss
 // lost writes or report false ones.
 func TestJudgesKnowLossWhenTheySeeIt(t *testing.T) {
+	short.Skip(t, short.Program)
 	Quiet()
 	for _, c := range []struct {
 		name  string
@@ -115,7 +117,7 @@ func (r *redisServer) start(t *testing.T) {
 	defer cancel()
 	var err error
 	if r.server, err = cluster.StartRedis(ctx, r.addr, r.dir, r.flags...); err != nil {
-		t.Fatalf("redis-server (apt-get install redis-server, or make test, which does so): %v", err)
+		t.Fatalf("redis-server (apt-get install redis-server, or make check, which does so): %v", err)
 	}
 }
 

@@ -12,10 +12,11 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/test/child"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -68,6 +69,7 @@ func Eventually(t *testing.T, try func() error) {
 // Cluster starts three nodes with four tablets.
 func Cluster(t *testing.T) *cluster.Cluster {
 	t.Helper()
+	short.Skip(t, short.RealTime)
 	c, err := cluster.New(cluster.Config{Tablets: 4})
 	Must(t, err)
 	t.Cleanup(func() { Must(t, c.Remove()) })
@@ -104,7 +106,7 @@ func Command(t *testing.T, args ...string) *exec.Cmd {
 	Must(t, err)
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), asExample+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attr()
 	return cmd
 }
 

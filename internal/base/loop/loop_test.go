@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/net/nettest"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // pair returns the ends of a TCP connection. The loop has adopted the first.
@@ -296,6 +298,7 @@ func TestANewClientGetsTheEmptiestLoop(t *testing.T) {
 
 // Heartbeats have to be read and written, however many clients are busy, and however long each one takes.
 func TestClientsDoNotStarveThePeers(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	l := newTestLoop(t)
 	(&Set{all: []*Loop{l}}).Unwatch() // the bounds of a round have to suffice
 	near, far := newTestPair(t, l)
@@ -432,6 +435,7 @@ func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
 }
 
 func takeLongSteps(t *testing.T, kind Kind, step time.Duration) {
+	short.Skip(t, short.RealTime)
 	const clients = 4 * checkEvery
 	l := newTestLoop(t)
 	(&Set{all: []*Loop{l}}).Unwatch()

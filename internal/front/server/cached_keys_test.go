@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -94,6 +95,7 @@ func TestMemoryOfCachedKeysIsBounded(t *testing.T) {
 
 // Clients with caches wait while another one disconnects. A deployment closes hundreds of connections that have read the same keys.
 func TestClientsWithManyCachedKeysDisconnectQuickly(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	s := newTestServer(t, Config{}, newFakeNode(t, 1))
 	r := &s.readers
 	var clients []*session

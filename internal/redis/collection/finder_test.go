@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -38,6 +39,7 @@ func TestFinder(t *testing.T) {
 
 // Union shows each key of any map once, with its values in all of them, whatever the sizes of the maps.
 func TestUnion(t *testing.T) {
+	short.AllCases(t)
 	merged := 0
 	rapid.Check(t, func(t *rapid.T) {
 		v := &memview.View{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"pgregory.net/rapid"
@@ -23,6 +24,7 @@ func openHash(t rapid.TB, v *memview.View) collection.Hash {
 // Fields expire at their time and are then deleted, whether they were added before or after the hash became large. An expired
 // field that stays would take space for ever.
 func TestFieldsExpire(t *testing.T) {
+	short.AllCases(t)
 	type field struct {
 		value  string
 		expiry int64

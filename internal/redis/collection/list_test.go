@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"pgregory.net/rapid"
@@ -12,6 +13,7 @@ import (
 
 // A list has the elements of a slice, in its order, whether it is small or large.
 func TestList(t *testing.T) {
+	short.AllCases(t)
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
 		v, model := &memview.View{Rules: drawFormat(t)}, []string{}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -68,6 +69,7 @@ func mustKnowSize(t *rapid.T, v *memview.View) {
 
 // A map holds what was put into it, whether it is small or large, and also after it was stored.
 func TestMap(t *testing.T) {
+	short.AllCases(t)
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
 		v, model := &memview.View{Rules: drawFormat(t)}, map[string]string{}

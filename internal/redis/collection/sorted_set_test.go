@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"pgregory.net/rapid"
@@ -86,6 +87,7 @@ func list(limit int) (all *[]scored, fn func(member []byte, score float64) bool)
 
 // A sorted set has the order, the ranks and the ranges of a sorted list, whether it is small or large.
 func TestSortedSet(t *testing.T) {
+	short.AllCases(t)
 	large := 0
 	rapid.Check(t, func(t *rapid.T) {
 		v, model := &memview.View{Rules: drawFormat(t)}, sortedModel{}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -231,6 +232,7 @@ func (c counted) costsMore(than counted) bool {
 // No command of the table costs more than twice as much on a key with a long history as on a fresh one with the same content. Commands on all
 // keys of a database depend on the store, whose tests cover them.
 func TestHistoryCostsNothing(t *testing.T) {
+	short.Skip(t, short.Size)
 	typeOf := map[string]string{"sort": "list"}
 	groupsOf := map[string][]string{}
 	for _, group := range slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""}) {

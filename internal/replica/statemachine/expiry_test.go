@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -35,6 +36,7 @@ func (p *part) sweep(t rapid.TB, now int64) (n int) {
 // A leader finds all expired keys of all databases, whether it has seen their writes or has just been elected. It would
 // otherwise keep them for ever, and count them.
 func TestExpiredKeysAreFound(t *testing.T) {
+	short.AllCases(t)
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
 		p, now := newPart(t), int64(someTime)

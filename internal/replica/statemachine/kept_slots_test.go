@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -49,6 +50,7 @@ func (p *part) mustCountKept(kept int) {
 // An operator sees how much there is in a slot in which keys are kept together, whatever clients do with the keys, and after a
 // split of the tablet.
 func TestSizesOfKeptSlots(t *testing.T) {
+	short.AllCases(t)
 	const one, two, three = "k1", "k2", "k3"
 	upperHalf := func(prefix string) bool { return slot.Keyspace{Prefix: prefix}.Slot() >= slot.Count/2 }
 	if upperHalf(one) == upperHalf(two) {

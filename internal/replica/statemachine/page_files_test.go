@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/pages"
@@ -64,6 +65,7 @@ func drawPagedWrite(t *rapid.T) []string {
 // Replicas end their turns after different entries, and keep different pages. Their replies, refusals, checksums and stored bytes must not show it. The limit of
 // a command is so low that many are undone in the middle of a change.
 func TestPagesDoNotDependOnTurns(t *testing.T) {
+	short.AllCases(t)
 	refused, settled := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		eager, lazy := newPart(t), newPart(t)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -165,6 +166,7 @@ func (c *countedGets) Get(key []byte) ([]byte, error) {
 // A command can name the same keys very often. Without a limit, one that takes a line would occupy a processor for days, even after its
 // client has gone.
 func TestAReadReadsALimitedAmount(t *testing.T) {
+	short.Skip(t, short.Size)
 	p := newPart(t)
 	const size = 16 << 20
 	long := strings.Repeat("x", size)

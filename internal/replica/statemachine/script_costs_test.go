@@ -5,12 +5,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A script holds up its tablet, so the slowest script that is allowed determines how long others wait. Each of these takes as
 // much as it may with commands.
 func TestCommandsOfScriptsAreCounted(t *testing.T) {
-	for _, text := range []string{
+	for _, text := range short.First(1, []string{
 		"for i = 1, 1e9 do redis.call('get', 'a') end",
 		"for i = 1, 1e9 do redis.call('set', 'a', i) end",
 		"for i = 1, 1e9 do redis.call('set', 'k' .. i, i) end",
@@ -34,7 +36,7 @@ func TestCommandsOfScriptsAreCounted(t *testing.T) {
 		"while true do redis.call('publish', 'a', 'b') end",
 		"while true do redis.log(3, 'a') end",
 		"while true do redis.call('time') end",
-	} {
+	}) {
 		r := newScriptReplica(t, allSlots)
 		start := processorTime(t)
 		got := r.do("EVAL", text, "0")

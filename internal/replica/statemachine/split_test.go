@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eviction"
@@ -290,6 +291,7 @@ func (c *comparison) repeat(t *rapid.T) {
 // Both halves of a tablet together hold what the tablet would hold without the split, and answer in the same way. So do
 // repeated writes from before the split, in both halves.
 func TestBothHalvesAreTheWhole(t *testing.T) {
+	short.AllCases(t)
 	splits, repeated, refused := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		c := &comparison{whole: newPart(t), lower: newPart(t), now: someTime}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -63,6 +64,7 @@ func drawCollectionWrite(t *rapid.T) []string {
 // Renamed collections can be used while their elements are moved, and change in the same way as without a move. Afterwards the
 // tablet can be split, and no element stays behind.
 func TestRenamedCollectionsAreMoved(t *testing.T) {
+	short.AllCases(t)
 	moves, splits := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		moved, stays := newPart(t), newPart(t)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 var (
@@ -22,7 +24,7 @@ var (
 // clocks drift up to the bound; replicas move; and leadership transfers succeed or fail. If this test fails, a user
 // has read an overwritten value, lost an acknowledged write, or had a write applied twice.
 func TestLinearizable(t *testing.T) {
-	for i := range uint64(*seeds) {
+	for i := range uint64(short.Choose(*seeds, 1)) {
 		seed := *firstSeed + i
 		replicas := 3
 		if seed%3 == 0 {
@@ -34,7 +36,7 @@ func TestLinearizable(t *testing.T) {
 
 // The same holds for a tablet that is split at some time in the middle of all this.
 func TestLinearizableThroughASplit(t *testing.T) {
-	for i := range uint64(*seeds) {
+	for i := range uint64(short.Choose(*seeds, 1)) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) { history(t, seed, 3, true) })
 	}

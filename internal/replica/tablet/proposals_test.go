@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -43,6 +44,7 @@ func TestWritesOfOneTurnShareAMessage(t *testing.T) {
 
 // A leader without a majority takes a bounded number of bytes. When the others are back, it commits them and takes more.
 func TestUncommittedWritesAreBounded(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := grown(t, 4, 3, 3)
 	leader, answers, value := w.leader(), &countingWaiter{}, strings.Repeat("x", 8<<20)
 	w.mute = true

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -74,6 +75,7 @@ func TestWhatAnEntryChangesIsBounded(t *testing.T) {
 
 // Large changes that are committed at once are applied in several Writes.
 func TestWhatOneTurnAppliesIsBounded(t *testing.T) {
+	short.Skip(t, short.Size)
 	const size, entries = maxStateBytes / 2, 14
 	w := grown(t, 1, 1, 1)
 	n := w.nodes[0]

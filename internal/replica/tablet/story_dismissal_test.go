@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -52,7 +53,7 @@ func TestWhoWasRemovedVotesUntilItsSuccessorsKnow(t *testing.T) {
 // count as alive, because they exist until a majority of the remaining voters has their removal on disk.
 func TestOneDiesForGoodInTheMidstOfAChange(t *testing.T) {
 	removed := 0
-	for seed := uint64(1); seed <= uint64(*growths)*25; seed++ {
+	for seed := uint64(1); seed <= uint64(short.Choose(*growths, 4))*25; seed++ {
 		w := grown(t, seed, 5, 3)
 		c := w.newClient(0)
 		c.expect("+OK\r\n", "SET", key("a"), "b")
@@ -105,7 +106,7 @@ func TestOneDiesForGoodInTheMidstOfAChange(t *testing.T) {
 		removed += w.destroyed
 		w.mustAgree()
 	}
-	if removed < 20**growths {
+	if removed < 20*short.Choose(*growths, 4) {
 		t.Errorf("only %d replicas were removed in all runs: the test checks too little", removed)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -465,7 +466,7 @@ func TestNoChangeWithoutAMajority(t *testing.T) {
 // the other way round. Each acknowledged increment is applied exactly once.
 func TestAloneAndTogetherThroughPowerCuts(t *testing.T) {
 	ackedAll, aloneAll := 0, 0
-	for seed := uint64(1); seed <= uint64(*growths); seed++ {
+	for seed := uint64(1); seed <= uint64(short.Choose(*growths, 8)); seed++ {
 		w := born(t, seed, 3)
 		w.targets = []int{0}
 		w.truncateAt(uint64(4 + w.rng.IntN(60)))
@@ -517,7 +518,7 @@ func TestAloneAndTogetherThroughPowerCuts(t *testing.T) {
 		w.mustAgree()
 		ackedAll, aloneAll = ackedAll+acked, aloneAll+alone
 	}
-	if n := *growths; ackedAll < 40*n || aloneAll < 10*n {
+	if n := short.Choose(*growths, 8); ackedAll < 40*n || aloneAll < 10*n {
 		t.Errorf("%d increments in %d worlds, %d of them alone: the test checks too little", ackedAll, n, aloneAll)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A leader that is to be removed hands leadership to a live voter. It used to choose the first one that had caught
@@ -75,7 +77,7 @@ func TestWhoRestsHearsThatItWasRemoved(t *testing.T) {
 // a moment, once.
 func TestWritesDoNotWaitForAHangingTarget(t *testing.T) {
 	for _, at := range []string{"before the transfer", "during the transfer"} {
-		for seed := uint64(1); seed <= 10; seed++ {
+		for seed := uint64(1); seed <= short.Choose[uint64](10, 1); seed++ {
 			w := grown(t, seed, 3, 3)
 			c := w.newClient(0)
 			l, target := w.nodes[0], w.nodes[1]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -38,7 +39,7 @@ func TestIdleGroupsAreQuiet(t *testing.T) {
 		t.Errorf("it took %v", w.now)
 	}
 	before := w.sent
-	w.pass(time.Hour)
+	w.pass(short.Choose(time.Hour, time.Minute))
 	if w.sent != before {
 		t.Errorf("%d messages in an hour", w.sent-before)
 	}

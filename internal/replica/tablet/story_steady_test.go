@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -27,6 +28,7 @@ func (n *node) keepWriting(written *uint64, value string) {
 // reads the rest from the log, which the leader keeps until then. If the leader truncated the log when the snapshot
 // has arrived, the replica would need another snapshot, and so on for as long as the writes continue.
 func TestSteadyWritesDoNotCallForAnotherSnapshot(t *testing.T) {
+	short.Skip(t, short.Size)
 	const length = 2 << 20
 	w := grown(t, 7, 4, 3)
 	c := w.newClient(0)

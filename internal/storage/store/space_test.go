@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 )
@@ -35,7 +36,7 @@ func TestSpaceReturns(t *testing.T) {
 		}
 		return ops
 	}
-	for _, c := range []struct {
+	for _, c := range short.First(1, []struct {
 		name          string
 		ops           []kv.Op
 		restart, busy bool
@@ -45,7 +46,7 @@ func TestSpaceReturns(t *testing.T) {
 		{name: "shorter values", ops: each(kv.Set)},
 		{name: "before a restart", ops: each(kv.Delete), restart: true},
 		{name: "while writes go on", ops: each(kv.Delete), busy: true},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			h := newHarness(t, store.Config{CheckpointBytes: 2 << 20})
 			defer h.Close()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
@@ -151,7 +152,7 @@ func TestStore(t *testing.T) {
 	t.Parallel()
 	// Small sizes, so that checkpoints run all the time and most reads go to Pebble.
 	small := store.Config{ValueCacheBytes: 2000, CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, CacheBytes: 64 << 10}
-	for _, c := range []struct {
+	for _, c := range short.First(2, []struct {
 		name  string
 		cfg   store.Config
 		runs  bool // most pairs are in runs
@@ -162,7 +163,7 @@ func TestStore(t *testing.T) {
 		{name: "runs", runs: true},
 		{name: "small with runs", cfg: small, runs: true},
 		{name: "small with loads", cfg: small, loads: true},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			storetest.Run(t, func(t testing.TB) storetest.Harness {

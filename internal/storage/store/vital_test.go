@@ -6,12 +6,14 @@ import (
 	"os"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // A damaged footer hides all keys of a table. They count as damaged, never as absent, and a restart brings them back.
 func TestTheNextOpenMendsADamagedTable(t *testing.T) {
+	short.Skip(t, short.Size)
 	const keys = 8000
 	cfg := store.Config{Dir: t.TempDir(), Vital: "a", MemTableBytes: 64 << 10}
 	use := func(fn func(*store.Store)) {
