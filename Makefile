@@ -4,22 +4,20 @@ SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# A clone that belongs to another user (as in a container) makes git refuse to answer, and go to fail with it; the
-# commit is therefore handed over here, where it may be missing.
+# The version comes from tools/ldflags, whose comment says why Go's own stamp is off.
 # With -trimpath, all clones on a machine share the build cache.
 export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
-COMMIT := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
-LDFLAGS := -X main.commit=$(COMMIT)
+LDFLAGS = $(shell GOOS= GOARCH= go -C tools run -buildvcs=false -trimpath ./ldflags)
 
 # The profile lets the compiler inline more. With fused multiply-add, that might change the rounding of a command's result.
 PGO = $(if $(filter amd64v1 amd64v2,$(shell go env GOARCH)$(shell go env GOAMD64)),cmd/quord/amd64.pgo,off)
 
 ARGS ?=
 
-# The stages of `make test` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
+# The stages of `make check` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
-TEST_STAGES := race-live differential e2e examples
-TEST_BESIDE := lint unit race-calm purego
+CHECK_STAGES := race-live differential e2e examples
+CHECK_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 copies failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := overload repeat
@@ -43,14 +41,15 @@ FUZZTIME ?= 10000x
 SOAK_TIMEOUT ?= 1h
 
 # Every stage runs its tests with GOTEST. tools/stages sets JSON, and learns from it which tests were skipped.
-GOTEST = go test $(JSON)
+# `make lint` runs go vet, so go test need not repeat it for each kind of build.
+GOTEST = go test -vet=off $(JSON)
 
 .PHONY: help
 help: ## lists what can be done
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
 
 .PHONY: build
-build: lab ## builds bin/quord, bin/quordsim and bin/lab
+build: lab ## builds bin/quord, bin/quordsim and bin/lab; the compiler's profile makes that take minutes
 	@mkdir -p bin
 	go build -pgo $(PGO) -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord ./cmd/quordsim
 
@@ -69,12 +68,27 @@ dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VER
 	@go -C tools run ./dist -root .. -out '$(OUT)' -version '$(VERSION)' $(if $(TARGETS),-targets '$(TARGETS)')
 
 .PHONY: run
-run: build ## starts a ring of three on loopback (more: make run ARGS='--nodes 5')
+run: ## builds bin/quord quickly, and starts a ring of three on loopback (more: make run ARGS='--nodes 5')
+	CGO_ENABLED=0 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord
 	@exec bin/quord dev $(ARGS)
 
 .PHONY: test
-test: packages stages ## the checks that every change must pass, with fixed seeds; about 25 minutes on two cores
-	@bin/tools/stages -beside '$(TEST_BESIDE)' $(TEST_STAGES)
+test: stages ## all tests in their short form, and three real nodes of which one is killed; needs only Go
+	@bin/tools/stages -brief short
+
+# Without cgo, as in a release, the tests need no C compiler, and use the packages that `make run` has compiled.
+# The cache of go test does not know the sources of the binaries that the other modules build: hence -count 1.
+.PHONY: short
+short: export CGO_ENABLED = 0
+short:
+	@failed=0; $(GOTEST) -short -timeout 1h ./... || failed=1; \
+	for module in test examples lab tools; do \
+		(cd $$module && $(GOTEST) -short -count 1 -timeout 1h ./...) || failed=1; \
+	done; exit $$failed
+
+.PHONY: check
+check: packages stages ## lint, the tests at full size, the race detector, real Redis and clients; half an hour on two cores
+	@bin/tools/stages -beside '$(CHECK_BESIDE)' $(CHECK_STAGES)
 
 .PHONY: soak
 soak: packages stages ## the long checks, with fresh seeds; over two hours (some: make soak STAGES='chaos fuzz' SEED=7)
@@ -112,7 +126,7 @@ unit: ## unit tests of the packages without goroutines; fuzz targets run their c
 	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
 	$(GOTEST) -timeout 30m ./internal/sim -run '^TestWorlds$$' -seed 101 -seeds 5 # one world of each kind
 	cd tools && $(GOTEST) ./...
-	cd test && $(GOTEST) -count 1 ./portable
+	cd test && $(GOTEST) -count 1 ./portable ./policy
 
 CALM := ./internal/storage/store/...
 
@@ -123,7 +137,7 @@ race: race-live race-calm race-long ## unit tests of the packages with goroutine
 race-live:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
 
-# These take a minute each under the race detector. `make test` runs them without it, and `make soak` with it.
+# These take a minute each under the race detector. `make check` runs them without it, and `make soak` with it.
 LONG_RACES := TestKeysThatAreReadStay|TestSpaceReturns|TestTheNextOpenMendsADamagedTable|TestDamagedTableCanBeWrittenOver
 LONG_RACES := $(LONG_RACES)|TestLongReadsRunInTheBackground|TestPowerCutDuringReplay|TestPowerCutDuringAnIngestion
 LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable
@@ -159,7 +173,7 @@ E2E_PARALLEL ?= 3
 
 .PHONY: e2e
 e2e: packages ## end to end: real processes, real clients, kill -9
-	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable)$$')
+	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable|policy)$$')
 
 # A test in real time may fail only on a fast machine, or only on a busy one. The race detector would hide the first kind.
 REPEATED_UNIT ?= $(filter-out $(CALM),$(CONCURRENT))
@@ -245,7 +259,7 @@ job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of
 	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e
 
 .PHONY: lint
-lint: ## gofumpt, go vet, staticcheck; eslint and tsc for the console
+lint: ## gofumpt, go vet, staticcheck, types for macOS; eslint and tsc for the console
 	@tools/lint.sh
 
 .PHONY: fmt

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs a package of conda-forge into bin/tools/NAME, for a program that Debian lacks. Usage: conda.sh NAME VERSION PACKAGE
-# Without micromamba, or without the package, it prints a SKIP line for tools/stages and succeeds: `make test` then lists the
+# Without micromamba, or without the package, it prints a SKIP line for tools/stages and succeeds: `make check` then lists the
 # check as skipped, and `make soak` fails.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# gofumpt, go vet and staticcheck over every module of the repository, and the checks of the console's pages. Fails with what they say.
+# gofumpt, go vet, staticcheck and a check of types for macOS over every module of the repository, and the checks of the console's pages. Fails with what they say.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 bin=$PWD/bin/tools
 mkdir -p "$bin"
-go -C tools build -o "$bin/" tool
+go -C tools build -o "$bin/" tool ./typecheck
 
 files=$(git ls-files --cached --others --exclude-standard '*.go')
 unformatted=$(xargs -r "$bin/gofumpt" -l <<<"$files")
@@ -17,6 +17,8 @@ fi
 for module in . examples lab test tools; do
   echo "lint: go vet and staticcheck in $module"
   (cd "$module" && go vet -tags soak ./... && "$bin/staticcheck" -tags soak ./...)
+  echo "lint: types for macOS in $module"
+  (cd "$module" && GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -tags=soak" "$bin/typecheck")
 done
 echo "lint: eslint and tsc in the console"
 tools/web/lint.sh

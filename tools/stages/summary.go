@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,13 +14,16 @@ import (
 // slowest is the number of tests whose time the summary shows.
 const slowest = 10
 
+// options holds the flags that shape the summary.
+type options struct{ strict, brief bool }
+
 // summarize prints the results of all stages, and reports whether all have passed.
-func summarize(out io.Writer, stages []*stage, total time.Duration, strict bool) bool {
+func summarize(out io.Writer, stages []*stage, total time.Duration, opts options) bool {
 	var tests []timing
 	var table, skips, failures []string
 	for _, s := range stages {
 		failed := s.failures
-		if strict && len(s.skips) > 0 {
+		if opts.strict && len(s.skips) > 0 {
 			failed = append(slices.Clone(failed), "a check was skipped")
 		}
 		verdict := "passed"
@@ -41,9 +46,28 @@ func summarize(out io.Writer, stages []*stage, total time.Duration, strict bool)
 	}
 	section(out, "Slowest tests", times)
 	section(out, "Stages, in "+total.Round(time.Second).String(), table)
-	section(out, "Skipped", skips)
+	if opts.brief {
+		section(out, "Skipped", countByReason(skips))
+	} else {
+		section(out, "Skipped", skips)
+	}
 	section(out, "Failed", failures)
+	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped\n", len(tests), len(failures), len(skips))
 	return len(failures) == 0
+}
+
+// beforeReason matches the stage, the test and the line of its source in the text of a skip.
+var beforeReason = regexp.MustCompile(`^.*?\.go:\d+: `)
+
+func countByReason(skips []string) (lines []string) {
+	counts := map[string]int{}
+	for _, skip := range skips {
+		counts[beforeReason.ReplaceAllString(skip, "")]++
+	}
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		lines = append(lines, fmt.Sprintf("%4d %s", counts[why], why))
+	}
+	return lines
 }
 
 func section(out io.Writer, title string, lines []string) {

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 )
 
 // module is left out of the names of tests.
@@ -15,13 +17,14 @@ const module = "github.com/quorddb/quord/"
 
 // event is a line of `go test -json`; see `go doc test2json`.
 type event struct {
-	Action, Package, Test, Output string
-	Elapsed                       float64
+	Action, Package, Test, Output, FailedBuild string
+	Elapsed                                    float64
 }
 
 // transcript receives the output of a stage. It prints the output of failed tests and of packages, passes other lines
 // through, and records failures, skips and timings in the stage.
 type transcript struct {
+	mu      sync.Mutex // held by Write and progress, which run at the same time
 	out     io.Writer
 	stage   *stage
 	partial []byte              // the beginning of a line
@@ -33,6 +36,8 @@ func newTranscript(out io.Writer, s *stage) *transcript {
 }
 
 func (t *transcript) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	t.partial = append(t.partial, p...)
 	end := bytes.LastIndexByte(t.partial, '\n') + 1
 	for line := range bytes.Lines(t.partial[:end]) {
@@ -40,6 +45,17 @@ func (t *transcript) Write(p []byte) (int, error) {
 	}
 	t.partial = t.partial[end:]
 	return len(p), nil
+}
+
+// progress prints how far the stage has come, and one of the tests that have begun.
+func (t *transcript) progress(elapsed time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := ""
+	if names := slices.Sorted(maps.Keys(t.running)); len(names) > 0 {
+		now = ", now in " + names[0]
+	}
+	fmt.Fprintf(t.out, "... %s, after %s: %d tests have passed%s\n", t.stage.name, elapsed.Round(time.Second), len(t.stage.tests), now)
 }
 
 // flush handles a last line without a line feed, and the tests that never ended.
@@ -68,6 +84,9 @@ func (t *transcript) line(line []byte) {
 }
 
 func (t *transcript) packageEvent(e event) {
+	if e.FailedBuild != "" {
+		t.stage.failures = append(t.stage.failures, e.Package+" does not compile")
+	}
 	if e.Action == "fail" || strings.HasPrefix(e.Output, "FAIL") {
 		t.failUnfinished(e.Package + " ")
 	}
