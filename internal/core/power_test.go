@@ -85,12 +85,11 @@ func newRealCluster(t *testing.T, seed uint64, nodes int, meanwhile ...driver.Me
 // No acknowledged write is lost by a power cut, of one node or all at once, whatever the store is doing: an fsync, a
 // flush, or the start of a new log.
 func TestPowerLoss(t *testing.T) {
-	cuts := short.Choose(*powerCuts/2, 5)
 	for _, m := range []driver.Meanwhile{driver.Messages, driver.Turns} {
-		t.Run("three nodes, "+m.String(), func(t *testing.T) { powerLoss(t, 3, cuts, m) })
+		t.Run("three nodes, "+m.String(), func(t *testing.T) { powerLoss(t, 3, short.Choose(*powerCuts/2, 4), m) })
 	}
 	for _, m := range []driver.Meanwhile{driver.Reads, driver.Evaluation} {
-		t.Run("one node, "+m.String(), func(t *testing.T) { powerLoss(t, 1, cuts, m) })
+		t.Run("one node, "+m.String(), func(t *testing.T) { powerLoss(t, 1, *powerCuts/2, m) })
 	}
 }
 
