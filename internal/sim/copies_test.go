@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A node runs twice, or on a directory that lacks some of its writes, while clients write and the others fail one at a
 // time. When this test fails, users lose acknowledged writes to a cloned machine, a restored backup or a lying disk.
 func TestNodesThatLackWhatTheyHadWritten(t *testing.T) {
 	for _, kind := range []string{"clone", "restore", "forget"} {
-		for nodes := 3; nodes <= 5; nodes += 2 {
+		for nodes := 3; nodes <= short.Choose(5, 3); nodes += 2 {
 			t.Run(fmt.Sprintf("%s, %d nodes", kind, nodes), func(t *testing.T) {
 				t.Parallel()
 				for seed := *firstSeed; seed < *firstSeed+uint64(max(*seeds/2, 1)); seed++ {

@@ -196,7 +196,7 @@ func (s *setbacks) check() {
 // replaces one that a disk still had.
 func TestWorldsThatAreSetBackAmongMoves(t *testing.T) {
 	doubled := 0
-	for i := range uint64(short.Choose(4**seeds, 1)) {
+	for i := range uint64(short.Choose(4**seeds, 4)) {
 		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true, Replicas: 1, Tablets: 8}, Nodes: 4}.withDefaults()
 		s := &setbacks{run: prepare(opts), least: map[string]int{}, copies: map[*Machine][]func(){}}
 		s.chance = s.w.generator("setbacks")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
@@ -13,7 +14,7 @@ import (
 // fails at the beginning and at the end of each sync in turn, until the change ends earlier. Each time the change must finish, and all acknowledged
 // writes must survive.
 func TestAChangeIsCutForEach(t *testing.T) {
-	for _, who := range []string{"leader", "who stays", "who goes", "who comes", "all"} {
+	for _, who := range short.First(1, []string{"leader", "who stays", "who goes", "who comes", "all"}) {
 		t.Run(who, func(t *testing.T) {
 			t.Parallel()
 			var states []string // the leader's states at the power failures

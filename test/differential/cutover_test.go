@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/test/cluster"
@@ -82,6 +83,7 @@ func TestAnImportNamesTheKeysOfAMissingDatabase(t *testing.T) {
 
 // RedisBloom announces neither new items nor new filters. The cut-over finds both without comparing all keys.
 func TestTheCutOverComparesFilters(t *testing.T) {
+	short.Skip(t, short.Program)
 	t.Parallel()
 	c, err := cluster.Start(t.Context(), cluster.Config{Nodes: 1})
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -202,6 +203,7 @@ func continueAsAdvised(ctx context.Context, t *testing.T, n *cluster.Node, dest 
 
 // A Redis and a cluster follow an archive, also through a gap: the follower stalls for longer than the cluster keeps its history.
 func TestStandbysAndAGap(t *testing.T) {
+	short.Skip(t, short.Program)
 	t.Parallel()
 	n, other := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1, Tablets: 1}).Nodes[0]
 	ctx, dest := within(t, 8*time.Minute, "the standbys"), t.TempDir()

@@ -430,6 +430,7 @@ func TestAPromptClientDoesNotWaitForTheRound(t *testing.T) {
 
 // With TLS, or data beyond memory, the steps of clients are too much for one processor. Here the driver stays in its fifth step.
 func TestAnIdleProcessorTakesLongSteps(t *testing.T) {
+	short.Skip(t, short.RealTime)
 	takeLongSteps(t, prompt, 2*longStep)
 	takeLongSteps(t, Client, 2*longWrite)
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -155,7 +156,7 @@ func TestAValueIsNotCopiedForEachReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newLongValues(t, 1, func(n *fakeNode) { n.lend = true })
 		var readers []*client
-		for range 50 {
+		for range short.Choose(50, 8) {
 			c := s.patient()
 			c.send([]byte("GET long:0\r\nPING\r\n"))
 			readers = append(readers, c)
@@ -185,7 +186,7 @@ func TestClientsThatReadAreServed(t *testing.T) {
 				close(n.hold)
 			})
 			var all sync.WaitGroup
-			for i := range 10 {
+			for i := range short.Choose(10, 3) {
 				c := s.patient()
 				all.Go(func() {
 					var stream []byte

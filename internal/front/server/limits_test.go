@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -260,6 +261,7 @@ func TestRepliesOfAWaveAreBounded(t *testing.T) {
 
 // A short command must not make a node build a reply that exceeds its memory.
 func TestLongAnswersAreRefused(t *testing.T) {
+	short.Skip(t, short.Size)
 	s := newTestServer(t, Config{MaxOutput: 1 << 20}, newFakeNode(t, 16))
 	c := s.dial()
 	var keys []string
@@ -282,6 +284,7 @@ func TestLongAnswersAreRefused(t *testing.T) {
 
 // A program that needs all names at once is told the setting that permits it.
 func TestTheBoundOfKeysHasASetting(t *testing.T) {
+	short.Skip(t, short.Size)
 	const keys, length = 1100, 60 << 10
 	c := newTestServer(t, Config{}, newFakeNode(t, 16)).dial()
 	for i := range keys + 50 {
@@ -317,7 +320,7 @@ func TestAPayloadMayExceedMaxValue(t *testing.T) {
 func TestAnswersOfASessionAreBounded(t *testing.T) {
 	s := newTestServer(t, Config{MaxBatchBytes: 64 << 10}, newFakeNode(t, 16))
 	c := s.dial()
-	const n = 100
+	n := short.Choose(100, 10)
 	var stream []byte
 	for range n {
 		stream = resp.AppendCommand(stream, "COMMAND")

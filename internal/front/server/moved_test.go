@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -14,7 +15,7 @@ import (
 // Tablets are split at any moment, also while a pipeline is executed. Every reply must be the same as from a node that
 // never splits its only tablet: nothing is lost, executed twice or out of order, and no client sees an error.
 func TestNoClientNoticesASplit(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(short.Choose(40, 4)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		node, whole := newFakeNode(t, 1), newFakeNode(t, 1)
 		often := 1 + random.IntN(30)

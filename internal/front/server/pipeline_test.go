@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
@@ -32,7 +33,7 @@ func TestPipelinesAnswerAsOneRedis(t *testing.T) {
 			n.async, n.atMost = true, 1
 		},
 	} {
-		for _, tablets := range []int{1, 16, 1024} {
+		for _, tablets := range short.Choose([]int{1, 16, 1024}, []int{16}) {
 			t.Run(fmt.Sprintf("%s, %d tablets", name, tablets), func(t *testing.T) {
 				node := newFakeNode(t, tablets).unequal()
 				node.alone = true
