@@ -123,7 +123,7 @@ var layout = map[string]struct {
 	"internal/replica/deletions":    {pure, "codec kv"},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot watch"},
 	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp script slot txn watch"},
-	"internal/replica/tablet":       {pure, "backlog codec eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},

@@ -11,7 +11,7 @@ var (
 	UnsignedJSON        = define(four, "Arithmetic on the elements of a JSON array keeps integers up to 2⁶⁴-1, as in Redis.")
 	ExactPackedJSON     = define(four, "RESTORE keeps all digits of the numbers in a JSON array that Redis 8.8 has packed.")
 	Version74           = define(four, "HELLO, INFO and scripts report Redis 7.4.")
-	CountedMemory       = define(four, "`command-memory-limit` also counts the patterns of JSON paths, and the changes that the history records.")
+	CountedMemory       = define(four, "`command-memory-limit` also bounds the working memory of a command, such as the patterns of JSON paths. The history has a gap after a change above 1.25 times that limit, and records a large Bloom filter as BF.LOADCHUNK.")
 )
 
 // The rules of format 3.
