@@ -27,6 +27,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/locate"
@@ -167,6 +168,7 @@ type Core struct {
 	waits     waits.Waits         // clients that wait for data
 	copies    acks.Writes         // writes that wait for replicas
 	txn       transactions        // over several tablets
+	lags      *lag.Tracker        // replicas that are behind
 	witness   *witness.Witness    // signatures for receipts
 	hints     *hints.Hints        // writes without a leader
 	notices   notices.Notices     // keyspace notifications, and changed keys for clients with a cache

@@ -29,6 +29,8 @@ type Metrics struct {
 	Sent     uint64 // requests to other nodes
 	// Refusals counts the attempts of this node's requests that were refused as busy.
 	Refusals request.Refusals
+	// KeptLog is about the size of the logs of large tablets, in bytes.
+	KeptLog uint64
 	// LogEntries counts the entries that tablets have applied while this node led them.
 	LogEntries            uint64
 	Pending, PendingLimit int
@@ -87,6 +89,9 @@ func (c *Core) Metrics() Metrics {
 		return f
 	}
 	p := c.ownStatus()
+	if !c.syncs.ahead {
+		f.KeptLog = c.lags.KeptBytes()
+	}
 	f.TimeOffset, f.TabletsOff, f.Synced = time.Duration(p.TimeOffset)*time.Millisecond, int(p.TabletsOff), p.ClockSynced
 	f.Leads, f.Holds, f.UnderReplicated, f.Moving, f.Keys = int(p.Leads), int(p.Holds), int(p.UnderReplicated), int(p.Moving), p.Keys
 	f.DataBytes, f.Evicted, f.Keyspaces = p.Bytes+uint64(c.members.Stored().Bytes), c.limit.evicted, c.limit.keeper.Uses()

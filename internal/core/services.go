@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/locate"
@@ -44,7 +45,8 @@ func (c *Core) startServices() (err error) {
 	c.advice = outage.Remedies{
 		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },
 	}
-	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys}
+	c.lags = lag.New(node, c.transfers.receivers)
+	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags}
 	return err
 }
 

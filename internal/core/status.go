@@ -372,7 +372,7 @@ func (c *Core) workers() []admin.Worker {
 	if r.Total > 0 {
 		r.State, r.BytesPerSec = "running", c.transfers.received.at(c.now.Mono)
 	}
-	return []admin.Worker{b, s, r, c.splitWorker()}
+	return append([]admin.Worker{b, s, r, c.splitWorker()}, c.lags.Workers(c.advice.Describe)...)
 }
 
 // splitWorker describes the splits that this node prepares, or why it does not split a tablet.

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/heavy"
+	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -98,6 +99,14 @@ func (m *transfers) left() (bytes int64) {
 		bytes += max(o.bytes-o.storedBytes, 0)
 	}
 	return bytes
+}
+
+// receivers returns the receivers of the outgoing snapshots, in any order.
+func (m *transfers) receivers() (all []lag.Replica) {
+	for _, o := range m.out {
+		all = append(all, lag.Replica{Node: o.to, Tablet: o.tablet.id, Bytes: uint64(max(o.bytes-o.storedBytes, 0)), Copy: true})
+	}
+	return all
 }
 
 // outgoing is a snapshot that this node sends.

@@ -172,6 +172,7 @@ func (c *Core) endTurn(g *tablet.Group) {
 	c.copies.Release(&p.held, g) // this node's own replica may have more entries on disk
 	c.checkGroup(p)
 	c.measure(p)
+	c.lags.Observe(g)
 	if g.HasWork() {
 		c.touch(p)
 	}

@@ -41,6 +41,7 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Gauge("quord_writes_waiting_for_replicas_limit", "Limit of quord_writes_waiting_for_replicas.", float64(f.HeldWritesLimit))
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
 	e.Counter("quord_log_entries_total", "Log entries of the tablets that this node leads.", float64(f.LogEntries))
+	e.Gauge("quord_log_kept_bytes", "About the size of the logs that large tablets keep on this node for replicas that are behind.", float64(f.KeptLog))
 	transactionMetrics(e, &f)
 	keyspaceMetrics(e, &f)
 	keysRead(e, "replica", f.KeysRead)

@@ -46,6 +46,8 @@ func someMessages() []Message {
 		&HintNotice{News: HintsTimely, Number: 300, Stream: []byte("stream")},
 		&PreviewRequest{Ticket: 300, Slot: 16383, Commands: []byte("c")},
 		&PreviewReply{Ticket: 300, Reply: []byte("r")},
+		&LogFloor{Tablet: 300, Index: 1 << 40},
+		&Lag{Node: nodeID(1), Tablets: 3, Copies: 1, Tablet: 300, Bytes: 1 << 33, Rate: 1 << 20},
 		&Busy{Milliseconds: 1750},
 		&Part{Transfer: 300, Size: 1 << 30, Offset: 1 << 22, Data: []byte("data")},
 		&PartRequest{Transfer: 300, Offset: 1 << 22},

@@ -57,6 +57,9 @@
 //	Busy                milliseconds for which scripts have kept the sender from sending heartbeats
 //	Part                transfer, size of a message that does not fit into a frame, offset, then its bytes from there on
 //	PartRequest         transfer, offset of the next Part
+//	LogFloor            tablet, index up to which its voters have the log
+//	Lag                 node (16 bytes), number of its replicas that are behind, number of those that get a snapshot, the tablet
+//	                    that lacks the most, the bytes that all lack, by how many these shrink in a second
 //	Survey              ticket: requests a Report
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
 //	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern

@@ -54,6 +54,8 @@ const (
 	KindHintNotice
 	KindPart
 	KindPartRequest
+	KindLogFloor
+	KindLag
 )
 
 // Message is a message from one node to another.
@@ -647,6 +649,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &PartRequest{Transfer: r.Uvarint(), Offset: r.Uvarint()}
 	case KindBusy:
 		m = &Busy{Milliseconds: r.Uvarint32()}
+	case KindLogFloor:
+		m = &LogFloor{Tablet: r.Uvarint32(), Index: r.Uvarint()}
+	case KindLag:
+		m = decodeLag(&r)
 	case KindSurvey:
 		m = &Survey{Ticket: r.Uvarint()}
 	case KindReport:

@@ -40,7 +40,9 @@ type Config struct {
 	// CheckpointSoon has it write them in the background. Both may be nil together.
 	Withheld       func(group uint32) (bytes int64, checkpoints uint64)
 	CheckpointSoon func()
-	Timing         Timing
+	// DiskLow reports whether the disk is almost full, so that no log is kept for absent voters. It may be nil. Lanes call it.
+	DiskLow func() bool
+	Timing  Timing
 }
 
 func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {

@@ -130,8 +130,9 @@ func open(cfg Config, stored kv.Group, h *head, replica uint64, now time.Duratio
 	cfg.Machine = h.state.MachineFor(cfg.Machine)
 	g := &Group{
 		cfg: cfg, replica: replica, head: h, headKey: headKey(cfg.Tablet),
-		applier: cfg.newApplier(&h.state),
-		waiting: map[waitKey]Waiter{}, retention: retention{truncateAt: truncateThreshold},
+		applier:   cfg.newApplier(&h.state),
+		waiting:   map[waitKey]Waiter{},
+		retention: retention{truncateAt: truncateThreshold, opened: h.applied.Index, floor: floor{index: stored.Start.Index}},
 	}
 	if stored.Last < h.applied.Index {
 		return nil, fmt.Errorf("tablet %d: the log ends at %d, before the applied entry %d: the data directory has lost writes",
@@ -234,7 +235,7 @@ func (g *Group) HasWork() bool {
 		return len(g.work.applying) > 0 || g.reads.due(g.head.applied.Index)
 	}
 	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() ||
-		g.reads.due(g.head.applied.Index) || g.notices.due(g) || len(g.inflow.appends) > 0
+		g.reads.due(g.head.applied.Index) || g.notices.due(g) || len(g.inflow.appends) > 0 || g.retention.floor.idle
 }
 
 func (g *Group) hasReady() bool {

@@ -37,6 +37,9 @@ func (g *Group) Ready(t *Turn) error {
 	if err := g.inflow.release(g, t.Now); err != nil {
 		return err
 	}
+	if g.retention.floor.idle {
+		t.Write.Log = g.appendTruncation(t.Write.Log)
+	}
 	g.proposeAll()
 	if g.needsReadIndex() {
 		g.lease.renew = false

@@ -1,7 +1,7 @@
 package tablet
 
 import (
-	"slices"
+	"sort"
 
 	"github.com/quorddb/quord/internal/storage/kv"
 	"go.etcd.io/raft/v3"
@@ -15,6 +15,9 @@ type retention struct {
 	bytes        uint64 // bytes of all entries applied since this replica was opened
 	needSnapshot bool   // raft needs a snapshot for a follower
 	marks        []mark // of a large tablet: positions in the log, markEvery apart, oldest first
+	floor        floor
+	// opened is the applied index when this replica was opened. storedEntry is about the size of an entry before it, or 0 if not known yet.
+	opened, storedEntry uint64
 
 	transferIndex uint64 // the log is kept after this index for a snapshot transfer; 0: no transfer
 	transferBytes uint64 // value of bytes when the transfer began
@@ -52,15 +55,18 @@ func (r *retention) mark(index uint64) bool {
 	return true
 }
 
-// before returns a position with at least the given number of bytes after it, or 0 if none is known. It forgets the marks
-// before this position.
+// before returns a position with at least the given number of bytes after it, or 0 if none is known.
 func (r *retention) before(size uint64) uint64 {
-	after := slices.IndexFunc(r.marks, func(m mark) bool { return r.bytes-m.bytes < size })
-	if after <= 0 { // the latest mark is always nearer
-		return 0
+	after := sort.Search(len(r.marks), func(i int) bool { return r.bytes-r.marks[i].bytes < size })
+	switch {
+	case after > 0:
+		return r.marks[after-1].index
+	case r.storedEntry > 0 && r.bytes < size:
+		return r.opened - min((size-r.bytes)/r.storedEntry+1, r.opened)
+	case r.bytes >= size:
+		return r.opened
 	}
-	r.marks = slices.Delete(r.marks, 0, after-1)
-	return r.marks[0].index
+	return 0
 }
 
 // lagEntries returns how many entries are kept for a follower that lags. Beyond half the number of keys, a snapshot costs less. The limit
@@ -69,17 +75,22 @@ func (g *Group) lagEntries() uint64 {
 	return max(4*g.retention.truncateAt, uint64(max(g.head.state.Sizes.Keys.Total(), 0))/2)
 }
 
-// truncate truncates the log when enough entries are applied. It keeps lagEntries for followers that lag, all entries that a
-// snapshot transfer needs, and afterwards those that its receiver needs to catch up (catchUp).
+// truncate truncates the log when enough entries are applied.
 func (g *Group) truncate(l *lane) {
-	applied := g.head.applied
-	if applied.Index-g.log.start.Index < g.retention.truncateAt && g.retention.applied < truncateBytes {
-		return
+	r, applied := &g.retention, g.head.applied.Index
+	due := applied-g.log.start.Index >= r.truncateAt || r.applied >= truncateBytes
+	if g.tail() > 0 {
+		due = r.mark(applied) && due
 	}
-	tail := g.tail()
-	if tail > 0 && !g.retention.mark(applied.Index) {
-		return
+	if due || r.floor.surplus {
+		l.state.Log = g.appendTruncation(l.state.Log)
 	}
+}
+
+// truncationPoint returns the index up to which the log is no longer needed, at least its start. It keeps lagEntries for followers that lag,
+// the KeptLog, all entries that a snapshot transfer needs, and afterwards those that its receiver needs to catch up (catchUp).
+func (g *Group) truncationPoint() uint64 {
+	applied, tail := g.head.applied, g.tail()
 	to := applied
 	if g.leading && !g.fastPath.on {
 		lowest := applied.Index
@@ -95,7 +106,7 @@ func (g *Group) truncate(l *lane) {
 		}
 	}
 	if tail > 0 {
-		to.Index = min(to.Index, g.retention.before(tail))
+		to.Index = KeptLogOf(g).limit(min(to.Index, g.retention.before(tail)))
 	}
 	if g.retention.transferIndex > 0 {
 		to.Index = min(to.Index, g.retention.transferIndex)
@@ -108,15 +119,25 @@ func (g *Group) truncate(l *lane) {
 		// make it read them.
 		to.Index = min(to.Index, g.raft.BasicStatus().Applied)
 	}
-	if to.Index <= g.log.start.Index {
-		return
+	return max(to.Index, g.log.start.Index)
+}
+
+// appendTruncation truncates the log as far as possible, and appends that change to ops.
+func (g *Group) appendTruncation(ops []kv.LogOp) []kv.LogOp {
+	r, index := &g.retention, g.truncationPoint()
+	r.floor.surplus, r.floor.idle = false, false
+	if index == g.log.start.Index {
+		return ops
 	}
-	term, err := g.log.Term(to.Index)
+	term, err := g.log.Term(index)
 	if err != nil {
-		return // unreadable; the next turn tries again
+		return ops // unreadable; the next turn tries again
 	}
-	to.Term = term
-	l.state.Log = append(l.state.Log, kv.LogOp{Group: g.cfg.Tablet, Truncate: &to})
+	to := kv.Position{Index: index, Term: term}
 	g.log.truncate(to)
-	g.retention.applied = 0
+	r.applied = 0
+	for len(r.marks) > 0 && r.marks[0].index < index {
+		r.marks = r.marks[1:]
+	}
+	return append(ops, kv.LogOp{Group: g.cfg.Tablet, Truncate: &to})
 }

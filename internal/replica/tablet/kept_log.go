@@ -1,0 +1,159 @@
+package tablet
+
+import (
+	"sort"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/quorddb/quord/internal/base/ident"
+)
+
+// A copy of a large tablet takes minutes. So its replicas keep the entries that a voter lacks, on disk, until these take a quarter of the
+// tablet's size. All replicas do that, because another one may lead when the voter returns.
+//
+// Only the leader knows what the voters have. It computes the floor of the log, the index up to which they have it, and package lag
+// brings that to the followers. A replica truncates no entry after the floor that it knows, and begins with the start of its log. So a lost
+// message, a restart, a split or a leader of an older version make it keep more, not less. A wrong floor costs a copy or disk space, never data.
+
+const (
+	// keptShare is the part of a tablet's size that the entries after the floor may take.
+	keptShare = 4
+	// sampledEntries is the number of entries from which a replica estimates the size of the log that it has found on disk.
+	sampledEntries = 16
+)
+
+// floor is a replica's knowledge of the entries that the voters have.
+type floor struct {
+	index uint64
+	// inherited is the index at the beginning of term, in which this replica leads. It stands for the voters that have not answered since.
+	inherited, term uint64
+	// size is the largest size of the tablet since a voter began to lag. So a split does not halve the log that is kept.
+	size uint64
+	// surplus is set when much of the log is no longer needed. The next applied entry truncates it, or the next turn if idle is set, too.
+	surplus, idle bool
+}
+
+// KeptLog is the log that a replica keeps for voters that lag.
+type KeptLog struct{ g *Group }
+
+// KeptLogOf returns the kept log of a replica.
+func KeptLogOf(g *Group) KeptLog { return KeptLog{g} }
+
+// Wanted reports whether the tablet is large enough to keep one, and has other replicas.
+func (k KeptLog) Wanted() bool { return k.g.tail() > 0 }
+
+// Bytes returns about the size of the applied entries in the log.
+func (k KeptLog) Bytes() uint64 { return k.bytesAfter(k.g.log.start.Index) }
+
+// Lag describes a replica that can get the entries that it lacks from the leader's log.
+type Lag struct {
+	Node ident.NodeID
+	// Bytes is about the size of these entries.
+	Bytes uint64
+}
+
+// Survey computes the floor at a replica that leads, and returns it with the lags of the others.
+func (k KeptLog) Survey() (index uint64, lags []Lag) {
+	g, f := k.g, &k.g.retention.floor
+	if f.term != g.term {
+		f.inherited, f.term = f.index, g.term
+	}
+	f.index = g.head.applied.Index
+	g.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr progress) {
+		r, known := g.head.descriptor.Replica(id)
+		has := pr.Match
+		if has == 0 && r.Role.Votes() {
+			has = f.inherited
+		}
+		if !known || has == 0 && !r.Role.Votes() || has < g.log.start.Index {
+			return // it needs a copy
+		}
+		if r.Role.Votes() {
+			f.index = min(f.index, has)
+		}
+		if id != g.replica {
+			lags = append(lags, Lag{r.Node, k.bytesAfter(has)})
+		}
+	})
+	return f.index, lags
+}
+
+// Hear takes the result of Survey at another node, if that one leads.
+func (k KeptLog) Hear(from ident.NodeID, index uint64) {
+	if leader, ok := k.g.Leader(); ok && leader == from {
+		k.g.retention.floor.index = index
+	}
+}
+
+// Trim has the entries removed that are no longer kept, even if nobody writes to the tablet. The caller repeats it a few times a second.
+// It returns true if the replica needs a turn for that.
+func (k KeptLog) Trim() bool {
+	g, f := k.g, &k.g.retention.floor
+	if g.corruption.stuck || g.corruption.err != nil {
+		return false
+	}
+	waited := f.surplus
+	f.surplus = k.Bytes() > k.bytesAfter(g.truncationPoint())+truncateBytes
+	if !f.surplus || !waited {
+		return false
+	}
+	if g.cfg.Withheld != nil {
+		if withheld, _ := g.cfg.Withheld(g.cfg.Tablet); withheld > fewWithheld { // a truncation of its own would make clients wait for them
+			if k.Bytes() > 2*lagging*maxTail {
+				g.cfg.CheckpointSoon()
+			}
+			return false
+		}
+	}
+	f.idle = true
+	return true
+}
+
+// limit returns the index up to which the log may be truncated, at most to.
+func (k KeptLog) limit(to uint64) uint64 {
+	g, f := k.g, &k.g.retention.floor
+	size := uint64(g.head.state.Sizes.Bytes.Total())
+	if f.index >= to || f.index < g.log.start.Index {
+		f.size = size
+		return to
+	}
+	f.size = max(f.size, size)
+	if k.bytesAfter(f.index) > min(f.size/keptShare, size) || g.cfg.DiskLow != nil && g.cfg.DiskLow() {
+		return to
+	}
+	return f.index
+}
+
+// bytesAfter returns about the size of the applied entries after an index of the log.
+func (k KeptLog) bytesAfter(index uint64) uint64 {
+	r := &k.g.retention
+	switch {
+	case index >= k.g.head.applied.Index:
+		return 0
+	case index < r.opened:
+		return r.bytes + (r.opened-index)*k.storedEntryBytes()
+	}
+	i := sort.Search(len(r.marks), func(i int) bool { return r.marks[i].index >= index })
+	if i == len(r.marks) {
+		return 0
+	}
+	return r.bytes - r.marks[i].bytes
+}
+
+// storedEntryBytes returns about the mean size of the entries that were applied before the replica was opened. The log must have some.
+func (k KeptLog) storedEntryBytes() uint64 {
+	r, l := &k.g.retention, k.g.log
+	if r.storedEntry > 0 {
+		return r.storedEntry
+	}
+	count, sum := r.opened-l.start.Index, uint64(0)
+	samples := min(count, sampledEntries)
+	for i := range samples {
+		at := l.start.Index + 1 + i*count/samples
+		if entries, err := l.store.Entries(l.group, at, at+1, 0); err == nil { // damage is handled when a follower needs the entry
+			sum += uint64(len(entries[0].Data))
+		}
+	}
+	r.storedEntry = sum/samples + entryOverhead
+	return r.storedEntry
+}
