@@ -100,7 +100,7 @@ func Handler(cfg Config) http.Handler {
 		answer(w, http.StatusOK, "expendable: every tablet keeps a majority of up-to-date replicas without this node")
 	})
 	if cfg.Pages != nil {
-		for _, pattern := range []string{"/{$}", "/pages/", "/console/"} {
+		for _, pattern := range []string{"/{$}", "/pages/", "/console/", "/debug/pprof/"} {
 			mux.Handle(pattern, cfg.Pages)
 		}
 		return mux

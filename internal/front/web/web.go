@@ -104,6 +104,8 @@ func New(cfg Config) *Console {
 	mux.Handle("GET /console/clients", c.query(c.clients))
 	mux.Handle("GET /console/usage", c.query(readUsage))
 	mux.Handle("GET /console/figures", c.query(c.figures))
+	mux.Handle("GET /debug/pprof/profile", c.profile(c.profileProcessor))
+	mux.Handle("GET /debug/pprof/heap", c.profile(profileHeap))
 	c.handler = mux
 	return c
 }
