@@ -22,7 +22,9 @@ func (d *Driver) Submit(reqs []*request.Request) (writes int) {
 	if d.HoldsWrites() {
 		reqs = d.Hold(reqs)
 	} else if len(d.held) > 0 {
-		reqs = append(d.TakeHeld(), reqs...)
+		reqs = append(d.held, reqs...)
+		d.held = nil // the end of a request may cause another Submit
+		defer d.reuse(reqs)
 	}
 	for _, r := range reqs {
 		if r.Write {
@@ -33,16 +35,21 @@ func (d *Driver) Submit(reqs []*request.Request) (writes int) {
 	return writes
 }
 
+// reuse keeps the memory of released writes for the next sync.
+func (d *Driver) reuse(released []*request.Request) {
+	clear(released)
+	if d.held == nil {
+		d.held = released[:0]
+	}
+}
+
 // Hold keeps the writes among requests for a later Submit. It returns the others, in the memory of reqs.
 func (d *Driver) Hold(reqs []*request.Request) []*request.Request {
 	others := reqs[:0]
-	for i, r := range reqs {
+	for _, r := range reqs {
 		if !r.Write {
 			others = append(others, r)
 			continue
-		}
-		if d.held == nil {
-			d.held = make([]*request.Request, 0, len(reqs)-i)
 		}
 		d.held = append(d.held, r)
 	}
