@@ -26,9 +26,10 @@ func (c *Console) profile(take func(*http.Request, io.Writer) error) http.Handle
 		if err := c.checkAdministrator(r); err != nil {
 			return err
 		}
+		deadline := time.Now().Add(maxProfileSeconds*time.Second + queryTimeout)
+		_ = http.NewResponseController(w).SetWriteDeadline(deadline) // fails only if the client has disconnected
 		var profile bytes.Buffer
 		err := take(r, &profile)
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(queryTimeout)) // fails only if the client has disconnected
 		if err == nil {
 			w.Header().Set("Content-Type", "application/octet-stream")
 			_, _ = profile.WriteTo(w) // the same
