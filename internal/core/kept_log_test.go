@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -51,6 +52,19 @@ func (a absence) mustKeep(least, most uint64, nodes ...*sim.Machine) {
 	}
 }
 
+// mustReport requires that the status of both other nodes names the absent one, and what it lacks.
+func (a absence) mustReport(lacks string) {
+	a.t.Helper()
+	for _, n := range []*sim.Machine{a.leader, a.follower} {
+		workers := n.Core().StatusInfo().Workers
+		if !slices.ContainsFunc(workers, func(w admin.Worker) bool {
+			return strings.Contains(w.Why, a.absent.Node().Short()) && strings.Contains(w.Why, lacks)
+		}) {
+			a.t.Errorf("the status of %s does not say that the absent node lacks %s: %+v", n.Name(), lacks, workers)
+		}
+	}
+}
+
 // copiesAtReturn starts the absent node, and returns the number of snapshots that it needs.
 func (a absence) copiesAtReturn() uint64 {
 	a.t.Helper()
@@ -72,18 +86,19 @@ func TestAnAbsentNodeGetsOnlyWhatItMissed(t *testing.T) {
 		a.overwrite(1)
 	}
 	a.mustKeep(6, 10, a.leader, a.follower)
-	for _, n := range []*sim.Machine{a.leader, a.follower} {
-		workers := n.Core().StatusInfo().Workers
-		if !slices.ContainsFunc(workers, func(w admin.Worker) bool {
-			return strings.Contains(w.Why, a.absent.Node().Short()) && strings.Contains(w.Why, "MiB of the log of tablet 0")
-		}) {
-			t.Errorf("the status of %s does not name the node that is behind: %+v", n.Name(), workers)
-		}
-	}
+	a.mustReport("MiB of the log of tablet 0")
 	if copies := a.copiesAtReturn(); copies > 0 {
 		t.Errorf("the node gets %d snapshots", copies)
 	}
 	a.mustKeep(0, 3, a.nodes...) // although nobody writes
+}
+
+// A leader that has restarted knows only the start of its own log. That must not make a follower with a shorter log give it up.
+func TestALowFloorTakesNoLogFromAFollower(t *testing.T) {
+	a := newAbsence(t)
+	a.overwrite(6)
+	a.tell(a.follower, a.leader.Node(), &wire.LogFloor{Index: 1})
+	a.mustKeep(5, 7, a.follower)
 }
 
 // The absent node applies a split from the log, and then gets the entries of both halves.
@@ -108,6 +123,7 @@ func TestTheKeptLogHasABound(t *testing.T) {
 	a.overwrite(12)
 	a.mustKeep(0, 11, a.leader)
 	a.mustKeep(0, 3, a.follower)
+	a.mustReport("40 MiB of a copy of tablet 0")
 	if a.copiesAtReturn() == 0 {
 		t.Error("the log has reached beyond a quarter of the tablet")
 	}

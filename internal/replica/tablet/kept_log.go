@@ -13,19 +13,21 @@ import (
 //
 // Only the leader knows what the voters have. It computes the floor of the log, the index up to which they have it, and package lag
 // brings that to the followers. A replica truncates no entry after the floor that it knows, and begins with the start of its log. So a lost
-// message, a restart, a split or a leader of an older version make it keep more, not less. A wrong floor costs a copy or disk space, never data.
+// message, a restart or a split make it keep more, not less. A leader of an older version sends no floor: its followers keep their logs up
+// to the bound, once. A wrong floor costs a copy or disk space, never data.
 
 const (
 	// keptShare is the part of a tablet's size that the entries after the floor may take.
 	keptShare = 4
-	// sampledEntries is the number of entries from which a replica estimates the size of the log that it has found on disk.
-	sampledEntries = 16
+	// sampledEntries is the number of entries from which a replica estimates the size of the log that it has found on disk. It leaves
+	// out the largest of them, because one rare large entry would make it give up the log.
+	sampledEntries = 64
 )
 
 // floor is a replica's knowledge of the entries that the voters have.
 type floor struct {
 	index uint64
-	// inherited is the index at the beginning of term, in which this replica leads. It stands for the voters that have not answered since.
+	// inherited is the floor when this replica became the leader of term. A voter that has not answered since is assumed to have that much.
 	inherited, term uint64
 	// size is the largest size of the tablet since a voter began to lag. So a split does not halve the log that is kept.
 	size uint64
@@ -45,14 +47,20 @@ func (k KeptLog) Wanted() bool { return k.g.tail() > 0 }
 // Bytes returns about the size of the applied entries in the log.
 func (k KeptLog) Bytes() uint64 { return k.bytesAfter(k.g.log.start.Index) }
 
-// Lag describes a replica that can get the entries that it lacks from the leader's log.
+// Lag describes what another replica lacks.
 type Lag struct {
 	Node ident.NodeID
-	// Bytes is about the size of these entries.
+	// Bytes is about the size of the missing entries. If Copy is set, the log no longer has them, and Bytes is the tablet's size.
 	Bytes uint64
+	Copy  bool
 }
 
-// Survey computes the floor at a replica that leads, and returns it with the lags of the others.
+// Leads reports whether this replica knows what the others have. The library forgets that when it steps down, before the next turn.
+func (k KeptLog) Leads() bool {
+	return k.g.Serving() && k.g.raft.BasicStatus().RaftState == raft.StateLeader
+}
+
+// Survey computes the floor at a replica that Leads, and returns it with the lags of the others.
 func (k KeptLog) Survey() (index uint64, lags []Lag) {
 	g, f := k.g, &k.g.retention.floor
 	if f.term != g.term {
@@ -61,26 +69,30 @@ func (k KeptLog) Survey() (index uint64, lags []Lag) {
 	f.index = g.head.applied.Index
 	g.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr progress) {
 		r, known := g.head.descriptor.Replica(id)
+		if !known {
+			return
+		}
 		has := pr.Match
 		if has == 0 && r.Role.Votes() {
 			has = f.inherited
 		}
-		if !known || has == 0 && !r.Role.Votes() || has < g.log.start.Index {
-			return // it needs a copy
+		if has == 0 && !r.Role.Votes() || has < g.log.start.Index {
+			lags = append(lags, Lag{Node: r.Node, Bytes: uint64(g.head.state.Sizes.Bytes.Total()), Copy: true})
+			return
 		}
 		if r.Role.Votes() {
 			f.index = min(f.index, has)
 		}
 		if id != g.replica {
-			lags = append(lags, Lag{r.Node, k.bytesAfter(has)})
+			lags = append(lags, Lag{Node: r.Node, Bytes: k.bytesAfter(has)})
 		}
 	})
 	return f.index, lags
 }
 
-// Hear takes the result of Survey at another node, if that one leads.
+// Hear takes the result of Survey at another node, if that one leads. A leader that has restarted may name an index before this log.
 func (k KeptLog) Hear(from ident.NodeID, index uint64) {
-	if leader, ok := k.g.Leader(); ok && leader == from {
+	if leader, ok := k.g.Leader(); ok && leader == from && index >= k.g.log.start.Index {
 		k.g.retention.floor.index = index
 	}
 }
@@ -98,7 +110,8 @@ func (k KeptLog) Trim() bool {
 		return false
 	}
 	if g.cfg.Withheld != nil {
-		if withheld, _ := g.cfg.Withheld(g.cfg.Tablet); withheld > fewWithheld { // a truncation of its own would make clients wait for them
+		if withheld, _ := g.cfg.Withheld(g.cfg.Tablet); withheld > fewWithheld {
+			// A truncation outside apply makes the store write the withheld changes first, which delays clients.
 			if k.Bytes() > 2*lagging*maxTail {
 				g.cfg.CheckpointSoon()
 			}
@@ -146,14 +159,18 @@ func (k KeptLog) storedEntryBytes() uint64 {
 	if r.storedEntry > 0 {
 		return r.storedEntry
 	}
-	count, sum := r.opened-l.start.Index, uint64(0)
+	count, sum, largest := r.opened-l.start.Index, 0, 0
 	samples := min(count, sampledEntries)
 	for i := range samples {
 		at := l.start.Index + 1 + i*count/samples
 		if entries, err := l.store.Entries(l.group, at, at+1, 0); err == nil { // damage is handled when a follower needs the entry
-			sum += uint64(len(entries[0].Data))
+			size := len(entries[0].Data)
+			sum, largest = sum+size, max(largest, size)
 		}
 	}
-	r.storedEntry = sum/samples + entryOverhead
+	if samples < count {
+		sum, samples = sum-largest, samples-1
+	}
+	r.storedEntry = uint64(sum)/samples + entryOverhead
 	return r.storedEntry
 }

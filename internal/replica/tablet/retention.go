@@ -88,14 +88,16 @@ func (g *Group) truncate(l *lane) {
 }
 
 // truncationPoint returns the index up to which the log is no longer needed, at least its start. It keeps lagEntries for followers that lag,
-// the KeptLog, all entries that a snapshot transfer needs, and afterwards those that its receiver needs to catch up (catchUp).
+// the KeptLog, all entries that a snapshot transfer needs, and afterwards those that its receiver needs to catch up.
+// It also advances the rounds of these receivers (catchUp).
 func (g *Group) truncationPoint() uint64 {
 	applied, tail := g.head.applied, g.tail()
 	to := applied
 	if g.leading && !g.fastPath.on {
 		lowest := applied.Index
 		g.raft.WithProgress(func(_ uint64, _ raft.ProgressType, pr progress) { lowest = min(lowest, pr.Match) })
-		if applied.Index-lowest < g.lagEntries() && g.retention.applied < lagBytes {
+		near := tail == 0 || KeptLogOf(g).bytesAfter(max(lowest, g.log.start.Index)) < lagBytes // the log may be from before a restart
+		if near && applied.Index-lowest < g.lagEntries() && g.retention.applied < lagBytes {
 			to.Index = lowest
 		}
 		if lowest < applied.Index {

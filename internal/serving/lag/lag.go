@@ -32,7 +32,7 @@ type Replica struct {
 	Node   ident.NodeID
 	Tablet uint32
 	Bytes  uint64
-	// Copy says that it receives a snapshot.
+	// Copy says that it receives a snapshot, or needs one.
 	Copy bool
 }
 
@@ -90,7 +90,7 @@ func (t *Tracker) Tick() {
 			continue
 		}
 		log := tablet.KeptLogOf(g)
-		if g.Serving() && log.Wanted() {
+		if log.Wanted() && log.Leads() {
 			behind = t.survey(&l, g, behind)
 		}
 		if log.Trim() {
@@ -102,8 +102,17 @@ func (t *Tracker) Tick() {
 	}
 	t.large = large
 	if t.node.Now >= t.reports.dueAt {
-		t.reports.send(slices.DeleteFunc(append(behind, t.copies()...), func(r Replica) bool { return r.Bytes < minLag }))
+		t.report(behind)
 	}
+}
+
+// report reports the replicas that are behind, and those that receive a snapshot. For these, only the rest of the snapshot counts.
+func (t *Tracker) report(behind []Replica) {
+	copies := t.copies()
+	behind = slices.DeleteFunc(behind, func(r Replica) bool {
+		return slices.ContainsFunc(copies, func(c Replica) bool { return c.Node == r.Node && c.Tablet == r.Tablet })
+	})
+	t.reports.send(slices.DeleteFunc(append(behind, copies...), func(r Replica) bool { return r.Bytes < minLag }))
 }
 
 // survey sends the floor of a tablet led here to its followers, and appends them to behind.
@@ -114,10 +123,10 @@ func (t *Tracker) survey(l *largeTablet, g *tablet.Group, behind []Replica) []Re
 		l.floor, l.repeatAt = floor, t.node.Now+repeatEvery
 	}
 	for _, follower := range lags {
-		if due && t.node.Live(follower.Node) {
+		if due && !follower.Copy && t.node.Live(follower.Node) {
 			t.node.Out.Add(follower.Node, false, &wire.LogFloor{Tablet: l.id, Index: floor})
 		}
-		behind = append(behind, Replica{Node: follower.Node, Tablet: l.id, Bytes: follower.Bytes})
+		behind = append(behind, Replica{Node: follower.Node, Tablet: l.id, Bytes: follower.Bytes, Copy: follower.Copy})
 	}
 	return behind
 }
