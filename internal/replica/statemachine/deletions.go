@@ -94,3 +94,12 @@ func (a *Applier) keepDeletions() {
 		m.deleted = nil
 	}
 }
+
+// restartDeletions gives the tablet with a first slot a ring that has forgotten all deletions so far. A split copies no damaged value, and a
+// ring without its tail would claim that no key was ever deleted.
+func (a *Applier) restartDeletions(first uint16) {
+	if m, moves := &a.context, a.state.layout.MovesBegun(); m.remembers() {
+		ring := deletions.Restarted(hintPrefix(first, storedDeletions), m.Index, moves)
+		ring.Append(&a.tx, moves, nil)
+	}
+}

@@ -157,6 +157,9 @@ func (a *Applier) copyMarks(from, to uint16) {
 	for _, op := range copies {
 		a.tx.Set(op.Key, op.Value)
 	}
+	if damage != nil {
+		a.restartDeletions(to)
+	}
 }
 
 // copiesOfMarks returns the changes that copy them for the tablet with another first slot. It leaves out those that are damaged, and returns

@@ -164,3 +164,20 @@ func TestDamagedDeletionsAreForgotten(t *testing.T) {
 	w.run("WATCH; set NEAR 1; del NEAR")
 	w.mustAnswer("another WATCH", execDone)
 }
+
+// The upper half of a split must not take the damaged deletions of the only replica for none. EXEC would then miss a change.
+func TestASplitForgetsDamagedDeletions(t *testing.T) {
+	const upper = slot.Count / 2
+	w := newWatchedTablet(t)
+	w.run("set k 1; del k")
+	w.flush()
+	if _, err := w.store.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: hintPrefix(0, storedDeletions), Value: []byte("damage")}}}, false); err != nil {
+		t.Fatal(err)
+	}
+	w.applier.context.OnlyReplica = true
+	w.applier.copyMarks(0, upper)
+	w.flush()
+	if ring, err := deletions.Open(&w.applier.tx, hintPrefix(upper, storedDeletions)); err != nil || ring.Remembers(0) {
+		t.Errorf("the upper half claims to know all its %d deletions, or cannot read them: %v", ring.Count(), err)
+	}
+}
