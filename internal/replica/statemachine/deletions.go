@@ -103,3 +103,21 @@ func (a *Applier) restartDeletions(first uint16) {
 		ring.Append(&a.tx, moves, nil)
 	}
 }
+
+// ForgetDeletions returns the change that gives a recovered tablet a ring without its earlier deletions. index is where its new log begins.
+// The old log may have lost deletions that a WATCH has counted, and EXEC would overlook the next ones with these numbers.
+func (s *State) ForgetDeletions(index uint64) []kv.Op {
+	var ops setList
+	if moves := s.layout.MovesBegun(); s.Partitioned() && s.Format().Has(format.RememberedDeletions) {
+		ring := deletions.Restarted(hintPrefix(s.slots.First, storedDeletions), index, moves)
+		ring.Append(&ops, moves, nil)
+	}
+	return ops
+}
+
+// setList is a deletions.Writer that collects its changes.
+type setList []kv.Op
+
+func (l *setList) Set(key, value []byte) {
+	*l = append(*l, kv.Op{Kind: kv.Set, Key: key, Value: value})
+}

@@ -181,3 +181,17 @@ func TestASplitForgetsDamagedDeletions(t *testing.T) {
 		t.Errorf("the upper half claims to know all its %d deletions, or cannot read them: %v", ring.Count(), err)
 	}
 }
+
+// A recovery may lose deletions that a WATCH has counted. Its EXEC must not trust the ring then, and a later one may.
+func TestARecoveryForgetsDeletions(t *testing.T) {
+	w := newWatchedTablet(t)
+	w.run("set NEAR 1; del NEAR; WATCH")
+	w.flush()
+	if _, err := w.store.Apply(&kv.Write{State: w.applier.state.ForgetDeletions(w.applier.context.Index)}, false); err != nil {
+		t.Fatal(err)
+	}
+	w.run("set NEAR 1; del NEAR")
+	w.mustAnswer("a recovery", execUnknown)
+	w.run("WATCH; set NEAR 1; del NEAR")
+	w.mustAnswer("another WATCH", execDone)
+}

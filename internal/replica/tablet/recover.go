@@ -231,6 +231,7 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 		part := r.create(c.Last.Index+1, state)
 		w.Log = append(w.Log, part.Log...)
 		w.State = append(append(w.State, part.State...), results...)
+		w.State = append(w.State, state.ForgetDeletions(c.Last.Index+1)...)
 	}
 	return w, nil
 }
