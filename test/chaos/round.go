@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/links"
 	"github.com/quorddb/quord/test/workload"
@@ -130,7 +131,7 @@ func runRound(ctx context.Context, o options, seed uint64, length time.Duration)
 func (r *round) draw(rng *rand.Rand, o options) cluster.Config {
 	pick := func(of ...int) int { return of[rng.IntN(len(of))] }
 	cfg := cluster.Config{
-		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes"},
+		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes", "testschedule"},
 		ReplaceAfter: time.Duration(pick(3, 10, 300)) * time.Second,
 	}
 	if o.nodes != 0 {
@@ -158,7 +159,7 @@ func (r *round) owner(socket uint64) (string, bool) {
 }
 
 // equip gives a node a clock that can be shifted, and a disk with sectors that can become unreadable. Every second node gets
-// several loops, and the others have one, whatever the machine.
+// several loops, and the others have one, whatever the machine. Two of three nodes get a fixed schedule of syncs, whatever the disk.
 func (r *round) equip(n *cluster.Node) error {
 	file := filepath.Join(r.cluster.Dir, n.Name+".clock")
 	if err := os.WriteFile(file, make([]byte, 8), 0o644); err != nil {
@@ -168,6 +169,10 @@ func (r *round) equip(n *cluster.Node) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n.Env = append(n.Env, [...]string{"GOMAXPROCS=8", "GOMAXPROCS=2"}[slices.Index(r.cluster.Nodes, n)%2])
+	if i := uint64(slices.Index(r.cluster.Nodes, n)); i%3 > 0 {
+		all := driver.Schedules()
+		n.Env = append(n.Env, "TEST_SCHEDULE="+all[(r.seed+i)%uint64(len(all))].String())
+	}
 	r.clocks[n] = file
 	return nil
 }
