@@ -148,6 +148,7 @@ var layout = map[string]struct {
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
 	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
+	"internal/serving/lag":          {pure, "admin ident serving tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request serving statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp serving slot"},
@@ -159,10 +160,11 @@ var layout = map[string]struct {
 	"internal/core": {
 		pure,
 		`acks admin backlog clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident
-		kv layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
+		kv lag layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
 	},
+	"internal/core/driver": {pure, "core ident kv membership pubsub request"},
 
 	"internal/front/auth":      {shell, ""},
 	"internal/front/budget":    {shell, ""},
@@ -186,7 +188,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority config core eval failover family format hints hot httpd ident jointoken kv layouts ledger loop membership mover
+		`acl admin audit authority config core driver eval failover family format hints hot httpd ident jointoken kv layouts ledger loop membership mover
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot slowmotion statemachine store topology web
 		wire`,
 	},
@@ -196,7 +198,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts collection command core cut eval eventlog eviction feed format history hot ident kv membership mirror mover parts pipeline placement
+		`admin carts collection command core cut driver eval eventlog eviction feed format history hot ident kv membership mirror mover parts pipeline placement
 		policy pubsub record recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
 	},
 
