@@ -16,7 +16,7 @@ import (
 // Each level of reads keeps its promise while leaders change, nodes are killed, and the network is cut. The simulator checks it (sim.Levels).
 func TestLevelsKeepTheirPromises(t *testing.T) {
 	direct := 0
-	for seed := range uint64(short.Choose(4**worlds, 1)) {
+	for seed := range uint64(4 * *worlds) {
 		w := newRing(t, 1100+seed, 3)
 		levels := w.ReadLevels()
 		for step := range 6000 {

@@ -3,12 +3,15 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A turn ends after a number of bytes, at a different entry on each replica. If that influenced the result of a
 // command, the replicas would diverge. If a retried request saw a newer value than its first attempt, its client would
 // get a wrong reply.
 func TestExpensiveCommandsAmongFaults(t *testing.T) {
+	short.Skip(t, short.Size)
 	for seed := range uint64(max(*seeds/8, 1)) {
 		res := newRun(t, Options{
 			Config: Config{Seed: 7000 + seed, Quiet: true, Tablets: 4}, Nodes: 3, Length: 10 * time.Second,

@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 func newChurn(t *testing.T, cfg Churn) *ChurnResult {
@@ -18,6 +20,7 @@ func newChurn(t *testing.T, cfg Churn) *ChurnResult {
 // When this test fails, an acknowledged write is lost, or the cluster does not recover once the nodes stay up;
 // `lab sessions` shows the details.
 func TestChurn(t *testing.T) {
+	short.Skip(t, short.Size)
 	cfg := Churn{
 		Config: Config{Seed: 3, Tablets: 8, Replicas: 5, Quiet: true}, Nodes: 9, Median: 30 * time.Second, Away: 20 * time.Second,
 		Length: 30 * time.Second, Clients: 8,

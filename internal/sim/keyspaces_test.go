@@ -10,6 +10,7 @@ import (
 // Operators keep keys together, and end that, while clients use these keys, tablets are split and nodes fail. No key may be lost:
 // a tablet that served one in its old slot too long would hide it.
 func TestKeyspacesChange(t *testing.T) {
+	short.Skip(t, short.Size)
 	opts := Options{Config: Config{Seed: 9300, Quiet: true}, Nodes: 4, Length: time.Minute, Mix: newMix(t, "gather,gather,gather,kill,pause,delay,divide")}
 	res := newRun(t, opts)
 	for _, v := range res.Violations {

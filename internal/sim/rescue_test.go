@@ -3,11 +3,14 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A recovery from the disks of a majority of each tablet's replicas loses no data: all histories stay linearizable.
 // When this test fails, `quord recover` has lost acknowledged writes.
 func TestRecoveredWorlds(t *testing.T) {
+	short.Skip(t, short.Size)
 	recovered := 0
 	for i := range uint64(max(1, *seeds/4)) {
 		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, "kill,power,delay,isolate,recover"), Length: time.Minute}

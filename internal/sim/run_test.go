@@ -84,6 +84,7 @@ func TestWorlds(t *testing.T) {
 
 // A disk with unreadable records costs no reply and no node, because other replicas have the data.
 func TestBadSectors(t *testing.T) {
+	short.Skip(t, short.Size)
 	opts := Options{
 		Config: Config{Seed: 9100, Quiet: true}, Nodes: 3, Length: time.Minute,
 		Mix: newMix(t, "sector,sector,sector,kill,power,midway,join,replace,pause"),
@@ -99,6 +100,7 @@ func TestBadSectors(t *testing.T) {
 
 // A replica that evaluates a command differently is found and repaired, before and while other faults happen.
 func TestAReplicaThatDiffers(t *testing.T) {
+	short.Skip(t, short.Size)
 	opts := Options{Config: Config{Seed: 9200, Quiet: true}, Nodes: 4, Length: 2 * time.Minute, Mix: newMix(t, "differ,kill,power,pause,divide")}
 	res := newRun(t, opts)
 	for _, v := range res.Violations {

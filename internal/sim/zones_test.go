@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 )
 
 // Zones fail one at a time, also for longer than the grace period, and nodes move between zones.
 func TestZones(t *testing.T) {
+	short.Skip(t, short.Size)
 	t.Parallel()
 	res := newRun(t, Options{
 		Config: Config{Seed: 3, Zones: 3, Quiet: true}, Nodes: 6, Length: 90 * time.Second, Mix: newMix(t, "outage,rezone"),

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 var testGlobals = sync.OnceValue(func() *Table {
@@ -37,7 +39,7 @@ func runProgram(t *testing.T, text string, l Limits) (v Value, steps int64, err 
 // One client's script must not stop the others: every program ends within its limits. Each of these
 // would take much longer, or much more memory, if its work were not counted.
 func TestProgramsEndWithinTheirLimits(t *testing.T) {
-	for _, text := range []string{
+	for _, text := range short.First(4, []string{
 		`while true do end`,
 		`repeat until false`,
 		`local function f() return f() end f()`,
@@ -66,7 +68,7 @@ func TestProgramsEndWithinTheirLimits(t *testing.T) {
 		`local t = {} for i = 1, 7000 do t[i] = i end while true do local a = {unpack(t)} end`,
 		`while true do math.sin(1e300) end`,
 		`local t = setmetatable({}, {}) getmetatable(t).__index = function(t, k) return t[k + 1] end return t[1]`,
-	} {
+	}) {
 		l := Limits{Steps: 2_000_000, Bytes: 32 << 20}
 		start := processorTime(t)
 		_, steps, err := runProgram(t, text, l)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/lua"
 	"github.com/quorddb/quord/internal/redis/script"
 )
@@ -38,7 +39,7 @@ func execute(t *testing.T, text string, l lua.Limits, args ...string) (string, e
 // Each of these scripts takes all steps or all bytes that it is allowed. No step may take much longer than in the others:
 // so the time of the slowest script follows from the limits.
 func TestStepsTakeSimilarTime(t *testing.T) {
-	for _, text := range []string{
+	for _, text := range short.First(2, []string{
 		`local x = 0 while true do x = x + 1 end`,
 		`local s = '[' .. ('0,'):rep(1e5) .. '0]' while true do cjson.decode(s) end`,
 		`local s = '[' .. ('[],'):rep(1e5) .. '0]' while true do cjson.decode(s) end`,
@@ -62,7 +63,7 @@ func TestStepsTakeSimilarTime(t *testing.T) {
 		`while true do redis.pcall('get', 'x') end`,
 		`local s = ('x'):rep(1e6) while true do redis.log(3, s) end`,
 		`local t = {} for i = 1, 20 do t = {t, t, t, t} end return t`,
-	} {
+	}) {
 		l := script.DefaultLimits
 		l.Steps /= 4 // the machine of the test may be slow
 		start := processorTime(t)
