@@ -79,6 +79,8 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	switch {
 	case unrecorded != nil && withPolicies:
 		return fmt.Errorf("--users and --keyspaces need a cluster of Quord: %w", unrecorded)
+	case unrecorded != nil && t.o.DeleteSurplus && mayBeQuord(unrecorded): // at the source, all of the latest keys would be surplus
+		return fmt.Errorf("--delete-surplus needs an answer to QUORD.RING, to make sure that the target is not the source: %w", unrecorded)
 	case t.Cluster() == t.o.Source:
 		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", login.Addr)
 	}
@@ -100,6 +102,11 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
 	}
 	return nil
+}
+
+// mayBeQuord reports whether an error of backup.Connect leaves the kind of the server open. Others do not know the command, or RESP3.
+func mayBeQuord(err error) bool {
+	return client.Code(err) == "NOPERM" || errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed)
 }
 
 // Cluster implements archive.Mirror.
