@@ -123,6 +123,32 @@ func TestFilesInColdStorage(t *testing.T) {
 	}
 }
 
+// A rule of the storage may move only large files: the chunks of old backups. The replay then begins with a later backup.
+func TestVerifyWithChunksInColdStorage(t *testing.T) {
+	a := newAged(t)
+	a.pass(5)
+	old := a.backUp()
+	a.pass(5)
+	_, err := a.backUp().Prune(t.Context(), 2, io.Discard)
+	must(t, err)
+	a.pass(5)
+	a.Refuse(func(r mocks3.Request) string {
+		if r.Method == "GET" && strings.Contains(r.Name, old.Name) && strings.HasSuffix(r.Name, ".chunk") {
+			return "InvalidObjectState"
+		}
+		return ""
+	})
+	var log strings.Builder
+	_, err = a.archive().Verify(t.Context(), true, backup.Progress{Log: &log, Show: quiet.Show})
+	if err != nil || !strings.Contains(log.String(), "cold storage") {
+		t.Errorf("the error is %v, and the log has %q", err, &log)
+	}
+	a.pass(1, "SET bad 1", "LPUSH bad x")
+	if _, err := a.archive().Verify(t.Context(), true, quiet); err == nil || !strings.Contains(err.Error(), `key "bad"`) {
+		t.Errorf("with a change that cannot be replayed, the error is %v", err)
+	}
+}
+
 // Requests cost time and money. The changes here are too many for the memory of a spool, and some files are large.
 func TestARestoreReadsEachFileOnce(t *testing.T) {
 	a, noise := newAged(t), make([]byte, 2*smallFile)

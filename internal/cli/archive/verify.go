@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -78,6 +79,10 @@ func (v *verifier) replay(ctx context.Context, files []file) (rest []file, err e
 		if errors.Is(err, errLocked) {
 			fmt.Fprintln(v.Log, "quord: some changes are encrypted, and are replayed only with --identity")
 			break
+		}
+		if errors.Is(err, bucket.ErrCold) && !errors.As(err, new(*fileError)) { // a chunk of the backup
+			v.warn(fmt.Sprintf("the changes up to the next backup are read, but not replayed: %v", err))
+			continue
 		}
 		return files[:i+1], err
 	}
