@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"slices"
 	"strings"
 
@@ -111,7 +112,7 @@ func (b *builder) run(ctx context.Context) (err error) {
 		return err
 	}
 	if b.spool.dropped {
-		err = b.each(ctx, func(l *loaded) error { return b.replay(ctx, l.transactions) })
+		err = b.eachFor(ctx, b.only, io.Discard, func(l *loaded) error { return b.replay(ctx, l.transactions) })
 	} else {
 		err = b.spool.each(ctx, func(some []history.Transaction) error { return b.replay(ctx, some) })
 	}

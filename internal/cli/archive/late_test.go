@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/redis/parts"
 )
 
 // holdBack returns a cluster whose feed has a batch, and behind it two writes that began a delay before it. The feed of format 3 was so
@@ -43,6 +46,22 @@ func TestChangesThatWereHeldBack(t *testing.T) {
 	must(t, os.Truncate(c.fileOf(batch), 10)) // it may have further ones
 	if _, err := restore(t.Context(), c.archive(), m, matching("early")); !isLost(err) {
 		t.Errorf("with a damaged file behind the batch, the error is %v", err)
+	}
+}
+
+// Late changes of other keys do not matter, also if the second pass has to read the files again.
+func TestLateChangesOfOtherKeysWithoutASpool(t *testing.T) {
+	c, _, last := holdBack(t, 10*time.Second)
+	p, err := c.archive().Plan(t.Context(), Moment{Time: time.UnixMilli(last.Time).Add(4 * time.Second)}, io.Discard)
+	must(t, err)
+	b, err := newBuilder(p, matching("early"), quiet, func(scratch.Spoiled) {})
+	must(t, err)
+	defer func() { must(t, b.close()) }()
+	b.keep = func(context.Context, parts.Item) error { return nil }
+	b.spool.drop()
+	must(t, b.run(t.Context()))
+	if got, err := b.store.Ask(t.Context(), 0, [][]any{{"GET", "early"}}); err != nil || got[0] != "e" {
+		t.Errorf("the key is %v, %v", got, err)
 	}
 }
 
