@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // Copied knows the keys that were copied from a server, so that a later copy can delete those that are gone there, and no others. The
@@ -21,6 +22,8 @@ type Copied struct {
 	Name string
 	// Spare, if not nil, is a second set at another server, for a target that may evict any key. A name counts if either set has it.
 	Spare *Copied
+
+	expires atomic.Bool // the target has refused PERSIST
 }
 
 // The set has names other than those of keys under these numbers of databases. Libraries have -1.
@@ -77,7 +80,7 @@ func (c *Copied) change(ctx context.Context, command string, database int, names
 	for _, name := range names {
 		change = append(change, member(database, name))
 	}
-	return c.write(ctx, change, c.persist())
+	return c.keep(ctx, change)
 }
 
 // Adopt adds keys that the target has already, for example from a file of the same source. It writes nothing if the set has them, or
@@ -101,12 +104,29 @@ func (c *Copied) Len(ctx context.Context) (int64, error) {
 	return (&Reader{Ask: c.Read}).length(ctx, &Key{Name: c.Name, Type: Set})
 }
 
-// persist returns the command that ends the expiry. Each change needs it, because the copy of another database may have ended meanwhile.
-func (c *Copied) persist() []any { return []any{"PERSIST", c.Name} }
+// keep sends changes, and ends the expiry. Each change needs that, because the copy of another database may have ended meanwhile.
+// If the user may not send PERSIST, it renews the expiry instead.
+func (c *Copied) keep(ctx context.Context, changes ...[]any) error {
+	if !c.expires.Load() {
+		err := c.write(ctx, append(changes, []any{"PERSIST", c.Name})...)
+		if err == nil || !isForbidden(errors.Unwrap(err)) {
+			return err
+		}
+		c.expires.Store(true)
+	}
+	return c.write(ctx, append(changes, c.expire())...)
+}
+
+// isForbidden reports whether a server has refused a command by its ACL or by rename-command.
+func isForbidden(err error) bool {
+	return strings.Contains(err.Error(), "NOPERM ") || strings.HasPrefix(err.Error(), "ERR unknown command")
+}
+
+func (c *Copied) expire() []any { return []any{"PEXPIRE", c.Name, keepCopied} }
 
 // Release lets the set expire, at the end of a copy.
 func (c *Copied) Release(ctx context.Context) error {
-	return c.write(ctx, []any{"PEXPIRE", c.Name, keepCopied})
+	return c.write(ctx, c.expire())
 }
 
 func (c *Copied) write(ctx context.Context, commands ...[]any) error {
@@ -159,7 +179,7 @@ func (c *Copied) lookUp(ctx context.Context, database int, names []string) (copi
 // Each calls yield for the names of all copied keys, some at a time, at the end of a copy. Each call has names of one database. With a
 // Spare, a name may come twice.
 func (c *Copied) Each(ctx context.Context, yield func(database int, names []string) error) error {
-	if err := c.write(ctx, c.persist()); err != nil {
+	if err := c.keep(ctx); err != nil {
 		return err
 	}
 	if c.Spare != nil {

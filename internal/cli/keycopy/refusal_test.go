@@ -89,3 +89,23 @@ func TestAnUnderestimatedStreamIsReadInParts(t *testing.T) {
 		}
 	}
 }
+
+// A user without the right to PERSIST can import, and is refused only once.
+func TestCopiedNamesWithoutPERSIST(t *testing.T) {
+	for _, refusal := range []string{"NOPERM User u has no permissions to run the 'persist' command", "ERR unknown command 'PERSIST'"} {
+		var sent []any
+		c := Copied{Name: "set", Write: func(_ context.Context, commands [][]any) ([]any, error) {
+			replies := make([]any, len(commands))
+			for i, command := range commands {
+				if sent = append(sent, command[0]); command[0] == "PERSIST" {
+					replies[i] = errors.New(refusal)
+				}
+			}
+			return replies, nil
+		}}
+		err := errors.Join(c.Add(t.Context(), 0, []string{"k"}), c.Remove(t.Context(), 0, []string{"k"}))
+		if err != nil || fmt.Sprint(sent) != "[SADD PERSIST SADD PEXPIRE SREM PEXPIRE]" {
+			t.Errorf("with %q, the commands are %v: %v", refusal, sent, err)
+		}
+	}
+}
