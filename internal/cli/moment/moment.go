@@ -36,7 +36,8 @@ var (
 	unixTime = regexp.MustCompile(`^@?(\d{10}(?:\.\d{1,9})?|\d{13}|\d{16}|\d{19})$`)
 	// dayAndTime has the day, hour, minute, second, fraction, half of the day, and zone.
 	dayAndTime = regexp.MustCompile(`(?i)^(?:(.*?)(?:,? at |,? |T|_))??(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(?:([ap])\.?m\b\.?)? ?([a-z+-].*)?$`)
-	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?(00|30|45))?(?: (?-i:[A-Z]{3,5}))?$`)
+	offset     = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?(?: (?-i:[A-Z]{3,5}))?$`)
+	span       = regexp.MustCompile(`(?:^| )(\d\d?):(\d\d)-(\d\d?):(\d\d)$`)
 	word       = regexp.MustCompile(`[a-z]+`)
 )
 
@@ -107,6 +108,9 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 	if half == "p" {
 		hour += 12
 	}
+	if isSpan(m[0]) {
+		return time.Time{}, errors.New("that looks like a span of time: want one moment, or a space before the offset")
+	}
 	zone, abbreviation, err := parseZone(m[7], now)
 	if err != nil {
 		return time.Time{}, err
@@ -133,6 +137,16 @@ func onDay(now time.Time, m []string) (time.Time, error) {
 	return inZone(day.Add(clock), zone)
 }
 
+// isSpan reports whether a text ends like 14:02-14:05: with a later time of day that is the offset of no country.
+func isSpan(text string) bool {
+	m := span.FindStringSubmatch(text)
+	if m == nil {
+		return false
+	}
+	from, to := number(m[1])*60+number(m[2]), number(m[3])*60+number(m[4])
+	return to > from && (to > 12*60 || to%30 != 0)
+}
+
 // parseZone returns the zone with a name. If the name is an abbreviation of the local zone, it also returns that.
 func parseZone(name string, now time.Time) (_ *time.Location, abbreviation string, _ error) {
 	switch strings.ToLower(name) {
@@ -144,10 +158,8 @@ func parseZone(name string, now time.Time) (_ *time.Location, abbreviation strin
 		}
 		return time.UTC, "", nil
 	}
-	if m := offset.FindStringSubmatch(name); m != nil {
-		if ahead := number(m[1]+"1") * (number(m[2])*3600 + number(m[3])*60); ahead >= -12*3600 && ahead <= 14*3600 {
-			return time.FixedZone("", int(ahead)), "", nil
-		}
+	if m := offset.FindStringSubmatch(name); m != nil && number(m[2]) <= 14 {
+		return time.FixedZone("", int(number(m[1]+"1")*(number(m[2])*3600+number(m[3])*60))), "", nil
 	}
 	for _, months := range []int{0, -4, -8} { // summer and winter
 		if local, _ := now.AddDate(0, months, 0).Zone(); strings.EqualFold(name, local) {

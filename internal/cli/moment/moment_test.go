@@ -20,6 +20,7 @@ var meanings = map[string][]string{
 		"14:02", " 14:02\r\n", `"14:02"`, "14:02:00", "2:02 pm", "2:02PM", "2:02\u202fp.m.", "Today 14:02", "today at 14:02", "14:02 CET", "13:02Z", "13:02 utc",
 		"13:02 GMT", "14:02+01:00", "14:02 +0100", "14:02 UTC+1", "18:32 +05:30", "8:02 -5", "8:02 am America/New_York", "2027-01-05 14:02",
 		"2027-01-05T14:02", "2027-01-05t13:02:00z", "2027/1/5 14:02", "5 Jan 2027 14:02", "January 5, 2027, 2:02 PM", "2027-01-05 14:02:00 +0100 CET",
+		"13:22 +00:20", "3:52 -9:10", "2027-01-05T00:02:00-13:00", "2027-01-06 03:32 +14:30",
 		"1799154120", "@1799154120", "1799154120000", "88 minutes ago", "1h28m ago", "1 hour and 28 mins ago", "an hour 28 min AGO", "5280 seconds ago",
 		"Tue Jan  5 14:02:00 CET 2027", "Tue Jan  5 01:02:00 PM UTC 2027", "Tue  5 Jan 13:02:00 GMT 2027", "Tue 05 Jan 2027 02:02:00 PM CET",
 		"Tue Jan  5 10:02:00 -03 2027", "Tue, 05 Jan 2027 13:02:00 +0000", "Tue Jan 5 15:02:00 2027 +0200", "Tue Jan  5 14:02:00 2027",
@@ -63,8 +64,9 @@ func TestNoGuess(t *testing.T) {
 		"add +02:00 for the":  {"2026-10-25 02:30"},
 		"clocks showed CE":    {"2026-07-01 14:02 CET", "14:02 CEST"},
 		"in that zone":        {"yesterday 14:02 Pacific/Auckland", "today 1:00 +11"},
+		"a span of time":      {"14:02-14:05", "9:00-9:10", "2027-01-05 13:00-14:00"},
 		"is a Tuesday":        {"Mon Jan 5 14:02:00 CET 2027"},
-		"is unknown":          {"14:02-14:05", "9:00-9:10", "Tue Jan  5 14:02:00 IST 2027"},
+		"is unknown":          {"Tue Jan  5 14:02:00 IST 2027"},
 		"skipped":             {"2026-03-29 02:30"},
 	} {
 		for _, text := range texts {
