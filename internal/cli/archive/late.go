@@ -14,6 +14,10 @@ import (
 // maxDelay is how long a change may have been held back, in milliseconds, for a moment to go without it. Busy tablets cause such delays.
 const maxDelay = 1000
 
+// maxUnderWay is how long before a moment such a change may have begun, in milliseconds. The archive does not tell when a write was
+// acknowledged, and a busy cluster has writes under way at every moment.
+const maxUnderWay = 100
+
 // lateChanges collects the transactions that belong to a time, but follow its place in the feed.
 type lateChanges struct {
 	limit int64            // the time
@@ -43,8 +47,8 @@ func (l *lateChanges) add(t *history.Transaction, chosen bool) {
 // judge refuses the time if changes were held back for long, and warns of others.
 func (l *lateChanges) judge(log io.Writer) error {
 	switch {
-	case l.delay > maxDelay:
-		return fmt.Errorf("%s is ambiguous, because a change of %s follows one of a later time: a tablet had no majority, or a clock was wrong\n"+
+	case l.delay > maxDelay || l.count > 0 && l.limit-l.earliest.Time > maxUnderWay:
+		return fmt.Errorf("%s is ambiguous, because a change of %s follows one of a later time: a tablet was slow or had no majority, or a clock was wrong\n"+
 			"the nearest moments are:\n  --at %v, which lacks earlier changes (%d, from the position %v on)\n  --at %q, which has later ones too",
 			show(l.limit), show(l.earliest.Time), l.end, l.count, l.earliest.Position, show(l.complete))
 	case l.count > 0:

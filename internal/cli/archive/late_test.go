@@ -68,7 +68,8 @@ func TestLateChangesOfOtherKeysWithoutASpool(t *testing.T) {
 // The times of a busy cluster can be restored, and the user learns what they lack.
 func TestChangesThatWereHeldBackBriefly(t *testing.T) {
 	c, batch, last := holdBack(t, 500*time.Millisecond)
-	p, err := c.archive().Plan(t.Context(), at(last), io.Discard)
+	c.refuses(at(last), "the nearest moments") // the write before it is 300 ms old
+	p, err := c.archive().Plan(t.Context(), Moment{Time: time.UnixMilli(last.Time - 300 + maxUnderWay)}, io.Discard)
 	must(t, err)
 	var log strings.Builder
 	built, err := p.Build(t.Context(), backup.Selection{}, backup.Progress{Log: &log, Show: quiet.Show})
