@@ -100,6 +100,7 @@ func follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOp
 	if len(f.files.entries) > 0 && !errors.As(err, new(*fileError)) {
 		err = errors.Join(err, f.files.flush(storing))
 	}
+	f.files.awaitIndexes()
 	return errors.Join(err, f.files.wait())
 }
 

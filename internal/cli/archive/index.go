@@ -71,6 +71,41 @@ func (x *indexer) endFile(f file) (due *index, entries []byte) {
 	return due, entries
 }
 
+// maxIndexing bounds the indexes that are being stored, and so their memory.
+const maxIndexing = 4
+
+// beginIndex stores an index in the background. No change waits for it.
+func (w *writer) beginIndex(ctx context.Context, x index, entries []byte) {
+	w.indexing = slices.DeleteFunc(w.indexing, isClosed)
+	if len(w.indexing) == maxIndexing {
+		w.missIndex(x, errors.New("the storage has not taken the earlier ones yet"))
+		return
+	}
+	ended := make(chan struct{})
+	w.indexing = append(w.indexing, ended)
+	go func() {
+		defer close(ended)
+		w.storeIndex(ctx, x, entries)
+	}()
+}
+
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitIndexes waits until no index is being stored.
+func (w *writer) awaitIndexes() {
+	for _, ended := range w.indexing {
+		<-ended
+	}
+	w.indexing = nil
+}
+
 // storeIndex stores an index, or tells the log why not.
 func (w *writer) storeIndex(ctx context.Context, x index, entries []byte) {
 	data, err := (&header{Name: x.name(), Cluster: w.cluster}).encode(entries, w.to)
@@ -78,8 +113,12 @@ func (w *writer) storeIndex(ctx context.Context, x index, entries []byte) {
 		err = w.bucket.Put(ctx, w.inIndexes(x.name()), data)
 	}
 	if err != nil {
-		fmt.Fprintf(w.log, "quord: write %s: %v; `quord changes` is slower without it\n", w.bucket.Path(w.inIndexes(x.name())), err)
+		w.missIndex(x, err)
 	}
+}
+
+func (w *writer) missIndex(x index, err error) {
+	fmt.Fprintf(w.log, "quord: write %s: %v; `quord changes` is slower without it\n", w.bucket.Path(w.inIndexes(x.name())), err)
 }
 
 // candidates returns the numbers of the files that may have chosen changes, by the entries of their index.

@@ -63,6 +63,7 @@ func (a *aged) pass(seconds int, commands ...string) (t history.Transaction) {
 		must(a.t, a.w.flush(a.t.Context()))
 	}
 	must(a.t, a.w.wait())
+	a.w.awaitIndexes()
 	a.keys["n"] = fakeKey{value: fmt.Sprint(a.n)}
 	return t
 }
@@ -263,6 +264,48 @@ func TestASearchUsesIndexes(t *testing.T) {
 	must(t, archive.pruneIndexes(t.Context(), 1999))
 	if names, err := archive.indexNames(t.Context()); err != nil || len(names) != 1 || slices.Contains(names, first.name()) {
 		t.Errorf("these indexes are left: %v, %v", names, err)
+	}
+}
+
+// hanging is a bucket that answers no Put.
+type hanging struct{ bucket.Bucket }
+
+func (hanging) Put(ctx context.Context, _ string, _ []byte) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestNoChangeWaitsForAnIndex(t *testing.T) {
+	const indexes = maxIndexing + 2
+	c := inCluster(t, func(c *fakeCluster) {
+		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
+		defer cancel()
+		w := &writer{Archive: &Archive{bucket: hanging{c.dest}}, log: c}
+		w.put = func(ctx context.Context, _ file, _ []byte) error { return ctx.Err() }
+		for range indexes {
+			w.next.number += perFolder - 1
+			must(c.t, w.flush(ctx))
+		}
+		must(c.t, w.wait())
+		w.awaitIndexes()
+	})
+	if log := c.log.String(); strings.Count(log, "slower without it") != indexes || strings.Count(log, "the earlier ones") != 2 {
+		t.Errorf("the log has %s", log)
+	}
+}
+
+// A machine without room for a replay still checks every file.
+func TestVerifyWithoutTMPDIR(t *testing.T) {
+	a := newAged(t)
+	a.pass(20)
+	t.Setenv("TMPDIR", path.Join(t.TempDir(), "absent"))
+	var log strings.Builder
+	if _, err := a.archive().Verify(t.Context(), true, backup.Progress{Log: &log, Show: quiet.Show}); err != nil || !strings.Contains(log.String(), "not replayed") {
+		t.Errorf("the error is %v, and the log has %q", err, &log)
+	}
+	a.Store(a.files()[13].in(a.w.folder), []byte("damaged"))
+	if _, err := a.archive().Verify(t.Context(), true, quiet); !isLost(err) {
+		t.Errorf("with a damaged file, the error is %v", err)
 	}
 }
 

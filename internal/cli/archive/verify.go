@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"syscall"
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
@@ -80,6 +81,10 @@ func (v *verifier) replay(ctx context.Context, files []file) (rest []file, err e
 			fmt.Fprintln(v.Log, "quord: some changes are encrypted, and are replayed only with --identity")
 			break
 		}
+		if lacksRoom(err) {
+			v.warn(fmt.Sprintf("the changes are read, but not replayed, because that needs room in TMPDIR: %v", err))
+			break
+		}
 		if errors.Is(err, bucket.ErrCold) && !errors.As(err, new(*fileError)) { // a chunk of the backup
 			v.warn(fmt.Sprintf("the changes up to the next backup are read, but not replayed: %v", err))
 			continue
@@ -87,6 +92,13 @@ func (v *verifier) replay(ctx context.Context, files []file) (rest []file, err e
 		return files[:i+1], err
 	}
 	return files, nil
+}
+
+var errNoStore = errors.New("open a temporary store")
+
+// lacksRoom reports whether a replay has failed because of this machine, which says nothing about the archive.
+func lacksRoom(err error) bool {
+	return errors.Is(err, errNoStore) || scratch.IsFull(err) || errors.Is(err, syscall.EDQUOT)
 }
 
 // replayPlan is Plan.Build without a result.
@@ -97,7 +109,7 @@ func (v *verifier) replayPlan(ctx context.Context, p *Plan) (err error) {
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("%w\nthe replay needs room in TMPDIR; --no-replay only reads the files", err)
+		return fmt.Errorf("%w: %w", errNoStore, err)
 	}
 	defer func() { err = errors.Join(err, b.close()) }()
 	b.keep = func(context.Context, parts.Item) error { return nil }

@@ -38,6 +38,7 @@ type writer struct {
 	due      time.Time // of a file without entries
 	flushed  time.Time
 	indexer  indexer
+	indexing []chan struct{} // each is closed when the upload of an index has ended
 }
 
 // begin begins a run at a cursor, after a file or as a new chain.
@@ -84,14 +85,13 @@ func (w *writer) flush(ctx context.Context) error {
 	if w.due = w.flushed.Add(idleEvery); len(entries) > 0 { // its time may not be behind its last transaction yet
 		w.due = w.flushed.Add(fileEvery)
 	}
-	index, indexed := w.indexer.endFile(f)
+	if index, indexed := w.indexer.endFile(f); index != nil {
+		w.beginIndex(ctx, *index, indexed)
+	}
 	go func() {
 		data, err := h.encode(entries, w.to)
 		if err == nil {
 			err = w.put(ctx, f, data)
-		}
-		if err == nil && index != nil {
-			w.storeIndex(ctx, *index, indexed)
 		}
 		stored <- err
 	}()

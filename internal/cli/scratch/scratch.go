@@ -78,6 +78,9 @@ func open(buffer, valueCache int64) (*Server, error) {
 	return s, nil
 }
 
+// IsFull reports whether an error of a server means that its disk is full.
+func IsFull(err error) bool { return errors.Is(err, kv.ErrNoSpace) }
+
 // Close removes the server's directory.
 func (s *Server) Close() error { return errors.Join(s.store.Close(), s.dir.Remove()) }
 
