@@ -47,3 +47,11 @@ func (a *alarm) tell(line string) {
 		fmt.Fprintln(a.p.log, "further trouble is reported only at the end")
 	}
 }
+
+// verdict describes the copy so far.
+func (a *alarm) verdict() string {
+	if len(a.told) > 0 {
+		return "the copy is incomplete"
+	}
+	return "all keys are copied"
+}

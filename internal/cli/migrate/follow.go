@@ -45,7 +45,7 @@ func (m *Migration) Follow(ctx context.Context) (err error) {
 	m.reached, f.deleted = true, m.p.Deleted
 	trouble := alarm{p: m.p, evictions: evictions, told: map[string]bool{}}
 	trouble.ring(rest)
-	fmt.Fprintf(m.p.log, "all keys are copied, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", m.from.Name())
+	fmt.Fprintf(m.p.log, "%s, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", trouble.verdict(), m.from.Name())
 	pause := renewEvery
 	for ended := false; !ended; {
 		select {
