@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -315,7 +316,9 @@ func (r *restoring) print(result restoredJSON) error {
 }
 
 func (a *app) abandonRestore(cmd *cobra.Command, t *target) error {
-	r, standby, err := backup.Abandon(cmd.Context(), t.login(3))
+	r, standby, err := backup.Abandon(cmd.Context(), t.login(3), func(source string) error {
+		return migrate.AbandonFirstCopy(cmd.Context(), t.login(2), source)
+	})
 	switch {
 	case err != nil:
 		return err

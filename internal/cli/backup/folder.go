@@ -34,6 +34,8 @@ type Backup struct {
 	origin string     // the path of the backup from which a Draft is made
 
 	checked *checked // set by Restore
+	// spares is set by Take, and tells why the earlier backups must stay.
+	spares error
 }
 
 // Path returns the path or the URL of the backup's folder.
@@ -133,7 +135,12 @@ func Latest(ctx context.Context, from bucket.Bucket, cluster string, n int) (all
 // pattern, and the cluster's incomplete ones. It returns how many it has deleted.
 //
 // It begins with the earliest one, and ends at the first failure. So a command that is repeated after a failure fails at the same backup.
+// It deletes nothing if a restore was unfinished while b was taken.
 func (b *Backup) Prune(ctx context.Context, keep int, log io.Writer) (deleted int, err error) {
+	if b.spares != nil {
+		fmt.Fprintf(log, "quord: warning: no earlier backup is deleted: %v\n", b.spares)
+		return 0, nil
+	}
 	names, err := b.bucket.List(ctx, "")
 	if err != nil {
 		return 0, fmt.Errorf("look for earlier backups in %s: %w", b.bucket.Path(""), err)

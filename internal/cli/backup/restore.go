@@ -109,9 +109,9 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 	if err == nil {
 		err = r.cluster.record(ctx, "RESTORE", nil)
 	}
-	if r.Users && restored.HasUsers() { // last, because the password of this connection may change
+	if err == nil && r.Users && restored.HasUsers() { // last, because the password of this connection may change
 		if _, refused := r.cluster.do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
-			err = errors.Join(err, fmt.Errorf("the users are not restored: %w", refused))
+			err = fmt.Errorf("the users are not restored: %w", refused)
 		}
 	}
 	if err != nil {
@@ -151,7 +151,8 @@ func (r *restoring) fail(ctx context.Context, err error) error {
 }
 
 // Abandon makes the cluster of a node forget its unfinished restore, or else its standby, and returns that one. The keys stay.
-func Abandon(ctx context.Context, node client.Login) (*admin.Restore, *admin.Standby, error) {
+// For a standby it first calls endCopy with its source.
+func Abandon(ctx context.Context, node client.Login, endCopy func(source string) error) (*admin.Restore, *admin.Standby, error) {
 	c, err := connect(ctx, node)
 	if err != nil {
 		return nil, nil, err
@@ -166,6 +167,9 @@ func Abandon(ctx context.Context, node client.Login) (*admin.Restore, *admin.Sta
 		c.begin("restore") // a stalled node must not end a later one
 		return b.Restore, nil, c.record(ctx, "RESTORE", nil)
 	case b.Standby != nil:
+		if err := endCopy(b.Standby.Source); err != nil {
+			return nil, nil, err
+		}
 		return nil, b.Standby, c.record(ctx, "STANDBY", nil)
 	}
 	return nil, nil, errors.New("the cluster has no unfinished restore, and is no standby")
@@ -194,6 +198,9 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err := format.Number(s.Upgrade.Format).Require(format.Backups, "a restore"); err != nil {
 		return err
 	}
+	if err := r.checkChoice(s.Backups.Restore); err != nil {
+		return err
+	}
 	keys, err := r.countKeys(ctx)
 	if err != nil {
 		return err
@@ -205,7 +212,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	continues := earlier != nil && sameJob(earlier, &r.done) && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
 	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
-		return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", earlier.Name)
+		return unfinishedError(earlier)
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
 		r.done = *earlier
 	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:

@@ -132,8 +132,12 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		defer cancel()
 		_, _ = t.cluster.do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
 	}()
-	if err := t.checkWhole(ctx); err != nil {
+	restore, err := t.cluster.unfinished(ctx)
+	if err != nil {
 		return nil, err
+	}
+	if restore.IsWhole() {
+		return nil, unfinishedError(restore)
 	}
 	var cut admin.Cut
 	if err := t.cluster.ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
@@ -161,7 +165,6 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		b.Match, total = t.Match.String(), 0
 	}
 	t.files, t.meter = &writer{backup: b, to: t.To}, t.Progress.meter("copying", 0, total)
-	var err error
 	if b.Settings, err = t.cluster.settings(ctx); err == nil {
 		err = t.copySettings(ctx)
 	}
@@ -176,6 +179,7 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		err = t.files.finish(ctx)
 	}
 	if err == nil {
+		b.spares = t.cluster.reasonToSpare(ctx, restore)
 		return b, nil
 	}
 	if ctx.Err() != nil {
@@ -186,15 +190,6 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	defer cancel()
 	_ = remove(ctx, to, name) // the rest has no manifest, and Prune deletes it
 	return nil, err
-}
-
-// checkWhole returns an error during a restore of all keys. A timer would otherwise make half of the keys the latest backup, and delete whole ones.
-func (t *taking) checkWhole(ctx context.Context) error {
-	var s admin.Status
-	if err := t.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || !s.Backups.Restore.IsWhole() {
-		return err
-	}
-	return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", s.Backups.Restore.Name)
 }
 
 // keepAlive tells the nodes again and again that the backup runs, until stop is called.

@@ -31,9 +31,11 @@ func sameJob(a, b *admin.Restore) bool {
 }
 
 // UnfinishedMoment returns the moment of the restore that the same command has begun in the cluster of a node. It returns zero if there
-// is none, or if the command can begin again: in an empty cluster, or with Replace.
+// is none, or if "latest" can begin again: in an empty cluster, or with Replace. "10 minutes ago" cannot, because by now it may
+// lie after the loss of the keys.
 func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) (at time.Time, err error) {
-	if o.Replace || o.Typed == "" {
+	latest := strings.EqualFold(strings.TrimSpace(o.Typed), "latest")
+	if latest && o.Replace || o.Typed == "" {
 		return at, nil
 	}
 	c, err := connect(ctx, node)
@@ -45,8 +47,10 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore == nil || !strings.HasSuffix(s.Backups.Restore.Name, o.typedMark()) {
 		return at, err
 	}
-	if keys, err := (&restoring{cluster: c}).countKeys(ctx); keys == 0 || err != nil {
-		return at, err
+	if latest {
+		if keys, err := (&restoring{cluster: c}).countKeys(ctx); keys == 0 || err != nil {
+			return at, err
+		}
 	}
 	_, text, _ := strings.Cut(s.Backups.Restore.Name, atMoment)
 	text, _, _ = strings.Cut(text, ",")

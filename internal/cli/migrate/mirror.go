@@ -3,10 +3,13 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/scratch"
@@ -33,10 +36,24 @@ type Mirror struct {
 // archivePrefix begins the name of a mirror's source.
 const archivePrefix = "archive:"
 
-// firstCopy returns the mark that the set of the copied keys has from the start in an empty target until all keys are copied. Until then
+// firstCopy returns the marks that the set of the copied keys has from the start in an empty target until all keys are copied. Until then
 // no program can use the target, so the same command may continue. Later it might overwrite the work of programs that have switched over.
 func (r *Mirror) firstCopy() []string {
-	return []string{fmt.Sprintf("first copy of %v %.200s", r.Databases, r.Match.String())}
+	return []string{mayContinue, fmt.Sprintf("first copy of %v %.200s", r.Databases, r.Match.String())}
+}
+
+// mayContinue is the mark that every first copy has, whatever keys it chooses.
+const mayContinue = "first copy"
+
+// AbandonFirstCopy makes the next mirror of a cluster need Replace, because programs may use the target from now on.
+func AbandonFirstCopy(ctx context.Context, target client.Login, cluster string) error {
+	to := &Target{Deployment: deployment.New(target), Database: AllDatabases}
+	defer to.Close()
+	m, err := toTarget(ctx, archivePrefix+cluster, to, NewProgress(io.Discard, func(string) {}))
+	if err != nil {
+		return err
+	}
+	return m.copied.Remove(ctx, keycopy.Marks, []string{mayContinue})
 }
 
 // Open prepares the copy of the keys of a cluster. The caller calls Close, also after an error.
@@ -77,7 +94,7 @@ func (r *Mirror) claim(ctx context.Context) error {
 		return r.m.copied.Add(ctx, keycopy.Marks, r.firstCopy())
 	}
 	marks, err := r.m.copied.Contains(ctx, keycopy.Marks, r.firstCopy())
-	if err == nil && len(marks) == 0 {
+	if err == nil && len(marks) < len(r.firstCopy()) {
 		return fmt.Errorf("%s is not empty (keys: %d): want an empty server, or --replace to overwrite the keys that the archive has", r.m.to.Name(), keys)
 	}
 	return err

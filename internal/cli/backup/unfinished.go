@@ -1,0 +1,52 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+)
+
+// A backup that a timer takes during a restore lacks keys. During a restore of all keys it is refused. During one of some keys it is
+// taken, because programs go on. But it must not take the place of the backup that is being restored.
+
+// unfinished returns the restore that the cluster has recorded, or nil.
+func (c *cluster) unfinished(ctx context.Context) (*admin.Restore, error) {
+	var s admin.Status
+	err := c.ask(ctx, &s, "QUORD.STATUS")
+	return s.Backups.Restore, err
+}
+
+func unfinishedError(r *admin.Restore) error {
+	return fmt.Errorf("the restore of %q is unfinished: continue it, or give it up with `quord restore --abandon`", r.Name)
+}
+
+// reasonToSpare returns why a backup that has just ended must delete no earlier one, or nil. r was unfinished at its beginning, or is nil.
+func (c *cluster) reasonToSpare(ctx context.Context, r *admin.Restore) (err error) {
+	if r == nil {
+		r, err = c.unfinished(ctx)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("look for an unfinished restore: %w", err)
+	case r != nil:
+		return unfinishedError(r)
+	}
+	return nil
+}
+
+// checkChoice refuses a backup that was chosen as the latest one, if it may have been taken during an unfinished restore.
+func (r *restoring) checkChoice(unfinished *admin.Restore) error {
+	b := r.backup
+	isLatest := b.folder != "" && b.origin == ""
+	if unfinished == nil || unfinished.IsWhole() || !isLatest || b.Cluster != r.cluster.id {
+		return nil
+	}
+	begun, _, _ := strings.Cut(unfinished.Name, " ")
+	if begun == b.Name {
+		return nil
+	}
+	return fmt.Errorf("the restore of %q is unfinished, so the latest backup may lack its keys: name the folder %s to continue it, "+
+		"or give it up with `quord restore --abandon`", unfinished.Name, b.bucket.Path(begun))
+}
