@@ -116,7 +116,7 @@ func anchors(text string) (all []string) {
 }
 
 // sourcePath matches the path of a package or a file of the source.
-var sourcePath = regexp.MustCompile(`(?:^|[\s(\x60]|\./)((?:internal|cmd|test|tools|lab)(?:/[\w-]+)+(?:\.(?:go|sh)\b)?)`)
+var sourcePath = regexp.MustCompile(`(?:^|[\s(\x60]|\./)((?:internal|cmd|test|tools|lab)(?:/[\w-]+)+(?:\.(?:go|sh|txt)\b)?)`)
 
 // A document that names a package after it has moved sends its reader nowhere.
 func TestDocumentsNamePathsThatExist(t *testing.T) {
