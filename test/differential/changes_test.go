@@ -86,7 +86,7 @@ func TestARepeatedImportWritesDifferences(t *testing.T) {
 		do(t, from, "SELECT", "0")
 		do(t, to, "SELECT", "0")
 		before := writes(t, to)
-		if n, after := run(), writes(t, to); n != 0 || after != before+1 { // it renews the expiry of the names of the copied keys
+		if n, after := run(), writes(t, to); n != 0 || after != before+2 { // the set of the copied names loses its expiry, and gets a new one
 			t.Fatalf("round %d: without a change, an import counts %d keys as different, and writes %d times", round, n, after-before)
 		}
 	}
