@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/watch"
 )
 
 // scopeView is a View that notes which records a command reads or changes.
@@ -31,6 +32,11 @@ func (v *scopeView) Get(key []byte) (record.Record, bool) {
 func (v *scopeView) Version(key []byte) uint64 {
 	v.keys[string(key)] = true
 	return v.View.Version(key)
+}
+
+func (v *scopeView) Inspect(key []byte, _ watch.Query) (watch.Finding, bool) {
+	v.keys[string(key)] = true
+	return watch.Finding{}, true
 }
 
 func (v *scopeView) Put(key []byte, r record.Record) {

@@ -181,8 +181,13 @@ func TestRareElementsCompleteTheSample(t *testing.T) {
 	}}
 	var got []string
 	c := Sample{counted: true, Count: 4}
-	c.Distinct(nil, from, func(element, _ []byte) bool { got = append(got, string(element)); return true })
+	c.Distinct(unboundedView{}, from, func(element, _ []byte) bool { got = append(got, string(element)); return true })
 	if want := []string{"7", "0", "1", "2"}; !slices.Equal(got, want) {
 		t.Errorf("the sample is %q, want %q", got, want)
 	}
 }
+
+// unboundedView is a View that only grants memory.
+type unboundedView struct{ View }
+
+func (unboundedView) Hold(int) {}
