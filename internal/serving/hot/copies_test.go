@@ -232,7 +232,12 @@ func TestCopiesReplyLikeTheLeader(t *testing.T) {
 				continue
 			}
 			cmd.RESP3 = step%2 == 0
+			rules := n.leader.Rules
+			if !cmd.Spec.IsWrite() {
+				n.leader.Rules = format.Newest // as in all reads outside the log
+			}
 			want := string(n.evaluate(cmd))
+			n.leader.Rules = rules
 			key, ok := onlyKey(&cmd)
 			if !ok || n.leader.Rules == format.Oldest {
 				continue
