@@ -40,7 +40,15 @@ func TestAnArchiveUnderASupervisor(t *testing.T) {
 		must(t, source.Set(ctx, key, "v", 0).Err())
 		until(ctx, t, func() bool { return target.Exists(ctx, key).Val() == 1 }, func() string { return follower.output() + standby.output() })
 	}
-	arrives("first")
+	must(t, source.Set(ctx, "first", "v", 0).Err())
+	until(ctx, t, func() bool {
+		if strings.Contains(standby.output(), "has no archive of changes") { // its first file follows the backup
+			standby.kill()
+			standby = start("restore", other.Addr)
+		}
+		return target.Exists(ctx, "first").Val() == 1
+	}, func() string { return follower.output() + standby.output() })
+	arrives("after the copy")
 
 	since, listings := time.Now(), 0
 	storage.TakeRequests()
