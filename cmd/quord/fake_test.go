@@ -384,7 +384,7 @@ func runDumb() {
 		line, _ := bufio.NewReader(c).ReadString('\n')
 		if text == "" && line != "" {
 			_ = os.WriteFile("asked", []byte(line), 0o644)
-			select {}
+			_, _ = io.Copy(io.Discard, c) // until the client gives up
 		}
 		_, _ = io.WriteString(c, text+"\r\n")
 		_ = c.Close()
