@@ -123,6 +123,7 @@ func (c *drawnCopy) prepare(ctx context.Context) {
 	if c.replays {
 		expect(ctx, c.t, c.from, 0, "", "set", "history", "1h")
 		startFollowing(ctx, c.t, "backup", c.place, "--addr", c.from.Addr).await(ctx, " as of ", 1)
+		awaitReply(ctx, c.t, c.source, "gap_ms", "QUORD.STATUS") // the archive has its first file
 	}
 	if !c.follows {
 		c.changeSource(ctx)
