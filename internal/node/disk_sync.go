@@ -105,14 +105,10 @@ func (w *worker) write(changes *kv.Write, sync bool) error {
 	return nil
 }
 
-// timerStep is the precision of timers. The worker polls during shorter delays.
-const timerStep = time.Millisecond
-
 // awaitDelay goes on with the input until the delay of a sync has passed.
 func (w *worker) awaitDelay() error {
-	delay := w.driver.Schedule().Delay
-	for end := w.scheduledAt + delay; elapsed() < end; {
-		if delay < timerStep || w.driver.HasWork() || w.inbox.signalled.Load() {
+	for end := w.scheduledAt + w.driver.Schedule().Delay; elapsed() < end; {
+		if w.driver.HasWork() || w.inbox.signalled.Load() {
 			w.task.Yield()
 		} else {
 			w.sleep(end - elapsed())

@@ -10,9 +10,11 @@ const (
 	quickSync = 300 * time.Microsecond
 	// minSyncTime is how long syncs have to take so that a node without others pauses, and so that none runs on the loop.
 	minSyncTime = 500 * time.Microsecond
-	// overlapSync is how long syncs have to take so that a node of a cluster runs turns during them, and delays them. During shorter ones, the
+	// overlapSync is how long syncs have to take so that a node of a cluster runs turns during them. During shorter ones, the
 	// smaller turns and their messages cost more time than they save.
 	overlapSync = 2 * time.Millisecond
+	// delayedSync is how long they have to take so that it delays them. With shorter ones that costs more than it saves (ADR 63).
+	delayedSync = 16 * time.Millisecond
 	// usualPause bounds a pause, unless that is less than an eighth of a sync. maxPause bounds it also after a disk has hung.
 	usualPause = 2 * time.Millisecond
 	maxPause   = 10 * time.Millisecond
@@ -77,7 +79,7 @@ func (t *Times) pause() time.Duration {
 // delay returns the Delay of a node in a cluster. The entries of a transaction come from several leaders at almost the same time, and each
 // one that just misses a sync waits for two. So after such a miss, the node begins its syncs a moment after they are due.
 func (t *Times) delay(now time.Duration) time.Duration {
-	if t.idle < t.syncTime/2 || t.delays == 0 {
+	if t.syncTime < delayedSync || t.idle < t.syncTime/2 || t.delays == 0 {
 		return 0
 	}
 	return max(t.dueAt+t.moment()-now, 0)

@@ -60,7 +60,8 @@ func TestTheScheduleFollowsTheDisk(t *testing.T) {
 		{Times{syncTime: ms, idle: ms, syncs: 1, delays: 1}, false, Schedule{Place: InQueue}},
 		{Times{syncTime: ms, syncs: timeEvery}, false, Schedule{Place: OnThread}},
 		{Times{syncTime: ms, syncs: 1, quick: 1}, false, Schedule{Place: OnThread}},
-		{Times{syncTime: 2 * ms, idle: 2 * ms, syncs: 1, delays: 1}, false, Schedule{Place: OnThread, Meanwhile: Turns, Delay: ms / 4}},
+		{Times{syncTime: 2 * ms, idle: 2 * ms, syncs: 1, delays: 1}, false, Schedule{Place: OnThread, Meanwhile: Turns}},
+		{Times{syncTime: 16 * ms, idle: 16 * ms, delays: 1}, false, Schedule{Place: OnThread, Meanwhile: Turns, Delay: 2 * ms}},
 	} {
 		if got := c.times.Schedule(0, c.alone); got != c.want {
 			t.Errorf("the schedule after %+v is %#v, want %#v", c.times, got, c.want)
