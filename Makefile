@@ -87,7 +87,7 @@ short:
 	done; exit $$failed
 
 .PHONY: check
-check: packages stages ## lint, the tests at full size, the race detector, real Redis and clients; half an hour on two cores
+check: packages stages ## lint, the tests at full size, the race detector, real Redis and clients; up to an hour on two cores
 	@bin/tools/stages -beside '$(CHECK_BESIDE)' $(CHECK_STAGES)
 
 .PHONY: soak
