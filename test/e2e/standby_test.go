@@ -136,7 +136,7 @@ func TestAStandbyGetsUsersAndKeyspaces(t *testing.T) {
 	}
 }
 
-// A standby deletes what its source deletes, whatever it has evicted. It names the evicted keys at the end.
+// A standby follows the deletions of its source, even after evictions. It names the evicted keys at the end.
 func TestAStandbyThatEvicts(t *testing.T) {
 	t.Parallel()
 	from, to := newSite(t), newSite(t, "--maxmemory", "1mb", "--maxmemory-policy", "volatile-lru")

@@ -6,7 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
-// --maxmemory takes what the other sizes take, and means what CONFIG SET means.
+// --maxmemory accepts the same forms as other sizes, with the units of CONFIG SET.
 func TestMaxMemoryHasTheUnitsOfRedis(t *testing.T) {
 	for text, want := range map[string]int64{
 		"0": 0, "0mb": 0, "7b": 7, "2k": 2000, "2KB": 2048, "3Mi": 3 << 20, "1g": 1e9, "1GiB": 1 << 30,
