@@ -12,6 +12,13 @@ var (
 	ExactPackedJSON     = define(four, "RESTORE keeps all digits of the numbers in a JSON array that Redis 8.8 has packed.")
 	Version74           = define(four, "HELLO, INFO and scripts report Redis 7.4.")
 	CountedMemory       = define(four, "`command-memory-limit` also bounds the working memory of a command, such as the patterns of JSON paths. The history has a gap after a change above 1.25 times that limit, and records a large Bloom filter as BF.LOADCHUNK.")
+	ReadsAmongWrites    = define(four, "Short reads between the writes of a pipeline join their log entry.")
+	ShorterWays         = define(four, "Some commands, such as PFADD, SADD and ZUNIONSTORE, do less work and count less towards the limits.")
+	LargePieces         = define(four, "A long string that is written whole is stored in larger pieces.")
+	SeparatedValues     = define(four, "Long values are stored in files of their own, which compactions seldom rewrite.")
+	LargeTablets        = define(four, "A tablet is split at 8 GiB instead of 1 GiB.")
+	EvenLeaders         = define(four, "The leaders of the tablets are spread evenly over the nodes.")
+	BatchMoments        = define(four, "The history records a transaction across tablets with the time of its commit, even if an outage has held up all its tablets.")
 )
 
 // The rules of format 3.
