@@ -10,4 +10,7 @@
 // of lines. Blocks marked "console skip" are not run, and the test reports them. Blocks marked "console background" run
 // until the end of the test. The ports of the page are replaced by free ones, so that the test can run beside a cluster
 // on the page's ports.
+//
+// If an output advises a command ("run `quord remove c3b6fd34`") and the page runs it later, the test does as a reader
+// would: it takes the command from the real output, with the real identifier.
 package readme

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,6 +42,7 @@ func TestMatch(t *testing.T) {
 		{"first\n...\nlast", "first\na\nb", false},
 		{"found in 1 hop, iterative", "found in 2 hops, iterative", true},
 		{"version v0.0.0-20261230105612-5d0e79301234 on 3 nodes", "version devel on 3 nodes", true},
+		{"...\nhealthy", "waiting: 1 tablet lacks replicas\nnot healthy", false},
 		{"a   b", "a b", true},
 		{"x\n\ny", "x\ny", true},
 	} {
@@ -76,15 +78,7 @@ func TestReadme(t *testing.T) {
 		case c.Background:
 			sh.background(t, c)
 		default:
-			got := sh.run(t, c)
-			// The status trails events: kill, for one, returns before the process has closed its connections.
-			for end := time.Now().Add(10 * time.Second); strings.HasPrefix(c.Text, "quord status") && !Match(c.Want, got) && time.Now().Before(end); {
-				got = sh.run(t, c)
-			}
-			if !Match(c.Want, got) {
-				t.Fatalf("README.md:%d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
-					strings.Join(got, "\n  "), strings.Join(c.Want, "\n  "))
-			}
+			sh.check(t, c)
 		}
 	}
 }
@@ -92,15 +86,16 @@ func TestReadme(t *testing.T) {
 // The page uses the ports of `make run`, from pagePort up. The test replaces them by free ports, because a cluster may
 // already run on the former.
 const (
-	pagePort  = 7001
-	pageNodes = 3
+	pagePort   = 7001
+	pageNodes  = 4 // the three of `make run`, and one that joins
+	peerOffset = 10000
 )
 
 // shell runs commands in one directory, with quord in the PATH.
 type shell struct {
-	dir     string
-	env     []string
-	replace *strings.Replacer // replaces the page's ports and its command to start the cluster
+	dir   string
+	env   []string
+	words []string // pairs of a text in the page's commands and its replacement
 }
 
 func newShell(t *testing.T, root string) *shell {
@@ -111,23 +106,32 @@ func newShell(t *testing.T, root string) *shell {
 	}
 	offsets := []int{}
 	for i := range pageNodes {
-		offsets = append(offsets, i, i+1000, i+2000, i+3000, i+4000, i+10000)
+		offsets = append(offsets, i, i+1000, i+2000, i+3000, i+4000, i+peerOffset)
 	}
 	port, err := freeport.Take(nil, offsets[1:]...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// On a fresh clone `make run` builds quord and runs `quord dev`. The test has built it already.
-	words := []string{"make run", fmt.Sprintf("quord dev --port %d", port)}
+	words := []string{"make run", fmt.Sprintf("quord dev --port %d", port), "bin/quord", "quord"}
 	for i := range pageNodes {
-		words = append(words, strconv.Itoa(pagePort+i), strconv.Itoa(port+i))
+		for _, offset := range []int{i, i + peerOffset} {
+			words = append(words, strconv.Itoa(pagePort+offset), strconv.Itoa(port+offset))
+		}
 	}
-	path := filepath.Dir(binary) + string(os.PathListSeparator) + os.Getenv("PATH")
-	return &shell{dir: root, env: append(os.Environ(), "PATH="+path, "TMPDIR="+t.TempDir()), replace: strings.NewReplacer(words...)}
+	// QUORD_BINARY may have another name than quord.
+	bin := t.TempDir()
+	if err := os.Symlink(binary, filepath.Join(bin, "quord")); err != nil {
+		t.Fatal(err)
+	}
+	path := bin + string(os.PathListSeparator) + os.Getenv("PATH")
+	// A node refuses the variables of the tests, such as QUORD_BINARY, as unknown settings.
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORD_") })
+	return &shell{dir: root, env: append(env, "PATH="+path, "TMPDIR="+t.TempDir()), words: words}
 }
 
 func (s *shell) command(ctx context.Context, text string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-c", s.replace.Replace(text))
+	cmd := exec.CommandContext(ctx, "bash", "-c", strings.NewReplacer(s.words...).Replace(text))
 	cmd.Dir, cmd.Env = s.dir, s.env
 	// Processes started by the command are in its process group and end with it.
 	cmd.SysProcAttr = child.GroupAttr()
@@ -145,6 +149,26 @@ func (s *shell) run(t *testing.T, c Command) []string {
 		t.Fatalf("README.md:%d: $ %s: %v\n%s", c.Line, c.Text, err, out)
 	}
 	return strings.Split(strings.TrimRight(string(out), "\n"), "\n")
+}
+
+// check runs a command and compares its output with the page. It repeats `quord status` until that matches, because the
+// status trails events: a killed node, for one, is marked down only after some seconds.
+func (s *shell) check(t *testing.T, c Command) {
+	t.Helper()
+	deadline, tick := time.Now().Add(30*time.Second), time.NewTicker(200*time.Millisecond)
+	defer tick.Stop()
+	got := s.run(t, c)
+	for !Match(c.Want, got) {
+		if !strings.HasPrefix(c.Text, "quord status") || time.Now().After(deadline) {
+			t.Fatalf("README.md:%d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
+				strings.Join(got, "\n  "), strings.Join(c.Want, "\n  "))
+		}
+		<-tick.C
+		got = s.run(t, c)
+	}
+	if shown := Advice(c.Want); shown != "" {
+		s.words = append(s.words, shown, Advice(got))
+	}
 }
 
 // background starts a command and waits until it has printed the expected output. At the end of the test it interrupts

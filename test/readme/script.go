@@ -48,6 +48,17 @@ func Parse(document string) ([]Command, error) {
 	return commands, nil
 }
 
+var advice = regexp.MustCompile("run `([^`]+)`")
+
+// Advice returns the first command that an output tells its reader to run, or "" if there is none.
+func Advice(output []string) string {
+	found := advice.FindStringSubmatch(strings.Join(output, "\n"))
+	if found == nil {
+		return ""
+	}
+	return found[1]
+}
+
 // variable lists the patterns that differ from one run to the next, in the order of their replacement.
 var variable = []struct {
 	pattern *regexp.Regexp
