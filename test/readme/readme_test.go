@@ -114,6 +114,8 @@ func newShell(t *testing.T, root string) *shell {
 	}
 	// On a fresh clone `make run` builds quord and runs `quord dev`. The test has built it already.
 	words := []string{"make run", fmt.Sprintf("quord dev --port %d", port), "bin/quord", "quord"}
+	// The page shows replies as redis-cli prints them on a terminal.
+	words = append(words, "redis-cli", "redis-cli --no-raw")
 	for i := range pageNodes {
 		for _, offset := range []int{i, i + peerOffset} {
 			words = append(words, strconv.Itoa(pagePort+offset), strconv.Itoa(port+offset))
