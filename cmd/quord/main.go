@@ -32,7 +32,7 @@ func main() {
 	if isTerminal(a.out) {
 		a.out = &terminal{w: a.out}
 	}
-	os.Exit(a.run(os.Args[1:]))
+	os.Exit(a.run(append(verbOfName(os.Args[0]), os.Args[1:]...)))
 }
 
 // app holds the environment of the subcommands: standard streams, environment variables, and the function that opens a
@@ -66,6 +66,7 @@ func (a *app) run(args []string) int {
 	context.AfterFunc(ctx, func() { time.AfterFunc(secondSignal, stop) })
 
 	root := a.root()
+	args = withImpliedVerb(root, args)
 	if cmd, err := hostAfterH(root, args); err != nil {
 		return a.report(cmd, err)
 	}
@@ -141,7 +142,7 @@ func (a *app) root() *cobra.Command {
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(
-		a.serve(), a.dev(),
+		a.serve(), a.dev(), a.redisServer(), a.redisCLI(),
 		a.get(), a.put(), a.del(), a.scan(), a.export(), a.importKeys(),
 		a.backup(), a.restore(), a.changes(), a.verifyBackup(),
 		a.ledger(), a.sign(), a.history(), a.receipt(), a.verify(),

@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"quord": runQuord, "dumb": runDumb})
+	testscript.Main(m, map[string]func(){"quord": runQuord, "dumb": runDumb, "real-quord": main, "redis-server": main, "redis-cli": main})
 }
 
 // The scripts contain the commands and the output that users see. Texts, JSON and exit codes are part of the interface.

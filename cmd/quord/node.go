@@ -23,12 +23,16 @@ type runningNode interface {
 type openFunc func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error)
 
 func openNode(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
+	return openNodeWith(ctx, cfg, log, nil)
+}
+
+func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, standalone *node.Standalone) (runningNode, error) {
 	backup, err := backupOfNode(cfg, log)
 	if err != nil {
 		return nil, err
 	}
 	b := thisBuild()
-	n, err := node.OpenSaving(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup)
+	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, standalone)
 	if err != nil {
 		return nil, err // not n: a nil *Node is not a nil runningNode
 	}

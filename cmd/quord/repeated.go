@@ -36,6 +36,9 @@ func overridden(cmd *cobra.Command, args []string) (names []string) {
 
 // checkRepeated warns of the overridden flags, or refuses them. It shows no value, because that may contain a password.
 func (a *app) checkRepeated(cmd *cobra.Command, args []string) error {
+	if cmd.DisableFlagParsing {
+		return nil
+	}
 	a.overridden = overridden(cmd, args)
 	for _, name := range a.overridden {
 		switch {

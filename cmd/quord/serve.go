@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lmittmann/tint"
+	"github.com/quorddb/quord/internal/cli/standalone"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ func (a *app) serve() *cobra.Command {
 		Example: "  quord serve --init --dir ./data\n  quord serve --config /etc/quord/quord.yaml",
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) == 1 && slices.Contains([]string{".conf", ".yaml", ".yml"}, filepath.Ext(given[0])) {
-				return usagef("a file of settings needs its flag: want `quord serve --config FILE`")
+				return usagef("a file of settings needs its flag: want `quord serve --config FILE`, or `quord redis-server FILE` for a redis.conf")
 			}
 			return args(cobra.NoArgs)(cmd, given)
 		},
@@ -48,7 +49,12 @@ func (a *app) serve() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err = a.runNode(cmd.Context(), cfg); cfg.StayDown && node.IsGone(err) {
+			log := newLogger(a.err, cfg)
+			if cfg.Dir, err = standalone.DirForServe(cfg.Dir, log); err != nil {
+				return finalError{err}
+			}
+			ready := func(n runningNode) { fmt.Fprintln(a.besideAudit(cfg), n.Banner()) }
+			if err = a.runNode(cmd.Context(), cfg, log, a.open, ready); cfg.StayDown && node.IsGone(err) {
 				return finalError{err}
 			}
 			return err
@@ -76,10 +82,17 @@ func serveFlagError(cmd *cobra.Command, err error) error {
 	return flagError(cmd, err)
 }
 
-// runNode runs a node until ctx ends or the node stops by itself.
-func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
+// besideAudit returns the standard output, unless the audit log needs it for itself.
+func (a *app) besideAudit(cfg config.Serve) io.Writer {
+	if cfg.Audit == "-" {
+		return a.err
+	}
+	return a.out
+}
+
+// runNode runs a node until ctx ends or the node stops by itself. It calls ready when the node accepts clients.
+func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, open openFunc, ready func(runningNode)) error {
 	tuneCollector(ctx, cfg)
-	log := newLogger(a.err, cfg)
 	surviveHangups(ctx, log)
 	if len(a.overridden) > 0 {
 		log.Warn("flags are given with different values, and only the last one of each counts", "flags", a.overridden)
@@ -92,7 +105,7 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 		log.Warn("--memory is more than half of the memory that this process may use; the process needs more than --memory, so the system may kill it",
 			"memory", cfg.Memory.String(), "available", cfg.Machine.String())
 	}
-	n, err := a.open(ctx, cfg, log)
+	n, err := open(ctx, cfg, log)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			log.Info("stopped before the node was a member")
@@ -100,11 +113,7 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve) error {
 		}
 		return fmt.Errorf("start the node: %w", err)
 	}
-	banner := a.out
-	if cfg.Audit == "-" {
-		banner = a.err
-	}
-	fmt.Fprintln(banner, n.Banner())
+	ready(n)
 
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }()

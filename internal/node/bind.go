@@ -19,8 +19,11 @@ type boundAddress struct {
 const maxBacklog = 1 << 16
 
 // bind binds an address as net.Listen does: without a host, or with an unspecified one, it belongs to IPv4 and IPv6.
-func bind(address string) (*boundAddress, error) {
-	wanted, err := net.ResolveTCPAddr("tcp", address)
+func bind(address string) (*boundAddress, error) { return bindOn("tcp", address) }
+
+// bindOn is like bind for the network "tcp", "tcp4" or "tcp6".
+func bindOn(network, address string) (*boundAddress, error) {
+	wanted, err := net.ResolveTCPAddr(network, address)
 	if err != nil {
 		return nil, err
 	}
@@ -29,11 +32,11 @@ func bind(address string) (*boundAddress, error) {
 	}
 	wildcard := len(wanted.IP) == 0 || wanted.IP.IsUnspecified()
 	family := unix.AF_INET6
-	if !wildcard && wanted.IP.To4() != nil {
+	if network == "tcp4" || !wildcard && wanted.IP.To4() != nil {
 		family = unix.AF_INET
 	}
 	socket, err := newSocket(family)
-	if wildcard && errors.Is(err, unix.EAFNOSUPPORT) {
+	if network == "tcp" && wildcard && errors.Is(err, unix.EAFNOSUPPORT) {
 		family = unix.AF_INET
 		socket, err = newSocket(family)
 	}
@@ -42,7 +45,11 @@ func bind(address string) (*boundAddress, error) {
 	}
 	b := &boundAddress{socket: socket}
 	if wildcard && family == unix.AF_INET6 {
-		if err := unix.SetsockoptInt(socket, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0); err != nil {
+		only := 0
+		if network == "tcp6" {
+			only = 1
+		}
+		if err := unix.SetsockoptInt(socket, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, only); err != nil {
 			b.close()
 			return nil, fail("setsockopt", err)
 		}

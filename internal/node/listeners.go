@@ -9,13 +9,14 @@ import (
 
 // listeners holds the node's addresses. They are bound before anything is written, so that an address in use is detected first.
 type listeners struct {
-	client, cluster *boundAddress // cluster may be nil
+	clients []*boundAddress // one, unless the node is Standalone
+	cluster *boundAddress   // may be nil
 	// sentinel and failover are nil without a Sentinel.
 	sentinel, failover *boundAddress
-	peer, http         net.Listener // http may be nil
+	peer, http, unix   net.Listener // http and unix may be nil
 }
 
-func listen(cfg *config.Serve) (l listeners, err error) {
+func listen(cfg *config.Serve, standalone *Standalone) (l listeners, err error) {
 	open := func(flag, addr string, fn func() error) {
 		if err != nil || addr == "" {
 			return
@@ -24,21 +25,34 @@ func listen(cfg *config.Serve) (l listeners, err error) {
 			err = fmt.Errorf("--%s %s cannot be listened on: %w", flag, addr, err)
 		}
 	}
-	open("addr", cfg.Addr, func() (err error) { l.client, err = bind(cfg.Addr); return err })
-	open("cluster-addr", cfg.ClusterAddr, func() (err error) { l.cluster, err = bind(cfg.ClusterAddr); return err })
-	open("sentinel-addr", cfg.SentinelAddr, func() (err error) { l.sentinel, err = bind(cfg.SentinelAddr); return err })
-	open("failover-addr", cfg.FailoverAddr, func() (err error) { l.failover, err = bind(cfg.FailoverAddr); return err })
-	open("peer-addr", cfg.PeerAddr, func() (err error) { l.peer, err = net.Listen("tcp", cfg.PeerAddr); return err })
-	open("http-addr", cfg.HTTPAddr, func() (err error) { l.http, err = net.Listen("tcp", cfg.HTTPAddr); return err })
+	if standalone != nil {
+		l, err = standalone.listen()
+	} else {
+		open("addr", cfg.Addr, func() error { at, err := bind(cfg.Addr); l.clients = []*boundAddress{at}; return err })
+		open("cluster-addr", cfg.ClusterAddr, func() (err error) { l.cluster, err = bind(cfg.ClusterAddr); return err })
+		open("sentinel-addr", cfg.SentinelAddr, func() (err error) { l.sentinel, err = bind(cfg.SentinelAddr); return err })
+		open("failover-addr", cfg.FailoverAddr, func() (err error) { l.failover, err = bind(cfg.FailoverAddr); return err })
+		open("peer-addr", cfg.PeerAddr, func() (err error) { l.peer, err = net.Listen("tcp", cfg.PeerAddr); return err })
+		open("http-addr", cfg.HTTPAddr, func() (err error) { l.http, err = net.Listen("tcp", cfg.HTTPAddr); return err })
+	}
+	open("unixsocket", cfg.UnixSocket, func() (err error) { l.unix, err = listenUnix(cfg.UnixSocket, cfg.UnixSocketPerm); return err })
 	if err != nil {
 		l.close()
 	}
 	return l, err
 }
 
+// clientAddr returns the address for Redis clients that the node advertises.
+func (l *listeners) clientAddr() net.Addr {
+	if len(l.clients) == 0 {
+		return nowhere
+	}
+	return l.clients[0].addr
+}
+
 // bound returns the addresses for Redis clients and for HTTP.
 func (l *listeners) bound() (addrs []string) {
-	for _, a := range []*boundAddress{l.client, l.cluster, l.sentinel, l.failover} {
+	for _, a := range append([]*boundAddress{l.cluster, l.sentinel, l.failover}, l.clients...) {
 		if a != nil {
 			addrs = append(addrs, a.addr.String())
 		}
@@ -50,12 +64,12 @@ func (l *listeners) bound() (addrs []string) {
 }
 
 func (l *listeners) close() {
-	for _, a := range []*boundAddress{l.client, l.cluster, l.sentinel, l.failover} {
+	for _, a := range append([]*boundAddress{l.cluster, l.sentinel, l.failover}, l.clients...) {
 		if a != nil {
 			a.close()
 		}
 	}
-	for _, x := range []net.Listener{l.peer, l.http} {
+	for _, x := range []net.Listener{l.peer, l.http, l.unix} {
 		if x != nil {
 			x.Close() //nolint:errcheck // no connection was accepted
 		}

@@ -43,6 +43,8 @@ type Node struct {
 	build   httpd.Build
 	started time.Time
 
+	standalone *Standalone // nil unless the node runs in the place of redis-server
+
 	store     *store.Store
 	broken    chan error // capacity 1: the reason why the store refuses writes
 	loops     *loop.Set  // nil on a system without them
@@ -73,14 +75,14 @@ type Node struct {
 
 // Open starts a node. It returns when the node is a member of its cluster and serves requests, or when ctx ends.
 func Open(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger) (*Node, error) {
-	return OpenSaving(ctx, cfg, build, log, nil)
+	return OpenWith(ctx, cfg, build, log, nil, nil)
 }
 
 // Backup makes a backup of the cluster for SAVE or BGSAVE. connect returns a connection to the node that has all rights.
 type Backup func(ctx context.Context, connect func() net.Conn) error
 
-// OpenSaving is like Open for a node that makes backups, unless backup is nil.
-func OpenSaving(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup) (*Node, error) {
+// OpenWith is like Open for a node that makes backups, or runs in the place of redis-server. backup and standalone may be nil.
+func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup, standalone *Standalone) (*Node, error) {
 	key, fresh, err := loadKey(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -89,11 +91,11 @@ func OpenSaving(ctx context.Context, cfg config.Serve, build httpd.Build, log *s
 	if err != nil {
 		return nil, err
 	}
-	l, err := listen(&cfg)
+	l, err := listen(&cfg, standalone)
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), broken: make(chan error, 1)}
+	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), standalone: standalone, broken: make(chan error, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.sentinel.node = n
 	n.saver = operator.NewSaver(nil, log)
@@ -136,7 +138,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		return err
 	}
 	n.addrs = registry.Addresses{
-		RESP: n.cfg.Advertised(l.client.addr.String()), Peer: n.cfg.Advertised(l.peer.Addr().String()),
+		RESP: n.cfg.Advertised(l.clientAddr().String()), Peer: n.cfg.Advertised(l.peer.Addr().String()),
 	}
 	if l.cluster != nil {
 		n.addrs.Cluster = n.cfg.Advertised(l.cluster.addr.String())
@@ -190,6 +192,9 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	if err != nil {
 		return err
 	}
+	if err := n.standalone.checkAlone(c.Membership().Registry()); err != nil {
+		return err
+	}
 	n.store.Evaluated(elapsed() - opening) // the replicas have applied their logs again
 	if err := n.connect(c, l.peer, key, boot); err != nil {
 		return err
@@ -204,7 +209,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	if err := n.awaitMember(ctx); err != nil {
 		return err
 	}
-	return n.serve(l)
+	return n.serve(ctx, l)
 }
 
 // spawn runs fn on a goroutine that stop waits for.
@@ -365,7 +370,7 @@ func (n *Node) awaitMember(ctx context.Context) error {
 	}
 }
 
-func (n *Node) serve(l listeners) error {
+func (n *Node) serve(ctx context.Context, l listeners) error {
 	files := allowedFiles()
 	clients, ofSentinel := splitClients(files, n.cfg.MaxClients, l.sentinel != nil)
 	if clients < n.cfg.MaxClients {
@@ -380,7 +385,7 @@ func (n *Node) serve(l listeners) error {
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
-		MaxSampled: int64(n.cfg.Memory) / 8,
+		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(),
 	}, &backend{node: n})
 	if err != nil {
 		return err
@@ -398,7 +403,13 @@ func (n *Node) serve(l listeners) error {
 	n.server.Store(s)
 	n.spawn(func() { n.saver.Run(n.ctx) })
 	n.spawn(func() { s.Reports().Changes.CatchUp(n.ctx) })
-	err = n.accept(l.client, s.Serve)
+	err = n.standalone.prepare(ctx, n)
+	for i := 0; err == nil && i < len(l.clients); i++ {
+		err = n.accept(l.clients[i], s.Serve)
+	}
+	if err == nil && l.unix != nil {
+		n.acceptFrom(l.unix, s.Serve)
+	}
 	if err == nil && l.cluster != nil {
 		err = n.accept(l.cluster, s.ServeCluster)
 	}
@@ -415,12 +426,16 @@ func (n *Node) accept(at *boundAddress, serve func(net.Listener) error) error {
 	if err != nil {
 		return err
 	}
+	n.acceptFrom(l, serve)
+	return nil
+}
+
+func (n *Node) acceptFrom(l net.Listener, serve func(net.Listener) error) {
 	n.spawn(func() {
 		if err := serve(l); err != nil && !errors.Is(err, server.ErrClosed) {
 			n.log.Error("clients are no longer accepted", "address", l.Addr(), "error", err)
 		}
 	})
-	return nil
 }
 
 // Ready returns nil if the node can serve requests, or the reason why it cannot.

@@ -21,7 +21,7 @@ func (c *Config) maxUnauthenticated() int {
 // addSession registers a session for a new connection, or returns nil if the server is full. If it replaced an
 // unauthenticated session, it returns that one as evicted, and the caller closes it after releasing s.mu. s.mu is held.
 func (s *Server) addSession(conn net.Conn) (c, evicted *session) {
-	full := len(s.sessions) >= s.cfg.MaxClients
+	full := len(s.sessions) >= s.cfg.MaxClients && conn.RemoteAddr() != setupAddr
 	if full || !s.users.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
 		oldest := s.unauthenticated.Front()
 		if oldest == nil {

@@ -22,6 +22,8 @@ type Config struct {
 	NodeID string
 	// Rescue gives all rights to clients on loopback, whatever password they send.
 	Rescue bool
+	// Standalone is set for a node in the place of redis-server.
+	Standalone *Standalone `json:"-"`
 	// Audit is the audit log, or nil. It also gets the writes of the users in AuditWrites.
 	Audit       *audit.Log `json:"-"`
 	AuditWrites []string

@@ -28,6 +28,9 @@ func (c *session) configParams() map[string]string {
 		"hash-max-listpack-entries": "512", "tls-port": "0", "replica-read-only": "yes",
 		"replicaof": "", "slaveof": "", "aclfile": "", "acl-pubsub-default": "resetchannels", "acllog-max-len": strconv.Itoa(users.MaxLog),
 	}
+	if cfg.Standalone != nil {
+		maps.Copy(all, cfg.Standalone.Settings)
+	}
 	maps.Copy(all, c.srv.params.Load().values)
 	all["requirepass"] = ""
 	if !c.srv.users.NoPassword() {

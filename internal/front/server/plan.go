@@ -56,6 +56,10 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		spec, b.inline = command.Check(cmd.Args, b.inline)
 	}
 	if spec == nil {
+		if s := c.srv.cfg.Standalone; s.isShutdown(cmd.Args) {
+			s.shutdown(c, b, cmd.Args)
+			return
+		}
 		k.rejected = true
 		if named := command.Lookup(cmd.Args[0]); named != nil {
 			k.entry = c.srv.table[named]

@@ -38,7 +38,7 @@ func (r *rights) begin(c *session) (authenticated bool) {
 		return true
 	}
 	r.account.Store(c.srv.users.Find(acl.Default))
-	return c.srv.users.Open()
+	return c.srv.users.Open() && !c.srv.cfg.Standalone.needsPassword(c.conn)
 }
 
 // login checks a password, and makes its user that of the session.
@@ -49,7 +49,7 @@ func (r *rights) login(name, password, command []byte) bool {
 		return true
 	}
 	a := c.srv.users.Login(c.srv.stopping, name, password, c.from, c.disconnected)
-	if a == nil {
+	if a == nil || a.Now().NoPassword && c.srv.cfg.Standalone.needsPassword(c.conn) {
 		r.note(users.NewRefusal("auth", r.context(), command, name), "")
 		return false
 	}

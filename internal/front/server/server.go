@@ -114,6 +114,9 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Standalone != nil {
+		refuseSaving(s.table)
+	}
 	for spec, e := range s.table {
 		if report.MayChange(e.name) {
 			e.handle = noted(spec, e.handle)
@@ -206,6 +209,10 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 			Enable: true, Idle: time.Minute, Interval: 20 * time.Second, Count: 3,
 		})
 	}
+	if s.cfg.Standalone.needsPassword(conn) && s.users.Open() {
+		s.turnAway(conn, errProtected)
+		return
+	}
 	conn = s.cfg.Loops.Next().Adopt(conn)
 	s.counted.accepted.Add(1)
 	s.mu.Lock()
@@ -217,11 +224,7 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 	c, evicted := s.addSession(conn)
 	if c == nil {
 		s.mu.Unlock()
-		s.counted.rejected.Add(1)
-		// A new socket has room for one line, so the write does not block. The deadline is a safeguard.
-		_ = conn.SetWriteDeadline(time.Now().Add(time.Second)) // fails only on a closed connection
-		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
-		conn.Close()
+		s.turnAway(conn, "ERR max number of clients reached")
 		return
 	}
 	c.clusterAware, c.viaSentinel = at == clusterAddress, at == failoverAddress
@@ -240,6 +243,15 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 		s.running.Done()
 		return true
 	})
+}
+
+// turnAway closes a new connection after an error reply.
+func (s *Server) turnAway(conn net.Conn, problem string) {
+	s.counted.rejected.Add(1)
+	// A new socket has room for one line, so the write does not block. The deadline is a safeguard.
+	_ = conn.SetWriteDeadline(time.Now().Add(time.Second)) // fails only on a closed connection
+	_, _ = conn.Write(resp.AppendError(nil, problem))
+	conn.Close()
 }
 
 // Close stops accepting connections, lets every session finish and answer its current batch, and closes the

@@ -173,6 +173,8 @@ func flagText(one *setting, node *yaml.Node) (line, want string) {
 	switch read := fmt.Sprint(value); {
 	case isText || read == node.Value:
 		return read, ""
+	case one.kind == "MODE":
+		return strings.TrimPrefix(node.Value, "0o"), "" // the decimal value would be other permissions
 	case strings.Trim(node.Value, "0123456789") == "" && !one.isText():
 		return node.Value, "" // YAML takes 0100 for an octal number
 	case one.isText():

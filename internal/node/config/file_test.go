@@ -74,10 +74,33 @@ func TestRedisConfIsExplained(t *testing.T) {
 	_, err := loadFile(t, "# Redis\nbind ::1\nport 7000\n\nrequirepass hunter2\nuser app on >hunter3\nsave \"\"\nhz 10\n")
 	for _, want := range []string{
 		"this is a redis.conf", "line 2, bind: the host is part of addr", "line 3, port: the port is part of addr", "line 5, requirepass: use --password",
-		"line 7, save: not needed", "other lines: 6, 8",
+		"line 7, save: not needed", "other lines: 8", "line 6, user: `quord users load",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter") {
 			t.Errorf("want %q and no password: %v", want, err)
+		}
+	}
+}
+
+// A protection that hides among sixty other lines is forgotten.
+func TestProtectionsOfRedisConfComeFirst(t *testing.T) {
+	_, err := loadFile(t, "port 7000\nhz 10\nrename-command CONFIG hunter2\ntls-ciphers HIGH\naclfile users.acl\n")
+	if err == nil {
+		t.Fatal("the file was accepted")
+	}
+	first, _, _ := strings.Cut(err.Error(), "line 1, port")
+	for _, want := range []string{"line 3, rename-command", "line 4, tls-ciphers", "line 5, aclfile"} {
+		if !strings.Contains(first, want) {
+			t.Errorf("want %q before the port: %v", want, err)
+		}
+	}
+}
+
+// YAML must not turn permissions into others.
+func TestPermissionsAreOctal(t *testing.T) {
+	for _, perm := range []string{"770", "0770", "0o770", "'770'"} {
+		if s, err := loadFile(t, "unixsocketperm: "+perm); err != nil || s.UnixSocketPerm != 0o770 {
+			t.Errorf("%s: got %o, %v", perm, s.UnixSocketPerm, err)
 		}
 	}
 }

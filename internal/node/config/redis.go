@@ -13,6 +13,10 @@ var counterparts = []struct{ names, advice string }{
 	{"bind host", "the host is part of addr, such as --addr 10.0.0.1:6379"},
 	{"requirepass", "use --password, or better QUORD_PASSWORD or `password:` in the YAML file"},
 	{"protected-mode", "--insecure accepts clients from other machines without a password"},
+	{"user aclfile", "`quord users load FILE` stores users, and ACL SETUSER changes them"},
+	{"rename-command", "take the command from the users instead, as in ACL SETUSER default -flushall"},
+	{"min-replicas-to-write min-slaves-to-write", "a cluster acknowledges a write when a majority of its replicas has it"},
+	{"unixsocket unixsocketperm", "use --unixsocket and --unixsocketperm"},
 	{"tls-port", "--addr serves TLS too, and --require-tls refuses plain text"},
 	{"tls-cert-file tls-key-file", "use --tls-cert and --tls-key"},
 	{"tls-ca-cert-file tls-auth-clients", "clients log in with passwords, not with certificates"},
@@ -49,13 +53,16 @@ func InsteadOf(name string) string {
 	return ""
 }
 
+// protection matches the settings of Redis without which a server is less safe.
+var protection = regexp.MustCompile(`(?i)^(requirepass|user|aclfile|rename-command|bind|protected-mode|unixsocketperm|tls-.*|min-.*-to-write)$`)
+
 // directive matches a line of redis.conf: a name, then spaces and a value.
 var directive = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)[ \t]+[^\s:=#]|^\s*(bind)[ \t]+:`)
 
-// explainRedisConf returns advice for each line if text is a redis.conf, and "" otherwise. It shows no value, because
-// several of them are passwords.
+// explainRedisConf returns advice for each line if text is a redis.conf, and "" otherwise. The protections come first. It shows
+// no value, because several of them are passwords.
 func explainRedisConf(text string) string {
-	var advice, others []string
+	var protections, advice, others []string
 	ofRedis, number := false, 0
 	for line := range strings.Lines(text) {
 		number++
@@ -65,12 +72,20 @@ func explainRedisConf(text string) string {
 		}
 		name := m[1] + m[2]
 		ours := InsteadOf(name)
+		if ours == "" && protection.MatchString(name) {
+			ours = "Quord has no such setting: doc/security.md describes its protections"
+		}
 		if ours == "" {
 			others = append(others, fmt.Sprint(number))
 			continue
 		}
 		ofRedis = ofRedis || find(name) == nil // `dir /data` alone is rather YAML without its colon
-		advice = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, name, ours))
+		text := fmt.Sprintf("\n  line %d, %s: %s", number, name, ours)
+		if protection.MatchString(name) {
+			protections = append(protections, text)
+		} else {
+			advice = append(advice, text)
+		}
 	}
 	if !ofRedis {
 		return ""
@@ -78,5 +93,15 @@ func explainRedisConf(text string) string {
 	if len(others) > 0 {
 		advice = append(advice, "\n  Quord has no setting for the other lines: "+strings.Join(others, ", "))
 	}
-	return "this is a redis.conf: want YAML lines such as `addr: 127.0.0.1:6379`, by the names of the flags" + strings.Join(advice, "")
+	return "this is a redis.conf: want YAML lines such as `addr: 127.0.0.1:6379`, by the names of the flags. " +
+		"`quord redis-server FILE` runs a single node with this file" +
+		section("These lines protect the server, so replace them first:", protections) + section("Other settings:", advice)
+}
+
+// section returns lines under a heading, or "" if there are none.
+func section(heading string, lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	return "\n" + heading + strings.Join(lines, "")
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
 	"net"
@@ -30,6 +31,10 @@ type Serve struct {
 	Dir string
 	// Addr is the address for Redis clients, host:port. Port 0 selects a free port.
 	Addr string
+	// UnixSocket is the path of a further socket for Redis clients; "" means none. UnixSocketPerm are its permissions; 0 leaves
+	// them to the umask.
+	UnixSocket     string
+	UnixSocketPerm fs.FileMode
 	// ClusterAddr is the address for cluster-aware Redis clients, host:port; "" disables it.
 	ClusterAddr string
 	// SentinelAddr is the address at which the node answers as a Redis Sentinel, host:port; "" disables it. FailoverAddr is

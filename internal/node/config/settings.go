@@ -93,6 +93,11 @@ var settings = []setting{
 		usage: "where Sentinels send Redis clients; its connections are closed while the node cannot serve",
 		set:   func(s *Serve, v string) error { return setOptionalAddr(&s.FailoverAddr, v) },
 	},
+	{
+		key: "unixsocket", kind: "FILE", unset: "none", usage: "Unix socket at which Redis clients connect too",
+		set: func(s *Serve, v string) error { s.UnixSocket = v; return nil },
+	},
+	{key: "unixsocketperm", kind: "MODE", unset: "by the umask", usage: "permissions of unixsocket", set: setUnixSocketPerm},
 	{key: "advertise", kind: "HOST", unset: "the listen hosts", usage: "host that is announced to clients and other nodes", set: setAdvertise},
 	{
 		key: "init", kind: "bool", def: "false", usage: "make a new cluster in an empty directory; with --join only if a majority of the listed nodes is up and none has a cluster",

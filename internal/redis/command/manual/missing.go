@@ -23,7 +23,7 @@ var missing = []struct{ reason, commands string }{
 	{"`quord ring` shows the load of each tablet.", "cluster|slot-stats"},
 	{"SLOWLOG has the slow commands; large ones are not recorded.", "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset"},
 	{"Keys also expire during an import.", "client|import-source"},
-	{"SIGTERM stops a node.", "shutdown"},
+	{"SIGTERM stops a node. Only [`quord redis-server`](redis-server.md) has this command.", "shutdown"},
 }
 
 // missingOfRedis8 follows the table of missing commands.

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/cli/standalone"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/node"
+	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/command"
+)
+
+// verbOfName returns the verb that the name of the binary stands for, if there is one.
+func verbOfName(path string) []string {
+	if name := filepath.Base(path); slices.Contains([]string{"redis-server", "valkey-server", "redis-cli", "valkey-cli"}, name) {
+		return []string{name}
+	}
+	return nil
+}
+
+// withImpliedVerb puts redis-server before a command line without a verb that begins with a redis.conf or a setting of Redis. The entry
+// point of Redis's image does the same, and Compose files rely on it.
+func withImpliedVerb(root *cobra.Command, args []string) []string {
+	if cmd, _, _ := root.Find(args); cmd != root || len(args) == 0 {
+		return args
+	}
+	first, _, _ := strings.Cut(args[0], " ")
+	if name, isOption := strings.CutPrefix(first, "--"); isOption && redisconf.Knows(name) || filepath.Ext(args[0]) == ".conf" {
+		return append([]string{"redis-server"}, args...)
+	}
+	return args
+}
+
+func (a *app) redisServer() *cobra.Command {
+	return &cobra.Command{
+		Use:     "redis-server [redis.conf] [--SETTING VALUE ...] [-]",
+		Aliases: []string{"valkey-server"},
+		Short:   "Run a single node with the arguments and the redis.conf of Redis",
+		Long: "Run a single node with the arguments and the redis.conf of Redis, until SIGTERM, SIGINT or SHUTDOWN. A link to this\n" +
+			"binary with the name redis-server does the same. A - reads settings from the standard input.\n\n" +
+			"The settings apply at every start: --port, --bind, --unixsocket, --dir, --requirepass, --aclfile, --maxmemory and\n" +
+			"others. Those without a meaning, such as --save, are named in the log. An unknown one stops the start, as does a\n" +
+			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no.\n\n" +
+			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
+			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.",
+		Example:            "  quord redis-server --port 7000 --requirepass secret\n  quord redis-server /etc/redis/redis.conf --daemonize no",
+		DisableFlagParsing: true, DisableFlagsInUseLine: true,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 0:
+			case args[0] == "--help", args[0] == "-h":
+				return cmd.Help()
+			case args[0] == "--version", args[0] == "-v": // fixtures parse the form of Redis
+				_, err := fmt.Fprintf(a.out, "Redis server v=%s sha=00000000:0 malloc=go bits=64 build=0 (Quord %s)\n",
+					command.RedisVersion(format.Number(registry.Format)), thisBuild().Version)
+				return err
+			}
+			return a.startStandalone(cmd.Context(), args)
+		},
+	}
+}
+
+// startStandalone reads the settings, and runs the node here or in the background.
+func (a *app) startStandalone(ctx context.Context, args []string) (err error) {
+	stdin := ""
+	if redisconf.ReadsStdin(args) {
+		if stdin, err = redisconf.ReadText(a.in); err != nil {
+			return usagef("the standard input: %w", err)
+		}
+	}
+	s, err := redisconf.Load(args, stdin, a.environ)
+	switch {
+	case err != nil:
+		return finalError{err}
+	case standalone.MustDetach(s):
+		return standalone.Detach(ctx, stdin, a.err)
+	case s.LogFile == "":
+		return a.runStandalone(ctx, s, a.besideAudit(s.Node))
+	}
+	file := standalone.LogFile(s.LogFile)
+	if _, err := file.Write(nil); err != nil {
+		return finalError{fmt.Errorf("logfile: %w", err)}
+	}
+	err = a.runStandalone(ctx, s, file)
+	if err != nil {
+		newLogger(file, s.Node).Error("the node has failed", "error", err)
+	}
+	return err
+}
+
+// runStandalone runs the node until it stops. out gets its log.
+func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.Writer) error {
+	log := newLogger(out, s.Node)
+	log.Info("Quord starts in the place of redis-server", "version", thisBuild().Version, "port", s.Shown["port"], "dir", s.Shown["dir"])
+	if len(s.Ignored) > 0 {
+		log.Warn("these settings of Redis have no meaning here; every write is on disk before its reply", "settings", strings.Join(s.Ignored, " "))
+	}
+	for _, warning := range s.Warnings {
+		log.Warn(warning)
+	}
+	dir, err := standalone.OpenDir(s.Node.Dir, s.Files)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	removePID := func() {}
+	defer func() { removePID() }()
+	ctx, shutdown := context.WithCancel(ctx)
+	defer shutdown()
+	open := func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
+		cfg.Dir = dir.Path
+		return openNodeWith(ctx, cfg, log, &node.Standalone{
+			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown},
+			Binds:      s.Binds,
+			Prepare: func(ctx context.Context, connect func() net.Conn) error {
+				removePID = standalone.WritePID(s.PIDFile, log) // only now, because the file may be that of a server which holds the port
+				return dir.Prepare(ctx, s, connect, log)
+			},
+		})
+	}
+	return a.runNode(ctx, s.Node, log, open, func(runningNode) { standalone.Announce(s, out, log) })
+}

@@ -1,0 +1,319 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/freeport"
+	shorttest "github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// fixture runs real nodes in a directory. TestMain gives the binary the names redis-server, redis-cli and real-quord.
+type fixture struct {
+	*testing.T
+	dir  string
+	vars *strings.Replacer
+	log  string // of the latest start
+}
+
+// redisServer is the command line of a node on loopback.
+const redisServer = "redis-server --bind 127.0.0.1 --port $PORT "
+
+func newFixture(t *testing.T) *fixture {
+	t.Parallel()
+	f := &fixture{T: t}
+	port, err := freeport.Take(nil, 1)
+	f.must(err)
+	f.dir, err = os.MkdirTemp("", "") // short enough for a Unix socket
+	f.must(err)
+	t.Cleanup(func() { f.must(os.RemoveAll(f.dir)) })
+	f.vars = strings.NewReplacer("$PORT", strconv.Itoa(port), "$PEER", fmt.Sprint("127.0.0.1:", port+1))
+	return f
+}
+
+func (f *fixture) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fixture) write(name, text string) {
+	path := filepath.Join(f.dir, name)
+	f.must(os.MkdirAll(filepath.Dir(path), 0o700))
+	f.must(os.WriteFile(path, []byte(f.vars.Replace(text)), 0o600))
+}
+
+// read returns the content of a file, or "" if there is none.
+func (f *fixture) read(name string) string {
+	b, _ := os.ReadFile(filepath.Join(f.dir, name))
+	return string(b)
+}
+
+func (f *fixture) command(line string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(f.Context(), 5*time.Minute)
+	f.Cleanup(cancel)
+	words := strings.Fields(f.vars.Replace(line))
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+	cmd.Dir, cmd.Env = f.dir, []string{"QUORD_MEMORY=64MiB", "TMPDIR=" + f.dir, "GORACE=atexit_sleep_ms=0"}
+	cmd.SysProcAttr = childAttr()
+	return cmd
+}
+
+// run checks the exit code of a command, and a part of its output.
+func (f *fixture) run(line string, code int, want string) {
+	f.Helper()
+	cmd := f.command(line)
+	out, _ := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+		f.Fatalf("%s: %v, want %d and %q:\n%s", line, cmd.ProcessState, code, want, out)
+	}
+}
+
+func (f *fixture) await(what string, met func() bool) {
+	f.Helper()
+	for end := time.Now().Add(2 * time.Minute); !met(); time.Sleep(2 * time.Millisecond) {
+		if time.Now().After(end) {
+			f.Fatalf("waited too long for %s:\n%s", what, f.read(f.log))
+		}
+	}
+}
+
+// startUntil starts a command, and waits for a text in its output.
+func (f *fixture) startUntil(line, text string) *exec.Cmd {
+	f.Helper()
+	log, err := os.CreateTemp(f.dir, "log")
+	f.must(err)
+	defer log.Close()
+	cmd := f.command(line)
+	cmd.Stdout, cmd.Stderr, f.log = log, log, filepath.Base(log.Name())
+	f.must(cmd.Start())
+	f.Cleanup(func() { f.kill(cmd) })
+	f.await(text, func() bool { return strings.Contains(f.read(f.log), text) })
+	return cmd
+}
+
+func (f *fixture) start(line string) *exec.Cmd {
+	f.Helper()
+	return f.startUntil(line, "* Ready to accept connections")
+}
+
+func (f *fixture) kill(cmd *exec.Cmd) {
+	_, _ = cmd.Process.Kill(), cmd.Wait() // it may have ended
+}
+
+func (f *fixture) stop(cmd *exec.Cmd) {
+	f.Helper()
+	f.must(cmd.Process.Signal(syscall.SIGTERM))
+	f.must(cmd.Wait())
+}
+
+// want connects as soon as that is possible, sends commands with "; " between them, and checks the start of the last reply.
+func (f *fixture) want(reply, commands string) {
+	f.Helper()
+	var conn *client.Connection
+	l := client.Login{Addr: f.vars.Replace("127.0.0.1:$PORT"), Protocol: 2}
+	f.await("the port", func() bool { conn, _ = l.Connect(f.Context()); return conn != nil })
+	defer conn.Close()
+	_, err := fmt.Fprintln(conn, strings.ReplaceAll(commands, "; ", "\n"))
+	f.must(err)
+	var last any
+	for range strings.SplitSeq(commands, "; ") {
+		last, err = conn.Receive(time.Minute)
+		f.must(err)
+	}
+	if !strings.HasPrefix(fmt.Sprint(last), reply) {
+		f.Errorf("%s: got %v, want %s", commands, last, reply)
+	}
+}
+
+// wantPorts checks the number of TCP sockets at which a process listens. Only Linux tells.
+func (f *fixture) wantPorts(cmd *exec.Cmd, want int) {
+	f.Helper()
+	if runtime.GOOS != "linux" {
+		return
+	}
+	own, listening := map[string]bool{}, map[string]bool{}
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", cmd.Process.Pid))
+	for _, file := range files {
+		target, _ := os.Readlink(file)
+		own[target] = true
+	}
+	v4, _ := os.ReadFile("/proc/net/tcp")
+	v6, _ := os.ReadFile("/proc/net/tcp6")
+	for line := range strings.Lines(string(v4) + string(v6)) {
+		if fields := strings.Fields(line); fields[3] == "0A" && own["socket:["+fields[9]+"]"] {
+			listening[fields[1]] = true
+		}
+	}
+	if len(listening) != want {
+		f.Errorf("the node listens at %v, want %d ports", listening, want)
+	}
+}
+
+func appendOnlyFile(commands ...string) string {
+	var b []byte
+	for _, c := range commands {
+		b = resp.AppendCommand(b, strings.Fields(c)...)
+	}
+	return string(b)
+}
+
+// A password or a user that the operator has removed must not let in even the first client.
+func TestRedisSettingsApplyAtEveryStart(t *testing.T) {
+	f := newFixture(t)
+	f.write("redis.conf", "bind 127.0.0.1 -192.0.2.1\nport $PORT\nrequirepass old\nuser app on >secret ~* +get\nmaxmemory 1gb\nsave 60 1\n")
+	n := f.start("real-quord redis.conf --notify-keyspace-events Ex --appendonly yes --loglevel warning")
+	f.wantPorts(n, 1)
+	if log := f.read(f.log); !strings.Contains(log, `"save appendonly"`) {
+		t.Errorf("the log does not name the settings without a meaning:\n%s", log)
+	}
+	f.want("[maxmemory 1073741824 notify-keyspace-events xE]", "AUTH old; SET k v; CONFIG GET maxmemory notify*")
+	f.want("v", "AUTH app secret; GET k")
+	f.run("redis-cli -h 127.0.0.1 -p $PORT -a old ping", 0, "PONG")
+	f.run("redis-cli -p $PORT ping", 0, "NOAUTH")
+	f.run("redis-cli -e -p $PORT -a wrong ping", 1, "NOAUTH")
+	f.kill(n)
+	f.run("redis-cli -p $PORT ping", 1, "refused")
+
+	f.write("users.acl", "user other on >secret ~* +get\n")
+	n = f.startUntil(redisServer+"--requirepass new --aclfile users.acl", "")
+	f.want("WRONGPASS", "AUTH old")
+	f.want("WRONGPASS", "AUTH app secret")
+	f.want("v", "AUTH other secret; GET k")
+	f.want("[maxmemory 0 notify-keyspace-events ]", "AUTH new; CONFIG GET maxmemory notify*")
+	f.run("redis-cli -p $PORT -a new shutdown nosave", 0, "")
+	f.must(n.Wait())
+
+	f.start(redisServer)
+	f.want("[default]", "ACL USERS")
+}
+
+// Clients see all data of Redis or none, and their writes are never replaced by it.
+func TestRedisDataIsImportedOnce(t *testing.T) {
+	f := newFixture(t)
+	const line, part = redisServer + "--appendonly yes ", "appendonlydir/appendonly.aof.1.incr.aof"
+	f.write("appendonlydir/appendonly.aof.manifest", "file appendonly.aof.1.incr.aof seq 1 type i\n")
+	f.write(part, appendOnlyFile("SET stale 1", "SELECT 20", "SET far 1"))
+	f.run(line, 1, `"far" in database 20`)
+	f.run("real-quord serve --dir . --addr 127.0.0.1:0", 2, "has not finished")
+
+	keys, commands := shorttest.Choose(3000, 300), []string{"SELECT 3", "SET third 3", "SELECT 0"}
+	for i := range keys {
+		commands = append(commands, fmt.Sprint("INCR n", i))
+	}
+	f.write(part, appendOnlyFile(commands...))
+	f.kill(f.startUntil(line, "importing the data"))
+	n := f.startUntil(line+"--maxmemory 1kb", "")
+	f.want(strconv.Itoa(keys), "DBSIZE")
+	f.want("3", "DEL n0; SELECT 3; GET third")
+	f.stop(n)
+
+	f.start(line)
+	f.want("[<nil> <nil> 1]", "MGET stale n0 n1")
+	if f.read(part) != appendOnlyFile(commands...) {
+		t.Error("the file of Redis has changed")
+	}
+}
+
+// A file that is put there later, or that a running Redis still writes, must not get lost.
+func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
+	f := newFixture(t)
+	const line = redisServer + "--appendonly yes --maxclients 1"
+	f.stop(f.start(line))
+	f.write("appendonly.aof", appendOnlyFile("SET k old"))
+	f.run(line, 1, "delete quord-node to import")
+	f.must(os.RemoveAll(filepath.Join(f.dir, "quord-node")))
+
+	redis, err := net.Listen("tcp", f.vars.Replace("127.0.0.1:$PORT"))
+	f.must(err)
+	f.run(line, 1, "in use")
+	f.write("appendonly.aof", appendOnlyFile("SET k new", "SELECT 1", "SET k other"))
+	f.must(redis.Close())
+	f.stop(f.start(line))
+	f.start(redisServer)
+	f.want("new", "GET k")
+}
+
+func TestUnixSocket(t *testing.T) {
+	f := newFixture(t)
+	const line = "redis-server --port 0 --unixsocketperm 660 --unixsocket "
+	f.kill(f.start(line + "s"))
+	n := f.start(line + "s")
+	f.wantPorts(n, 0)
+	info, err := os.Stat(filepath.Join(f.dir, "s"))
+	if err != nil || info.Mode().Perm() != 0o660 {
+		t.Errorf("the socket is %v, %v", info, err)
+	}
+	f.write("other/notes", "mine")
+	f.run(line+"../s --dir other", 1, "another process listens")
+	f.run(line+"notes --dir other", 1, "is no socket")
+	f.run("redis-cli -s s client info", 0, " addr=s:0 ")
+	f.stop(n)
+	if _, err := os.Stat(filepath.Join(f.dir, "s")); err == nil {
+		t.Error("the socket outlasts the node")
+	}
+}
+
+// A script goes on when `redis-server --daemonize yes` returns, and a unit when systemd is told.
+func TestRedisServerTellsWhenItIsReady(t *testing.T) {
+	f := newFixture(t)
+	f.run("redis-server --version", 0, "Redis server v=7.")
+	f.run(redisServer+"--daemonize yes --dir missing", 1, "no such file")
+	t.Cleanup(func() {
+		if pid, err := strconv.Atoi(strings.TrimSpace(f.read("pid"))); err == nil {
+			f.must(syscall.Kill(pid, syscall.SIGKILL))
+		}
+	})
+	daemon := f.command(redisServer + "-")
+	daemon.Stdin = strings.NewReader("daemonize yes\npidfile pid\nlogfile log")
+	f.must(daemon.Run())
+	f.want("OK", "SET k v")
+	if !strings.Contains(f.read("log"), "Ready to accept connections tcp") || f.read("pid") == "" {
+		t.Errorf("the pidfile has %q, and the log %q", f.read("pid"), f.read("log"))
+	}
+	f.run("redis-cli -p $PORT shutdown", 0, "")
+	f.await("the end of the pidfile", func() bool { return f.read("pid") == "" })
+
+	systemd, err := net.ListenPacket("unixgram", filepath.Join(f.dir, "notify"))
+	f.must(err)
+	defer systemd.Close()
+	unit := f.command(redisServer + "--daemonize yes --supervised systemd")
+	unit.Env = append(unit.Env, "NOTIFY_SOCKET="+systemd.LocalAddr().String())
+	f.must(unit.Start())
+	f.must(systemd.SetDeadline(time.Now().Add(2 * time.Minute)))
+	message := make([]byte, 100)
+	if _, _, err := systemd.ReadFrom(message); err != nil || !strings.Contains(string(message), "READY=1") {
+		t.Errorf("systemd got %q, %v", message, err)
+	}
+	f.stop(unit)
+}
+
+// The steps of the manual keep the data and the password.
+func TestRedisServerGrowsIntoACluster(t *testing.T) {
+	shorttest.Skip(t, shorttest.RealTime)
+	f := newFixture(t)
+	n := f.start(redisServer + "--requirepass secret")
+	f.want("OK", "AUTH secret; SET k v")
+	f.stop(n)
+
+	n = f.startUntil("real-quord serve --dir . --addr 127.0.0.1:0 --peer-addr $PEER", "quord: clients")
+	f.startUntil("real-quord serve --dir second --addr 127.0.0.1:0 --unixsocket s --join $PEER --token-file quord-node/join-token", "quord: clients")
+	f.run("redis-cli -s s get k", 0, "NOAUTH")
+	f.run("redis-cli -e -s s -a secret get k", 0, "v\n")
+	f.run("redis-cli -s s -a secret shutdown", 0, "unknown command")
+	f.stop(n)
+	f.run(redisServer, 1, "one of 2 members")
+}

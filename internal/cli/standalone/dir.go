@@ -1,0 +1,166 @@
+package standalone
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/node"
+)
+
+const (
+	nodeDir       = "quord-node"
+	importingFile = "importing"
+	importedFile  = "imported"
+
+	// lockWithin is how long a start waits for an earlier process. Scripts start a server as soon as its SHUTDOWN has returned.
+	lockWithin = 5 * time.Second
+	lockEvery  = 20 * time.Millisecond
+)
+
+// Dir is the locked directory of a node.
+type Dir struct {
+	Path string
+
+	redis  redisDir
+	lock   *os.File // the directory itself
+	source string   // the file to import, or ""
+}
+
+// OpenDir makes a place for the node below the directory of Redis, and decides whether this start imports. The caller must close the
+// result.
+func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
+	defer func() { err = withOwner(err, path) }()
+	d := &Dir{Path: filepath.Join(path, nodeDir), redis: redisDir{path, files}}
+	if _, err := os.ReadDir(path); err != nil { // a mistyped path must not become an empty database
+		return nil, fmt.Errorf("dir: %w", err)
+	}
+	if node.Exists(path) {
+		return nil, fmt.Errorf("%s is the directory of a node: start it with `quord serve`, or give another --dir", path)
+	}
+	if err := os.MkdirAll(d.Path, 0o700); err != nil {
+		return nil, err
+	}
+	d.lock, err = os.Open(d.Path)
+	if err != nil {
+		return nil, err
+	}
+	err = d.awaitLock()
+	if err == nil {
+		err = d.planImport()
+	}
+	if err == nil {
+		err = syncDir(path)
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Close lets other processes use the directory.
+func (d *Dir) Close() error { return d.lock.Close() }
+
+func (d *Dir) awaitLock() error {
+	for end := time.Now().Add(lockWithin); time.Now().Before(end); time.Sleep(lockEvery) {
+		err := syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			return os.NewSyscallError("lock "+d.Path, err)
+		}
+	}
+	return fmt.Errorf("another process uses %s: each server needs a --dir of its own", d.Path)
+}
+
+// planImport deletes an incomplete import. Unless a node is left, it sets source, and records that an import begins.
+func (d *Dir) planImport() error {
+	incomplete, err := exists(filepath.Join(d.Path, importingFile))
+	if err != nil || !incomplete && node.Exists(d.Path) {
+		return err
+	}
+	d.source, err = d.redis.loaded()
+	switch {
+	case err != nil:
+		return err
+	case incomplete && d.source == "":
+		return fmt.Errorf("an import has not finished, and the files of Redis are gone: put them back, or delete %s to start empty", d.Path)
+	case incomplete:
+		err = d.deleteNode()
+	case d.source != "":
+		err = os.WriteFile(filepath.Join(d.Path, importingFile), nil, 0o600)
+	}
+	return errors.Join(err, d.lock.Sync())
+}
+
+// deleteNode deletes everything but the record of the incomplete import.
+func (d *Dir) deleteNode() error {
+	entries, err := os.ReadDir(d.Path)
+	for _, e := range entries {
+		if e.Name() != importingFile {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(d.Path, e.Name())))
+		}
+	}
+	return err
+}
+
+// finishImport records that the node has all data of Redis.
+func (d *Dir) finishImport() error {
+	importing, now := filepath.Join(d.Path, importingFile), time.Now()
+	if err := os.Chtimes(importing, now, now); err != nil {
+		return err
+	}
+	if err := os.Rename(importing, filepath.Join(d.Path, importedFile)); err != nil {
+		return err
+	}
+	return d.lock.Sync()
+}
+
+// DirForServe returns the directory of the node for `quord serve --dir path`. That is the one which redis-server has made below path, if
+// there is one. It refuses an incomplete import, and warns if a new node would lack the data of Redis beside it.
+func DirForServe(path string, log *slog.Logger) (string, error) {
+	importing := func(dir string) bool {
+		is, _ := exists(filepath.Join(dir, importingFile)) // the node reports a directory that cannot be read
+		return is
+	}
+	if below := filepath.Join(path, nodeDir); !node.Exists(path) && (node.Exists(below) || importing(below)) {
+		path = below
+	}
+	if importing(path) {
+		return "", fmt.Errorf("the import into %s has not finished: `quord redis-server` repeats it", path)
+	}
+	if files := (redisDir{path: path}).dataFiles(); len(files) > 0 && !node.Exists(path) {
+		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
+	}
+	return path, nil
+}
+
+func exists(path string) (bool, error) {
+	_, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func syncDir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// withOwner adds advice to an error about permissions. The images of Redis and Quord run as different users.
+func withOwner(err error, dir string) error {
+	var s syscall.Stat_t
+	if !errors.Is(err, fs.ErrPermission) || syscall.Stat(dir, &s) != nil || int(s.Uid) == os.Getuid() {
+		return err
+	}
+	return fmt.Errorf("%w\n%s belongs to the user %d, and this process to %d: run it as the owner, in Compose with `user: \"%[3]d\"`",
+		err, dir, s.Uid, os.Getuid())
+}

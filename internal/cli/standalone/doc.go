@@ -1,0 +1,23 @@
+// Package standalone does the work around a node that runs in the place of redis-server: it imports the data of Redis, applies the
+// settings, and behaves towards scripts and service managers as Redis does.
+//
+// # The directory
+//
+// The node lies below the directory of Redis, whose files are only read:
+//
+//	dump.rdb, appendonlydir/   the files of Redis
+//	quord-node/                the node
+//	quord-node/importing       an empty file while the import is incomplete
+//	quord-node/imported        the same file afterwards
+//
+// # Invariants
+//
+//   - The file importing is on disk before the node exists, and is renamed before the first client is accepted. So a node with this
+//     file holds no write of a client, and the next start deletes it.
+//   - The node has bound its addresses before the import begins. So a Redis that still serves there stops the start.
+//   - Every start stores all users and all parameters that the settings can name. Nothing of earlier settings remains.
+//
+// # Concurrency
+//
+// A lock on quord-node keeps other processes out. The package starts no goroutine.
+package standalone

@@ -1,0 +1,114 @@
+package standalone
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// progressEvery is the interval at which an import logs how far it has come.
+const progressEvery = 5 * time.Second
+
+// Prepare imports the data of Redis if that is due, and then applies the settings. It is the work of node.Standalone.Prepare.
+func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func() net.Conn, log *slog.Logger) (err error) {
+	login := client.Login{Addr: "this node", Protocol: 2, Through: connect}
+	c := client.New(login, 0)
+	defer c.Close()
+	if d.source != "" {
+		err = d.importData(ctx, login, log)
+	} else {
+		err = d.checkNewFiles(ctx, c, log)
+	}
+	if err == nil {
+		err = applySettings(ctx, c, s)
+	}
+	switch {
+	case ctx.Err() != nil:
+		if d.source != "" {
+			log.Warn("the import is interrupted; the next start begins it again")
+		}
+		return ctx.Err()
+	case err != nil || d.source == "":
+		return withOwner(err, d.redis.path)
+	}
+	return d.finishImport()
+}
+
+func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logger) error {
+	log.Info("importing the data of Redis; clients are accepted afterwards", "file", d.source)
+	began := time.Now()
+	shown := began
+	p := migrate.NewProgress(slog.NewLogLogger(log.Handler(), slog.LevelWarn).Writer(), func(line string) {
+		if time.Since(shown) >= progressEvery {
+			shown = time.Now()
+			log.Info("importing", "progress", line)
+		}
+	})
+	to := &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases}
+	defer to.Close()
+	if err := migrate.Import(ctx, migrate.File{Path: d.source}, to, p); err != nil {
+		return fmt.Errorf("import %s: %w", d.source, err)
+	}
+	if err := p.Missing(); err != nil {
+		return fmt.Errorf("import %s: %w\nthe node does not serve a part of the data. Change these keys in Redis, or leave them out: "+
+			"start with another --dir, and run `quord import %[1]s`", d.source, err)
+	}
+	log.Info("imported the data of Redis; its files stay as they are, and get no further writes",
+		"keys", p.Copied(), "expired", p.Expired, "libraries", p.Libraries, "took", time.Since(began).Round(time.Millisecond))
+	return nil
+}
+
+// checkNewFiles looks for files of Redis that have arrived since the first start, which is how users of Redis restore a backup. They
+// stop a node that has neither keys nor an import. Any other node only warns.
+func (d *Dir) checkNewFiles(ctx context.Context, c *client.Client, log *slog.Logger) error {
+	var imported time.Time
+	if info, err := os.Stat(filepath.Join(d.Path, importedFile)); err == nil {
+		imported = info.ModTime()
+	}
+	files := d.redis.changedAfter(imported)
+	if len(files) == 0 {
+		return nil
+	}
+	if imported.IsZero() && isEmpty(ctx, c) {
+		return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
+			"or move the data away", strings.Join(files, ", "), d.Path)
+	}
+	log.Warn("files of Redis were written after the first start, and are not loaded: `quord import FILE` adds their keys", "files", files)
+	return nil
+}
+
+// isEmpty reports whether the node is known to have no keys.
+func isEmpty(ctx context.Context, c *client.Client) bool {
+	for database := range record.Databases {
+		replies, err := c.Exchange(ctx, [][]any{{"SELECT", database}, {"DBSIZE"}})
+		if err != nil || replies[1] != int64(0) {
+			return false
+		}
+	}
+	return true
+}
+
+// applySettings replaces the users and the parameters, and takes the work of the start out of the statistics.
+func applySettings(ctx context.Context, c *client.Client, s *redisconf.Settings) error {
+	set := []any{"CONFIG", "SET"}
+	for name, value := range s.Parameters {
+		set = append(set, name, value)
+	}
+	for _, command := range [][]any{{"QUORD.USERS", "LOAD", s.Users, "REPLACE"}, set, {"SLOWLOG", "RESET"}, {"CONFIG", "RESETSTAT"}} {
+		if _, err := c.Do(ctx, command...); err != nil {
+			return fmt.Errorf("apply the settings: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+package standalone
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/cli/redisfile"
+)
+
+// redisDir is the directory of a Redis server, with the names of its files.
+type redisDir struct {
+	path string
+	redisconf.Files
+}
+
+func (r redisDir) manifest() string { return filepath.Join(r.AOFDir, r.AOF+".manifest") }
+
+// loaded returns the path of the file that Redis would load, or "" if the directory has no data. It returns an error where Redis would
+// start empty beside its data, as with appendonly and only an RDB file.
+func (r redisDir) loaded() (string, error) {
+	names := []string{r.RDB}
+	if r.AppendOnly {
+		names = []string{r.manifest(), r.AOF} // the latter is that of Redis 6
+	}
+	for _, name := range names {
+		path := filepath.Join(r.path, name)
+		found, err := exists(path)
+		if err != nil {
+			return "", err
+		}
+		if found {
+			return path, r.checkContent(path)
+		}
+	}
+	if others := r.dataFiles(); len(others) > 0 {
+		return "", fmt.Errorf("%s has data of Redis (%s), but with these settings Redis would load only %s\n"+
+			"to import the data, let appendonly, dbfilename, appendfilename and appenddirname name it for one start; to start empty, move it away",
+			r.path, strings.Join(others, ", "), names[0])
+	}
+	return "", nil
+}
+
+// checkContent refuses a file that is none of Redis. An import would take an empty one for JSON Lines without keys.
+func (r redisDir) checkContent(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err == nil && info.Size() == 0 && r.AppendOnly && info.Name() == r.AOF {
+		return nil // Redis 6 before its first write
+	}
+	content, err := redisfile.Uncompressed(f)
+	if err != nil || !redisfile.Recognizes(content) {
+		return fmt.Errorf("%s is empty, damaged or no file of Redis: replace it, or move it away", path)
+	}
+	return nil
+}
+
+// dataFiles returns the names of the files that have data of Redis, by the settings or by their usual endings.
+func (r redisDir) dataFiles() []string {
+	names := []string{r.RDB, r.AOF, r.manifest()}
+	for _, pattern := range []string{"*.rdb", "*.aof", "*/*.incr.aof", "*/*.base.rdb", "*/*.base.aof"} {
+		matches, _ := fs.Glob(os.DirFS(r.path), pattern) // the patterns are valid
+		names = append(names, matches...)
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		info, err := os.Stat(filepath.Join(r.path, name))
+		return err != nil || info.IsDir() || info.Size() == 0
+	})
+}
+
+// changedAfter returns the names of the data files that were written after a time.
+func (r redisDir) changedAfter(t time.Time) []string {
+	return slices.DeleteFunc(r.dataFiles(), func(name string) bool {
+		info, err := os.Stat(filepath.Join(r.path, name))
+		return err != nil || !info.ModTime().After(t)
+	})
+}
