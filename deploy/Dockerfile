@@ -11,6 +11,7 @@ RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -pgo "$([ "$TARGETARCH" 
     -ldflags "-s -w -X main.release=$VERSION" -o /image/usr/local/bin/quord ./cmd/quord
 RUN install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data && \
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
+RUN for name in redis-server redis-cli valkey-server valkey-cli; do ln -s quord /image/usr/local/bin/$name; done
 
 FROM scratch
 COPY --from=build /image /

@@ -95,3 +95,17 @@ func TestImage(t *testing.T) {
 		t.Errorf("the archive for Docker has %v, want the image %s", docker, n.image.digest)
 	}
 }
+
+// The command and the health check of a Compose file for Redis work with the image.
+func TestImageInThePlaceOfRedis(t *testing.T) {
+	n := newNetwork(t)
+	c := n.add("redis", []string{"redis-server", "--requirepass", "secret", "--appendonly", "yes"}, nil)
+	n.start(c)
+	eventually(t, func() error {
+		_, err := output(c.command([]string{"redis-cli", "-e", "-h", "redis", "-a", "secret", "ping"}))
+		return err
+	})
+	if read(t, c.root+"/data/quord-node/node.key") == "" {
+		t.Error("the node is not in the volume")
+	}
+}

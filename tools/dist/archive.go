@@ -20,6 +20,7 @@ type file struct {
 	mode    int64  // 0 means 0o644
 	owner   int    // also the group
 	content []byte
+	link    string // the target of a symbolic link
 }
 
 // readTree returns the files below a directory in the order of their names, which begin with prefix.
@@ -54,10 +55,13 @@ func writeTree(dir string, files []file) error {
 func (r *release) pack(to io.Writer, files []file) error {
 	w := tar.NewWriter(to)
 	for _, f := range files {
-		err := w.WriteHeader(&tar.Header{
+		header := &tar.Header{
 			Name: f.name, Mode: cmp.Or(f.mode, 0o644), Uid: f.owner, Gid: f.owner, Size: int64(len(f.content)), ModTime: r.time,
-		})
-		if err != nil {
+		}
+		if f.link != "" {
+			header.Typeflag, header.Linkname = tar.TypeSymlink, f.link
+		}
+		if err := w.WriteHeader(header); err != nil {
 			return err
 		}
 		if _, err := w.Write(f.content); err != nil {

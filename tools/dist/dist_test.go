@@ -1,6 +1,8 @@
 package main
 
 import (
+	"archive/tar"
+	"bytes"
 	"encoding/json"
 	"io"
 	"maps"
@@ -47,6 +49,9 @@ func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
 		}
 		got[instruction] = words
 	}
+	if !strings.Contains(string(text), "for name in "+strings.Join(redisNames, " ")+";") {
+		t.Errorf("the Dockerfile does not give the binary the names %q", redisNames)
+	}
 	c := imageConfig()
 	var ports []string
 	for port := range c.ExposedPorts {
@@ -60,6 +65,17 @@ func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
 		if !slices.Equal(got[instruction], want) {
 			t.Errorf("%s is %q, but the image has %q", instruction, got[instruction], want)
 		}
+	}
+}
+
+// The health check of a container finds redis-cli through a link.
+func TestArchivesKeepLinks(t *testing.T) {
+	var archive bytes.Buffer
+	if err := new(release).pack(&archive, []file{{name: "redis-cli", link: "quord"}}); err != nil {
+		t.Fatal(err)
+	}
+	if h, err := tar.NewReader(&archive).Next(); err != nil || h.Typeflag != tar.TypeSymlink || h.Linkname != "quord" {
+		t.Errorf("got %+v, %v", h, err)
 	}
 }
 

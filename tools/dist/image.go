@@ -22,6 +22,9 @@ import (
 // imageUser is the user and the group of the process: "nonroot" by the convention of images without a base.
 const imageUser = 65532
 
+// redisNames are further names of the binary in the image. The packages lack them, so that they can be installed beside Redis.
+var redisNames = []string{"redis-server", "redis-cli", "valkey-server", "valkey-cli"}
+
 // imageConfig says how the image runs. deploy/Dockerfile says the same.
 func imageConfig() v1.Config {
 	return v1.Config{
@@ -80,6 +83,9 @@ func (r *release) image(b binary) (v1.Image, error) {
 	files := []file{{name: "data/", mode: 0o700, owner: imageUser}, {name: "tmp/", mode: 0o1777}}
 	for _, dir := range []string{"etc/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/local/", "usr/local/bin/"} {
 		files = append(files, file{name: dir, mode: 0o755})
+	}
+	for _, name := range redisNames {
+		files = append(files, file{name: "usr/local/bin/" + name, mode: 0o777, link: "quord"})
 	}
 	var content bytes.Buffer
 	err = r.pack(&content, append(files,
