@@ -28,7 +28,7 @@ type Config struct {
 	// MemTableBytes is the size of Pebble's memtables (default 8 MiB). Up to four of them exist at a time, in addition
 	// to CacheBytes.
 	MemTableBytes int64
-	// OpenTables is the number of table files that are kept open (default 1000). Files that are being written are not
+	// OpenTables is the number of tables and blob files that are kept open (default 1000). Files that are being written are not
 	// counted.
 	OpenTables int
 	// Vital is the prefix of the keys without which the caller cannot start. If it is set, each table gets a parity, and Open mends
@@ -57,6 +57,13 @@ const (
 	// checkpointsPerCompaction is the number of checkpoints that are merged into the next level together. Random keys touch all its
 	// tables, so each such compaction rewrites the whole level. A read asks one more filter for each checkpoint that waits.
 	checkpointsPerCompaction = 4
+	// The level into which checkpoints are merged has room for checkpointsPerBaseLevel of them. A smaller one would pass each merge on to
+	// the next level at once, and a larger one would make each merge cost more.
+	checkpointsPerBaseLevel = 8
+	minBaseLevelBytes       = 64 << 20
+	// tablesPerCheckpoint is the number of tables that a full checkpoint is divided into.
+	tablesPerCheckpoint = 16
+	minTableBytes       = 2 << 20
 )
 
 // Validate returns an error that names the invalid setting and the allowed values.
@@ -118,19 +125,16 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		MaxOpenFiles:                c.OpenTables,
 		L0CompactionThreshold:       2 * checkpointsPerCompaction, // Pebble counts each sublevel twice
 		L0StopWritesThreshold:       1000,
-		LBaseMaxBytes:               64 << 20,
+		LBaseMaxBytes:               max(minBaseLevelBytes, checkpointsPerBaseLevel*c.CheckpointBytes),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 	s.compactions = newScheduler()
 	o.Experimental.CompactionScheduler = s.compactions
-	// The values that an open snapshot keeps would go to blocks of their own. These wait in memory for the end of their table, each
-	// with 32 KiB however well it is compressed.
-	o.Experimental.SpanPolicyFunc = func([]byte) (pebble.SpanPolicy, []byte, error) {
-		return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, nil, nil
-	}
+	o.TargetFileSizes[0] = max(minTableBytes, c.CheckpointBytes/tablesPerCheckpoint) // it doubles with each level
+	o.Experimental.ValueSeparationPolicy = s.separationPolicy
+	o.Experimental.SpanPolicyFunc = s.spanPolicy
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // that would need the write-ahead log
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
-	// Values are not separated: a write reads the old record, which would take a second block.
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].IndexBlockSize = 256 << 10
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most keys are in the last level, so it needs a filter too

@@ -1,10 +1,12 @@
 package store
 
 import (
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 	statsRetryDelay = time.Minute
 )
 
-// damage records the tables that were found damaged. They stay in place, and compactions skip them. The replicas of a
+// damage records the tables and blob files that were found damaged. They stay in place, and compactions skip them. The replicas of a
 // group rewrite the lost data.
 type damage struct {
 	mu     sync.Mutex
@@ -41,19 +43,23 @@ func (d *damage) tooMany() bool {
 	return len(d.tables) >= maxDamaged
 }
 
-// damagedTable is called by Pebble at each read that finds a table damaged. It logs each table once.
-func (s *Store) damagedTable(info pebble.DataCorruptionInfo) {
+// damagedTable is called by Pebble at each read that finds a table damaged.
+func (s *Store) damagedTable(info pebble.DataCorruptionInfo) { s.damagedFile(info.Path, info.Details) }
+
+// damagedFile counts a read that has found a table or a blob file damaged. It logs each file once.
+func (s *Store) damagedFile(path string, cause error) {
 	s.counts.corruptions.Add(1)
-	if s.damage.add(info.Path) {
-		s.cfg.Logger.Error("a table of the store is damaged", "dir", s.cfg.Dir, "path", info.Path, "cause", info.Details)
-		s.markDamaged(info.Path)
+	if s.damage.add(path) {
+		s.cfg.Logger.Error("a table of the store is damaged", "dir", s.cfg.Dir, "path", path, "cause", cause)
+		s.markDamaged(path)
 	}
 }
 
 // backgroundError is called by Pebble when its background work fails. The store fails with it, except for damage to a
 // few tables, which the readers of those tables handle.
 func (s *Store) backgroundError(err error) {
-	if !pebble.IsCorruptionError(err) || s.damage.tooMany() {
+	damaged := pebble.IsCorruptionError(err) || errors.Is(err, kv.ErrCorrupt) // a table, or a blob file
+	if !damaged || s.damage.tooMany() {
 		_ = s.fail("background work", err)
 		return
 	}

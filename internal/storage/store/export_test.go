@@ -58,3 +58,15 @@ func (s *Store) WedgeCheckpoint() (free func() error) {
 
 // Proved reports whether an empty record follows the last sync, and is durable.
 func (s *Store) Proved() bool { return s.journal.Durable() == s.proof.upTo.Load() }
+
+// Separates reports whether long values go to blob files now.
+func (s *Store) Separates() bool { return s.separates() }
+
+// BlobBytes returns the size of the blob files that are in use.
+func (s *Store) BlobBytes() int64 { return int64(s.db.Metrics().BlobFiles.LiveSize) }
+
+// JournalBytes returns the journal's part of Metrics.DiskBytes.
+func (s *Store) JournalBytes() uint64 { return s.journal.Stats().Live }
+
+// GetFiltered reads a key from Pebble as Get does while most keys are absent.
+func (s *Store) GetFiltered(key []byte) ([]byte, error) { return getFiltered(s.db, key) }

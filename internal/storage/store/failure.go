@@ -151,8 +151,10 @@ func (s *Store) diskSlow(info vfs.DiskSlowInfo) {
 // listener returns the handlers for events of Pebble's background work.
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
-		BackgroundError: s.backgroundError,
-		DataCorruption:  s.damagedTable,
+		BackgroundError:      s.backgroundError,
+		DataCorruption:       s.damagedTable,
+		BlobFileRewriteBegin: s.rewriteBegins,
+		BlobFileRewriteEnd:   s.rewriteEnded,
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
 			// Writes do not stall yet. They wait only if a checkpoint is long overdue, and throttle logs that.
 			s.cfg.Logger.Debug("a checkpoint waits for tables to be flushed or compacted", "dir", s.cfg.Dir,

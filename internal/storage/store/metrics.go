@@ -26,6 +26,8 @@ type Metrics struct {
 
 	// JournalWrittenBytes counts all bytes written to the journal.
 	JournalWrittenBytes uint64
+	// TablesWrittenBytes counts all bytes written to tables and blob files.
+	TablesWrittenBytes uint64
 	// PendingBytes is the size of state changes in memory that are not yet in Pebble.
 	PendingBytes uint64
 
@@ -45,7 +47,7 @@ type ValueCacheMetrics struct {
 	Hits, Misses      uint64
 }
 
-type counts struct{ stalls, corruptions atomic.Uint64 }
+type counts struct{ stalls, corruptions, tablesWritten atomic.Uint64 }
 
 // Metrics returns the metrics of the store. It takes some microseconds, because it queries the file system.
 func (s *Store) Metrics() (Metrics, error) {
@@ -75,7 +77,9 @@ func (s *Store) Metrics() (Metrics, error) {
 	p := s.db.Metrics()
 	journal := s.journal.Stats()
 	m.JournalWrittenBytes = journal.Written
-	m.DiskBytes = p.DiskSpaceUsage() + journal.Live
+	m.TablesWrittenBytes = s.counts.tablesWritten.Load()
+	// Local.LiveSize, which is part of Pebble's sum, lacks the blob files that Open has found.
+	m.DiskBytes = p.DiskSpaceUsage() - p.BlobFiles.Local.LiveSize + p.BlobFiles.LiveSize + journal.Live
 	m.PendingBytes = uint64(s.memtables.Load().bytes())
 	m.Compactions, m.CompactionsRunning, m.ReadAmplification = p.Compact.Count, int(p.Compact.NumInProgress), p.ReadAmp()
 	return m, nil

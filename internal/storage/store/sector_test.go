@@ -121,7 +121,7 @@ func TestUnreadableSector(t *testing.T) {
 func TestUnreadableEndOfATable(t *testing.T) {
 	t.Parallel()
 	disk := badsector.Wrap(vfs.NewMem())
-	cfg := store.Config{Dir: "data", FS: disk, ValueCacheBytes: -1, CacheBytes: 1, MemTableBytes: 64 << 10}
+	cfg := store.Config{Dir: "data", FS: disk, ValueCacheBytes: -1, CacheBytes: 1, MemTableBytes: 64 << 10, CheckpointBytes: 32 << 20}
 	s, err := store.Open(cfg)
 	if err != nil {
 		t.Fatal(err)

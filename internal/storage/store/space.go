@@ -61,7 +61,7 @@ func roomToCompact(data int64, free uint64) bool { return free >= uint64(min(dat
 
 // Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. It also renews the
 // filter of keys. data is about the size of the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the
-// tables, unless ctx ends. Only one goroutine at a time may call it.
+// tables, unless ctx ends. Blob files shrink afterwards, in the background. Only one goroutine at a time may call it.
 func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !s.reads.enter() {
 		return kv.ErrClosed
@@ -74,7 +74,11 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	quiet := written-p.written <= quietBytes
 	p.written = written
 	free, _, unknown := s.DiskSpace()
+	if blobGarbage(s.db.Metrics()) <= reclaimedBlobGarbage {
+		s.separation.rewrites.reclaiming.Store(false)
+	}
 	if p.due(data, s.tableBytes(), quiet) && (unknown != nil || roomToCompact(data, free)) {
+		s.separation.rewrites.reclaiming.Store(true)
 		err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
 		p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
 		if err != nil {
@@ -105,10 +109,19 @@ func (s *Store) checkpointAside() error {
 	return s.checkpointNow()
 }
 
-// tableBytes returns the size of the tables that Pebble still needs.
+// tableBytes returns the size of the tables that Pebble still needs, with the values that they refer to in blob files.
 func (s *Store) tableBytes() int64 {
 	m := s.db.Metrics()
-	return m.Total().TablesSize + int64(m.BlobFiles.LiveSize)
+	return m.Total().TablesSize + int64(float64(m.BlobFiles.LiveSize)*(1-blobGarbage(m)))
+}
+
+// sizeWithValues returns about the size of a table and of its values in blob files, which a compaction may copy too.
+func (s *Store) sizeWithValues(t *pebble.SSTableInfo) uint64 {
+	size, err := s.db.EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
+	if err != nil { // the compaction reports the damage
+		return t.Size
+	}
+	return size
 }
 
 // compact takes a checkpoint, and removes deleted and overwritten values of the state in [lower, upper) from the tables. An empty upper
@@ -141,7 +154,7 @@ func (s *Store) compactSpan(ctx context.Context, lower, upper []byte) error {
 	var ends [][]byte
 	size := uint64(0)
 	for _, t := range levels[len(levels)-1] {
-		if size += t.Size; size >= sliceBytes {
+		if size += s.sizeWithValues(&t); size >= sliceBytes {
 			ends, size = append(ends, t.Largest.UserKey), 0
 		}
 	}

@@ -37,19 +37,23 @@ func TestSpaceReturns(t *testing.T) {
 		return ops
 	}
 	for _, c := range short.First(1, []struct {
-		name          string
-		ops           []kv.Op
-		restart, busy bool
+		name                 string
+		ops                  []kv.Op
+		restart, busy, blobs bool
 	}{
 		{name: "keys", ops: each(kv.Delete)},
 		{name: "a range", ops: []kv.Op{{Kind: kv.DeleteRange, Key: key(0), Value: key(keys)}}},
 		{name: "shorter values", ops: each(kv.Set)},
 		{name: "before a restart", ops: each(kv.Delete), restart: true},
 		{name: "while writes go on", ops: each(kv.Delete), busy: true},
+		{name: "in blob files, before a restart", ops: each(kv.Set), restart: true, blobs: true},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			h := newHarness(t, store.Config{CheckpointBytes: 2 << 20})
 			defer h.Close()
+			if c.blobs {
+				h.separate(t)
+			}
 			reclaim := func(data int64) {
 				t.Helper()
 				if err := h.store.Reclaim(t.Context(), data); err != nil {

@@ -31,6 +31,7 @@ type harness struct {
 	store *store.Store
 	short bool // see store.ShortRuns
 	loads bool // all changes are loaded ones
+	blobs bool // long values are separated
 }
 
 func newHarness(t testing.TB, cfg store.Config) *harness {
@@ -65,6 +66,17 @@ func (h *harness) open(t testing.TB) {
 	}
 	if h.loads {
 		h.store.ShortTables()
+	}
+	if h.blobs {
+		h.separate(t)
+	}
+}
+
+func (h *harness) separate(t testing.TB) {
+	t.Helper()
+	h.blobs = true
+	if err := h.store.SeparateValues(); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -118,7 +130,7 @@ func (h *harness) MarkBad(t testing.TB, key, value string) {
 	}
 	for _, name := range names {
 		name = h.mem.PathJoin(h.cfg.Dir, name)
-		if !strings.HasSuffix(name, ".sst") {
+		if !strings.HasSuffix(name, ".sst") && !strings.HasSuffix(name, ".blob") {
 			continue
 		}
 		f, err := h.mem.Open(name)
@@ -157,12 +169,14 @@ func TestStore(t *testing.T) {
 		cfg   store.Config
 		runs  bool // most pairs are in runs
 		loads bool
+		blobs bool
 	}{
 		{name: "default"},
 		{name: "small", cfg: small},
 		{name: "runs", runs: true},
 		{name: "small with runs", cfg: small, runs: true},
 		{name: "small with loads", cfg: small, loads: true},
+		{name: "small with blob files", cfg: small, blobs: true},
 	}) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -173,6 +187,9 @@ func TestStore(t *testing.T) {
 				}
 				if h.loads = c.loads; h.loads {
 					h.store.ShortTables()
+				}
+				if c.blobs {
+					h.separate(t)
 				}
 				return h
 			})

@@ -3,7 +3,6 @@ package store
 import (
 	"bufio"
 	"errors"
-	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,7 +13,7 @@ const tableBufferBytes = 256 << 10
 
 var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableBufferBytes) }}
 
-// tableFile is a table that is being written. Pebble writes each block with a system call of its own, which costs as much as to
+// tableFile is a table or a blob file that is being written. Pebble writes each block with a system call of its own, which costs as much as to
 // compress it. It only appends to a table, and does not read it before Close.
 type tableFile struct {
 	vfs.File
@@ -24,9 +23,9 @@ type tableFile struct {
 	parity *parity // nil without Config.Vital
 }
 
-// bufferTable returns f with a buffer if name is that of a table.
+// bufferTable returns f with a buffer if name is that of a table or a blob file.
 func (s *Store) bufferTable(f vfs.File, name string) vfs.File {
-	if !strings.HasSuffix(name, tableSuffix) {
+	if !isDataFile(name) {
 		return f
 	}
 	return s.newTableFile(f, name)
@@ -46,6 +45,7 @@ func (f *tableFile) Write(p []byte) (int, error) {
 	if f.parity != nil {
 		f.parity.add(p) // first, because a Write may change p
 	}
+	f.store.counts.tablesWritten.Add(uint64(len(p)))
 	return f.buffer.Write(p)
 }
 

@@ -71,7 +71,7 @@ func (s *Store) traceTable(path string, lower, upper []byte, fn func(key []byte)
 	}
 	defer r.Close() // read only
 	for _, d := range []direction{ascending, descending} {
-		it, err := r.NewIter(sstable.NoTransforms, lower, upper, sstable.AssertNoBlobHandles)
+		it, err := r.NewIter(sstable.NoTransforms, lower, upper, sstable.DebugHandlesBlobContext) // reads no blob file
 		if err != nil {
 			return err
 		}

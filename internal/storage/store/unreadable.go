@@ -50,6 +50,9 @@ func (f readFile) ReadAt(p []byte, offset int64) (int, error) {
 
 // Open implements vfs.FS.
 func (fs watchedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if isBlobFile(name) {
+		return fs.store.openBlob(name, opts...)
+	}
 	f, err := fs.FS.Open(name, opts...)
 	if err != nil {
 		return nil, markUnreadable(name, err)

@@ -16,14 +16,25 @@ import (
 )
 
 // No other node can replace a node's votes or its counts of starts and writes, and it must not start without them. They share their
-// tables with other keys, and a damaged index or footer hides a whole table. So each table has a parity, from which Open restores the
-// vital ones, and those in which the last process has found damage. The files of parities are not synced, and their errors do not make the store fail: a table is complete without one.
+// tables with other keys, and a damaged index or footer hides a whole table. So each table and blob file has a parity, from which Open
+// restores the vital tables, and the files in which the last process has found damage. The files of parities are not synced, and their
+// errors do not make the store fail: a table is complete without one.
 
-const tableSuffix, paritySuffix, damagedSuffix = ".sst", ".parity", ".damaged"
+const paritySuffix, damagedSuffix = ".parity", ".damaged"
 
-func parityName(table string) string { return strings.TrimSuffix(table, tableSuffix) + paritySuffix }
+func parityName(file string) string { return stem(file) + paritySuffix }
 
-func markName(table string) string { return strings.TrimSuffix(table, tableSuffix) + damagedSuffix }
+func markName(file string) string { return stem(file) + damagedSuffix }
+
+// vitalRanges returns the ranges of Pebble's keys that a start needs, in order: the store's own keys, and those of Config.Vital.
+func (s *Store) vitalRanges() []pebble.KeyRange {
+	ranges := []pebble.KeyRange{{End: []byte{statePrefix}}}
+	if s.cfg.Vital != "" {
+		lower, upper := kv.PrefixRange(stateKey([]byte(s.cfg.Vital)))
+		ranges = append(ranges, pebble.KeyRange{Start: lower, End: upper})
+	}
+	return ranges
+}
 
 // markDamaged has the next Open mend a table. Its keys may have no other replica.
 func (s *Store) markDamaged(table string) {
@@ -37,10 +48,6 @@ func (s *Store) markDamaged(table string) {
 	if err != nil {
 		s.cfg.Logger.Warn("the next start will not mend a damaged table", "path", table, "cause", err)
 	}
-}
-
-func (s *Store) tablePath(t *pebble.SSTableInfo) string {
-	return s.bareFS.PathJoin(s.cfg.Dir, t.BackingSSTNum.String()+tableSuffix)
 }
 
 // saveParity writes the parity of a table.
@@ -57,7 +64,8 @@ func (s *Store) saveParity(table string, p *parity) {
 
 // Remove implements vfs.FS. A parity goes with its table.
 func (fs watchedFS) Remove(name string) error {
-	if strings.HasSuffix(name, tableSuffix) && fs.store.cfg.Vital != "" {
+	fs.store.separation.rewrites.removed(name)
+	if isDataFile(name) && fs.store.cfg.Vital != "" {
 		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes what is left
 	}
 	return fs.FS.Remove(name)
@@ -77,36 +85,20 @@ func (fs watchedFS) Link(old, name string) error {
 	return err
 }
 
-// mendVital restores the tables that may hold the store's own keys or vital ones, and the marked ones. It runs before Pebble is opened for writing, so
+// mendVital restores the tables that may hold the store's own keys or vital ones, and the marked files. It runs before Pebble is opened for writing, so
 // that no compaction meets the damage, and no cache keeps it.
-func (s *Store) mendVital() error {
-	if err := s.openPebble(toList); err != nil {
-		return err
-	}
-	levels, err := s.db.SSTables()
-	if err = errors.Join(err, guard(s.db.Close)); err != nil {
-		return fmt.Errorf("list the tables: %w", err)
-	}
-	lower, upper := kv.PrefixRange(stateKey([]byte(s.cfg.Vital)))
+func (s *Store) mendVital(files []dataFile) error {
 	names, err := s.bareFS.List(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("list it: %w", err)
 	}
 	slices.Sort(names)
 	needed := map[string]bool{}
-	for _, t := range slices.Concat(levels...) {
-		path := s.tablePath(&t)
-		needed[s.bareFS.PathBase(parityName(path))] = true
-		_, marked := slices.BinarySearch(names, s.bareFS.PathBase(markName(path)))
-		if !marked && !overlaps(&t, nil, []byte{statePrefix}) && !overlaps(&t, lower, upper) {
-			continue
-		}
-		sectors, err := s.mend(path, int64(t.Size))
-		if err != nil { // its readers find the lost keys
-			s.cfg.Logger.Error("a table of the store cannot be mended", "path", path, "cause", err)
-		} else if sectors > 0 {
-			s.counts.corruptions.Add(1)
-			s.cfg.Logger.Error("a table of the store was damaged, and is mended from its parity", "path", path, "sectors", sectors)
+	for _, f := range files {
+		needed[s.bareFS.PathBase(parityName(f.path))] = true
+		_, marked := slices.BinarySearch(names, s.bareFS.PathBase(markName(f.path)))
+		if marked || f.vital {
+			s.mendAndReport(f)
 		}
 	}
 	for _, name := range names {
@@ -115,6 +107,17 @@ func (s *Store) mendVital() error {
 		}
 	}
 	return err
+}
+
+// mendAndReport mends a file if it is damaged, and logs the result.
+func (s *Store) mendAndReport(f dataFile) {
+	sectors, err := s.mend(f.path, f.size)
+	if err != nil { // its readers find the lost keys
+		s.cfg.Logger.Error("a table of the store cannot be mended", "path", f.path, "cause", err)
+	} else if sectors > 0 {
+		s.counts.corruptions.Add(1)
+		s.cfg.Logger.Error("a table of the store was damaged, and is mended from its parity", "path", f.path, "sectors", sectors)
+	}
 }
 
 // overlaps reports whether a table may hold keys of Pebble in [lower, upper).

@@ -15,7 +15,7 @@ import (
 func TestTheNextOpenMendsADamagedTable(t *testing.T) {
 	short.Skip(t, short.Size)
 	const keys = 8000
-	cfg := store.Config{Dir: t.TempDir(), Vital: "a", MemTableBytes: 64 << 10}
+	cfg := store.Config{Dir: t.TempDir(), Vital: "a", MemTableBytes: 64 << 10, CheckpointBytes: 32 << 20}
 	use := func(fn func(*store.Store)) {
 		s, err := store.Open(cfg)
 		if err != nil {

@@ -30,6 +30,11 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 			return nil, err
 		}
 	}
+	if category == rewriteCategory {
+		if err := fs.store.admitRewrite(); err != nil {
+			return nil, err
+		}
+	}
 	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.Create(name, category) })
 	if f, err = fs.watch(f, "create", name, err); err != nil {
 		return nil, err

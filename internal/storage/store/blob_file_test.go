@@ -1,0 +1,159 @@
+package store_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/badsector"
+)
+
+// flip flips a bit of the first blob file.
+func (b *blobStore) flip(at int64) {
+	b.t.Helper()
+	f, err := b.mem.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
+	b.must(err)
+	var one [1]byte
+	_, err = f.ReadAt(one[:], at)
+	b.must(err)
+	one[0] ^= 1
+	_, err = f.WriteAt(one[:], at)
+	b.must(errors.Join(err, f.Close()))
+}
+
+// Damage anywhere in a blob file is an error, never an absent or empty value or a panic. A restart mends a flipped bit.
+func TestDamagedBlobFile(t *testing.T) {
+	b := newBlobStore(t)
+	places := []int64{b.size - 1, b.size - 50} // the footer and the index
+	for at := int64(0); at < b.size; at += badsector.Bytes {
+		places = append(places, at)
+	}
+	for _, at := range short.First(3, places) {
+		b.disk.MarkBad(b.path, at)
+		if n := b.damagedKeys(); n == 0 || n > 6 && at < b.size-2*badsector.Bytes {
+			t.Errorf("an unreadable sector at %d damages %d keys", at, n)
+		}
+		b.disk.Heal()
+		b.reopen()
+		b.flip(at)
+		n := b.damagedKeys()
+		if m, err := b.Metrics(); n == 0 || m.Corruptions == 0 || m.Failed || err != nil {
+			t.Errorf("a bit at %d damages %d keys: %+v, %v", at, n, m, err)
+		}
+		traces := 0
+		if err := b.Traces(blobKey(0), blobKey(blobKeys), func([]byte) { traces++ }); err != nil || traces < blobKeys {
+			t.Errorf("%d keys have left traces: %v", traces, err)
+		}
+		b.reopen()
+		b.wantIntact()
+		b.reopen() // empties the caches
+	}
+}
+
+// A blob file that is gone or cut off counts as damage, and the next start names it.
+func TestLostBlobFile(t *testing.T) {
+	for name, left := range map[string]int{"missing": -1, "empty": 0, "cut off": 1000} {
+		t.Run(name, func(t *testing.T) {
+			b := newBlobStore(t)
+			b.must(b.mem.Rename(b.path, "kept"))
+			if left >= 0 {
+				b.must(vfs.LimitedCopy(b.mem, "kept", b.path, int64(left)))
+			}
+			if n := b.damagedKeys(); n != blobKeys {
+				t.Errorf("only %d keys are damaged", n)
+			}
+			b.must(b.Close())
+			if _, err := store.Open(b.cfg); !errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), b.path) {
+				t.Fatalf("the start: %v", err)
+			}
+			b.must(b.mem.Rename("kept", b.path))
+			b.open()
+			b.wantIntact()
+		})
+	}
+}
+
+// A rewrite that is the first to meet a flipped bit loses no value.
+func TestARewriteMendsItsInput(t *testing.T) {
+	b := newBlobStore(t)
+	b.flip(b.size * 3 / 4)
+	b.deleteBelow(blobKeys / 2)
+	b.must(b.CompactAll(t.Context()))
+	b.awaitRemoval()
+	b.wantIntact()
+}
+
+// Damage that cannot be mended stops neither the store nor the return of space: the file goes once the lost keys are written again.
+func TestARewriteOfAnUnreadableFile(t *testing.T) {
+	b := newBlobStore(t)
+	b.disk.MarkBad(b.path, b.size*3/4)
+	b.deleteBelow(blobKeys / 2)
+	b.must(b.CompactAll(t.Context()))
+	b.await("the refusal of the rewrite", func() bool { return !b.Separates() })
+	if n := b.disk.FailedReads(); n > 10 {
+		t.Errorf("the sector was read %d times", n)
+	}
+	b.deleteBelow(blobKeys/2 + 1)
+	if err := b.CompactAll(t.Context()); !errors.Is(err, kv.ErrCorrupt) {
+		t.Errorf("a compaction that copies the lost values: %v", err)
+	}
+	var repair kv.Write
+	for i := range blobKeys {
+		if _, err := b.Get(blobKey(i)); errors.Is(err, kv.ErrCorrupt) {
+			repair.State = append(repair.State, kv.Op{Kind: kv.Set, Key: blobKey(i), Value: blobValue(i)})
+		}
+	}
+	apply(t, b.Store, repair)
+	b.must(b.CompactAll(t.Context()))
+	b.awaitRemoval()
+	if b.wantIntact(); !b.Separates() {
+		t.Error("values are not separated again")
+	}
+}
+
+// A sector fails in the middle of a rewrite. In a table, that only blocks the rewrites; in the verified input, the store fails with the
+// cause. No value is lost. Pebble leaves goroutines behind, so each case has a process of its own.
+func TestASectorFailsDuringARewrite(t *testing.T) {
+	const variable, readsTables, readsInput = "QUORD_TEST_REWRITE_STEP", "generateHeap", "CopyBlock"
+	step := os.Getenv(variable)
+	if step == "" {
+		for _, step := range []string{readsTables, readsInput} {
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+			cmd.Env = append(os.Environ(), variable+"="+step)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("%s: %v\n%s", step, err, out)
+			}
+		}
+		return
+	}
+	b := newBlobStore(t)
+	b.cfg.FS = errorfs.Wrap(b.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt && strings.Contains(string(debug.Stack()), step) {
+			return syscall.EIO
+		}
+		return nil
+	}))
+	b.reopen()
+	b.deleteBelow(blobKeys / 2)
+	if err := b.CompactAll(t.Context()); step == readsTables {
+		b.must(err)
+		b.await("the end of the rewrites", func() bool { return !b.Separates() })
+		b.must(b.Close())
+	} else {
+		b.await("the failure", func() bool { return errors.Is(b.Err(), kv.ErrCorrupt) })
+	}
+	b.cfg.FS = b.mem.CrashClone(vfs.CrashCloneCfg{})
+	b.open()
+	if b.wantIntact(); !t.Failed() {
+		os.Exit(0)
+	}
+}

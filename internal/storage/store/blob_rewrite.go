@@ -1,0 +1,100 @@
+package store
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A value in a blob file is garbage once a compaction has dropped its reference. While there is too much garbage, Pebble rewrites the
+// file with the largest share of it, one file at a time.
+//
+// Pebble 2.1 does not recover from a rewrite that cannot read its input: it never releases that file, and panics when it deletes it. So
+// the store verifies the input when Pebble creates the output, which is the last step that can fail without harm. Pebble would also choose
+// the same file again at once. So damage blocks all rewrites until the damaged file is deleted. Meanwhile no values are separated, and
+// compactions empty the blob files.
+
+const (
+	// maxBlobGarbage is the share of garbage in all blob files above which they are rewritten.
+	maxBlobGarbage = 0.25
+	// reclaimedBlobGarbage is that share after Reclaim has found much deleted data.
+	reclaimedBlobGarbage = 0.1
+	// rewriteCategory is the category with which Pebble creates the output of a rewrite.
+	rewriteCategory vfs.DiskWriteCategory = "pebble-blob-file-rewrite"
+)
+
+// errRewriteRefused is returned to Pebble for a rewrite whose input is damaged.
+var errRewriteRefused = errors.New("the blob file is damaged")
+
+// blobRewrites is the state of the rewrites.
+type blobRewrites struct {
+	input      dataFile               // of the running rewrite; only its goroutine uses it
+	blockedBy  atomic.Pointer[string] // the path of a damaged file, or nil
+	reclaiming atomic.Bool            // reclaimedBlobGarbage applies
+}
+
+// allowedGarbage returns the share of garbage above which Pebble rewrites blob files now. 1 means never.
+func (s *Store) allowedGarbage() float64 {
+	switch {
+	case !s.separates() || s.Err() != nil:
+		return 1
+	case s.separation.rewrites.reclaiming.Load():
+		return reclaimedBlobGarbage
+	}
+	return maxBlobGarbage
+}
+
+// blobGarbage returns the share of garbage in all blob files.
+func blobGarbage(m *pebble.Metrics) float64 {
+	return float64(m.BlobFiles.ValueSize-m.BlobFiles.ReferencedValueSize) / float64(max(1, m.BlobFiles.ValueSize))
+}
+
+// rewriteBegins is called by Pebble, with its locks held.
+func (s *Store) rewriteBegins(info pebble.BlobFileRewriteInfo) {
+	s.separation.rewrites.input = dataFile{path: s.blobPath(info.Input.DiskFileNum), size: int64(info.Input.Size)}
+}
+
+// admitRewrite returns nil if the input of the running rewrite is intact, or could be mended. No cache holds a damaged block of it.
+func (s *Store) admitRewrite() error {
+	input := s.separation.rewrites.input
+	err := s.verifyBlob(input.path)
+	if errors.Is(err, kv.ErrCorrupt) {
+		s.mendAndReport(input)
+		err = s.verifyBlob(input.path)
+	}
+	if errors.Is(err, kv.ErrCorrupt) {
+		return errRewriteRefused
+	}
+	return err
+}
+
+// rewriteEnded is called by Pebble, with its locks held. Pebble reports the error of a rewrite nowhere else.
+func (s *Store) rewriteEnded(info pebble.BlobFileRewriteInfo) {
+	if info.Err == nil || errors.Is(info.Err, pebble.ErrCancelledCompaction) || s.Err() != nil {
+		return
+	}
+	switch table := pebble.ExtractDataCorruptionInfo(info.Err); {
+	case errors.Is(info.Err, errRewriteRefused):
+		s.blockRewrites(s.separation.rewrites.input.path)
+	case table != nil: // the tables tell which values are live, and Pebble reads them before the input
+		s.blockRewrites(table.Path)
+	default:
+		s.wedge()
+		_ = s.fail("rewrite a blob file", info.Err)
+	}
+}
+
+func (s *Store) blockRewrites(damaged string) {
+	s.separation.rewrites.blockedBy.Store(&damaged)
+	s.cfg.Logger.Warn("long values are written more slowly until compactions have replaced a damaged file", "path", damaged)
+}
+
+// removed lets the rewrites go on if the deleted file has blocked them.
+func (r *blobRewrites) removed(path string) {
+	if damaged := r.blockedBy.Load(); damaged != nil && *damaged == path {
+		r.blockedBy.CompareAndSwap(damaged, nil)
+	}
+}
