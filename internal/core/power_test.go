@@ -82,6 +82,16 @@ func newRealCluster(t *testing.T, seed uint64, nodes int, meanwhile ...driver.Me
 	return w
 }
 
+// separateValues allows blob files on all nodes.
+func separateValues(t *testing.T, w *world) {
+	t.Helper()
+	for _, n := range w.nodes {
+		if err := n.Disk().(realDisk).SeparateValues(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // No acknowledged write is lost by a power cut, of one node or all at once, whatever the store is doing: an fsync, a
 // flush, or the start of a new log.
 func TestPowerLoss(t *testing.T) {
@@ -101,6 +111,9 @@ func powerLoss(t *testing.T, nodes, limit int, meanwhile ...driver.Meanwhile) {
 	load := w.Load()
 	ahead := 0 // cuts between the evaluation of entries and their sync
 	for cuts, round := 0, 0; cuts < limit; round++ {
+		if round >= 2 { // as after a raise of the format
+			separateValues(t, w)
+		}
 		// With long values the store keeps writing tables. With short ones, many changes are only in the logs.
 		load.ValueBytes = []int{30_000, 100}[round/4%2]
 		if n := w.nodes[w.rng.IntN(nodes)]; w.rng.IntN(max(2, limit/maxPowerTablets)) == 0 {
@@ -143,9 +156,14 @@ func powerLoss(t *testing.T, nodes, limit int, meanwhile ...driver.Meanwhile) {
 
 // Damaged table blocks are found and repaired from other nodes while clients continue, whether bits have flipped or a
 // sector is unreadable.
-func TestDamagedTableIsMended(t *testing.T) {
+func TestDamagedTableIsMended(t *testing.T) { damagedFiles(t, ".sst") }
+
+// So are the blocks of blob files.
+func TestDamagedBlobFileIsMended(t *testing.T) { damagedFiles(t, ".blob") }
+
+func damagedFiles(t *testing.T, suffix string) {
 	t.Run("flipped", func(t *testing.T) {
-		damagedTable(t, func(mem *powercut.Disk, at []spot) vfs.FS {
+		damagedTable(t, suffix, func(mem *powercut.Disk, at []spot) vfs.FS {
 			for _, p := range at {
 				if err := flipBit(mem, p); err != nil {
 					t.Fatal(err)
@@ -155,7 +173,7 @@ func TestDamagedTableIsMended(t *testing.T) {
 		})
 	})
 	t.Run("unreadable", func(t *testing.T) {
-		damagedTable(t, func(mem *powercut.Disk, at []spot) vfs.FS {
+		damagedTable(t, suffix, func(mem *powercut.Disk, at []spot) vfs.FS {
 			disk := badsector.Wrap(mem)
 			for _, p := range at {
 				disk.MarkBad(p.file, p.offset)
@@ -165,7 +183,7 @@ func TestDamagedTableIsMended(t *testing.T) {
 	})
 }
 
-func damagedTable(t *testing.T, damage func(mem *powercut.Disk, at []spot) vfs.FS) {
+func damagedTable(t *testing.T, suffix string, damage func(mem *powercut.Disk, at []spot) vfs.FS) {
 	w := newRealCluster(t, 3, 3)
 	value := func(i int) string {
 		b := make([]byte, 2000)
@@ -175,6 +193,9 @@ func damagedTable(t *testing.T, damage func(mem *powercut.Disk, at []spot) vfs.F
 	const keys = 250
 	n := w.nodes[1]
 	for try := 0; ; try++ {
+		if suffix == ".blob" {
+			separateValues(t, w)
+		}
 		for i := range keys {
 			w.must(w.nodes[i%3], "SET", fmt.Sprint("key", i), value(i))
 		}
@@ -183,7 +204,7 @@ func damagedTable(t *testing.T, damage func(mem *powercut.Disk, at []spot) vfs.F
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
 		}
-		found := d.inTables(keys, value)
+		found := d.inTables(suffix, keys, value)
 		n.SetDisk(openRealOn(t, damage(d.mem, found), d.mem, d.rng))
 		n.Start()
 		if len(found) > 0 {
@@ -209,16 +230,16 @@ type spot struct {
 	offset int64
 }
 
-// inTables returns where a value lies in each table file with enough of them. The spot has other values around it, because a sector may
+// inTables returns where a value lies in each file with the suffix and enough of them. The spot has other values around it, because a sector may
 // overlap several blocks, and a node does not start without its own records or the index that finds them.
-func (d realDisk) inTables(keys int, value func(int) string) (found []spot) {
+func (d realDisk) inTables(suffix string, keys int, value func(int) string) (found []spot) {
 	const neighbours = 6 // on each side: three sectors
 	names, err := d.mem.List("data")
 	if err != nil {
 		d.t.Fatal(err)
 	}
 	for _, name := range names {
-		if !strings.HasSuffix(name, ".sst") {
+		if !strings.HasSuffix(name, suffix) {
 			continue
 		}
 		b, err := readAll(d.mem, "data/"+name)
@@ -229,7 +250,7 @@ func (d realDisk) inTables(keys int, value func(int) string) (found []spot) {
 		for i := range keys {
 			// A value in a compressed block is not found. Log entries precede the state.
 			v := value(i)
-			if at := bytes.LastIndex(b, []byte(v[len(v)/2:])); at >= 0 && isState(b[:at]) {
+			if at := bytes.LastIndex(b, []byte(v[len(v)/2:])); at >= 0 && (suffix == ".blob" || isState(b[:at])) {
 				offsets = append(offsets, at)
 			}
 		}

@@ -27,26 +27,27 @@ func TestAFlippedBitStopsNoStart(t *testing.T) {
 	if err := os.CopyFS(intact, os.DirFS(dir)); err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
-	name := tables[len(tables)-1]
-	table, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, at := range []int{0, len(table) / 2, len(table) - 1000, len(table) - 300, len(table) - 1} {
-		table[at] ^= 1
-		if err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(intact)), os.WriteFile(name, table, 0o600)); err != nil {
+	for _, name := range tables { // the logs, the node's own keys and the data may have tables of their own
+		table, err := os.ReadFile(name)
+		if err != nil {
 			t.Fatal(err)
 		}
-		table[at] ^= 1
-		const report = "is mended from its parity"
-		before := strings.Count(m.log.String(), report)
-		m.start()
-		c = m.client()
-		for i := range keys {
-			c.must(value(i), "GET", fmt.Sprint("k", i))
-		}
-		if m.stop(); strings.Count(m.log.String(), report) != before+1 {
-			t.Errorf("the bit at %d of %d is not reported", at, len(table))
+		for _, at := range []int{0, len(table) / 2, max(1, len(table)-1000), len(table) - 300, len(table) - 1} {
+			table[at] ^= 1
+			if err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(intact)), os.WriteFile(name, table, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			table[at] ^= 1
+			const report = "is mended from its parity"
+			before := strings.Count(m.log.String(), report)
+			m.start()
+			c = m.client()
+			for i := range keys {
+				c.must(value(i), "GET", fmt.Sprint("k", i))
+			}
+			if m.stop(); strings.Count(m.log.String(), report) != before+1 {
+				t.Errorf("the bit at %d of %d in %s is not reported", at, len(table), name)
+			}
 		}
 	}
 }

@@ -25,9 +25,9 @@ func minFree(total uint64) uint64 { return min(maxMinFree, total/minFreeShare) }
 
 // watchDiskSpace reports the free disk space to the core and creates the ballast while there is enough space. It also
 // checks that the data directory still exists. If not, the store fails, and the worker stops the node. Each round lets
-// the store prove its last sync.
+// the store prove its last sync, and separate long values once the format allows it.
 func (n *Node) watchDiskSpace() {
-	failed, kept := false, true
+	failed, kept, separated := false, true, false
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -41,6 +41,9 @@ func (n *Node) watchDiskSpace() {
 			return
 		}
 		n.store.ProveIfQuiet()
+		if !separated {
+			separated = n.separateValues()
+		}
 		free, total, err := n.store.DiskSpace()
 		switch {
 		case err != nil:

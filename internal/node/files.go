@@ -7,7 +7,8 @@ import "syscall"
 // must not use up all files.
 const (
 	reservedFiles = 2048
-	maxTables     = reservedFiles / 2 // the part of reservedFiles for tables
+	// maxTables bounds the tables and blob files that stay open. Each takes a little memory.
+	maxTables = 1 << 14
 	// unknownFiles is used if the limit of the system is unknown.
 	unknownFiles = 1 << 30
 )
@@ -23,9 +24,11 @@ func allowedFiles() uint64 {
 }
 
 // splitFiles divides the allowed number of open files. It returns the number of tables that the store keeps open, and
-// the maximum number of clients, which is at most wanted. If files are scarce, the node itself gets half of them.
+// the maximum number of clients, which is at most wanted. If files are scarce, the node itself gets half of them. The tables get half of the
+// node's files, and half of those that the clients leave.
 func splitFiles(files uint64, wanted int) (tables, clients int) {
 	n := int(min(files, unknownFiles))
 	own := min(reservedFiles, n/2)
-	return min(maxTables, own/2), max(1, min(wanted, n-own))
+	clients = max(1, min(wanted, n-own))
+	return min(maxTables, own/2+max(0, n-own-clients)/2), clients
 }

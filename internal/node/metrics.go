@@ -108,6 +108,7 @@ func (n *Node) storeMetrics(e httpd.Emitter) {
 	e.Counter("quord_store_values_hits_total", "Reads served from the cache of hot values.", float64(m.Values.Hits))
 	e.Counter("quord_store_values_misses_total", "Reads that missed the cache of hot values.", float64(m.Values.Misses))
 	e.Counter("quord_store_journal_written_bytes_total", "Bytes written to the store's journal.", float64(m.JournalWrittenBytes))
+	e.Counter("quord_store_tables_written_bytes_total", "Bytes written to tables and blob files, by checkpoints, compactions and copies.", float64(m.TablesWrittenBytes))
 	e.Counter("quord_store_compactions_total", "Compactions.", float64(m.Compactions))
 	e.Counter("quord_store_stalls_total", "Times that writes had to wait for a checkpoint.", float64(m.WriteStalls))
 	e.Counter("quord_store_disk_full_total", "Times that the disk was full and the reserved space was freed.", float64(m.DiskFull))

@@ -234,7 +234,7 @@ func (n *Node) readInBackground(read func(now time.Duration), done func()) {
 }
 
 func (n *Node) storeConfig() store.Config {
-	tables, _ := splitFiles(allowedFiles(), n.cfg.MaxClients)
+	tables, _ := splitFiles(allowedFiles(), n.cfg.MaxClients+n.cfg.MaxClients/2) // with those of a Sentinel
 	shares := sharesOf(n.cfg.Memory)
 	return store.Config{
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,

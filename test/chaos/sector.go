@@ -17,7 +17,7 @@ import (
 // sectorsOf returns the path of the file that lists the unreadable sectors of a node's disk.
 func sectorsOf(n *cluster.Node) string { return n.Dir + ".sectors" }
 
-// badSector makes one sector of a table unreadable, and restarts the node half of the time, because much of the data is
+// badSector makes one sector of a table or a blob file unreadable, and restarts the node half of the time, because much of the data is
 // cached. The node must continue, because other replicas have the data. It may refuse to start only if the sector holds
 // state that no other node has.
 func badSector(ctx context.Context, r *round, rng *rand.Rand) error {
@@ -27,7 +27,10 @@ func badSector(ctx context.Context, r *round, rng *rand.Rand) error {
 	}
 	defer release()
 	n := victims[0]
-	table, size := largestTable(n)
+	table, size := largestFile(n, []string{"*.sst", "*.blob"}[rng.IntN(2)])
+	if size == 0 {
+		table, size = largestFile(n, "*.sst")
+	}
 	if size == 0 {
 		return errNotNow
 	}
@@ -66,9 +69,9 @@ func (r *round) setDamaged(n *cluster.Node) {
 	r.damaged = n
 }
 
-// largestTable returns the path and the size of a node's largest table, or the size 0 if none exceeds 64 KiB.
-func largestTable(n *cluster.Node) (path string, size int64) {
-	names, _ := filepath.Glob(filepath.Join(n.Dir, "store", "*.sst")) // the only possible error is an invalid pattern
+// largestFile returns the path and the size of the largest file of a node's store that matches, or the size 0 if none exceeds 64 KiB.
+func largestFile(n *cluster.Node, pattern string) (path string, size int64) {
+	names, _ := filepath.Glob(filepath.Join(n.Dir, "store", pattern)) // the only possible error is an invalid pattern
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil && info.Size() > size && info.Size() > 64<<10 {
 			path, size = name, info.Size()

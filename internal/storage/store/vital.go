@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -85,6 +86,9 @@ func (fs watchedFS) Link(old, name string) error {
 	return err
 }
 
+// smallTablesBytes is the total size of the smallest tables, which each Open checks too. In a small store, that is all of them.
+const smallTablesBytes = 2 << 20
+
 // mendVital restores the tables that may hold the store's own keys or vital ones, and the marked files. It runs before Pebble is opened for writing, so
 // that no compaction meets the damage, and no cache keeps it.
 func (s *Store) mendVital(files []dataFile) error {
@@ -94,10 +98,16 @@ func (s *Store) mendVital(files []dataFile) error {
 	}
 	slices.Sort(names)
 	needed := map[string]bool{}
+	slices.SortFunc(files, func(a, b dataFile) int { return cmp.Compare(a.size, b.size) })
+	room := int64(smallTablesBytes)
 	for _, f := range files {
 		needed[s.bareFS.PathBase(parityName(f.path))] = true
 		_, marked := slices.BinarySearch(names, s.bareFS.PathBase(markName(f.path)))
-		if marked || f.vital {
+		small := !isBlobFile(f.path) && f.size <= room
+		if small {
+			room -= f.size
+		}
+		if marked || f.vital || small {
 			s.mendAndReport(f)
 		}
 	}
