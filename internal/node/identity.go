@@ -113,8 +113,9 @@ func writeDurably(dir, name string, b []byte) (err error) {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// ownKeys is the prefix of the stored keys that belong to the node, and not to a replica.
-const ownKeys = "n"
+// A start needs the stored keys with the prefixes from firstVital to lastVital: the heads of the replicas (m), the node's own keys (n), the
+// registry of the system group (r), and the removed replicas (t). The scripts (p) lie between them.
+const firstVital, lastVital = "m", "t"
 
 var bootKey = []byte("nboot") // number of starts of the node (8 bytes, big endian)
 

@@ -240,7 +240,8 @@ func (n *Node) storeConfig() store.Config {
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
 		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
 		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
-		Vital:          ownKeys,
+		Vital:          firstVital,
+		LastVital:      lastVital,
 		Logger:         n.log,
 		BeforeSlowRead: n.loops.Release,
 		OnFailure:      func(err error) { n.broken <- err }, // called only once

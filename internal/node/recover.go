@@ -58,7 +58,7 @@ func (s *Survivors) open(dir string) error {
 	if fresh || key == nil {
 		return fmt.Errorf("%s holds no node of a cluster: give the --dir of a stopped node", dir)
 	}
-	st, err := store.Open(store.Config{Dir: filepath.Join(dir, storeDir), Vital: ownKeys})
+	st, err := store.Open(store.Config{Dir: filepath.Join(dir, storeDir), Vital: firstVital, LastVital: lastVital})
 	if errors.Is(err, store.ErrInUse) {
 		return fmt.Errorf("the node of %s is running: stop it first; `quord recover --tablet` is for running nodes: %w", dir, err)
 	}

@@ -2,12 +2,13 @@ package node
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// A new cluster keeps long values in blob files, and finds them after a restart.
+// A new cluster keeps long values in blob files, and needs none of them to start. A restart mends those that were found damaged.
 func TestLongValuesGoToBlobFiles(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -22,5 +23,23 @@ func TestLongValuesGoToBlobFiles(t *testing.T) {
 		}
 		return nil
 	})
+	m.stop()
+	files, _ := filepath.Glob(filepath.Join(m.dir, storeDir, "*.blob")) // the pattern is valid
+	for _, name := range files {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b[len(b)-1] ^= 1
+		if err := os.WriteFile(name, b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.start()
+	if reply, err := m.client().do("GET", "key"); !strings.Contains(reply, "no other replica") {
+		t.Errorf("a damaged value reads as %.100q, %v", reply, err)
+	}
+	m.stop()
+	m.start()
 	m.client().must(value, "GET", "key")
 }

@@ -34,6 +34,8 @@ type Config struct {
 	// Vital is the prefix of the keys without which the caller cannot start. If it is set, each table gets a parity, and Open mends
 	// the tables that hold such keys, logs or hard states.
 	Vital string
+	// LastVital makes all prefixes from Vital up to this one vital (default Vital). Vital values never go to blob files.
+	LastVital string
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon
@@ -81,6 +83,8 @@ func (c *Config) Validate() error {
 	case c.MemTableBytes < 0, c.MemTableBytes > 0 && c.MemTableBytes < minMemTableBytes:
 		return fmt.Errorf("store: MemTableBytes is %d: it must be 0 (default) or at least %d",
 			c.MemTableBytes, minMemTableBytes)
+	case c.LastVital != "" && (c.Vital == "" || c.LastVital < c.Vital):
+		return fmt.Errorf("store: LastVital is %q: it must be empty (default), or follow a Vital that is set", c.LastVital)
 	case c.OpenTables < 0:
 		return fmt.Errorf("store: OpenTables is %d: it must be 0 (default) or more", c.OpenTables)
 	}

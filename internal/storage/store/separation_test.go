@@ -179,15 +179,16 @@ func TestNoBlobFileBeforeItIsAllowed(t *testing.T) {
 // The start mends only tables unasked, so it must need no blob file.
 func TestVitalValuesStayInTables(t *testing.T) {
 	b := newBlobStore(t)
+	b.cfg.LastVital = "p"
 	b.reopen()
 	w := kv.Write{Log: []kv.LogOp{{Group: 1, Append: []kv.Entry{{Index: 1, Term: 1, Data: blobValue(0)}}}}}
-	for i, key := range []string{"m", "n", "n\xff", "o"} {
+	for i, key := range []string{"m", "n", "o", "p\xff", "q"} {
 		w.State = append(w.State, kv.Op{Kind: kv.Set, Key: []byte(key), Value: blobValue(i)})
 	}
 	apply(t, b.Store, w)
 	b.must(b.CompactAll(t.Context()))
 	if n := (b.BlobBytes() - b.size) / blobValueBytes; n != 2 {
-		t.Errorf("%d more values are in blob files, want those of m and o", n)
+		t.Errorf("%d more values are in blob files, want those of m and q", n)
 	}
 }
 

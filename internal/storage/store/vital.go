@@ -31,8 +31,8 @@ func markName(file string) string { return stem(file) + damagedSuffix }
 func (s *Store) vitalRanges() []pebble.KeyRange {
 	ranges := []pebble.KeyRange{{End: []byte{statePrefix}}}
 	if s.cfg.Vital != "" {
-		lower, upper := kv.PrefixRange(stateKey([]byte(s.cfg.Vital)))
-		ranges = append(ranges, pebble.KeyRange{Start: lower, End: upper})
+		_, upper := kv.PrefixRange(stateKey([]byte(cmp.Or(s.cfg.LastVital, s.cfg.Vital))))
+		ranges = append(ranges, pebble.KeyRange{Start: stateKey([]byte(s.cfg.Vital)), End: upper})
 	}
 	return ranges
 }
