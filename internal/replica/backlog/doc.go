@@ -21,6 +21,7 @@
 //
 // A piece has its Kind (1 byte, plus 128 unless it is the last one), the size of all earlier records of the tablet, the tablet's time, the
 // version of its layout, the number of Tablets and each of them, for a batch its term and serial number, and then whole commands.
+// If 64 is added to the Kind, the time Prepared precedes the commands.
 //
 // The fields of Settings, State, Share, Query and Page are encoded in the order of their declaration.
 //

@@ -1,6 +1,7 @@
 package backlog
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -26,8 +27,8 @@ const (
 	Lost
 )
 
-// hasMore is the bit beside the Kind of a piece that is not the last one.
-const hasMore = 0x80
+// The bits beside the Kind of a piece: it is not the last one, and it has the field Prepared.
+const hasMore, hasPrepared = 0x80, 0x40
 
 // Record is a record, or one piece of it.
 type Record struct {
@@ -43,9 +44,16 @@ type Record struct {
 	Layout  uint64
 	Tablets []uint32
 	Batch   txn.ID
+	// Prepared is the time at which the tablet prepared the batch that it holds, or that this record finishes. It is 0 without
+	// a batch, and before format.BatchMoments.
+	Prepared int64
 	// Commands are read with history.ReadCommand.
 	Commands []byte
 }
+
+// Earliest returns a time before which no change of this record or a later one was acknowledged. A batch is acknowledged between its
+// Prepare and its record, and a tablet without a majority writes that record much later.
+func (r *Record) Earliest() int64 { return cmp.Or(r.Prepared, r.Time) }
 
 // Prefix begins the stored keys.
 const Prefix = 'f'
@@ -67,14 +75,20 @@ func Range(slots slot.Range) [2][]byte {
 
 // stored returns the key and the sealed value of a piece, in one allocation.
 func (r *Record) stored(first uint16) (key, value []byte) {
-	b := appendKey(make([]byte, 0, keySize+1+(6+len(r.Tablets))*binary.MaxVarintLen64+len(r.Commands)+4), first, r.Index, r.Piece)
+	b := appendKey(make([]byte, 0, keySize+1+(7+len(r.Tablets))*binary.MaxVarintLen64+len(r.Commands)+4), first, r.Index, r.Piece)
 	kind := byte(r.Kind)
 	if r.More {
 		kind |= hasMore
 	}
+	if r.Prepared != 0 {
+		kind |= hasPrepared
+	}
 	b = appendTablets(appendNumbers(append(b, kind), r.offset, uint64(r.Time), r.Layout), r.Tablets)
 	if r.Kind == Carrier || r.Kind == Part {
 		b = r.Batch.Append(b)
+	}
+	if r.Prepared != 0 {
+		b = appendNumbers(b, uint64(r.Prepared))
 	}
 	b = append(b, r.Commands...)
 	b = binary.BigEndian.AppendUint32(b, codec.Checksum(b))
@@ -89,11 +103,14 @@ func decodeRecord(key, value []byte) (_ Record, ok bool) {
 	d := codec.NewReader(value)
 	kind := d.Byte()
 	r := Record{
-		Index: binary.BigEndian.Uint64(key[3:]), Piece: binary.BigEndian.Uint32(key[11:]), Kind: Kind(kind &^ hasMore), More: kind&hasMore != 0,
+		Index: binary.BigEndian.Uint64(key[3:]), Piece: binary.BigEndian.Uint32(key[11:]), Kind: Kind(kind &^ (hasMore | hasPrepared)), More: kind&hasMore != 0,
 		offset: d.Uvarint(), Time: int64(d.Uvarint()), Layout: d.Uvarint(), Tablets: decodeTablets(&d),
 	}
 	if r.Kind == Carrier || r.Kind == Part {
 		r.Batch = txn.DecodeID(&d)
+	}
+	if kind&hasPrepared != 0 {
+		r.Prepared = int64(d.Uvarint())
 	}
 	r.Commands = d.Rest()
 	return r, !d.Failed() && r.Kind >= Changes && r.Kind <= Lost && (r.Kind != Split || len(r.Tablets) == 1)

@@ -63,13 +63,14 @@ type Tx interface {
 	Scan(lower, upper []byte, fn func(key, value []byte) bool) error
 }
 
-// Entry is the log entry that a tablet with some slots is applying. Time and Layout are as in a Record.
+// Entry is the log entry that a tablet with some slots is applying. Time, Layout and Prepared are as in a Record.
 type Entry struct {
-	Tx     Tx
-	Slots  slot.Range
-	Index  uint64
-	Time   int64
-	Layout uint64
+	Tx       Tx
+	Slots    slot.Range
+	Index    uint64
+	Time     int64
+	Layout   uint64
+	Prepared int64
 }
 
 // Differs reports whether Adopt would change what the tablet keeps.
@@ -112,7 +113,7 @@ func (s *State) Add(e *Entry, r Record) {
 	if s.start == s.end {
 		s.oldest = e.Time
 	}
-	r.Index, r.offset, r.Time, r.Layout = e.Index, s.end, e.Time, e.Layout
+	r.Index, r.offset, r.Time, r.Layout, r.Prepared = e.Index, s.end, e.Time, e.Layout, e.Prepared
 	for rest := r.Commands; r.Piece == 0 || len(rest) > 0; r.Piece++ {
 		n := firstPiece(rest)
 		r.Commands, rest, r.More = rest[:n], rest[n:], n < len(rest)

@@ -43,15 +43,32 @@ type batchState struct {
 	finished uint64     // the highest serial number in a Finish
 	locks    *txn.Locks // of the prepared batch, or nil
 	parts    uint32     // number of stored parts of its changes
+	prepared int64      // see backlog.Record.Prepared; 0 if history was off
 }
 
-// append appends the encoded state: finished, parts (uvarint), locks.
+// withPrepared is added to the encoded number of parts if the time follows.
+const withPrepared = 1 << 32
+
+// append appends the encoded state: finished, parts, prepared unless it is 0 (uvarints), locks.
 func (b *batchState) append(dst []byte) []byte {
-	return b.locks.Append(binary.AppendUvarint(binary.AppendUvarint(dst, b.finished), uint64(b.parts)))
+	dst = binary.AppendUvarint(dst, b.finished)
+	if b.prepared == 0 {
+		return b.locks.Append(binary.AppendUvarint(dst, uint64(b.parts)))
+	}
+	return b.locks.Append(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(b.parts)+withPrepared), uint64(b.prepared)))
 }
 
 func decodeBatchState(r *codec.Reader) batchState {
-	return batchState{finished: r.Uvarint(), parts: r.Uvarint32(), locks: txn.DecodeLocks(r)}
+	b := batchState{finished: r.Uvarint()}
+	parts := r.Uvarint()
+	if parts >= withPrepared {
+		b.prepared = int64(r.Uvarint())
+		if b.prepared == 0 || parts >= 2*withPrepared {
+			r.Fail()
+		}
+	}
+	b.parts, b.locks = uint32(parts), txn.DecodeLocks(r)
+	return b
 }
 
 // Locks returns the keys that the prepared batch has locked, or nil if there is none.
@@ -124,6 +141,9 @@ func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error
 		}
 		b.locks = txn.NewLocks(&p, a.context.Index)
 		a.state.Time = max(a.state.Time, p.Time) // keys that the batch found expired stay so
+		if a.state.history.ID != 0 && a.context.Format.Has(format.BatchMoments) {
+			b.prepared = a.state.Time
+		}
 	}
 	if len(p.Changes) > 0 {
 		k := batchKey(d.first, storedChanges, b.parts)
@@ -225,6 +245,7 @@ func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
 			h.Add(a.historyEntry(), h.RecordOf(f.Batch, changes.History))
 		}
 	}
+	b.prepared = 0
 	for i := range parts {
 		a.tx.Delete(batchKey(d.first, storedChanges, i))
 	}

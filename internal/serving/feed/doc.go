@@ -9,8 +9,8 @@
 //  1. The records of a tablet keep the order of its log.
 //  2. Of the tablets' next records, only those with the oldest layout can follow. So a key leaves its old slot before it appears in the new
 //     one. The earliest of them follows.
-//  3. A batch follows when its record is the next one in each of its tablets. It has the earliest of their times, because it was
-//     committed by then, and a tablet without a majority finishes it much later. All tablets finish batches in
+//  3. A batch follows when its record is the next one in each of its tablets. It has the time of its earliest Prepare, which
+//     lies after all its reads and before its reply. Before format 4 it has that of its earliest record. All tablets finish batches in
 //     one order, and a batch counts with the newest layout of the records that it waits for. So nothing waits in a circle.
 //  4. A split adds the new tablet to the cursor, at the index of the split.
 //  5. A record follows only if the next record of every other tablet is known, or the tablet had none when it was asked in a later round.

@@ -108,10 +108,10 @@ func (r *Read) raiseBatches() (raised bool) {
 // ready reports whether a tablet's next record begins a transaction that waits for no other tablet. It returns the time of the
 // transaction, and the round in which its last record has arrived.
 func (r *Read) ready(p *piece) (time int64, round int, ready bool) {
-	time, round = p.Time, p.round
 	if p.Kind != backlog.Carrier {
-		return time, round, p.Kind != backlog.Part
+		return p.Time, p.round, p.Kind != backlog.Part
 	}
+	time, round = p.Earliest(), p.round
 	for _, tablet := range p.Tablets {
 		at, found := r.find(tablet)
 		if !found || len(r.tablets[at].records) == 0 {
@@ -121,7 +121,7 @@ func (r *Read) ready(p *piece) (time int64, round int, ready bool) {
 		if part.Kind != backlog.Part || part.Batch != p.Batch {
 			return 0, 0, false
 		}
-		time, round = min(time, part.Time), max(round, part.round)
+		time, round = min(time, part.Earliest()), max(round, part.round)
 	}
 	return time, round, true
 }

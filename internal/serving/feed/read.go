@@ -163,7 +163,7 @@ func (s *source) take(q *request.Request, round int) error {
 	}
 	for i, p := range page.Records {
 		head := page.Head && i == len(page.Records)-1
-		s.records, s.time, arrived = append(s.records, piece{p, arrived, head}), min(p.Time, page.Time), round
+		s.records, s.time, arrived = append(s.records, piece{p, arrived, head}), min(p.Earliest(), page.Time), round
 		switch {
 		case head:
 			s.next.Index, s.next.Piece = p.Index, p.Piece
@@ -191,7 +191,7 @@ func (r *Read) Reply() (history.Reply, error) {
 	for _, s := range r.tablets {
 		until = min(until, s.time)
 		if len(s.records) > 0 {
-			until = min(until, s.records[0].Time)
+			until = min(until, s.records[0].Earliest())
 		}
 	}
 	if !cursor.Whole() {
