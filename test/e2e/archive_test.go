@@ -151,10 +151,14 @@ func TestRestoreToAMoment(t *testing.T) {
 		t.Errorf("after the restore of one key:\n%.2000q\nwant\n%.2000q", got, want)
 	}
 
-	acknowledged, second := b.Load(), time.Now().Truncate(time.Second).Add(time.Second)
-	until(ctx, t, func() bool { return time.Since(second) > 100*time.Millisecond }, func() string { return "the time stands" })
-	must(t, db.FlushAll(ctx).Err())
+	// The moments come from the archive, because the clock of a tablet may differ from that of the test.
+	acknowledged := b.Load()
+	mark(ctx, t, db, dest, "acknowledged")
+	busy := mark(ctx, t, db, dest, "busy")
 	stop()
+	mark(ctx, t, db, dest, "idle")
+	must(t, db.FlushAll(ctx).Err())
+	beforeFlush := time.UnixMilli(awaitChange(ctx, t, dest, "--command", "flushall").Time - 1).Format(withMillis)
 	mark(ctx, t, db, dest, "\x1b[2Jlast")
 	expect(ctx, t, nil, 0, ` SET "\x1b[2Jlast" v`, "changes", dest)
 	expect(ctx, t, nil, 0, " FLUSHALL\n", "changes", dest, "--command", "flushall")
@@ -165,11 +169,16 @@ func TestRestoreToAMoment(t *testing.T) {
 	c.Stop()
 
 	n = newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0]
-	expect(ctx, t, n, 0, "quord: the moment is "+second.Format("2006-01-02 15:04:05.000"), "restore", dest, "--at", second.Format(time.TimeOnly), "--users")
 	db = client(t, n)
+	restoreAtOrAfter(ctx, t, n, dest, time.UnixMilli(busy.Time).Format(withMillis))
 	checkBusyKeys(ctx, t, db, acknowledged)
+	must(t, db.Get(ctx, "busy").Err())
+
+	must(t, db.FlushAll(ctx).Err())
+	expect(ctx, t, n, 0, "quord: the moment is "+beforeFlush, "restore", dest, "--at", beforeFlush, "--users")
+	checkBusyKeys(ctx, t, db, b.Load())
 	if got := fixedKeys(ctx, t, n); !slices.Equal(got, want) {
-		t.Errorf("the second before FLUSHALL has\n%.2000q\nwant\n%.2000q", got, want)
+		t.Errorf("the moment before FLUSHALL has\n%.2000q\nwant\n%.2000q", got, want)
 	}
 	if got := db.FCall(ctx, "f", nil).Val(); got != "called" {
 		t.Errorf("the function answers %v", got)
@@ -181,6 +190,21 @@ func TestRestoreToAMoment(t *testing.T) {
 	expect(ctx, t, n, 0, "quord set history 1h", "restore", dest, "--at", "latest")
 	if found, err := db.Exists(ctx, "\x1b[2Jlast", "fixed:zset").Result(); err != nil || found != 1 {
 		t.Errorf("the latest moment has %d of two keys, want the last one: %v", found, err)
+	}
+}
+
+const withMillis = "2006-01-02 15:04:05.000"
+
+// restoreAtOrAfter restores a time. If a tablet stalled just then, it takes the later time that the refusal names.
+func restoreAtOrAfter(ctx context.Context, t *testing.T, n *cluster.Node, dest, at string) {
+	_, errs, code, err := cluster.Run(ctx, "restore", dest, "--at", at, "--addr", n.Addr)
+	advice := regexp.MustCompile(`--at "(.*)", which has later ones too`).FindSubmatch(errs)
+	switch {
+	case err != nil || code != 0 && advice == nil:
+		t.Fatalf("restore --at %s: exit code %d, %v: %s", at, code, err, errs)
+	case code != 0:
+		t.Logf("%s", errs)
+		restoreAtOrAfter(ctx, t, n, dest, string(advice[1]))
 	}
 }
 

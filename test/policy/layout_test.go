@@ -209,7 +209,7 @@ var layout = map[string]struct {
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
 	"internal/cli/backup":     {shell, "admin bucket client eval format ledger parts pattern record slot tempdir"},
-	"internal/cli/archive":    {shell, "admin backup bucket client codec command history keycopy moment parts record scratch slot tempdir"},
+	"internal/cli/archive":    {shell, "admin backup bucket client codec command format history keycopy moment parts record scratch slot tempdir"},
 	"internal/cli/moment":     {shell, "duration"},
 	"internal/cli/pattern":    {shell, "eval"},
 	"internal/cli/writerkey":  {shell, ""},

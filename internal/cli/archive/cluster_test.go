@@ -49,6 +49,7 @@ type fakeCluster struct {
 	keys    map[string]fakeKey
 	cut     map[string]fakeKey
 	users   string
+	format  int
 	record  admin.Archive
 	stalled bool // QUORD.CHANGES gets no reply
 }
@@ -192,7 +193,7 @@ func (c *fakeCluster) answer(args []string) []byte {
 	case name == "QUORD.RING":
 		return tree(map[string]any{"cluster": "0123456789abcdef"})
 	case name == "QUORD.STATUS":
-		return tree(map[string]any{"settings": map[string]string{"history": "1h"}})
+		return tree(map[string]any{"settings": map[string]string{"history": "1h"}, "upgrade": map[string]int{"format": c.format}})
 	case name == "QUORD.BACKUP CUT":
 		c.cut = maps.Clone(c.keys)
 		c.index[0]++ // a cut is an entry in each log, which the feed does not show

@@ -65,18 +65,54 @@ func TestLateChangesOfOtherKeysWithoutASpool(t *testing.T) {
 	}
 }
 
-// The times of a busy cluster can be restored, and the user learns what they lack.
+// The times of a busy cluster can be restored with all their writes. The user learns of each later write that comes along.
 func TestChangesThatWereHeldBackBriefly(t *testing.T) {
-	c, batch, last := holdBack(t, 500*time.Millisecond)
-	c.refuses(at(last), "the nearest moments") // the write before it is 300 ms old
-	p, err := c.archive().Plan(t.Context(), Moment{Time: time.UnixMilli(last.Time - 300 + maxUnderWay)}, io.Discard)
-	must(t, err)
-	var log strings.Builder
-	built, err := p.Build(t.Context(), backup.Selection{}, backup.Progress{Log: &log, Show: quiet.Show})
-	must(t, err)
-	must(t, built.Remove())
-	if !strings.Contains(log.String(), fmt.Sprintf("--at %q has them", show(batch.Time))) {
-		t.Errorf("the log has: %s", &log)
+	const refused = "refused"
+	for _, story := range []struct {
+		format int
+		// Each transaction of the feed begins with its milliseconds after the moment.
+		feed, match, want, warning string
+	}{
+		{4, "-9 SET a 1; 2 DEL a; -3 SET b 1,|,SET c 1; 5 DEL b; 0 SET d 1; 7 FLUSHALL", "*", "0:a=1 0:b=1 0:c=1 0:d=1", ""},
+		{4, "400 SET a 1; -400 SET b 1", "*", "0:b=1", ""},
+		{4, "2 INCR n,|,SET a 1; 3 SET b 1; -1 SET c 1,|,INCR n", "*", "0:a=1 0:c=1 0:n=2", "next 2 ms"},
+		{4, "2 INCR n; -1 INCR n; -1 SET a 1", "a", "0:a=1", ""},
+		{4, "2 SET a 1; -1 SWAPDB 0 1", "*", "1:a=1", "next 2 ms"},
+		{4, "2 SET x 1; -2 SET a 1; -1 RENAME a b", "b", "0:b=1", ""},
+		{4, "200 INCR n; -1 INCR n", "*", refused, ""},
+		{4, "2 FLUSHALL; -1 SET a 1", "*", refused, ""},
+		{3, "2 SET a 1,SET b 1; -1 SET c 1; 3 DEL c", "*", "0:a=1 0:b=1 0:c=1", "next 2 ms"},
+		{3, "200 SET a 1,SET b 1; -1 SET c 1", "*", refused, ""},
+	} {
+		var m Moment
+		c := inCluster(t, func(c *fakeCluster) {
+			c.format = story.format
+			c.follow(FollowOptions{})()
+			m.Time = time.Now().Add(time.Second)
+			for text := range strings.SplitSeq(story.feed, "; ") {
+				millis, commands, _ := strings.Cut(text, " ")
+				offset, err := time.ParseDuration(millis + "ms")
+				must(c.t, err)
+				c.locked(func() { c.skew = time.Until(m.Time) + offset })
+				c.write(0, strings.Split(commands, ",")...)
+			}
+			time.Sleep(3 * time.Second)
+			c.follow(FollowOptions{})()
+		})
+		if story.want == refused {
+			c.refuses(m, "the nearest moments")
+			continue
+		}
+		if got, err := restore(t.Context(), c.archive(), m, matching(story.match)); err != nil || got != story.want {
+			t.Errorf("%s: the moment has %q, want %q: %v", story.feed, got, story.want, err)
+		}
+		p, err := c.archive().Plan(t.Context(), m, io.Discard)
+		must(t, err)
+		var log strings.Builder
+		must(t, p.eachFor(t.Context(), matching(story.match), &log, func(*loaded) error { return nil }))
+		if !strings.Contains(log.String(), story.warning) || story.warning == "" && log.Len() > 0 {
+			t.Errorf("%s: the log has %q, want %q", story.feed, &log, story.warning)
+		}
 	}
 }
 

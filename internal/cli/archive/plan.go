@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
@@ -31,7 +32,7 @@ type Plan struct {
 	archive *Archive
 	base    base
 	files   []file
-	// The replay ends before the first transaction after limit, or before the one at a position.
+	// The replay has the transactions up to the time limit, or ends before the one at a position.
 	limit  int64
 	before *history.Position
 	// reach is the cursor of the latest moment: that of the last file, or that of the backup if it has all of that.
@@ -75,16 +76,14 @@ func (p *Plan) HasTime(ctx context.Context) bool {
 	if err != nil || timed.base.Name != p.base.Name {
 		return false
 	}
-	var ends [2]history.Position // both replay the feed from the same backup on
+	var counts [2]int // both choose from the feed since the same backup
 	for i, plan := range []*Plan{p, timed} {
 		err = errors.Join(err, plan.each(ctx, func(l *loaded) error {
-			if n := len(l.transactions); n > 0 {
-				ends[i] = l.transactions[n-1].Position
-			}
+			counts[i] += len(l.transactions)
 			return nil
 		}))
 	}
-	return err == nil && ends[0] == ends[1]
+	return err == nil && counts[0] == counts[1]
 }
 
 // begin returns a plan for some files with the latest backup that fits and belongs to them, or nil.
@@ -284,11 +283,12 @@ func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
 	return p.eachFor(ctx, backup.Selection{}, io.Discard, visit)
 }
 
-// eachFor is each for a caller that needs only some keys. It tells log of their changes that the moment lacks.
+// eachFor is each for a caller that needs only some keys. The last file that it visits also gets their late changes.
 func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer, visit func(*loaded) error) error {
 	good := int64(0)      // the end of the last whole file
 	var late *lateChanges // nil up to the moment
-	concerns := func(c history.Command) bool { return (&Query{Only: only}).has(&c) }
+	var last *loaded      // the file in which late begins
+	exact := p.base.ClusterFormat.Has(format.BatchMoments)
 	for l, err := range p.archive.read(ctx, nil, p.files, allEntries) {
 		if isLost(err) {
 			return lostAfter(err, good, p.base.time)
@@ -296,7 +296,7 @@ func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer
 		if err != nil {
 			return err
 		}
-		all, ended := l.transactions, late != nil
+		all := l.transactions
 		l.transactions = all[:0]
 		for _, t := range all {
 			switch {
@@ -305,14 +305,15 @@ func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer
 					return ambiguous(p.limit, fmt.Sprintf("the backup has the change %v of %s", t.Position, show(t.Time)))
 				}
 			case late != nil:
-				late.add(&t, slices.ContainsFunc(t.Commands, concerns))
+				late.add(&t)
 			case t.Time > p.limit || p.before != nil && t.Position == *p.before:
-				late = &lateChanges{limit: p.limit, end: t.Position, newest: t.Time}
+				late, last = &lateChanges{limit: p.limit, end: t.Position, only: only, exact: exact}, l
+				late.add(&t)
 			default:
 				l.transactions = append(l.transactions, t)
 			}
 		}
-		if ended {
+		if late != nil {
 			continue
 		}
 		if err := visit(l); err != nil {
@@ -322,10 +323,17 @@ func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer
 			good = l.until
 		}
 	}
-	if late == nil || p.before != nil {
+	if late == nil {
 		return nil
 	}
-	return late.judge(log)
+	if p.before == nil {
+		chosen, err := late.choose(log)
+		if err != nil {
+			return err
+		}
+		last.transactions = append(last.transactions, chosen...)
+	}
+	return visit(last)
 }
 
 // lostAfter explains the error of a file that follows a time, in the replay of a backup.

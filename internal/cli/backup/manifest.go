@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
@@ -40,6 +41,8 @@ type Manifest struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Cursor is the place of the backup in the feed of changes (package history); empty if history was off.
 	Cursor string `json:"cursor,omitempty"`
+	// ClusterFormat is the format that the cluster had before the cut. Earlier versions have noted none.
+	ClusterFormat format.Number `json:"cluster_format,omitempty"`
 }
 
 // Chunk describes a file of a backup.

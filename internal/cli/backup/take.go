@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/pattern"
@@ -132,10 +133,12 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		defer cancel()
 		_, _ = t.cluster.do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
 	}()
-	restore, err := t.cluster.unfinished(ctx)
+	var status admin.Status
+	err := t.cluster.ask(ctx, &status, "QUORD.STATUS")
 	if err != nil {
 		return nil, err
 	}
+	restore := status.Backups.Restore
 	if restore.IsWhole() {
 		return nil, unfinishedError(restore)
 	}
@@ -158,7 +161,7 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	name := nameOf(now, t.cluster.id)
 	b := &Backup{bucket: to, folder: name, Manifest: &Manifest{
 		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.id, Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,
-		Cursor: cut.Cursor,
+		Cursor: cut.Cursor, ClusterFormat: format.Number(status.Upgrade.Format),
 	}}
 	total, _ := b.data()
 	if t.Match != nil {
