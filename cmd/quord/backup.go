@@ -260,7 +260,7 @@ func printBackups(w io.Writer, all admin.Backups, now time.Time) {
 		}
 		fmt.Fprintf(w, "archive  %s\n", text)
 	}
-	if r := all.Restore; r != nil {
+	for r := all.Restore; r != nil; r = r.Earlier {
 		fmt.Fprintf(w, "restore  of %s is unfinished: %s so far, at chunk %d of %d\n",
 			printable(r.Name), plural(r.Stored, "key"), r.Chunk+1, r.Chunks)
 	}

@@ -331,5 +331,8 @@ func (a *app) abandonRestore(cmd *cobra.Command, t *target) error {
 		return printJSON(a.out, r)
 	}
 	_, err = fmt.Fprintf(a.out, "the restore of %s is given up; the keys that it has stored stay\n", printable(r.Name))
+	if r.Earlier != nil {
+		fmt.Fprintf(a.err, "quord: the restore of %s is still unfinished\n", printable(r.Earlier.Name))
+	}
 	return err
 }

@@ -21,6 +21,31 @@ func TestABackupDuringARestoreOfSomeKeys(t *testing.T) {
 	expect(ctx, t, s.Node, 0, "deleted 2 older backups", "backup", s.dest, "--keep", "1")
 }
 
+// A restore of other keys neither ends the protection of an unfinished one's backup, nor keeps that one from continuing.
+func TestSeveralUnfinishedRestores(t *testing.T) {
+	t.Parallel()
+	s, ctx := newSite(t), within(t, 3*time.Minute, "the restores")
+	fillBlobs(ctx, t, s.db, "blob:", 8)
+	s.do(ctx, t, "SET other 1")
+	good, _, _ := strings.Cut(expect(ctx, t, s.Node, 0, "", "backup", s.dest), " has ")
+	s.do(ctx, t, "FLUSHALL", "CONFIG SET maxmemory 1mb")
+	for _, pattern := range []string{"b*", "bl*", "blo*"} {
+		expect(ctx, t, s.Node, 1, "the same command continues it", "restore", good, "--match", pattern, "--replace")
+	}
+	s.do(ctx, t, "CONFIG SET maxmemory 0")
+	expect(ctx, t, s.Node, 1, "at most 3 restores", "restore", good, "--match", "other", "--replace")
+	expect(ctx, t, s.Node, 0, "is still unfinished", "restore", "--abandon")
+	expect(ctx, t, s.Node, 0, "restored 1 key", "restore", good, "--match", "other", "--replace")
+	if status := expect(ctx, t, s.Node, 0, "", "status"); strings.Count(status, "\nrestore  of ") != 2 {
+		t.Errorf("the status does not show two restores:\n%s", status)
+	}
+	for _, pattern := range []string{"b*", "bl*"} {
+		expect(ctx, t, s.Node, 0, "no earlier backup is deleted", "backup", s.dest, "--keep", "1")
+		expect(ctx, t, s.Node, 0, "restored 256 keys", "restore", good, "--match", pattern)
+	}
+	expect(ctx, t, s.Node, 0, "deleted 3 older backups", "backup", s.dest, "--keep", "1")
+}
+
 // After --abandon programs use the target, so a supervisor that restarts the command must not overwrite their keys.
 func TestAnAbandonedFirstCopyDoesNotContinue(t *testing.T) {
 	t.Parallel()

@@ -71,6 +71,8 @@ type Restore struct {
 	// ClusterExcess and KeyspaceExcess are the bytes by which the data may meanwhile exceed maxmemory, and the limit of a keyspace.
 	ClusterExcess  int64 `json:"cluster_excess,omitempty"`
 	KeyspaceExcess int64 `json:"keyspace_excess,omitempty"`
+	// Earlier is a restore of other keys that is unfinished too, or nil. It takes the place of this one when that ends.
+	Earlier *Restore `json:"earlier,omitempty"`
 }
 
 // The parameters of the registry that hold the fields of Backups as JSON. An empty one stands for nil.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,7 +108,7 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 	err = errors.Join(err, r.setPolicies(ctx, restored.keyspaces)) // after the keys, because W may need nodes that have not joined yet
 	err = errors.Join(err, r.checkLimits(ctx, restored.Content, restored.Others))
 	if err == nil {
-		err = r.cluster.record(ctx, "RESTORE", nil)
+		err = r.cluster.record(ctx, "RESTORE", r.done.Earlier)
 	}
 	if err == nil && r.Users && restored.HasUsers() { // last, because the password of this connection may change
 		if _, refused := r.cluster.do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
@@ -128,8 +129,11 @@ func (b *Backup) CheckTarget(ctx context.Context, node client.Login, o RestoreOp
 	}
 	defer c.close()
 	var s admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore != nil && strings.HasPrefix(s.Backups.Restore.Name, b.Name+atMoment) {
-		return err // only the draft tells whether it continues that one
+	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+		return err
+	}
+	if u := o.Only.among(s.Backups.Restore); u != nil && strings.HasPrefix(u.Name, b.Name+atMoment) {
+		return nil // only the draft tells whether it continues that one
 	}
 	like := *b
 	if like.origin = b.Path(); named {
@@ -150,7 +154,7 @@ func (r *restoring) fail(ctx context.Context, err error) error {
 	return fmt.Errorf("%w\nthe restore is unfinished: the same command continues it, and `quord restore --abandon` gives it up", err)
 }
 
-// Abandon makes the cluster of a node forget its unfinished restore, or else its standby, and returns that one. The keys stay.
+// Abandon makes the cluster of a node forget its latest unfinished restore, or else its standby, and returns that one. The keys stay.
 // For a standby it first calls endCopy with its source.
 func Abandon(ctx context.Context, node client.Login, endCopy func(source string) error) (*admin.Restore, *admin.Standby, error) {
 	c, err := connect(ctx, node)
@@ -165,7 +169,7 @@ func Abandon(ctx context.Context, node client.Login, endCopy func(source string)
 	switch b := s.Backups; {
 	case b.Restore != nil:
 		c.begin("restore") // a stalled node must not end a later one
-		return b.Restore, nil, c.record(ctx, "RESTORE", nil)
+		return b.Restore, nil, c.record(ctx, "RESTORE", b.Restore.Earlier)
 	case b.Standby != nil:
 		if err := endCopy(b.Standby.Source); err != nil {
 			return nil, nil, err
@@ -206,13 +210,16 @@ func (r *restoring) findStart(ctx context.Context) error {
 		return err
 	}
 	r.keys, r.memory = keys, s.CommandMemory
-	r.done = admin.Restore{Name: r.Only.job(r.backup) + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
+	others, count := r.Only.others(s.Backups.Restore)
 	// The keys of an earlier run may have been deleted since.
-	earlier := s.Backups.Restore
 	continues := earlier != nil && sameJob(earlier, &r.done) && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
 	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
 		return unfinishedError(earlier)
+	case count >= maxUnfinished:
+		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(others))
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
 		r.done = *earlier
 	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:
@@ -227,6 +234,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
 	}
+	r.done.Earlier = others
 	return nil
 }
 

@@ -37,15 +37,15 @@ func (s Selection) hasKind(kind parts.Kind) bool {
 	return s.All() || kind == parts.KeyItem || kind == parts.TimeItem || kind == parts.UsersItem
 }
 
-// job returns the name under which the cluster records the restore of a backup. A restore continues only one with the same name.
-func (s Selection) job(b *Backup) string {
+// mark returns what follows the name of the backup in that of a restore. A restore continues only one with the same name.
+func (s Selection) mark() string {
 	if s.All() {
-		return b.Name
+		return ""
 	}
 	database := -1
 	if s.Database != nil {
 		database = int(*s.Database)
 	}
 	patterns := strings.Join(s.Match.Patterns(), "\x00") // no argument of a program has this byte
-	return fmt.Sprintf("%s%s%.16s)", b.Name, admin.SomeKeys, checksum(fmt.Appendf(nil, "%d %s", database, patterns)))
+	return fmt.Sprintf("%s%.16s)", admin.SomeKeys, checksum(fmt.Appendf(nil, "%d %s", database, patterns)))
 }

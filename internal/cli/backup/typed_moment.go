@@ -44,15 +44,19 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 	}
 	defer c.close()
 	var s admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Backups.Restore == nil || !strings.HasSuffix(s.Backups.Restore.Name, o.typedMark()) {
+	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return at, err
+	}
+	begun := o.Only.among(s.Backups.Restore)
+	if begun == nil || !strings.HasSuffix(begun.Name, o.typedMark()) {
+		return at, nil
 	}
 	if latest {
 		if keys, err := (&restoring{cluster: c}).countKeys(ctx); keys == 0 || err != nil {
 			return at, err
 		}
 	}
-	_, text, _ := strings.Cut(s.Backups.Restore.Name, atMoment)
+	_, text, _ := strings.Cut(begun.Name, atMoment)
 	text, _, _ = strings.Cut(text, ",")
 	return time.Parse(time.RFC3339, text)
 }

@@ -34,5 +34,9 @@ func TestARelativeTimeKeepsItsMomentWithReplace(t *testing.T) {
 		if got, err := UnfinishedMoment(t.Context(), node, o); err != nil || !got.Equal(want) {
 			t.Errorf("%q continues at %v, %v; want %v", typed, got, err, want)
 		}
+		o.Only.Database = new(uint8)
+		if got, err := UnfinishedMoment(t.Context(), node, o); err != nil || !got.IsZero() {
+			t.Errorf("%q for other keys continues at %v, %v", typed, got, err)
+		}
 	}
 }

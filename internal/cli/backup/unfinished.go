@@ -40,13 +40,42 @@ func (c *cluster) reasonToSpare(ctx context.Context, r *admin.Restore) (err erro
 func (r *restoring) checkChoice(unfinished *admin.Restore) error {
 	b := r.backup
 	isLatest := b.folder != "" && b.origin == ""
-	if unfinished == nil || unfinished.IsWhole() || !isLatest || b.Cluster != r.cluster.id {
+	if !isLatest || b.Cluster != r.cluster.id {
 		return nil
 	}
-	begun, _, _ := strings.Cut(unfinished.Name, " ")
-	if begun == b.Name {
-		return nil
+	for u := unfinished; u != nil && !u.IsWhole(); u = u.Earlier {
+		begun, _, _ := strings.Cut(u.Name, " ")
+		if begun != b.Name {
+			return fmt.Errorf("the restore of %q is unfinished, so the latest backup may lack its keys: name the folder %s to continue it, "+
+				"or give it up with `quord restore --abandon`", u.Name, b.bucket.Path(begun))
+		}
 	}
-	return fmt.Errorf("the restore of %q is unfinished, so the latest backup may lack its keys: name the folder %s to continue it, "+
-		"or give it up with `quord restore --abandon`", unfinished.Name, b.bucket.Path(begun))
+	return nil
+}
+
+// maxUnfinished is the number of unfinished restores that fit into one parameter of the registry.
+const maxUnfinished = 3
+
+// among returns the unfinished restore with the same choice of keys, or nil. A new restore continues or replaces that one.
+func (s Selection) among(unfinished *admin.Restore) *admin.Restore {
+	for u := unfinished; u != nil; u = u.Earlier {
+		if u.IsWhole() == s.All() && strings.Contains(u.Name, s.mark()) {
+			return u
+		}
+	}
+	return nil
+}
+
+// others returns the restores that stay unfinished after one of these keys, and their number. A restore of all keys leaves none.
+func (s Selection) others(unfinished *admin.Restore) (_ *admin.Restore, n int) {
+	if unfinished == nil || s.All() {
+		return nil, 0
+	}
+	other := *unfinished
+	other.Earlier, n = s.others(unfinished.Earlier)
+	if s.among(unfinished) == unfinished {
+		return other.Earlier, n
+	}
+	other.KeyspaceExcess = 0 // it does not run
+	return &other, n + 1
 }
