@@ -13,6 +13,10 @@ import (
 // each node acts on its own replica: the chosen node makes it the only voter, and all others delete theirs, even if
 // they return much later.
 
+// lostEntries is more than the entries that a remaining replica can lack. Its log skips their indexes, because these are the versions of
+// keys, and clients still hold some: after a WATCH, EXEC would take a new write with the same index for the one that it has seen.
+const lostEntries = 1 << 32
+
 // tickRestarts applies the restarts that the registry records to this node's replicas.
 func (c *Core) tickRestarts() {
 	for _, r := range c.members.Registry().Restarts() {
@@ -56,7 +60,7 @@ func (c *Core) restart(p *tabletState, r *registry.Restart) error {
 		return err
 	}
 	w, err := copied.Restart(c.store, p.id, tablet.Restart{
-		Tablet: p.id, Slots: statemachine.SlotsOf(own), Node: c.self, Replica: r.Replica, Epoch: r.Epoch, Term: copied.Term + 1,
+		Tablet: p.id, Slots: statemachine.SlotsOf(own), Node: c.self, Replica: r.Replica, Epoch: r.Epoch, Term: copied.Term + 1, Skip: lostEntries,
 	})
 	if err != nil {
 		return err
@@ -64,6 +68,7 @@ func (c *Core) restart(p *tabletState, r *registry.Restart) error {
 	if err := c.write(w); err != nil {
 		return err
 	}
+	p.usage.lastApplied = 0 // the skipped entries are no load
 	after, err := tablet.LogAfter(w, log)
 	if err != nil {
 		return err

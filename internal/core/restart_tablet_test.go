@@ -9,6 +9,8 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -64,6 +66,45 @@ func TestRestartTablets(t *testing.T) {
 			t.Errorf("GET: %q", got)
 		}
 	}
+}
+
+// A client has watched a write that the restart loses. No later write of the key may pass for that one.
+func TestAWatchOutlastsARestart(t *testing.T) {
+	w := newRing(t, 497, 5)
+	tab := uint32(tabletSlots)
+	held := w.Leader(tab).Core().Replica(tab).Descriptor().Nodes()
+	nodes := slices.DeleteFunc(slices.Clone(w.nodes), func(n *sim.Machine) bool { return !slices.Contains(held, n.Node()) })
+	survivor, changed, same := nodes[0], key(tab), "{"+key(tab)+"}same"
+	w.want("SET", w.client(survivor, "SET", same, "kept"), "+OK\r\n")
+	w.run(time.Second)
+	survivor.Kill()
+	w.run(3 * time.Second)
+	const writes = 30
+	for range writes {
+		w.want("SET", w.client(nodes[1], "SET", changed, "lost"), "+OK\r\n")
+	}
+	ofChanged, ofSame := w.watch(nodes[1], changed), w.watch(nodes[1], same)
+	nodes[1].Kill()
+	nodes[2].Kill()
+	survivor.Join(w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return !slices.Contains(nodes, n) })])
+	w.run(8 * time.Second)
+	survivor.Do(func(c *core.Core) {
+		c.Remedies().RestartTablet(tab, false, func(_ admin.Restart, err error) {
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	})
+	w.run(5 * time.Second)
+	exec := func(watched []eval.WatchedKey) string { // it only reads, so the writes get every index
+		c := request.NewCommand((&eval.Transaction{Watched: watched}).Encode(false)...)
+		return w.reply(direct(survivor, request.Level{}, c))
+	}
+	for range writes {
+		w.want("SET", w.client(survivor, "SET", changed, "new"), "+OK\r\n")
+		w.want("EXEC after another write", exec(ofChanged), "*-1\r\n")
+	}
+	w.want("EXEC of an unchanged key", exec(ofSame), "*0\r\n")
 }
 
 // A node cannot reach the two other nodes that hold a tablet, but these go on with it. Restarting the tablet at this

@@ -121,8 +121,8 @@ func TestJudgesNotice(t *testing.T) {
 		"another entry at the same place": {func(r *run) {
 			for i := range r.w.watch.groups {
 				g := &r.w.watch.groups[i]
-				for range 50 {
-					g.entries = append(g.entries, entryMark{1, 1})
+				for index := range uint64(len(g.entries) + 50) {
+					g.entries[index] = entryMark{1, 1}
 				}
 			}
 		}, "applies another entry"},

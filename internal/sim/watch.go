@@ -35,7 +35,7 @@ type groupHistory struct {
 	leaders     map[uint64]ident.NodeID // by term
 	top         uint64                  // the highest of these terms
 	descriptors []uint64                // hashes, by epoch
-	entries     []entryMark             // by index
+	entries     map[uint64]entryMark    // by index; a restarted tablet skips many
 }
 
 // entryMark identifies the entry at an index, as the first replica applied it; the zero value means that it is unknown.
@@ -93,7 +93,7 @@ func (w *World) Forget() {
 // add adds a group.
 func (j *watch) add(number uint32) {
 	j.index[number] = len(j.groups)
-	j.groups = append(j.groups, groupHistory{number: number, leaders: map[uint64]ident.NodeID{}})
+	j.groups = append(j.groups, groupHistory{number: number, leaders: map[uint64]ident.NodeID{}, entries: map[uint64]entryMark{}})
 }
 
 // learn adds the tablets that a node knows and that come from splits.
@@ -234,9 +234,6 @@ func (j *watch) applies(p *Process, i int, after, upto uint64) {
 			j.w.violateOf(i, "%s cannot read what it applied of %s: %v", p.m.Name(), j.name(i), err)
 		}
 		return
-	}
-	for uint64(len(c.entries)) <= upto {
-		c.entries = append(c.entries, entryMark{})
 	}
 	for k := range entries {
 		e := &entries[k]

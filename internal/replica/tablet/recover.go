@@ -197,6 +197,8 @@ type Restart struct {
 	Replica uint64 // the replica's new id
 	Epoch   uint64 // the epoch of the new descriptor
 	Term    uint64
+	// Skip is the number of log indexes that the replica leaves out.
+	Skip uint64
 }
 
 // create returns the Write that creates the replica with a state that includes its log up to index.
@@ -228,10 +230,11 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 		if err != nil {
 			return nil, err
 		}
-		part := r.create(c.Last.Index+1, state)
+		index := c.Last.Index + 1 + r.Skip
+		part := r.create(index, state)
 		w.Log = append(w.Log, part.Log...)
 		w.State = append(append(w.State, part.State...), results...)
-		w.State = append(w.State, state.ForgetDeletions(c.Last.Index+1)...)
+		w.State = append(w.State, state.ForgetDeletions(index)...)
 	}
 	return w, nil
 }
