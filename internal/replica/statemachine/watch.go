@@ -1,7 +1,9 @@
 package statemachine
 
 import (
+	"cmp"
 	"errors"
+	"math"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -84,6 +86,9 @@ func (v *view) searchDeletions(store deletions.Reader, current []deletions.ID, k
 	return ring.Since(store, from, compare)
 }
 
+// withoutDeletions completes a finding if the ring is damaged. No ring ever has that count, so EXEC relies on the shared version alone.
+func withoutDeletions(f *watch.Finding) { f.Deletions, f.Incomplete = math.MaxUint64, true }
+
 // Inspect implements watch.View.
 func (v *writeView) Inspect(key []byte, q watch.Query) (f watch.Finding, ok bool) {
 	if !v.data.Slots().Contains(q.Then.Slot) {
@@ -102,9 +107,14 @@ func (v *writeView) Inspect(key []byte, q watch.Query) (f watch.Finding, ok bool
 		f.Record = &r
 		return f, true
 	}
-	if needsDeletions(&q, &f) {
-		if err := v.searchDeletions(v.m.Tx, v.m.deleted, key, &q, &f); err != nil {
-			v.m.Tx.fail(err)
+	if tx := v.m.Tx; needsDeletions(&q, &f) && tx.err == nil {
+		if err := v.searchDeletions(tx, v.m.deleted, key, &q, &f); err != nil {
+			tx.fail(err)
+		}
+		if v.m.OnlyReplica && errors.Is(tx.err, kv.ErrCorrupt) {
+			tx.err = nil
+			v.m.CorruptCount++
+			withoutDeletions(&f)
 		}
 	}
 	return f, true
@@ -131,21 +141,31 @@ func (v *readView) inspectAbsent(key []byte, q *watch.Query, expired bool) (f wa
 	}
 	if needsDeletions(q, &f) {
 		f.Incomplete = !v.r.Format.Has(format.RememberedDeletions) // the tablet is about to follow the cluster's format
-		if err := v.searchDeletions(ringReader{v}, nil, key, q, &f); err != nil {
+		store := ringReader{state: v.r.State}
+		err := v.searchDeletions(&store, nil, key, q, &f)
+		err = cmp.Or(store.err, err)
+		switch {
+		case errors.Is(err, kv.ErrCorrupt): // the reply counts only if there is no other replica
+			v.r.Corruption = err
+			withoutDeletions(&f)
+		case err != nil:
 			v.fail(err)
 		}
 	}
 	return f
 }
 
-// ringReader implements deletions.Reader for a read.
-type ringReader struct{ view *readView }
+// ringReader implements deletions.Reader for a read, and keeps the error of the store.
+type ringReader struct {
+	state kv.Reader
+	err   error
+}
 
 // Get implements deletions.Reader.
-func (r ringReader) Get(key []byte) []byte {
-	b, err := r.view.r.State.Get(key)
+func (r *ringReader) Get(key []byte) []byte {
+	b, err := r.state.Get(key)
 	if err != nil && !errors.Is(err, kv.ErrNotFound) {
-		r.view.fail(err)
+		r.err = err
 	}
 	return b
 }

@@ -165,6 +165,34 @@ func TestDamagedDeletionsAreForgotten(t *testing.T) {
 	w.mustAnswer("another WATCH", execDone)
 }
 
+// A queue whose jobs begin with WATCH may never delete another key, so WATCH must work before a deletion has replaced the damaged ring.
+func TestWatchWorksWithDamagedDeletions(t *testing.T) {
+	w := newWatchedTablet(t)
+	w.run("WATCH; set k 1; del k")
+	w.flush()
+	if _, err := w.store.Apply(&kv.Write{State: []kv.Op{{Kind: kv.Set, Key: hintPrefix(0, storedDeletions), Value: []byte("damage")}}}, false); err != nil {
+		t.Fatal(err)
+	}
+	alone := func(c request.Command, want string) {
+		e := w.entry(c)
+		w.index++
+		if r, err := w.applier.Apply(w.index, &e, true); err != nil || string(r.Replies[0]) != want || r.Corrupt != 1 {
+			t.Fatalf("%s: %+v, %v", c.Args[0], r, err)
+		}
+	}
+	alone(request.NewCommand(w.exec.Encode(true)...), execUnknown)
+	r := ReadContext{State: w.store, Sizes: &w.state.Sizes, Format: w.state.Format()}
+	replies, _ := w.machine.Read(&r, []request.Command{words("_watch", "k")}, nil)
+	if replies[0][0] == '-' || r.Corruption == nil {
+		t.Fatalf("WATCH answers %q, and reports the damage %v", replies[0], r.Corruption)
+	}
+	w.run("WATCH")
+	w.mustAnswer("no change", execDone)
+	w.run("set k 1")
+	alone(commandOf("del k"), ":1\r\n")
+	w.mustAnswer("a deletion", execUnknown)
+}
+
 // The upper half of a split must not take the damaged deletions of the only replica for none. EXEC would then miss a change.
 func TestASplitForgetsDamagedDeletions(t *testing.T) {
 	const upper = slot.Count / 2
