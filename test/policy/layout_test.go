@@ -216,7 +216,7 @@ var layout = map[string]struct {
 	"internal/cli/client":     {shell, "resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
 	"internal/cli/scratch":    {shell, "eval format kv parts record request resp slot statemachine store tempdir types/json"},
-	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch types/stream"},
+	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch slot types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb redisfile scratch"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server"},
 	"internal/cli/standalone": {shell, "client deployment migrate node record redisconf redisfile"},

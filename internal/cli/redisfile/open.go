@@ -33,9 +33,10 @@ type Dump struct {
 	// Modules has the names of the types of modules' data that belongs to no key, such as indexes. It is left out.
 	Modules map[string]bool
 
-	origin origin
-	rdb    string  // the path of the only file with content, if that is an RDB file
-	replay *replay // otherwise
+	origin   origin
+	arriving arrivingSlots
+	rdb      string  // the path of the only file with content, if that is an RDB file
+	replay   *replay // otherwise
 }
 
 // Uncompressed returns a reader of the content of a file that may be compressed with gzip.
@@ -84,7 +85,7 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	if d.replay, err = newReplay(); err != nil {
 		return nil, err
 	}
-	d.replay.origin = d.origin
+	d.replay.origin, d.replay.arriving = d.origin, &d.arriving
 	err = d.read(paths, d.replay.visitor(ctx), func(commands io.Reader) error { return d.replay.execute(ctx, commands) })
 	if err == nil {
 		d.Databases, d.Keys, err = d.replay.count(ctx)
@@ -97,6 +98,7 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 
 // Each passes the content to a visitor.
 func (d *Dump) Each(ctx context.Context, v Visitor) error {
+	v = d.arriving.refuse(v)
 	if d.replay != nil {
 		return d.replay.each(ctx, v)
 	}

@@ -45,6 +45,8 @@ func (d *Dump) readRDB(in io.Reader, v Visitor) (rest io.Reader, err error) {
 				d.Modules["data that is attached to keys"] = true
 			}
 			err = readValue(f, key, v.Key)
+		case r.Import != nil:
+			d.arriving.begin(r.Import)
 		case r.Array:
 			key.Refused = errors.New("the type array cannot be copied")
 			err = v.Key(&key)

@@ -33,6 +33,7 @@ type replay struct {
 	rounded map[float64]bool // see numbers.go
 
 	origin   origin
+	arriving *arrivingSlots
 	now      int64 // the time of loading, in milliseconds since 1970
 	scripted bool  // a script has run
 }
@@ -48,6 +49,7 @@ func newReplay() (*replay, error) {
 		return nil, err
 	}
 	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}, rounded: map[float64]bool{}, now: time.Now().UnixMilli()}
+	r.arriving = new(arrivingSlots)
 	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse, LostMessages: r.lose}
 	return r, nil
 }
@@ -133,6 +135,8 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 			inTransaction = true
 		case "exec":
 			inTransaction = false
+		case "cluster":
+			err = r.arriving.follow(c.Args)
 		case "select":
 			if database, err = strconv.Atoi(string(c.Args[len(c.Args)-1])); err != nil || database < 0 {
 				err = errors.New("want the number of a database")
@@ -168,6 +172,10 @@ func (r *replay) write(ctx context.Context, database int, args [][]byte) (err er
 		return err
 	case "xidmprecord":
 		return r.remember(ctx, database, args)
+	case "xgroup":
+		if err := r.boundEntriesRead(ctx, database, args); err != nil {
+			return err
+		}
 	case "xtrim":
 		args = streamCommand(args, r.now)
 	case "eval", "evalsha", "fcall":

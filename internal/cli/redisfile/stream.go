@@ -1,11 +1,13 @@
 package redisfile
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // stream puts a large stream together from the commands that a keycopy.Reader returns for it.
@@ -98,4 +100,27 @@ func streamCommand(args [][]byte, now int64) [][]byte {
 		return slices.Concat(args[:limit], args[limit+2:])
 	}
 	return args
+}
+
+// boundEntriesRead lowers the ENTRIESREAD of an XGROUP to the number of entries that the stream has ever had. Redis 8 does that, but writes
+// the command as it was given. Valkey, Redis 7 and Quord keep the number.
+func (r *replay) boundEntriesRead(ctx context.Context, database int, args [][]byte) error {
+	const firstOption = 5 // after XGROUP CREATE key group id
+	for i := firstOption + 1; i < len(args) && r.origin == redis8; i++ {
+		read, ok := resp.ParseInt(args[i])
+		if !ok || !is(args[i-1], "entriesread") {
+			continue
+		}
+		reply, _, err := r.do(ctx, database, "XINFO", "STREAM", args[2])
+		if err != nil {
+			return err
+		}
+		added := int64(0) // before MKSTREAM
+		fields, _ := reply.([]any)
+		if at := slices.Index(fields, any("entries-added")); at >= 0 {
+			added, _ = fields[at+1].(int64)
+		}
+		args[i] = strconv.AppendInt(nil, min(read, added), 10)
+	}
+	return nil
 }

@@ -82,3 +82,20 @@ func TestIdempotentProducersInAnAppendOnlyFile(t *testing.T) {
 		t.Errorf("the stream is %s: %v", got, err)
 	}
 }
+
+// A group has the count of read entries that it had in the server of the file. Otherwise its lag is wrong from then on.
+func TestEntriesReadOfEachServer(t *testing.T) {
+	changes := commands("XGROUP CREATE s a 0 ENTRIESREAD 7 MKSTREAM", "XADD s 1 f v", "XADD s 2 f v", "XGROUP CREATE s b 0",
+		"XGROUP SETID s b 2 ENTRIESREAD 5", "XGROUP CREATE s c 1 ENTRIESREAD 1", "XGROUP CREATE s entriesread 9")
+	for server, want := range map[string][]int64{
+		preamble("redis-ver", "8.8.0", ""): {0, 2, 1, -1}, preamble("valkey-ver", "9.1.0", ""): {7, 5, 1, -1},
+	} {
+		v, err := rdb.Parse([]byte(replayed(t, server+changes)["s"].Elements[0]), 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if groups := v.Stream().Groups; !slices.EqualFunc(groups, want, func(g rdb.Group, read int64) bool { return g.Read == read }) {
+			t.Errorf("%q: the groups are %+v, want the counts %v", server, groups, want)
+		}
+	}
+}

@@ -20,6 +20,7 @@ const (
 	recordSlotOfKeys = 121 // of Redis Enterprise: a number
 	recordTemplate   = 242 // template.go
 	recordKeyData    = 243 // of modules, for the next key: a count; for each a class (4 bytes) and data
+	recordSlotImport = 243 // in Valkey: a name, a count, and for each range its first and last slot
 	recordSlot       = 244 // three numbers
 	recordModule     = 247 // data of a module that belongs to no key
 	recordIdle       = 248 // a number
@@ -75,7 +76,7 @@ type File struct {
 	server, release string // see Server
 }
 
-// Record is a key, a library of functions, or data of a module.
+// Record is a key, a library of functions, data of a module, or an import of slots.
 type Record struct {
 	// Kind is that of a key's value. The caller must read the value with File.Value. It is 0 for other records.
 	Kind     Kind
@@ -90,6 +91,38 @@ type Record struct {
 	ModuleData bool
 	// Library is the code of a library.
 	Library []byte
+	// Import is nil in all other records.
+	Import *SlotImport
+}
+
+// SlotImport is a move of slots to the node of Valkey that has written the file. The file may have some of their keys.
+type SlotImport struct {
+	Name string
+	// Ranges has the first and the last slot of each range.
+	Ranges [][2]uint64
+}
+
+// clusterSlots is the number of slots in Redis Cluster.
+const clusterSlots = 16384
+
+// Add adds a range. It returns false if that is impossible.
+func (s *SlotImport) Add(first, last uint64) bool {
+	if first > last || last >= clusterSlots || len(s.Ranges) == clusterSlots {
+		return false
+	}
+	s.Ranges = append(s.Ranges, [2]uint64{first, last})
+	return true
+}
+
+func (r *reader) slotImport() *SlotImport {
+	s := &SlotImport{Name: string(r.name())}
+	for n := r.count(2); n > 0 && r.err == nil; n-- {
+		added := s.Add(r.number(), r.number())
+		if !added && r.err == nil {
+			r.fail(ErrFormat)
+		}
+	}
+	return s
 }
 
 // OpenFile reads the beginning of a file.
@@ -110,6 +143,9 @@ func (f *File) Next() (Record, error) {
 		b := r.take(1)
 		if b == nil {
 			break
+		}
+		if b[0] == recordSlotImport && f.version >= firstValkey {
+			return Record{Import: r.slotImport()}, f.failure()
 		}
 		switch b[0] {
 		case recordEnd:
@@ -140,9 +176,6 @@ func (f *File) Next() (Record, error) {
 				r.fail(ErrTooLarge)
 			}
 		case recordKeyData:
-			if f.version >= firstValkey { // it has another meaning there
-				return f.key(b[0], next)
-			}
 			for n := r.count(1); n > 0 && r.err == nil; n-- {
 				r.take(4)
 				r.skipModuleData()
