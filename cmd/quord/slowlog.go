@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/front/report"
 )
 
@@ -72,7 +73,7 @@ func printSlowlog(w io.Writer, log admin.Slowlog) error {
 	rows := [][]string{{"TIME", "TOOK", "NODE", "USER", "CLIENT", "NAME", "COMMAND"}}
 	for _, c := range log.Commands {
 		rows = append(rows, []string{
-			time.UnixMilli(c.TimeMillis).Format(time.DateTime), fmt.Sprintf("%.1f ms", float64(c.Micros)/1000), short(c.Node),
+			moment.Format(time.UnixMilli(c.TimeMillis)), fmt.Sprintf("%.1f ms", float64(c.Micros)/1000), short(c.Node),
 			printable(c.User), printable(c.Addr), printable(orDash(c.Name)), commandText(c),
 		})
 	}

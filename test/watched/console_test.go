@@ -94,6 +94,7 @@ func TestConsole(t *testing.T) {
 
 	b.open("overview")
 	b.sees("#events", `(?s)A split.*has joined.*is down`)
+	b.sees("#events time", `\d\d:\d\d:\d\d (UTC|[+-]\d\d:\d\d)`)
 	b.sees("#events", `CONFIG SET slowlog-log-slower-than 0 by user default from 127\.0\.0\.1:\d+ at node [0-9a-f]{8}`)
 	b.sees("#health", "^Healthy")
 	b.sees("#figures", `6 of 7(?s).*2,002`)

@@ -27,13 +27,14 @@ export function duration(ms) {
 }
 
 /**
- * Returns the local time, with the date unless it is today.
+ * Returns the local time, with the date unless it is today. It names the zone, because a command that gets it may run in another one.
  * @param {number} ms since 1970
  */
 export function clock(ms) {
   const time = new Date(ms);
   const day = time.toDateString() === new Date().toDateString() ? "" : time.toLocaleDateString("en", { month: "short", day: "numeric" }) + " ";
-  return day + time.toLocaleTimeString("en-GB");
+  const offset = time.toTimeString().replace(/.*?GMT([+-]\d\d)(\d\d).*/, "$1:$2");
+  return `${day}${time.toLocaleTimeString("en-GB")} ${offset === "+00:00" ? "UTC" : offset}`;
 }
 
 /** @param {string} type in the reply of TYPE */
