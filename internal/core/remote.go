@@ -25,6 +25,12 @@ type remoteWaiter struct {
 	merged bool // the request has the reads of several clients
 }
 
+// CountLookups implements tablet.LookupCounter.
+func (w *remoteWaiter) CountLookups(found, missed uint64) {
+	w.notes.Found += found
+	w.notes.Missed += missed
+}
+
 // Ended implements tablet.Waiter.
 func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if w.merged && !router.FitMergedRead(replies) {
@@ -186,7 +192,7 @@ func checkCommands(t uint32, write bool, commands []request.Command) error {
 		if !spec.CheckArity(len(cmd.Args)) {
 			return fmt.Errorf("wrong number of arguments for '%.64s'", cmd.Args[0])
 		}
-		if spec.IsWrite() != write {
+		if spec.IsWrite() != (write && cmd.Enclosed == 0) {
 			return fmt.Errorf("'%.64s' came among commands of the other kind", cmd.Args[0])
 		}
 		if err := cmd.CheckNested(); err != nil {

@@ -22,6 +22,8 @@ type Pipeline struct {
 	// Redirected counts the requests that ended because of a split, Supplied those for the text of a script, and Divided
 	// the commands with keys in several tablets.
 	Redirected, Supplied, Divided int
+	// Enclosed counts the reads that a log entry has answered, and Skipped the requests with one that was too long for that.
+	Enclosed, Skipped int
 	// Rounds counts how often requests were sent together.
 	Rounds int
 
@@ -127,6 +129,11 @@ func (q *Pipeline) end() {
 func (q *Pipeline) Ended(r *request.Request) {
 	switch {
 	case r.Failure == nil:
+		executed, enclosed := r.Executed()
+		q.Enclosed += enclosed
+		if executed < len(r.Replies) {
+			q.Skipped++
+		}
 	case r.Failure.Outcome == request.Moved:
 		q.Redirected++
 	case r.Layout == request.AnyLayout && !r.Coordinated:

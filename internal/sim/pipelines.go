@@ -20,8 +20,8 @@ import (
 type Pipelines struct {
 	// Judged counts the replies that were compared with the expected ones, Scripts those of them to scripts.
 	Judged, Scripts int
-	// Redirected, Supplied and Divided are the sums of all pipelines.
-	Redirected, Supplied, Divided int
+	// Redirected, Supplied, Divided, Enclosed and Skipped are the sums of all pipelines.
+	Redirected, Supplied, Divided, Enclosed, Skipped int
 }
 
 // pipeliner is a client with pipelines.
@@ -97,8 +97,12 @@ func (c *pipeliner) next() {
 	c.last, c.busy = !c.l.open, true
 	if !c.last {
 		commands = make([]ownCommand, 1+c.chance.IntN(pipelineLength))
+		draw := c.draw
+		if c.chance.IntN(4) == 0 {
+			draw = c.drawMixed
+		}
 		for i := range commands {
-			commands[i] = c.draw()
+			commands[i] = draw()
 		}
 	}
 	var lines [][]string
@@ -161,6 +165,18 @@ func (c *pipeliner) draw() ownCommand {
 			c.loaded = text
 			return bulk(digestOf(text))
 		}}
+	}
+	return increment(k, "INCR", k.name)
+}
+
+// drawMixed chooses a read or a write of one of two keys, so that writes enclose reads. Some replies are too long for that.
+func (c *pipeliner) drawMixed() ownCommand {
+	k := c.keys[c.chance.IntN(2)]
+	switch n := c.chance.IntN(10); {
+	case n == 0:
+		return getAll(slices.Repeat([]*ownKey{k}, 350))
+	case n < 5:
+		return readOne(k, "GET", k.name)
 	}
 	return increment(k, "INCR", k.name)
 }
@@ -228,6 +244,7 @@ func deleteAll(keys []*ownKey) ownCommand {
 func (c *pipeliner) judge(q *Pipeline, commands []ownCommand) {
 	w, total := c.l.w, &c.l.pipelines
 	total.Redirected, total.Supplied, total.Divided = total.Redirected+q.Redirected, total.Supplied+q.Supplied, total.Divided+q.Divided
+	total.Enclosed, total.Skipped = total.Enclosed+q.Enclosed, total.Skipped+q.Skipped
 	applied, retry := false, false
 	var failed []*ownKey // by writes that were certainly not applied
 	for i, cmd := range commands {

@@ -14,7 +14,7 @@ func TestPipelinesAmongSplits(t *testing.T) {
 	for _, v := range res.Violations {
 		t.Error(v)
 	}
-	if p := res.Pipelines; p.Redirected == 0 || p.Supplied == 0 || p.Divided == 0 || p.Scripts == 0 {
+	if p := res.Pipelines; p.Redirected == 0 || p.Supplied == 0 || p.Divided == 0 || p.Scripts == 0 || p.Enclosed == 0 || p.Skipped == 0 {
 		t.Errorf("the world lacks a case: %+v", p)
 	}
 }

@@ -110,7 +110,7 @@ type Response struct {
 	Text    string
 	End     uint16
 	Layout  *slot.Layout
-	// Lookups are those of a read with request.Done. They must be zero before format 2.
+	// Lookups are those of the reads in a request with request.Done. They must be zero before format 2.
 	Lookups Lookups
 	// Time is the time of a tablet with keyspaces that are always writable, with request.Done; otherwise 0.
 	Time int64

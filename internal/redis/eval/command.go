@@ -17,6 +17,9 @@ type Command struct {
 	Database uint8
 	// RESP3 is set if the client uses version 3 of the protocol. Few replies depend on it; see View.
 	RESP3 bool
+	// Enclosed is not 0 for a read among the writes of a request. It is the number of commands from this one to the end of its client's
+	// request. If the read is not short, the tablet skips them all (request.Skipped).
+	Enclosed uint8
 	// Attempt is set for the write of a connection with QUORD.ATTEMPT. A tablet refuses it if another attempt has superseded this one.
 	Attempt uint32
 
@@ -153,6 +156,9 @@ func (c *Command) Reach(f format.Number) (n int) {
 // its log. The commands that a script calls are not known beforehand: in an older format they get the error of that format.
 func (c *Command) Needs() format.Number {
 	needs := format.Oldest
+	if c.Enclosed > 0 {
+		needs = format.ReadsAmongWrites.Since
+	}
 	c.Each(func(s *Spec, _ uint8, args [][]byte) {
 		needs = max(needs, s.Format)
 		if s.OptionFormat != nil && s.Takes(len(args)) {

@@ -1,7 +1,7 @@
 // Package request defines the requests that the front end sends to the node, and their outcomes.
 //
-// A Request is a sequence of commands on one tablet, all reads or all writes, executed in order. The writes of one
-// request form one entry of the tablet's log.
+// A Request is a sequence of commands on one tablet, executed in order: either reads, or writes that may enclose short
+// reads. A request that writes forms one entry of the tablet's log.
 //
 // A request ends exactly once, with a Failure or with replies. A Failure holds for all its commands; its Outcome says
 // whether they may have been executed. Replies may cover only the first commands, at least one, if those took too long
@@ -80,6 +80,24 @@ type Request struct {
 
 // NoData is the reply to a request that yields.
 const NoData = "_\r\n"
+
+// Skipped is the reply to an enclosed read that is not short, and to the commands behind it. They were not executed. The tablet does
+// not simply stop there, because the entry may go on with the writes of other clients.
+const Skipped = "-SKIPPED\r\n"
+
+// Executed returns how many commands of an ended request were executed, and how many of these are enclosed reads.
+func (r *Request) Executed() (commands, enclosed int) {
+	for ; commands < min(len(r.Replies), len(r.Commands)); commands++ {
+		if r.Commands[commands].Enclosed == 0 {
+			continue
+		}
+		if string(r.Replies[commands]) == Skipped {
+			break
+		}
+		enclosed++
+	}
+	return commands, enclosed
+}
 
 // AnyLayout is the Layout of commands that do not depend on it.
 const AnyLayout = math.MaxUint64

@@ -107,6 +107,9 @@ func FuzzEntry(f *testing.F) {
 	e := Entry{Kind: Write, ID: RequestID{nodeID(1), 2, 300, 299}, Time: someTime, Seed: 7, MaxValue: 1 << 20}
 	e.Commands = []request.Command{words("SET", "a", "1"), words("INCR", "n")}
 	f.Add(e.Encode())
+	e.Commands = []request.Command{words("SET", "a", "1"), words("GET", "a"), words("INCR", "n")}
+	e.Commands[1].Enclosed = 2
+	f.Add(e.Encode())
 	e.Kind = Expiry
 	e.Commands = []request.Command{words("a", "b")}
 	f.Add(e.Encode())

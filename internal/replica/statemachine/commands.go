@@ -19,6 +19,9 @@ func AppendCommands(dst []byte, commands []request.Command) []byte {
 		if c.Attempt != 0 {
 			dst = binary.AppendUvarint(append(dst, headAttempt), uint64(c.Attempt))
 		}
+		if c.Enclosed != 0 {
+			dst = append(dst, headEnclosed, c.Enclosed)
+		}
 		head := uint64(len(c.Args))<<headBits | uint64(c.Database)
 		if c.RESP3 {
 			head |= headRESP3
@@ -37,6 +40,8 @@ const (
 	headBits  = 5
 	// headAttempt and the attempt (uvarint) precede the head of a command that has one. No head is 0, because a command has a name.
 	headAttempt = 0
+	// headEnclosed and Command.Enclosed (1 byte) precede the head of a read among writes.
+	headEnclosed = 1
 )
 
 // maxEncodedSize returns an upper bound for the encoded size of commands.
@@ -46,6 +51,9 @@ func maxEncodedSize(commands []request.Command) int {
 		n += binary.MaxVarintLen32
 		if c.Attempt != 0 {
 			n += 1 + binary.MaxVarintLen32
+		}
+		if c.Enclosed != 0 {
+			n += 2
 		}
 		for _, arg := range c.Args {
 			n += binary.MaxVarintLen32 + len(arg)
@@ -86,6 +94,13 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 				return nil, ErrEntry
 			}
 		}
+		enclosed := uint8(0)
+		if head == headEnclosed {
+			enclosed, head = r.Byte(), r.Uvarint()
+			if enclosed == 0 {
+				return nil, ErrEntry
+			}
+		}
 		m := head >> headBits
 		if m == 0 || m > uint64(len(r.Rest())) {
 			return nil, ErrEntry
@@ -102,6 +117,7 @@ func (s *CommandBuffer) decode(b []byte) ([]request.Command, error) {
 		}
 		c := request.NewCommand(args[from:len(args):len(args)]...)
 		c.Database, c.RESP3, c.Attempt = uint8(head%record.Databases), head&headRESP3 != 0, attempt
+		c.Enclosed = enclosed
 		commands = append(commands, c)
 	}
 	if !r.Done() {

@@ -24,7 +24,12 @@ func (v *readView) WillCopy(key []byte, size, length int) {
 }
 
 // WillCopy implements longstring.Copier.
-func (v *writeView) WillCopy(_ []byte, size, _ int) { v.allowance.Need(size) }
+func (v *writeView) WillCopy(_ []byte, size, _ int) {
+	if v.maxWork > 0 && v.work+size > v.maxWork {
+		panic(errSlow)
+	}
+	v.allowance.Need(size)
+}
 
 // valueReply returns the value of the record under a stored key as a bulk string, with the pending changes.
 func (a *Applier) valueReply(stored []byte, r *record.Record) []byte {

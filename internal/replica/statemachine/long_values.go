@@ -136,7 +136,7 @@ func (l *LongValues) Weight(commands []request.Command, f format.Number) int {
 			weight += argumentWeight(cmd)
 		}
 		weight += cmd.Reach(f)
-		if l.slots.Load() != nil {
+		if l.slots.Load() != nil && cmd.Enclosed == 0 { // a long read is skipped
 			weight += l.sizes(cmd)
 		}
 		if l.Scripts.known.Load() && cmd.Spec != nil {

@@ -86,6 +86,8 @@ type ApplyContext struct {
 	MoreExpired bool
 	// Lookups counts the commands on several slots; it may be nil.
 	Lookups *Lookups
+	// Found and Missed are set by Apply if Leads is. They count the lookups of enclosed reads.
+	Found, Missed uint64
 	// CrossSlot is set by Apply if a command has used keys of several slots together.
 	CrossSlot bool
 	// Long records the sizes of long values; it may be nil. The effect of the entry must not depend on it.
@@ -100,7 +102,7 @@ type ApplyContext struct {
 	allowance *Allowance
 	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
 	Accesses *eviction.Accesses
-	// Leads is set if this replica counts the evictions in Accesses. The effect of the entry must not depend on it.
+	// Leads is set if this replica counts evictions, hits and misses. The effect of the entry must not depend on it.
 	Leads bool
 	// Changed may be nil. The effect of the entry must not depend on it. ID is that of the entry.
 	Changed ChangeFunc
@@ -203,7 +205,7 @@ type ReadContext struct {
 	Sizes     *Sizes
 	// Lookups counts the keys that are looked up; it may be nil.
 	Lookups *Lookups
-	// Shared holds the copies of strings with pieces that are lent; it may be nil.
+	// Shared holds the copies of strings with pieces for all readers; it may be zero.
 	Shared *SharedStrings
 	// Class bounds the work of each command. Read sets TooSlow if one needs more; the replies are then invalid.
 	Class   ReadClass

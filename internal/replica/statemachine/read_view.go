@@ -24,9 +24,7 @@ type readView struct {
 	lent    []byte // a value in the store's memory that follows the reply
 	copies  bool   // the command would copy the values that it reads
 
-	lookedUp, missed uint64 // keys, and those that do not exist
-	scoped           scopedLookups
-	expiredVersion   uint64 // of the latest expired record that Get has found
+	expiredVersion uint64 // of the latest expired record that Get has found
 }
 
 // maxReadBytes is the maximum size of the records and elements that one read may read: about 14 million short ones, which takes some
@@ -89,10 +87,7 @@ func (v *readView) Get(key []byte) (record.Record, bool) {
 	v.key = record.AppendKey(v.key[:0], v.db, v.slotOf(key), key)
 	v.slots.note(record.SlotOf(v.key))
 	v.useKey(key)
-	if v.scoped.on {
-		v.enterScope(v.countingScope(key))
-	}
-	v.lookedUp++
+	v.countLookup(key)
 	if l := v.data.layout.LedgerOf(key); l != nil {
 		r, found := latestVersion(v.openLedger(l), key)
 		v.missed += uint64(one(!found))

@@ -56,9 +56,17 @@ type scopedLookups struct {
 	lookedUp, missed uint64          // those of the view before the row
 }
 
+// countLookup counts a lookup of a read. The caller then counts a miss.
+func (v *view) countLookup(key []byte) {
+	if v.scoped.on {
+		v.enterScope(v.countingScope(key))
+	}
+	v.lookedUp++
+}
+
 // countingScope returns the scope in which a lookup counts, or nil. Commands that only describe a key, such as TYPE and MEMORY USAGE,
 // count in none: tools send them for many keys. Programs ask a cache with EXISTS, and with scripts.
-func (v *readView) countingScope(key []byte) *eviction.Scope {
+func (v *view) countingScope(key []byte) *eviction.Scope {
 	if spec := v.scoped.spec; v.touches.off && spec != nil && spec.Name != "exists" && !spec.IsScript() {
 		return nil
 	}
@@ -66,7 +74,7 @@ func (v *readView) countingScope(key []byte) *eviction.Scope {
 }
 
 // enterScope is called before a lookup with the scope of its key, and with nil after the last one.
-func (v *readView) enterScope(next *eviction.Scope) {
+func (v *view) enterScope(next *eviction.Scope) {
 	s := &v.scoped
 	if next == s.scope {
 		return

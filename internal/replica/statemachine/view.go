@@ -32,7 +32,7 @@ type view struct {
 	touches  touches
 	random   rand.PCG
 	work     int // see eval.View.Spend
-	maxWork  int // of a read, see ReadClass; 0 means no limit
+	maxWork  int // of a read, see ReadClass and maxEnclosedWork; 0 means no limit
 	// read is the size of the elements that the current command has read, with their overhead. Beyond maxRead, the command has no
 	// effect; 0 means no limit.
 	read, maxRead int
@@ -41,6 +41,9 @@ type view struct {
 	// allowance is that of a write, or nil. besidesWork is what the write's memory is more than its work, or less.
 	allowance   *Allowance
 	besidesWork int
+
+	lookedUp, missed uint64 // keys that reads have looked up, and those that do not exist
+	scoped           scopedLookups
 
 	// locked is set when the command uses one of the locks.
 	locks  *txn.Locks
@@ -213,6 +216,13 @@ type scanner interface {
 
 // scan calls fn for the records of the database from a position on. It stops at a decoding error.
 func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
+	return v.scanPairs(r.Scan, false, s, hash, func(s uint16, hash uint64, key []byte, r *record.Record) bool { return fn(s, hash, key, *r) })
+}
+
+// scanPairs is like scan with a function that scans the state. If that omits values, fn gets the zero record for them.
+func (v *view) scanPairs(pairs func(lower, upper []byte, fn func(key, value []byte) bool) error, omits bool,
+	s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool,
+) error {
 	v.useAll()
 	v.slots.all = true
 	if s < v.data.first {
@@ -223,7 +233,8 @@ func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash 
 	}
 	_, upper := record.Range(record.Head, v.db, v.data.first, v.data.last)
 	var bad error
-	err := r.Scan(record.AppendPosition(nil, v.db, s, hash), upper, func(stored, value []byte) bool {
+	var rec, omitted record.Record
+	err := pairs(record.AppendPosition(nil, v.db, s, hash), upper, func(stored, value []byte) bool {
 		var at uint16
 		var h uint64
 		var key []byte
@@ -234,12 +245,14 @@ func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash 
 		v.work += eval.RecordWork + len(value)
 		v.besidesWork += len(key)
 		v.checkAllowance()
-		var rec record.Record
+		if omits && value == nil {
+			return fn(at, h, key, &omitted)
+		}
 		rec, bad = record.Decode(stored, value)
 		if bad != nil {
 			return false
 		}
-		return fn(at, h, key, rec)
+		return fn(at, h, key, &rec)
 	})
 	return errors.Join(err, bad)
 }

@@ -157,6 +157,9 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 	key := waitKey{e.ID.Node, e.ID.Boot, e.ID.Number}
 	if w, ok := g.waiting[key]; ok {
 		delete(g.waiting, key)
+		if counter, ok := w.(LookupCounter); ok {
+			counter.CountLookups(r.Found, r.Missed)
+		}
 		l.done = append(l.done, finished{key, w, g.explain(r.Outcome), r.Replies})
 	}
 	return nil

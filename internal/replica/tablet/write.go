@@ -21,6 +21,12 @@ type Waiter interface {
 	Ended(o request.Outcome, replies [][]byte)
 }
 
+// LookupCounter is a Waiter that is told of the hits and misses of the reads that its write encloses. The call precedes Ended, and comes
+// from the goroutine that applies the entry.
+type LookupCounter interface {
+	CountLookups(found, missed uint64)
+}
+
 type waitKey struct {
 	node   ident.NodeID
 	boot   uint64

@@ -38,6 +38,8 @@ type Connection struct {
 	// the coordinator only during a move. It may change only while the plan is empty.
 	Attempt uint32
 
+	apart int // the number of further pipelines that enclose no reads
+
 	wrote bool // a write of the pipeline may have been applied, or is about to be
 
 	deadline time.Duration // of the next requests; 0 lets the node set it
@@ -127,8 +129,8 @@ func (c *Connection) fail(now time.Duration) { c.failed, c.failedAt, c.late = tr
 func (c *Connection) failure(r *Run, now time.Duration) {
 	q := &r.request
 	o := q.Failure.Outcome
-	if o == request.Invalid || o == request.DiskFull || o == request.OutOfMemory {
-		c.step.progress = true // an answer like any other: DEL after OOM must work
+	if isAnswer(o) {
+		c.step.progress = true
 		return
 	}
 	c.fail(now)
@@ -141,6 +143,11 @@ func (c *Connection) failure(r *Run, now time.Duration) {
 	c.step.timedOut = c.step.timedOut || b.reads
 	c.waitedFor(q)
 	c.lose(r, b.why)
+}
+
+// isAnswer reports whether a failure is an answer like any other, which does not affect later commands: DEL after OOM must work.
+func isAnswer(o request.Outcome) bool {
+	return o == request.Invalid || o == request.DiskFull || o == request.OutOfMemory
 }
 
 // lose refuses the writes that wait for a run which has failed.
@@ -243,6 +250,6 @@ func (p *Plan) willWrite() bool {
 func (p *Plan) End(caughtUp bool) {
 	c := p.conn
 	if caughtUp && (!c.failed || c.late) || c.failed && !p.host.More() {
-		*c = Connection{Attempt: c.Attempt}
+		*c = Connection{Attempt: c.Attempt, apart: max(c.apart-1, 0)}
 	}
 }

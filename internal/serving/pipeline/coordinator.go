@@ -27,6 +27,8 @@ type Rules struct {
 	OneLook bool
 	// WatchTokens is set if the tablets know _watch.
 	WatchTokens bool
+	// Enclose lets the short reads between two writes join their request.
+	Enclose bool
 }
 
 // Several stands for the tablet of a command whose keys lie in several.

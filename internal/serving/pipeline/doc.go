@@ -21,6 +21,8 @@
 // run to the second wave, and so on. A request may end with replies to its first commands only. The rest of its run
 // then follows before the next wave.
 //
+// From format 4 on, a few reads between two writes join the run of these, so that all take one log entry (enclose.go).
+//
 // A script without declared keys may use any tablet, so it has a wave of its own.
 //
 // # Several tablets

@@ -84,6 +84,8 @@ type Plan struct {
 	order    order
 	joint    *Run // the request to the coordinator, if it has the latest command
 
+	enclosing []*Run // the runs with reads among their writes
+
 	begun     bool // a run has ended
 	moved     bool // the rest has to be planned anew
 	scattered bool // commands need the coordinator or wait for other tablets, so gather may find a better plan
@@ -179,6 +181,7 @@ func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) 
 	}
 	c, k := p.newCall()
 	p.assign(k, tablet, cmd, size, o)
+	p.noteEnclosable(c, cmd)
 	return c, true
 }
 
@@ -225,11 +228,19 @@ func (p *Plan) assign(k *call, tablet uint32, cmd *request.Command, size int, o 
 func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o Options) place {
 	write := cmd.Spec.IsWrite()
 	r, at := p.latest(tablet)
+	if write && r != nil && r.behind != nil {
+		r = p.enclose(r, wave, cmd, size, o)
+		p.last[at] = r
+	}
 	if r == nil || r.wave < wave || !r.takes(write, size, o) {
 		if r != nil {
 			wave = max(wave, r.wave+1)
 		}
+		before := r
 		r = p.begin(tablet, write, wave, o)
+		if !write && p.mayPrecedeEnclosed(before, o) {
+			r.behind = before
+		}
 		if at < 0 {
 			p.remember(tablet, r)
 		} else {
@@ -359,6 +370,7 @@ func (p *Plan) prepare() {
 	if p.looked {
 		p.compareLooks()
 	}
+	p.moved = p.moved || slices.ContainsFunc(p.enclosing, (*Run).mustSeparate)
 	for p.moved || p.scattered && p.gather() {
 		p.replan()
 	}
@@ -430,5 +442,6 @@ func (p *Plan) clearWaves() {
 		p.waves[w] = p.waves[w][:0]
 	}
 	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
+	p.enclosing = p.enclosing[:0]
 	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

@@ -86,7 +86,11 @@ func (p place) reply() ([]byte, *request.Failure) {
 	if p.at < len(p.run.answers) {
 		return p.run.answers[p.at], nil
 	}
-	return nil, p.run.request.Failure
+	f := p.run.request.Failure
+	if f != nil && f.Outcome.Uncertain() && p.run.encloses && isRead(p.command()) {
+		return nil, errEnclosed
+	}
+	return nil, f
 }
 
 // value returns the value that follows the reply, or nil if the reply is complete.

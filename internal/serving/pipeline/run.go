@@ -10,7 +10,7 @@ import (
 // LongReply is the size in bytes above which a plan does not keep the memory of a reply for later commands.
 const LongReply = 16 << 10
 
-// Run is a sequence of commands on one tablet, all reads or all writes, or any commands for the coordinator.
+// Run is a sequence of reads on one tablet, or of writes with the reads that they enclose, or of any commands for the coordinator.
 type Run struct {
 	plan        *Plan
 	request     request.Request // the current request: the commands without a reply so far
@@ -33,6 +33,11 @@ type Run struct {
 	anywhere bool // a command may use any key, so the later ones on all tablets wait for it
 	looks    bool // the commands are second looks
 	limit    int  // if not 0, the next request ends before this command
+
+	encloses   bool   // there are reads among the writes
+	behind     *Run   // the writes before a run of reads, if it may join them
+	enclosable []Call // the commands that may do so
+	movedFrom  int    // if moved is set, the commands before this one keep their failure
 }
 
 // add appends a command whose arguments have size bytes.
@@ -54,6 +59,9 @@ func (r *Run) Request() *request.Request {
 		q.Commands = r.commands[len(r.answers):]
 		if r.limit > len(r.answers) {
 			q.Commands = r.commands[len(r.answers):r.limit]
+		}
+		if r.encloses {
+			markEnclosed(q.Commands)
 		}
 	}
 	q.Deadline, q.Replies, q.Values, r.offered = r.plan.conn.deadline, nil, nil, false
@@ -142,8 +150,14 @@ func (p *Plan) Ended(r *Run) {
 			p.conn.waitedFor(q)
 		} else {
 			p.conn.failure(r, p.host.Now())
+			if r.encloses {
+				p.reopen(r)
+			}
 		}
 		return
+	}
+	if r.encloses {
+		p.dropSkipped(q)
 	}
 	if r.offered {
 		r.own = q.Replies
@@ -193,6 +207,7 @@ func (r *Run) clear() {
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
 	r.bytes, r.alone, r.sought, r.cuts = 0, false, false, nil
 	r.follows, r.anywhere, r.looks, r.limit = false, false, false, 0
+	r.encloses, r.behind, r.enclosable = false, nil, r.enclosable[:0]
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {
 			r.own[i] = nil
