@@ -88,6 +88,8 @@ type Config struct {
 	AccessBytes int
 	// PageBytes is the size of the cache for the pages of collections that change often; 0 means a small one.
 	PageBytes int
+	// StringBytes bounds the copies of long strings that are kept for further reads; 0 keeps none. It needs SlowRead.
+	StringBytes int
 	// HintBytes is hints.Config.Bytes.
 	HintBytes int
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
@@ -216,6 +218,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
 	c.pages.Bytes = cmp.Or(cfg.PageBytes, 256<<10)
+	c.local.Strings.Bytes = cfg.StringBytes
 	c.transfers.init(c)
 	err := recovery.RefuseInterrupted(cfg.Store)
 	if err == nil {

@@ -78,6 +78,15 @@ type tabletState struct {
 	removalChecks    int           // number of such checks since the replica last had a leader
 }
 
+// sharing is tablet.Config.Sharing. A read may outlast its replica, whose data is then being deleted.
+func (c *Core) sharing(g *tablet.Group) statemachine.Sharing {
+	p := c.tablet(g.Tablet())
+	if p == nil || p.group != g || p.reads == nil {
+		return statemachine.Sharing{}
+	}
+	return c.local.Sharing(p.id, p.reads)
+}
+
 // groupConfig returns the configuration of a tablet's replica on this node.
 func (c *Core) groupConfig(t uint32) tablet.Config {
 	var lookups *statemachine.Lookups
@@ -86,7 +95,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 	}
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
-		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages,
+		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, Sharing: c.sharing,
 		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low },

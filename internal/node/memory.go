@@ -15,6 +15,7 @@ type cacheShares struct {
 	memTable int64 // each of Pebble's four memtables
 	values   int64 // the store's cache of values
 	pages    int64 // the pages of collections that change often
+	strings  int64 // the copies of long strings that were read
 	accesses int64 // the table for the policies LRU and LFU, while one is set
 	// journal and changes are the sizes of the journal and of the changes in memory that trigger a checkpoint. Writes wait at three times
 	// as much. Larger checkpoints mean fewer compactions.
@@ -34,7 +35,7 @@ const (
 
 func sharesOf(memory config.Size) cacheShares {
 	m := int64(memory)
-	return cacheShares{blocks: m / 4, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
+	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
 // HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory. The collector exceeds it a little at times,

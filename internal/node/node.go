@@ -175,6 +175,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	n.sentinel.addr = cc.Sentinel.Addr
 	cc.Families = &n.families
 	cc.SlowRead, cc.ScriptRuns = newSlowReads(), n.scriptRuns
+	cc.StringBytes = int(sharesOf(n.cfg.Memory).strings)
 	switch {
 	case start == config.Create:
 		if err := n.createCluster(&cc); err != nil {

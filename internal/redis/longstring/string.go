@@ -17,12 +17,14 @@ type String struct {
 
 	elements collection.Elements // nil if record.Value is the string
 	head     head
-	// loaded holds the pieces that were looked up, by number, and changed lists those that Save has to store.
+	// first and loaded hold the pieces that were looked up: most commands need only one. changed lists those that Save has to store.
+	first   *piece
 	loaded  map[int]*piece
 	changed []int
 }
 
 type piece struct {
+	number  int
 	bytes   []byte
 	changed bool // bytes is a copy
 }
@@ -103,13 +105,20 @@ func (s *String) scan(dst []byte, from, to int) []byte {
 
 // piece returns the piece with a number. It is empty if it is not stored.
 func (s *String) piece(n int) *piece {
-	p := s.loaded[n]
-	if p == nil {
-		p = new(piece)
-		p.bytes, _ = s.elements.Get(pieceKey(n))
-		if s.loaded == nil {
-			s.loaded = map[int]*piece{}
-		}
+	if s.first != nil && s.first.number == n {
+		return s.first
+	}
+	if p := s.loaded[n]; p != nil {
+		return p
+	}
+	p := &piece{number: n}
+	p.bytes, _ = s.elements.Get(pieceKey(n))
+	switch {
+	case s.first == nil:
+		s.first = p
+	case s.loaded == nil:
+		s.loaded = map[int]*piece{n: p}
+	default:
 		s.loaded[n] = p
 	}
 	return p
@@ -170,7 +179,7 @@ func (s *String) change(n, size int) []byte {
 func (s *String) Save() {
 	if s.elements != nil {
 		for _, n := range s.changed {
-			s.elements.Put(pieceKey(n), s.loaded[n].bytes)
+			s.elements.Put(pieceKey(n), s.piece(n).bytes)
 		}
 		s.record.Value = s.head.encode()
 	}

@@ -17,7 +17,7 @@ func (v *readView) WillCopy(key []byte, size, length int) {
 	if v.maxWork > 0 && v.work+size > v.maxWork {
 		v.fail(errSlow)
 	}
-	if v.r.Lend && v.r.Shared == nil && size >= longCopy || v.copies && size >= eval.LongValue {
+	if v.r.Lend && v.r.Shared.Strings == nil && size >= longCopy || v.copies && size >= eval.LongValue {
 		v.r.Long = true
 		v.fail(errLong)
 	}

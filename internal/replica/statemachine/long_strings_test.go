@@ -125,7 +125,7 @@ func TestSessionsCopyNoLongStringFromItsPieces(t *testing.T) {
 func TestReadersShareALongString(t *testing.T) {
 	m, shared := newMeteredTablet(t), new(SharedStrings)
 	get := func() []byte {
-		r := ReadContext{State: m.store, Lend: true, Shared: shared}
+		r := ReadContext{State: m.store, Lend: true, Shared: Sharing{Strings: shared}}
 		NewData(slot.All).Read(&r, []request.Command{commandOf("GET k")}, nil)
 		return r.Values[0]
 	}

@@ -206,7 +206,7 @@ type ReadContext struct {
 	// Lookups counts the keys that are looked up; it may be nil.
 	Lookups *Lookups
 	// Shared holds the copies of strings with pieces for all readers; it may be zero.
-	Shared *SharedStrings
+	Shared Sharing
 	// Class bounds the work of each command. Read sets TooSlow if one needs more; the replies are then invalid.
 	Class   ReadClass
 	TooSlow bool

@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Accesses, Pages, Long, Changed, Events, Readers and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Events, Readers and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -24,6 +24,8 @@ type Config struct {
 	MaxValue int
 	// Lookups counts the keys that reads look up; it may be nil.
 	Lookups *statemachine.Lookups
+	// Sharing returns the copies of long strings for a read that begins now; it may be nil.
+	Sharing func(*Group) statemachine.Sharing
 	// Accesses notes which keys are used; it may be nil.
 	Accesses *eviction.Tracker
 	// Pages keeps the pages of collections that change often; it may be nil.

@@ -220,6 +220,9 @@ func (g *Group) newEvaluation(now time.Duration, rd *read) evaluation {
 	if g.Serving() { // a follower may apply an entry before its leader
 		r.Applied = g.Applied()
 	}
+	if g.cfg.Sharing != nil {
+		r.Shared = g.cfg.Sharing(g)
+	}
 	recorded := rd.expiry != 0 && rd.expiry <= g.head.state.Time
 	if recorded {
 		r.Time = g.head.state.Time

@@ -37,12 +37,13 @@ type Reader struct {
 	// it is nil, as in a simulation, there are no classes, and readers share no strings.
 	Slow func(class statemachine.ReadClass, read func())
 
+	// Strings is used only with Slow.
+	Strings statemachine.SharedStrings
 	// Demand tells whether clients want to read followers.
 	Demand Demand
 
 	tablets atomic.Pointer[leaseReads] // nil once the node has stopped
 	stopped bool
-	shared  statemachine.SharedStrings // used only with Slow
 }
 
 // SetTablets publishes the tablets that the node knows, in the order of slots. It retains the list.
@@ -62,6 +63,18 @@ func (rd *Reader) Stop() {
 func (rd *Reader) HasReplica(t uint32) bool {
 	g := rd.tablets.Load().find(t)
 	return g != nil && g.applied.Load() > 0
+}
+
+// Sharing returns the access to Strings for a read of a tablet's present data.
+func (rd *Reader) Sharing(t uint32, g *Tablet) statemachine.Sharing {
+	return rd.sharing(t, g.generation.Load())
+}
+
+func (rd *Reader) sharing(t uint32, generation uint64) statemachine.Sharing {
+	if rd.Slow == nil {
+		return statemachine.Sharing{}
+	}
+	return statemachine.Sharing{Strings: &rd.Strings, Tablet: t, Generation: generation}
 }
 
 // leaseReads holds the published leases of all tablets.
@@ -185,9 +198,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class, Accesses: l.reader.Accesses.Accesses(),
 		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied, Format: format.Number(g.format.Load()),
 	}
-	if l.reader.Slow != nil {
-		l.reading.Shared = &l.reader.shared
-	}
+	l.reading.Shared = l.reader.sharing(r.Tablet, l.generation)
 	slowmotion.Spend(slowmotion.LeaseRead, len(r.Commands))
 	replies, expired := l.machine.Read(&l.reading, r.Commands, r.Replies)
 	switch {

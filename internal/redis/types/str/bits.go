@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -142,9 +143,9 @@ func (r bitRange) whole(b []byte, outside byte) (before byte, bytes []byte, behi
 }
 
 func evalBitCount(v eval.View, args [][]byte, out []byte) []byte {
-	s, found, ok := longstring.Open(v, args[1])
+	r, found := v.Get(args[1])
 	switch {
-	case !ok:
+	case found && r.Kind != record.String:
 		return resp.AppendError(out, eval.ErrWrongType)
 	case !found:
 		return resp.AppendInt(out, 0)
@@ -167,17 +168,32 @@ func evalBitCount(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
+	s := longstring.Of(v, args[1], r)
 	part := newBitRange(start, end, unit, s.Len())
-	part, b := part.read(&s)
+	var b []byte
+	if s.HasPieces() && (part.end-part.start)/8 > int64(s.Len()/2) { // a copy of all costs little more
+		b = shared(v, args[1], r)
+	}
+	if b == nil {
+		part, b = part.read(&s)
+	}
 	before, b, behind := part.whole(b, 0)
-	n := bits.OnesCount8(before) + bits.OnesCount8(behind)
+	return resp.AppendInt(out, int64(bits.OnesCount8(before)+ones(b)+bits.OnesCount8(behind)))
+}
+
+// ones returns the number of bits that are set.
+func ones(b []byte) (n int) {
+	for e := binary.NativeEndian; len(b) >= 32; b = b[32:] {
+		n += bits.OnesCount64(e.Uint64(b)) + bits.OnesCount64(e.Uint64(b[8:])) +
+			bits.OnesCount64(e.Uint64(b[16:])) + bits.OnesCount64(e.Uint64(b[24:]))
+	}
 	for ; len(b) >= 8; b = b[8:] {
 		n += bits.OnesCount64(binary.NativeEndian.Uint64(b))
 	}
 	for _, c := range b {
 		n += bits.OnesCount8(c)
 	}
-	return resp.AppendInt(out, int64(n))
+	return n
 }
 
 func evalBitPos(v eval.View, args [][]byte, out []byte) []byte {
@@ -188,9 +204,9 @@ func evalBitPos(v eval.View, args [][]byte, out []byte) []byte {
 	if bit&^1 != 0 {
 		return resp.AppendError(out, errBitSought)
 	}
-	s, found, ok := longstring.Open(v, args[1])
+	r, found := v.Get(args[1])
 	switch {
-	case !ok:
+	case found && r.Kind != record.String:
 		return resp.AppendError(out, eval.ErrWrongType)
 	case !found:
 		return resp.AppendInt(out, -bit) // an endless row of zeros
@@ -212,20 +228,27 @@ func evalBitPos(v eval.View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, eval.ErrNotInteger)
 		}
 	}
+	s := longstring.Of(v, args[1], r)
 	part := newBitRange(start, end, unit, s.Len())
 	if part.start == part.end {
 		return resp.AppendInt(out, -1)
 	}
-	at := part.search(&s, byte(bit))
+	at := part.search(&s, byte(bit), func() []byte { return shared(v, args[1], r) })
 	if at == part.end && (bit == 1 || len(args) > 4) {
 		at = -1 // without an end, the zeros behind the string count
 	}
 	return resp.AppendInt(out, at)
 }
 
-// search is like find. It reads the string in growing parts, and so at most twice as far as the bit.
-func (r bitRange) search(s *longstring.String, bit byte) int64 {
+// search is like find. It reads the string in growing parts, and so at most twice as far as the bit. When the next part would be a
+// quarter of the string, it goes on in a shared copy of all, unless whole returns nil.
+func (r bitRange) search(s *longstring.String, bit byte, whole func() []byte) int64 {
 	for step := int64(8 * longstring.PieceSize); r.start < r.end; step *= 2 {
+		if s.HasPieces() && min(step, r.end-r.start)/8 >= int64(s.Len()/4) {
+			if b := whole(); b != nil {
+				return r.find(b, bit)
+			}
+		}
 		end := min(r.end, (r.start/step+1)*step)
 		part, b := bitRange{r.start, end}.read(s)
 		if at := part.find(b, bit); at < part.end {

@@ -26,7 +26,15 @@ func wholeString(v eval.View, key []byte, r *record.Record) []byte {
 	if !longstring.HasPieces(r) {
 		return r.Value
 	}
-	s := longstring.Of(v, key, *r)
+	if value := shared(v, key, *r); value != nil {
+		return value
+	}
+	return joinPieces(v, key, *r)
+}
+
+// joinPieces returns a new copy of the string with pieces in the record of key.
+func joinPieces(v eval.View, key []byte, r record.Record) []byte {
+	s := longstring.Of(v, key, r)
 	return s.Bytes(0, s.Len())
 }
 
@@ -34,6 +42,9 @@ func wholeString(v eval.View, key []byte, r *record.Record) []byte {
 func appendString(v eval.View, key []byte, r *record.Record, out []byte) []byte {
 	if !longstring.HasPieces(r) {
 		return resp.AppendBulk(out, r.Value)
+	}
+	if value := shared(v, key, *r); value != nil {
+		return resp.AppendBulk(out, value)
 	}
 	s := longstring.Of(v, key, *r)
 	return appendPart(&s, 0, s.Len(), out)
@@ -70,12 +81,19 @@ func appendValue(v eval.View, key, out []byte) (_ []byte, found, ok bool) {
 
 // appendShared is like eval.AppendLong for the string with pieces in the record of key.
 func appendShared(v eval.View, key []byte, r record.Record, out []byte) []byte {
-	if s, can := v.(eval.Sharer); can && longstring.Len(&r) >= eval.LongValue {
-		if value := s.Share(key, r, func() []byte { return wholeString(v, key, &r) }); value != nil {
-			return eval.AppendLong(v, out, value)
-		}
+	if value := shared(v, key, r); value != nil {
+		return eval.AppendLong(v, out, value)
 	}
 	return appendString(v, key, &r, out)
+}
+
+// shared returns the copy that all readers have of the string with pieces in the record of key, or nil if the View shares none.
+func shared(v eval.View, key []byte, r record.Record) []byte {
+	s, can := v.(eval.Sharer)
+	if !can || longstring.Len(&r) < eval.LongValue {
+		return nil
+	}
+	return s.Share(key, r, func() []byte { return joinPieces(v, key, r) })
 }
 
 func evalMGet(v eval.View, args [][]byte, out []byte) []byte {
