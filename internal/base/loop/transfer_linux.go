@@ -28,3 +28,19 @@ func direct(call, fd uintptr, p []byte) (int, syscall.Errno) {
 		}
 	}
 }
+
+// SendParts is like Send for the concatenation of three parts. The first must not be empty.
+func SendParts(fd uintptr, parts [3][]byte) (int, syscall.Errno) {
+	var vectors [len(parts)]unix.Iovec
+	for i, p := range parts {
+		vectors[i].Base = unsafe.SliceData(p)
+		vectors[i].SetLen(len(p))
+	}
+	message := unix.Msghdr{Iov: &vectors[0]}
+	message.SetIovlen(len(vectors))
+	n, _, errno := unix.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&message)), unix.MSG_NOSIGNAL)
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), 0
+}

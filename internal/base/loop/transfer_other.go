@@ -8,6 +8,9 @@ import "syscall"
 // follows its command.
 func Send(fd uintptr, p []byte) (int, syscall.Errno) { return repeat(syscall.Write, fd, p) }
 
+// SendParts is like Send for the concatenation of three parts. Here it sends at most the first.
+func SendParts(fd uintptr, parts [3][]byte) (int, syscall.Errno) { return Send(fd, parts[0]) }
+
 func receive(fd uintptr, p []byte) (int, syscall.Errno) { return repeat(syscall.Read, fd, p) }
 
 func repeat(call func(int, []byte) (int, error), fd uintptr, p []byte) (int, syscall.Errno) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/front/socket"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
@@ -177,14 +178,38 @@ func sameInRESP2(reply []byte) bool {
 
 // putValue writes a value of the store, which follows its header, without a copy.
 func (c *session) putValue(b *batch, value []byte) error {
-	if err := c.flush(b); err != nil {
-		return err
+	rest := c.writeTogether([3][]byte{b.out, value, crlf})
+	for _, part := range rest[:2] {
+		if err := c.write(part); err != nil {
+			return err
+		}
 	}
-	if err := c.write(value); err != nil {
-		return err
-	}
-	b.out = append(b.out, "\r\n"...)
+	b.out = append(b.out[:0], rest[2]...)
 	return nil
+}
+
+var crlf = []byte("\r\n")
+
+// writeTogether tries to send a header, a value and its end in one system call, and returns the unsent rest of each. It does not wait
+// for the client. A call costs as much as tens of kilobytes.
+func (c *session) writeTogether(parts [3][]byte) [3][]byte {
+	if c.raw == nil || c.tls != nil || len(parts[0]) == 0 || len(parts[1]) > 4*chunk {
+		return parts
+	}
+	c.sending.SetPassive(true)
+	defer c.sending.SetPassive(false)
+	c.beginWriting()
+	if c.broken != nil {
+		return parts
+	}
+	sent := socket.WriteParts(c.raw, parts)
+	c.out.Add(int64(sent))
+	c.srv.counted.bytesOut.Add(uint64(sent))
+	for i, part := range parts {
+		n := min(sent, len(part))
+		parts[i], sent = part[n:], sent-n
+	}
+	return parts
 }
 
 // flush writes the output buffer.

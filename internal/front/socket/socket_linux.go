@@ -76,3 +76,9 @@ func (w *Writer) Write(to syscall.RawConn, text []byte) int {
 	w.text = nil
 	return w.sent
 }
+
+// WriteParts is like Writer.Write for the concatenation of three parts. The first must not be empty.
+func WriteParts(to syscall.RawConn, parts [3][]byte) (sent int) {
+	_ = to.Control(func(fd uintptr) { sent, _ = loop.SendParts(fd, parts) })
+	return sent
+}

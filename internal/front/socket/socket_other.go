@@ -21,3 +21,6 @@ type Writer struct{ Buffer []byte }
 
 // Write writes nothing.
 func (*Writer) Write(syscall.RawConn, []byte) int { return 0 }
+
+// WriteParts writes nothing.
+func WriteParts(syscall.RawConn, [3][]byte) int { return 0 }
