@@ -29,6 +29,7 @@ import (
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -243,6 +244,7 @@ func (n *Node) storeConfig() store.Config {
 		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
 		Vital:          firstVital,
 		LastVital:      lastVital,
+		Needless:       statemachine.ListedWithoutValue,
 		Logger:         n.log,
 		BeforeSlowRead: n.loops.Release,
 		OnFailure:      func(err error) { n.broken <- err }, // called only once

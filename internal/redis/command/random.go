@@ -32,7 +32,7 @@ func evalRandom(v eval.View, args [][]byte, out []byte) []byte {
 	persists := v.Format().Has(format.WholeResults)
 	look := func(from, to uint64) {
 		slot, hash := ParseCursor(from)
-		v.Scan(slot, hash, func(s uint16, h uint64, key []byte, r record.Record) bool {
+		eachKey(v, false, slot, hash, func(s uint16, h uint64, key []byte, r *record.Record) bool {
 			enough := seen >= eval.ScanBound || work >= eval.ScanWork
 			if Cursor(s, h) >= to && to != 0 || enough && (len(live) > 0 || !persists) {
 				return false

@@ -32,6 +32,26 @@ func ParseCursor(c uint64) (s uint16, hash uint64) {
 	return uint16(c >> eval.HashBits), c << (64 - eval.HashBits)
 }
 
+// KeyScanner is a View that lists keys without reading all their records. The View of a log entry must not be one: the records count as
+// its work.
+type KeyScanner interface {
+	// ScanKeys is like Scan, but the record of a key without an expiry may be the zero value. A record is valid during the call.
+	ScanKeys(slot uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool)
+}
+
+// eachKey is like View.Scan for a caller that needs only the expiry of each record, and perhaps its kind.
+func eachKey(v eval.View, needsKind bool, slot uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool) {
+	if s, ok := v.(KeyScanner); ok && !needsKind {
+		s.ScanKeys(slot, hash, fn)
+		return
+	}
+	var current record.Record
+	v.Scan(slot, hash, func(slot uint16, hash uint64, key []byte, r record.Record) bool {
+		current = r
+		return fn(slot, hash, key, &current)
+	})
+}
+
 // accept reports whether the scan returns the key, and the work of checking it.
 func accept(o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accepted bool, work int) {
 	work = len(r.Value) / 4 // the store has read the value and verified its checksum
@@ -75,7 +95,7 @@ func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 	work := 0
 	var last, next uint64
 	firstSlot, firstHash := ParseCursor(o.Cursor)
-	v.Scan(firstSlot, firstHash, func(s uint16, hash uint64, key []byte, r record.Record) bool {
+	eachKey(v, o.Type != nil, firstSlot, firstHash, func(s uint16, hash uint64, key []byte, r *record.Record) bool {
 		here := Cursor(s, hash)
 		if seen > 0 && here>>omitted != last>>omitted && (seen >= limit || len(out)-start >= eval.ScanBytes || work >= eval.ScanWork) {
 			next = here
@@ -83,9 +103,12 @@ func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 		}
 		last = here
 		seen++
-		accepted, n := accept(&o, key, &r, now)
+		accepted, n := accept(&o, key, r, now)
 		work += n
 		if accepted {
+			if returned == 0 && o.Match == nil { // the others are probably as long
+				out = slices.Grow(out, min(int(limit)*(len(key)+8), 16<<10)+32)
+			}
 			out = resp.AppendBulk(out, key)
 			returned++
 		}
@@ -105,19 +128,28 @@ func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 // ErrReply is returned when bytes are not a valid reply to the internal command.
 var ErrReply = errors.New("command: unexpected reply of an internal command")
 
-// ParseScanReply parses the reply to ScanOptions.Command. The keys alias reply.
-func ParseScanReply(reply []byte) (next uint64, keys [][]byte, err error) {
+// CutScanReply is like ParseScanReply, but leaves the n keys as bulk strings, and does not check them.
+func CutScanReply(reply []byte) (next uint64, n int, keys []byte, err error) {
 	n, rest, err := resp.Elements(reply)
 	if err != nil || n != 2 {
-		return 0, nil, ErrReply
+		return 0, 0, nil, ErrReply
 	}
 	cursor, rest, err := resp.BulkAt(rest)
 	next, ok := eval.ParseUint(cursor)
 	if err != nil || !ok {
-		return 0, nil, ErrReply
+		return 0, 0, nil, ErrReply
 	}
 	if n, rest, err = resp.Elements(rest); err != nil {
-		return 0, nil, ErrReply
+		return 0, 0, nil, ErrReply
+	}
+	return next, n, rest, nil
+}
+
+// ParseScanReply parses the reply to ScanOptions.Command. The keys alias reply.
+func ParseScanReply(reply []byte) (next uint64, keys [][]byte, err error) {
+	next, n, rest, err := CutScanReply(reply)
+	if err != nil {
+		return 0, nil, err
 	}
 	keys = make([][]byte, 0, n)
 	for range n {

@@ -36,6 +36,8 @@ type Config struct {
 	Vital string
 	// LastVital makes all prefixes from Vital up to this one vital (default Vital). Vital values never go to blob files.
 	LastVital string
+	// Needless, if not nil, reports whether a kv.KeyScanner may leave out the value of a pair. Tables keep its results.
+	Needless func(key, value []byte) bool
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon
@@ -132,6 +134,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		LBaseMaxBytes:               max(minBaseLevelBytes, checkpointsPerBaseLevel*c.CheckpointBytes),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
+	o.Experimental.ShortAttributeExtractor = c.attribute
 	s.compactions = newScheduler()
 	o.Experimental.CompactionScheduler = s.compactions
 	o.TargetFileSizes[0] = max(minTableBytes, c.CheckpointBytes/tablesPerCheckpoint) // it doubles with each level

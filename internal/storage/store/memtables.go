@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"unsafe"
+
+	"github.com/quorddb/quord/internal/base/prefetch"
 )
 
 // memtables is the list of memtables above Pebble, newest first. The list is immutable; changes replace it.
@@ -33,6 +35,7 @@ func (ls memtables) getAt(version uint64, key []byte) (value []byte, ok bool, er
 type changes struct {
 	direction direction
 	cursors   []cursor // one for each memtable, newest first
+	keysOnly  bool     // of the scan that they belong to; see valueOf
 }
 
 // between returns the changes in [lower, upper) up to the Write with this number. An empty upper means no bound. While
@@ -173,8 +176,8 @@ type cursor struct {
 	inside bool     // the bucket may have keys that were not looked at yet
 	read   []change // the next changes
 	buffer []change // the space for read
-	looked int      // the number of keys that fill has looked at
-	limit  int      // the maximum of looked
+	limit  int      // the maximum number of keys that fill looks at
+	below  bool     // all keys of the bucket are below upper
 
 	runs *runCursor // nil for a memtable without runs
 }
@@ -184,6 +187,7 @@ type change struct {
 	key   string
 	value []byte
 	make  func(key, recipe []byte) []byte // not nil if value is a recipe
+	item  *item                           // only during fill
 }
 
 // A memtable may have tens of thousands of buckets, and most scans end early. So a cursor looks up firstWindow neighbouring buckets first,
@@ -224,7 +228,12 @@ func (c *cursor) list() {
 		c.last = first - 1
 	}
 	c.window *= windowGrowth
-	c.table.buckets(first, last, func(_ *memtableShard, id uint32) { c.listed = append(c.listed, id) })
+	c.table.buckets(first, last, func(_ *memtableShard, id uint32) {
+		if len(c.listed) == 1 { // the elements of a collection are in one bucket, but keys in many
+			c.listed = slices.Grow(c.listed, firstWindow)
+		}
+		c.listed = append(c.listed, id)
+	})
 	if c.direction == descending {
 		slices.Reverse(c.listed)
 	}
@@ -300,7 +309,7 @@ func (c *cursor) fill() {
 	if c.buffer == nil {
 		c.buffer = make([]change, 0, minRead)
 	}
-	c.read, c.inside, c.looked = c.buffer[:0], false, 0
+	c.read, c.inside, c.below = c.buffer[:0], false, !c.bounded || c.bucket < bucketOf(c.upper)
 	s := c.table.shard(c.bucket)
 	s.mu.RLock()
 	if s.waiting() > 0 { // keys that arrive from now on are newer than the cursor
@@ -312,6 +321,8 @@ func (c *cursor) fill() {
 	b := s.buckets[c.bucket]
 	switch {
 	case b == nil:
+	case c.direction == ascending && c.bucket > bucketOf(c.lower):
+		b.Scan(c.visit)
 	case c.direction == ascending:
 		b.Ascend(c.lower, c.visit)
 	case c.bounded:
@@ -320,34 +331,52 @@ func (c *cursor) fill() {
 		b.Reverse(c.visit)
 	}
 	c.buffer = c.read
+	c.load(s)
 	if c.inside {
 		c.limit = min(2*c.limit, maxRead)
 	}
 }
 
-// visit reads the change of the next key. It returns false if fill must not look at more keys.
+// visit notes the item of the next key. It returns false if fill must not look at more keys. Items and keys are scattered over the memory,
+// so it reads them only if it must, and the processor fetches many at once.
 func (c *cursor) visit(key string, it *item) bool {
+	first := len(c.read) == 0
 	switch {
-	case c.direction == ascending && c.after && key == c.lower, c.direction == descending && c.bounded && key >= c.upper:
+	case c.direction == ascending && first && c.after && key == c.lower, c.direction == descending && !c.below && key >= c.upper:
 		return true // the search starts at the bound itself
-	case c.direction == ascending && c.bounded && key >= c.upper, c.direction == descending && key < c.lower:
+	case c.direction == ascending && !c.below && key >= c.upper, c.direction == descending && key < c.lower:
 		return false
-	case c.looked == c.limit:
+	case len(c.read) == c.limit:
 		c.inside = true
 		return false
 	}
-	c.looked++
-	if c.direction == ascending {
-		c.lower, c.after = key, true
-	} else {
-		c.upper, c.bounded = key, true
+	prefetch.Value(it)
+	c.read = append(c.read, change{item: it})
+	return true
+}
+
+// load replaces the items that visit has noted with their changes, and moves the bounds past them. The caller holds the lock of the shard.
+func (c *cursor) load(s *memtableShard) {
+	noted := c.read
+	if len(noted) == 0 {
+		return
 	}
-	if it = it.at(c.number); it != nil {
+	if last := noted[len(noted)-1].item.key; c.direction == ascending {
+		c.lower, c.after = last, true
+	} else {
+		c.upper, c.bounded = last, true
+	}
+	c.read = noted[:0]
+	for i := range noted {
+		key, it := noted[i].item.key, noted[i].item.at(c.number)
+		if it == nil {
+			continue
+		}
+		prefetch.String(key)
 		next := change{key: key, value: it.value}
 		if it.recipe {
-			next.make = c.table.shard(c.bucket).make
+			next.make = s.make
 		}
 		c.read = append(c.read, next)
 	}
-	return true
 }

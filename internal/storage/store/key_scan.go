@@ -1,0 +1,70 @@
+package store
+
+import (
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A table keeps three bits beside its reference to a value in a blob file. One of them holds the result of Config.Needless, so a scan of
+// keys need not read that file. A table without the bit only costs time.
+const needlessBit pebble.ShortAttribute = 1
+
+// attribute is Pebble's ShortAttributeExtractor.
+func (c *Config) attribute(key []byte, _ int, value []byte) (pebble.ShortAttribute, error) {
+	if c.Needless != nil && len(key) > 0 && key[0] == statePrefix && c.Needless(key[1:], value) {
+		return needlessBit, nil
+	}
+	return 0, nil
+}
+
+// valueOf returns the value at an iterator. For a scan of keys, it returns nil in place of a needless value in a blob file.
+func valueOf(it *pebble.Iterator, keysOnly bool) ([]byte, error) {
+	if keysOnly {
+		lazy := it.LazyValue()
+		if bits, ok := lazy.TryGetShortAttribute(); ok && bits&needlessBit != 0 {
+			return nil, nil
+		}
+	}
+	return it.ValueAndErr()
+}
+
+// omitting returns a function that calls fn with nil in place of each needless value.
+func (c *Config) omitting(fn func(key, value []byte) bool) func(key, value []byte) bool {
+	if c.Needless == nil {
+		return fn
+	}
+	return func(key, value []byte) bool {
+		if value != nil && c.Needless(key, value) {
+			value = nil
+		}
+		return fn(key, value)
+	}
+}
+
+// ScanKeys implements kv.KeyScanner.
+func (s *Store) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(scanMode{direction: ascending, keysOnly: true}, lower, upper, s.cfg.omitting(fn))
+}
+
+// ScanKeysAt implements kv.VersionKeyScanner.
+func (s *Store) ScanKeysAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
+	return s.scan(scanMode{direction: ascending, version: &version, keysOnly: true}, lower, upper, s.cfg.omitting(fn))
+}
+
+// ScanKeys implements kv.KeyScanner.
+func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
+	if !r.enter() {
+		return kv.ErrClosed
+	}
+	defer r.store.reads.leave()
+	it, err := newIter(r.snap, lower, upper)
+	if err != nil {
+		return err
+	}
+	var n steps
+	defer r.store.wasted.note(lower, upper, &n)
+	above := r.above.between(ascending, lower, upper, r.number)
+	above.keysOnly = true
+	return scan(ascending, above, it, &n, r.store.cfg.omitting(fn))
+}

@@ -1,0 +1,40 @@
+package store_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// A scan of keys does not read the blob files for needless values, so SCAN is as fast with long values as with short ones.
+func TestScanKeysReadsNoNeedlessValue(t *testing.T) {
+	const last = blobKeys - 1
+	b := newBlobStore(t)
+	b.cfg.Needless = func(key, _ []byte) bool { return !bytes.Equal(key, blobKey(last)) }
+	b.reopen()
+	b.fill()
+	b.reopen()
+	for path := range filesOf(t, b.disk, ".blob") {
+		b.disk.MarkBad(path, 0)
+	}
+	snapshot, err := b.Snapshot()
+	b.must(err)
+	defer snapshot.Close()
+	for _, r := range []kv.Reader{b.Store, snapshot, &kv.View{Store: b.Store, Version: b.Version()}} {
+		n := 0
+		b.must(r.(kv.KeyScanner).ScanKeys(blobKey(0), blobKey(blobKeys), func(key, value []byte) bool {
+			if !bytes.Equal(key, blobKey(n)) || n < last && value != nil || n == last && !bytes.Equal(value, blobValue(n)) {
+				t.Errorf("%T: key %d is %q, with %d bytes", r, n, key, len(value))
+			}
+			n++
+			return true
+		}))
+		if n != blobKeys {
+			t.Errorf("%T has %d keys", r, n)
+		}
+	}
+	if err := b.Scan(blobKey(0), blobKey(blobKeys), func(_, _ []byte) bool { return true }); err == nil {
+		t.Error("the values are readable, so the test shows nothing")
+	}
+}
