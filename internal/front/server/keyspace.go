@@ -23,6 +23,8 @@ const (
 	scanWidth       = 16
 	scanTabletBound = 512
 	scanLookBound   = 8192
+	// shortScan is the number of keys that a SCAN may look at on its loop.
+	shortScan = 256
 	// keysBound is the maximum size of a reply to KEYS in bytes, unless eval.MemoryLimit is set higher.
 	keysBound = 64 << 20
 )
@@ -60,7 +62,10 @@ scanning:
 			}
 			reqs = append(reqs, scanRequest(c, tablets[next], &o))
 		}
-		c.srv.fanout.Ask(reqs)
+		if looked+o.Count*int64(len(reqs)) > shortScan {
+			c.task.Leave()
+		}
+		c.ask(reqs)
 		before := found
 		for _, r := range reqs {
 			if c.srv.fanout.Divided(r) != nil { // the cursor is valid in the new tablets, too
@@ -76,21 +81,23 @@ scanning:
 				}
 				break scanning // return the keys found so far; the next call starts with the failed tablet
 			}
-			next, some, err := command.ParseScanReply(reply)
+			next, n, some, err := command.CutScanReply(reply)
 			if err != nil {
 				return appendInternal(out, reply)
 			}
 			asked++
-			for _, key := range some {
-				keys = resp.AppendBulk(keys, key)
+			if keys == nil {
+				keys = slices.Clip(some)
+			} else {
+				keys = append(keys, some...)
 			}
-			found += int64(len(some))
+			found += int64(n)
 			if next != 0 {
 				looked += o.Count
 				cursor, width = next, 1
 				continue scanning
 			}
-			looked += int64(len(some))
+			looked += int64(n)
 			t++
 			cursor = startOf(tablets, t)
 			if found >= want {
@@ -194,14 +201,20 @@ type keyList struct {
 	seen  map[string]bool // nil until a move may have shown a key twice
 }
 
-func (l *keyList) add(key []byte) {
-	if l.seen[string(key)] {
+// add adds n keys, which are bulk strings.
+func (l *keyList) add(n int, bulks []byte) {
+	if l.seen == nil {
+		l.bulks, l.n = append(l.bulks, bulks...), l.n+n
 		return
 	}
-	if l.seen != nil {
-		l.seen[string(key)] = true
+	for range n {
+		var key []byte
+		key, bulks, _ = resp.BulkAt(bulks) // a tablet has built it
+		if !l.seen[string(key)] {
+			l.seen[string(key)] = true
+			l.bulks, l.n = resp.AppendBulk(l.bulks, key), l.n+1
+		}
 	}
-	l.bulks, l.n = resp.AppendBulk(l.bulks, key), l.n+1
 }
 
 // makeDistinct removes the duplicates, and makes add refuse them.
@@ -209,13 +222,9 @@ func (l *keyList) makeDistinct() {
 	if l.seen != nil {
 		return
 	}
-	rest := l.bulks
+	all := *l
 	*l = keyList{seen: make(map[string]bool, l.n)}
-	for len(rest) > 0 {
-		var key []byte
-		key, rest, _ = resp.BulkAt(rest) // add has built it
-		l.add(key)
-	}
+	l.add(all.n, all.bulks)
 }
 
 // findKeys is one round of KEYS through all tablets. It returns nil, or an error reply.
@@ -247,13 +256,11 @@ func findKeys(c *session, pattern []byte, found *keyList) (out []byte) {
 				if problem != "" {
 					return resp.AppendError(out, problem)
 				}
-				next, some, err := command.ParseScanReply(reply)
+				next, n, some, err := command.CutScanReply(reply)
 				if err != nil {
 					return appendInternal(out, reply)
 				}
-				for _, key := range some {
-					found.add(key)
-				}
+				found.add(n, some)
 				if next != 0 {
 					open = append(open, position{asked[i].tablet, next})
 				}

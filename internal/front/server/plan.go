@@ -144,7 +144,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		return
 	case k.entry.barrier:
 		k = c.finishEarlier(b)
-		c.task.Leave()
+		if !k.entry.staysOnLoop || c.clusterAware && spec.Where == eval.Cluster { // the topology comes from the worker
+			c.task.Leave()
+		}
 	}
 	c.last.Store(k.entry) // CLIENT LIST shows the current command
 	if k.entry.asksTablets && b.refuses(k, slot.All, spec.IsWrite()) {

@@ -17,6 +17,9 @@ const randomAttempts = 8
 // randomKey implements RANDOMKEY. It selects a tablet, each with a probability in proportion to its keys, and asks it
 // for a key.
 func (c *session) randomKey(_ [][]byte, out []byte) []byte {
+	if c.srv.backend.Slots().Len() > 1 { // another session may be counting the keys
+		c.task.Leave()
+	}
 	db, before := c.database.Load(), c.srv.backend.Slots().Layout()
 	sizes, fresh := c.srv.recentSizes(db), false
 	if c.clusterAware {
@@ -28,6 +31,7 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 			if fresh {
 				break
 			}
+			c.task.Leave()
 			counts, problem := c.srv.countKeys()
 			if problem != "" {
 				return resp.AppendError(out, problem)
@@ -42,7 +46,7 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 		if scansInRounds(c.srv.backend) { // a session read of the key must find it, so this node has to know of its move
 			r.Layout = slots.Layout().Number()
 		}
-		c.srv.fanout.Ask([]*request.Request{r})
+		c.ask([]*request.Request{r})
 		if c.srv.fanout.Divided(r) != nil {
 			continue
 		}
@@ -58,6 +62,7 @@ func (c *session) randomKey(_ [][]byte, out []byte) []byte {
 			sizes = nil // a move may have emptied the other tablets, too
 		}
 	}
+	c.task.Leave()
 	if c.keysHaveMoved(before) {
 		return c.readAllTablets("randomkey", out)
 	}

@@ -20,6 +20,8 @@ type entry struct {
 	handle handler
 	// barrier makes the command wait for all earlier commands of the pipeline.
 	barrier bool
+	// staysOnLoop: the handler of a barrier waits only in session.ask, or leaves the loop by itself.
+	staysOnLoop bool
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
 	// waits: the handler may wait for as long as the client says.
@@ -110,6 +112,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e := &entry{spec: spec, name: spec.FullName()}
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
+		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey"
 		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")

@@ -224,7 +224,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 	if limit := c.srv.cfg.limits(true).MaxCommand; t.size+size > limit {
 		return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
 	}
-	c.srv.fanout.Ask(reqs)
+	c.ask(reqs)
 	for _, r := range reqs {
 		if c.srv.fanout.Divided(r) != nil {
 			return c.watch(args, out) // the tablet was split, or the layout has changed
