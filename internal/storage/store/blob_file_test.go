@@ -85,6 +85,9 @@ func TestLostBlobFile(t *testing.T) {
 // A rewrite that is the first to meet a flipped bit loses no value.
 func TestARewriteMendsItsInput(t *testing.T) {
 	b := newBlobStore(t)
+	for path := range filesOf(t, b.disk, ".parity") { // as the refused start of an earlier release may do
+		b.must(b.mem.RemoveAll(path))
+	}
 	b.flip(b.size * 3 / 4)
 	b.deleteBelow(blobKeys / 2)
 	b.must(b.CompactAll(t.Context()))

@@ -55,9 +55,10 @@
 //	FORMAT.new  the same as FORMAT, during the first Open
 //	journal/    the journal: package journal
 //	N.blob      long values of Pebble's tables, after SeparateValues (separation.go)
-//	N.parity    restores a damaged sector of N.sst or N.blob (vital.go). It may be missing, and earlier releases ignore it:
-//	            size of the file (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
+//	N.parity    restores a damaged sector of the table N.sst (vital.go). It may be missing, and earlier releases ignore it:
+//	            size of the table (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
 //	            sector, CRC32C (4) of all before it
+//	N.blob-parity  the same for N.blob
 //	N.damaged   empty: a read has found N.sst or N.blob damaged, so the next Open mends it
 //	temporary.N.dbtmp  a table of a Bulk or a load, perhaps with a parity; Open removes both
 //	...         Pebble's files

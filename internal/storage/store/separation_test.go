@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -52,6 +53,7 @@ func newBlobStore(t *testing.T) *blobStore {
 	b.must(b.SeparateValues())
 	b.fill()
 	files := filesOf(t, b.disk, ".blob")
+	maps.DeleteFunc(files, func(path string, _ int64) bool { return strings.HasSuffix(path, "parity") })
 	if len(files) != 1 {
 		t.Fatalf("want one blob file: %v", files)
 	}
@@ -218,7 +220,7 @@ func TestBlobFilesShrink(t *testing.T) {
 	if n := b.BlobBytes(); n > b.size*5/6 {
 		t.Errorf("%d of %d bytes are left", n, b.size)
 	}
-	if filesOf(t, b.disk, ".parity")[strings.TrimSuffix(b.path, "blob")+"parity"] > 0 {
+	if filesOf(t, b.disk, ".blob-parity")[b.path+"-parity"] > 0 {
 		t.Error("the parity is left")
 	}
 	b.wantIntact()

@@ -23,7 +23,16 @@ import (
 
 const paritySuffix, damagedSuffix = ".parity", ".damaged"
 
-func parityName(file string) string { return stem(file) + paritySuffix }
+// blobParitySuffix differs from paritySuffix, because a release before format 4 removes each such file that has no table. It does so before
+// it finds out that it cannot use the directory.
+const blobParitySuffix = ".blob-parity"
+
+func parityName(file string) string {
+	if isBlobFile(file) {
+		return stem(file) + blobParitySuffix
+	}
+	return stem(file) + paritySuffix
+}
 
 func markName(file string) string { return stem(file) + damagedSuffix }
 
@@ -112,7 +121,8 @@ func (s *Store) mendVital(files []dataFile) error {
 		}
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, paritySuffix) && !needed[name] || strings.HasSuffix(name, damagedSuffix) {
+		isParity := strings.HasSuffix(name, paritySuffix) || strings.HasSuffix(name, blobParitySuffix)
+		if isParity && !needed[name] || strings.HasSuffix(name, damagedSuffix) {
 			err = errors.Join(err, s.bareFS.Remove(s.bareFS.PathJoin(s.cfg.Dir, name)))
 		}
 	}
