@@ -43,7 +43,7 @@ func (c *session) emit(b *batch, start time.Time) error {
 			counting.add(k.entry, reply)
 		}
 		if !k.muted {
-			if err := c.put(b, reply); err != nil {
+			if err := c.put(b, reply, k.entry.listsKeys); err != nil {
 				return c.trail.abandoned(b.calls[i+1:], err)
 			}
 			if value != nil {
@@ -126,12 +126,12 @@ func (b *batch) drop(k *call) {
 }
 
 // put appends one reply to the output, converted to the session's protocol. It writes a long reply immediately, without
-// a copy.
-func (c *session) put(b *batch, reply []byte) error {
+// a copy. plain is set if the reply is known to need no conversion.
+func (c *session) put(b *batch, reply []byte, plain bool) error {
 	if c.proto == 3 && resp.IsNullArray(reply) {
 		reply = resp.AppendNull(nil)
 	}
-	if c.proto == 3 || sameInRESP2(reply) {
+	if c.proto == 3 || plain || sameInRESP2(reply) {
 		if len(reply) < chunk/4 {
 			b.out = append(b.out, reply...)
 		} else {

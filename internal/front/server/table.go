@@ -22,6 +22,8 @@ type entry struct {
 	barrier bool
 	// staysOnLoop: the handler of a barrier waits only in session.ask, or leaves the loop by itself.
 	staysOnLoop bool
+	// listsKeys: the reply has only arrays and strings, so it is the same in RESP2.
+	listsKeys bool
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
 	// waits: the handler may wait for as long as the client says.
@@ -113,6 +115,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey"
+		e.listsKeys = e.name == "scan" || e.name == "keys"
 		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
