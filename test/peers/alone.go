@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/test/aging"
+	"github.com/quorddb/quord/test/breadth"
 	"github.com/quorddb/quord/test/delay"
 	"github.com/quorddb/quord/test/idle"
 	"github.com/quorddb/quord/test/many"
@@ -17,7 +18,7 @@ import (
 	"github.com/quorddb/quord/test/writable"
 )
 
-// soloGroup is a group that compares no systems. It starts what it needs, and has its own flags: `peers idle -tablets 1024`.
+// soloGroup is a group that runs alone. It starts what it needs, and has its own flags: `peers idle -tablets 1024`.
 type soloGroup struct {
 	name string
 	page string // like group.page
@@ -38,6 +39,8 @@ var soloGroups = []soloGroup{
 	{"misses", "benchmarks.md", misses.bind},
 	{"scale", "scale.md", bindScale},
 	{"steady", "benchmarks.md", steady.Bind},
+	{"walk", "", breadth.BindWalk},
+	{"workloads", "performance-collections.md", breadth.BindWorkloads},
 	{"writable", "benchmarks.md", writable.Bind},
 }
 
