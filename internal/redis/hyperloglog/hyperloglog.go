@@ -20,6 +20,7 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/quorddb/quord/internal/redis/murmur"
 )
@@ -35,14 +36,14 @@ const (
 	dense      = 0
 	sparse     = 1
 	denseSize  = header + count*valueBits/8
-	staleAt    = header - 1
+	encodingAt = len(magic)
 	stale      = 0x80
 	sparseSize = 3000 // a longer value has the dense encoding
 
 	highestSparse = 32 // value of a register
 )
 
-// Errors of Decode.
+// Errors of Parse and Decode.
 var (
 	ErrOther   = errors.New("hyperloglog: another kind of value")
 	ErrDamaged = errors.New("hyperloglog: damaged registers")
@@ -53,84 +54,83 @@ type Registers [count]uint8
 
 // Decode sets the registers to those of an encoded value.
 func (r *Registers) Decode(b []byte) error {
-	if len(b) < header || string(b[:len(magic)]) != magic || b[4] > sparse || b[4] == dense && len(b) != denseSize {
-		return ErrOther
+	v, err := Parse(b)
+	if err == nil {
+		*r = Registers{}
+		v.MergeInto(r)
 	}
-	if b[4] == sparse {
-		return r.decodeSparse(b[header:])
-	}
-	for i, b := 0, b[header-2:]; i < count; i, b = i+8, b[6:] { // eight registers at a time: 48 bits are spread over 64
-		x := binary.LittleEndian.Uint64(b) >> 16
-		x = x&0xffffff | x>>24<<32
-		x = x&0x00000fff00000fff | x&0x00fff00000fff000<<4
-		binary.LittleEndian.PutUint64(r[i:], x&0x003f003f003f003f|x&0x0fc00fc00fc00fc0<<2)
-	}
-	return nil
+	return err
 }
 
-func (r *Registers) decodeSparse(b []byte) error {
-	i := 0
-	for len(b) > 0 {
-		n, value, used := 0, uint8(0), 1
-		switch {
-		case b[0]&0x80 != 0:
-			n, value = int(b[0]&3)+1, b[0]>>2&31+1
-		case b[0]&0x40 == 0:
-			n = int(b[0]) + 1
-		case len(b) > 1:
-			n, used = int(b[0]&63)<<8|int(b[1])+1, 2
-		}
-		if n == 0 || i+n > count {
-			return ErrDamaged
-		}
-		for ; n > 0; i, n = i+1, n-1 {
-			r[i] = value
-		}
-		b = b[used:]
-	}
-	if i != count {
-		return ErrDamaged
-	}
-	return nil
+func hasHeader(b []byte) bool {
+	return len(b) >= header && string(b[:len(magic)]) == magic && (b[encodingAt] == sparse || b[encodingAt] == dense && len(b) == denseSize)
+}
+
+func appendHeader(dst []byte, encoding byte) []byte {
+	return append(append(dst, magic...), encoding, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, stale)
+}
+
+// spread returns the eight dense registers in b[2:8], each in a byte.
+func spread(b []byte) uint64 {
+	x := binary.LittleEndian.Uint64(b) >> 16
+	x = x&0xffffff | x>>24<<32
+	x = x&0x00000fff00000fff | x&0x00fff00000fff000<<4
+	return x&0x003f003f003f003f | x&0x0fc00fc00fc00fc0<<2
+}
+
+// squeeze returns the 48 bits that eight registers have in the dense encoding.
+func squeeze(x uint64) uint64 {
+	x = x&0x003f003f003f003f | x&0x3f003f003f003f00>>2
+	x = x&0x00000fff00000fff | x&0x0fff00000fff0000>>4
+	return x&0xffffff | x>>32<<24
 }
 
 // Append appends the encoded value.
 func (r *Registers) Append(dst []byte) []byte {
 	start := len(dst)
-	dst = append(append(dst, magic...), sparse, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, stale)
-	dst, ok := r.appendSparse(dst, start+sparseSize)
-	if ok {
-		return dst
+	if !r.hasManyRuns() {
+		if b, ok := r.appendSparse(appendHeader(dst, sparse), start+sparseSize); ok {
+			return b
+		}
 	}
-	dst = dst[:start+header]
-	dst[start+4] = dense
-	for i := 0; i < count; i += 4 {
-		four := uint32(r[i]) | uint32(r[i+1])<<6 | uint32(r[i+2])<<12 | uint32(r[i+3])<<18
-		dst = append(dst, byte(four), byte(four>>8), byte(four>>16))
+	dst = appendHeader(slices.Grow(dst, denseSize+2), dense)
+	for i := 0; i < count; i += 8 {
+		dst = binary.LittleEndian.AppendUint64(dst, squeeze(r.eight(i)))[:len(dst)+6]
 	}
 	return dst
+}
+
+// eight returns the registers from i on.
+func (r *Registers) eight(i int) uint64 { return binary.LittleEndian.Uint64(r[i : i+8 : i+8]) }
+
+// highBits are set in no register.
+const highBits = 0x8080808080808080
+
+// hasManyRuns reports whether the sparse encoding is sure to be too long: each run takes at least a byte.
+func (r *Registers) hasManyRuns() bool {
+	runs := 0
+	for i := 0; i+8 < count && runs <= sparseSize; i += 8 {
+		if different := r.eight(i) ^ r.eight(i+1); different != 0 {
+			runs += bits.OnesCount64((different + ^uint64(highBits)) & highBits)
+		}
+	}
+	return runs > sparseSize
 }
 
 // appendSparse appends the sparse encoding. It returns false if dst would become longer than limit, or if a value is too high.
 func (r *Registers) appendSparse(dst []byte, limit int) ([]byte, bool) {
 	for i := 0; i < count; {
 		value, n := r[i], 1
+		for value == 0 && i+n+8 <= count && r.eight(i+n) == 0 {
+			n += 8
+		}
 		for i+n < count && r[i+n] == value {
 			n++
 		}
-		i += n
-		switch {
-		case value > highestSparse:
+		if value > highestSparse {
 			return dst, false
-		case value > 0:
-			for ; n > 0; n -= 4 {
-				dst = append(dst, 0x80|(value-1)<<2|byte(min(n, 4)-1))
-			}
-		case n <= 64:
-			dst = append(dst, byte(n-1))
-		default:
-			dst = append(dst, 0x40|byte((n-1)>>8), byte(n-1))
 		}
+		dst, i = appendRun(dst, value, n), i+n
 		if len(dst) > limit {
 			return dst, false
 		}
@@ -138,35 +138,68 @@ func (r *Registers) appendSparse(dst []byte, limit int) ([]byte, bool) {
 	return dst, true
 }
 
+// placeOf returns the register of an element, and the least value that it gets.
+func placeOf(element []byte) (register int, value uint8) {
+	h := hash(element)
+	return int(h % count), uint8(bits.TrailingZeros64(h>>indexBits|1<<(longest-1)) + 1)
+}
+
 // Add adds an element, and reports whether a register has changed.
 func (r *Registers) Add(element []byte) bool {
-	h := hash(element)
-	value := uint8(bits.TrailingZeros64(h>>indexBits|1<<(longest-1)) + 1)
-	if i := h % count; r[i] < value {
+	i, value := placeOf(element)
+	if r[i] < value {
 		r[i] = value
 		return true
 	}
 	return false
 }
 
-// Merge adds the elements of another set.
-func (r *Registers) Merge(o *Registers) {
-	const high = 0x8080808080808080 // no register has this bit, so eight subtractions do not borrow from each other
-	for i := 0; i < count; i += 8 {
-		a, b := binary.LittleEndian.Uint64(r[i:]), binary.LittleEndian.Uint64(o[i:])
-		keep := ((a | high) - b) & high >> 7 * 0xff
-		binary.LittleEndian.PutUint64(r[i:], a&keep|b&^keep)
-	}
+// higher returns the higher one of each of eight pairs of registers.
+func higher(a, b uint64) uint64 {
+	keep := ((a | highBits) - b) & highBits >> 7 * 0xff // the eight subtractions do not borrow from each other
+	return a&keep | b&^keep
 }
 
-// Count estimates the number of elements, with the estimator of Otmar Ertl (arXiv:1702.01284), as Redis does.
+// Count estimates the number of elements.
+func (r *Registers) Count() int64 {
+	var t tally
+	for i := 0; i < count; i += 8 {
+		if eight := r.eight(i); eight != 0 {
+			t.add(eight)
+		}
+	}
+	return t.estimate()
+}
+
+// tally counts registers by their values; zeros may be left out. It has several tables, because the processor would wait for each
+// addition to a number before it begins the next.
+type tally [8][64]uint32
+
+// add counts eight registers.
+func (t *tally) add(x uint64) {
+	t[0][x&63]++
+	t[1][x>>8&63]++
+	t[2][x>>16&63]++
+	t[3][x>>24&63]++
+	t[4][x>>32&63]++
+	t[5][x>>40&63]++
+	t[6][x>>48&63]++
+	t[7][x>>56&63]++
+}
+
+// estimate returns the number of elements, by the estimator of Otmar Ertl (arXiv:1702.01284), as Redis does.
 //
 // Replicas compare the result. The conversions to float64 keep a processor from fusing a product and a sum, which rounds
 // differently.
-func (r *Registers) Count() int64 {
-	var registers [64]int // by value
-	for _, value := range r {
-		registers[min(value, longest)]++ // a client can store higher values
+func (t *tally) estimate() int64 {
+	registers := [64]int{0: count} // by value
+	for value := 1; value < len(registers); value++ {
+		n := 0
+		for i := range t {
+			n += int(t[i][value])
+		}
+		registers[min(value, longest)] += n // a client can store higher values
+		registers[0] -= n
 	}
 	z := float64(count * tau(float64(float64(count-registers[longest])/count)))
 	for value := longest - 1; value > 0; value-- {

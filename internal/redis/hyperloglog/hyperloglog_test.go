@@ -56,7 +56,7 @@ func TestMerge(t *testing.T) {
 			b.Add(e)
 		}
 	}
-	a.Merge(&b)
+	Value(b.Append(nil)).MergeInto(&a)
 	if a != both {
 		t.Error("the merged set is another one")
 	}
@@ -93,7 +93,7 @@ func TestEveryPairOfValuesIsDecodedAndMerged(t *testing.T) {
 	if err := got.Decode(a.Append(nil)); err != nil || got != a {
 		t.Fatalf("the registers do not come back: %v", err)
 	}
-	if got.Merge(&b); got != want {
+	if Value(b.Append(nil)).MergeInto(&got); got != want {
 		t.Error("a merged register is not the higher one")
 	}
 }

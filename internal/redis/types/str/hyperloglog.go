@@ -3,6 +3,7 @@ package str
 import (
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hyperloglog"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -14,17 +15,17 @@ const (
 	errDamagedHyperLogLog = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// registersAt decodes the registers at a key, which are 0 if the key does not exist. problem is the error text, or empty.
-func registersAt(v eval.View, key []byte, registers *hyperloglog.Registers) (r record.Record, found bool, problem string) {
+// hyperLogLogAt returns the record at a key, whose value is a hyperloglog.Value. If the key does not exist, that is the empty set.
+// problem is the error text, or empty.
+func hyperLogLogAt(v eval.View, key []byte) (r record.Record, found bool, problem string) {
 	r, found, ok := At(v, key)
 	if !ok {
 		return r, found, eval.ErrWrongType
 	}
 	if !found {
-		*registers = hyperloglog.Registers{}
-		return record.Record{Kind: record.String}, false, ""
+		return record.Record{Kind: record.String, Value: hyperloglog.Empty}, false, ""
 	}
-	switch err := registers.Decode(r.Value); {
+	switch _, err := hyperloglog.Parse(r.Value); {
 	case errors.Is(err, hyperloglog.ErrOther):
 		return r, true, errNoHyperLogLog
 	case err != nil:
@@ -34,19 +35,19 @@ func registersAt(v eval.View, key []byte, registers *hyperloglog.Registers) (r r
 }
 
 func evalPFAdd(v eval.View, args [][]byte, out []byte) []byte {
-	var registers hyperloglog.Registers
-	r, found, problem := registersAt(v, args[1], &registers)
+	r, found, problem := hyperLogLogAt(v, args[1])
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	changed := !found
-	for _, element := range args[2:] {
-		changed = registers.Add(element) || changed
+	add := hyperloglog.Value.AddDecoded
+	if v.Format().Has(format.ShorterWays) {
+		add = hyperloglog.Value.Add
 	}
-	if !changed {
+	value, changed := add(r.Value, args[2:])
+	if found && !changed {
 		return resp.AppendInt(out, 0)
 	}
-	r.Value = registers.Append(nil)
+	r.Value = value
 	v.Put(args[1], r)
 	v.Notify(eval.StringEvent, "pfadd", args[1])
 	return resp.AppendInt(out, 1)
@@ -54,19 +55,33 @@ func evalPFAdd(v eval.View, args [][]byte, out []byte) []byte {
 
 // mergeRegisters merges the registers at several keys into merged.
 func mergeRegisters(v eval.View, keys [][]byte, merged *hyperloglog.Registers) (problem string) {
-	var registers hyperloglog.Registers
 	for _, key := range keys {
-		if _, _, problem := registersAt(v, key, &registers); problem != "" {
+		r, _, problem := hyperLogLogAt(v, key)
+		if problem != "" {
 			return problem
 		}
-		merged.Merge(&registers)
+		hyperloglog.Value(r.Value).MergeInto(merged)
 	}
 	return ""
 }
 
+// recentCounts serves all tablets of the process.
+var recentCounts hyperloglog.Counts
+
 func evalPFCount(v eval.View, args [][]byte, out []byte) []byte {
+	if len(args) > 2 {
+		return countUnion(v, args[1:], out)
+	}
+	r, _, problem := hyperLogLogAt(v, args[1])
+	if problem != "" {
+		return resp.AppendError(out, problem)
+	}
+	return resp.AppendInt(out, recentCounts.Of(args[1], r.Value))
+}
+
+func countUnion(v eval.View, keys [][]byte, out []byte) []byte {
 	var merged hyperloglog.Registers
-	if problem := mergeRegisters(v, args[1:], &merged); problem != "" {
+	if problem := mergeRegisters(v, keys, &merged); problem != "" {
 		return resp.AppendError(out, problem)
 	}
 	return resp.AppendInt(out, merged.Count())
@@ -74,8 +89,9 @@ func evalPFCount(v eval.View, args [][]byte, out []byte) []byte {
 
 func evalPFMerge(v eval.View, args [][]byte, out []byte) []byte {
 	var merged hyperloglog.Registers
-	r, _, problem := registersAt(v, args[1], &merged)
+	r, _, problem := hyperLogLogAt(v, args[1])
 	if problem == "" {
+		hyperloglog.Value(r.Value).MergeInto(&merged)
 		problem = mergeRegisters(v, args[2:], &merged)
 	}
 	if problem != "" {
