@@ -97,12 +97,12 @@ func degrees(radians float64) float64 { return float64(radians * (180 / math.Pi)
 
 // Distance returns the distance in metres on a sphere.
 func Distance(a, b Point) float64 {
-	v := sin((radians(b.Longitude) - radians(a.Longitude)) / 2)
+	from, to := radians(a.Latitude), radians(b.Latitude)
+	v, u, cosFrom, cosTo := sines((radians(b.Longitude)-radians(a.Longitude))/2, (to-from)/2, math.Pi/2-math.Abs(from), math.Pi/2-math.Abs(to))
 	if v == 0 {
 		return distanceNorth(a, b)
 	}
-	u := sin((radians(b.Latitude) - radians(a.Latitude)) / 2)
-	h := float64(u*u) + float64(cos(radians(a.Latitude))*cos(radians(b.Latitude))*v*v)
+	h := float64(u*u) + float64(cosFrom*cosTo*v*v)
 	return 2 * earthRadius * asin(math.Sqrt(h))
 }
 

@@ -188,7 +188,8 @@ type foundPlace struct {
 func (s *geoSearch) search(v eval.View, z *collection.SortedSet) (places []foundPlace, problem string) {
 	var c eval.Copies
 	size, most, enough := 0, v.Memory().Reply, false
-	cover, contains := s.area.Cover, s.area.Contains
+	sieve := s.area.Sieve(s.withDistance || s.storeDistance || s.order != 0)
+	cover, contains := s.area.Cover, sieve.Contains
 	switch {
 	case s.polygon != nil:
 		cover, contains = s.polygon.Cover, s.polygon.contains
