@@ -1,6 +1,10 @@
 package eval
 
-import "math/big"
+import (
+	"math/big"
+	"math/bits"
+	"strconv"
+)
 
 // Redis computes INCRBYFLOAT with the long double of C, which on x86-64 is the x87 extended format. It has a 64-bit
 // mantissa, exponents from -16382 to 16383, and below that subnormal numbers down to 2^-16445.
@@ -71,7 +75,7 @@ func parseFinite(b []byte) (*big.Float, bool) {
 		if exponent >= 0 {
 			f.SetInt(digits.Mul(digits, power))
 		} else {
-			f.SetRat(new(big.Rat).SetFrac(digits, power))
+			f.Quo(new(big.Float).SetInt(digits), new(big.Float).SetInt(power)) // both are exact
 		}
 	}
 	return f, f.Cmp(overflow) < 0 && f.Cmp(underflow) > 0
@@ -152,7 +156,7 @@ func AddLongDouble(a, b *big.Float) (*big.Float, bool) {
 // AppendLongDouble appends f in decimal notation with up to 17 decimals, without trailing zeros or exponent.
 func AppendLongDouble(dst []byte, f *big.Float) []byte {
 	start := len(dst)
-	dst = f.Append(dst, 'f', 17)
+	dst = appendDecimals(dst, f)
 	for dst[len(dst)-1] == '0' {
 		dst = dst[:len(dst)-1]
 	}
@@ -162,5 +166,31 @@ func AppendLongDouble(dst []byte, f *big.Float) []byte {
 	if string(dst[start:]) == "-0" {
 		dst = append(dst[:start], '0')
 	}
+	return dst
+}
+
+// appendDecimals appends f with 17 decimals, rounded to nearest even. For most numbers, the whole part and the fraction have 64 bits
+// each, and need no long arithmetic.
+func appendDecimals(dst []byte, f *big.Float) []byte {
+	const decimals, one, half = 17, 1e17, 1 << 63
+	exponent := f.MantExp(nil)
+	shift := mantissaBits - max(exponent, 0)
+	var scaled big.Float
+	scaled.SetMantExp(f, shift)
+	if shift <= 0 || !scaled.IsInt() {
+		return f.Append(dst, 'f', decimals)
+	}
+	mantissa, _ := scaled.Abs(&scaled).Uint64()
+	fraction, rest := bits.Mul64(mantissa<<(mantissaBits-shift), one)
+	if rest > half || rest == half && fraction%2 == 1 {
+		fraction++
+	}
+	if f.Signbit() {
+		dst = append(dst, '-')
+	}
+	dst = strconv.AppendUint(dst, mantissa>>shift+fraction/one, 10)
+	point := len(dst)
+	dst = strconv.AppendUint(dst, one+fraction%one, 10) // the 1 keeps the leading zeros, and the point replaces it
+	dst[point] = '.'
 	return dst
 }
