@@ -40,16 +40,31 @@ func (r *elementReader) read(from []byte) {
 		r.readSmall()
 		return
 	}
+	if r.m.paged != nil && r.ahead == maxAhead { // very many readers would keep too many pages in memory
+		r.readInPlace(from)
+		return
+	}
 	r.m.large.Scan(from, []byte{mapElement + 1}, func(key, value []byte) bool {
 		r.add(append(r.buffer, key...), value)
-		r.done = !r.full()
+		r.done = !r.full(len(r.buffer))
 		return r.done
 	})
 }
 
-// full reports whether the list has enough elements.
-func (r *elementReader) full() bool {
-	return len(r.list) >= r.ahead || len(r.buffer) >= r.ahead*aheadBytes
+// readInPlace implements read without copies: a page stays as it is while its map does not change.
+func (r *elementReader) readInPlace(from []byte) {
+	r.list = slices.Grow(r.list, min(r.ahead, r.m.length))
+	size := 0
+	r.m.paged.main.Scan(from, []byte{mapElement + 1}, func(key, value []byte) bool {
+		r.list, size = append(r.list, element{key, value}), size+len(key)+len(value)
+		r.done = !r.full(size)
+		return r.done
+	})
+}
+
+// full reports whether the list has enough elements. size is that of their keys and values.
+func (r *elementReader) full(size int) bool {
+	return len(r.list) >= r.ahead || size >= r.ahead*aheadBytes
 }
 
 // readSmall implements read for a small map. It counts the entries as if they were elements.
@@ -58,7 +73,7 @@ func (r *elementReader) readSmall() {
 	if r.rest == nil {
 		r.rest = small.byElement()
 	}
-	for len(r.rest) > 0 && !r.full() {
+	for len(r.rest) > 0 && !r.full(len(r.buffer)) {
 		key, at := small.at(int(r.rest[0]))
 		value, _ := small.at(at)
 		r.add(appendMapElement(r.buffer, key), value)

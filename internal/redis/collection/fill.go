@@ -14,12 +14,6 @@ import (
 // takes a fraction of the time: no entry is looked up, they reach the store in the order of their keys, and each node of a tree is
 // written once.
 
-// ranked is an entry with its place in an order: rank, then the beginning of its key. at is its index among the entries.
-type ranked struct {
-	rank, begin uint64
-	at          int
-}
-
 // beginOf returns the first eight bytes of a key as a number that has the order of the keys, as far as they go.
 func beginOf(key []byte) uint64 {
 	var b [8]byte
@@ -33,10 +27,7 @@ func byElement(n int, key func(i int) []byte) []ranked {
 	for i := range order {
 		order[i] = ranked{rank: record.HashOf(key(i)), at: i}
 	}
-	slices.SortFunc(order, func(a, b ranked) int {
-		if a.rank != b.rank {
-			return cmp.Compare(a.rank, b.rank)
-		}
+	sortRanked(order, func(a, b ranked) int {
 		return cmp.Or(bytes.Compare(key(a.at), key(b.at)), cmp.Compare(b.at, a.at))
 	})
 	return slices.CompactFunc(order, func(a, b ranked) bool { return a.rank == b.rank && bytes.Equal(key(a.at), key(b.at)) })
@@ -51,15 +42,28 @@ func (m *Map) Fill(n int, key, value func(i int) []byte) {
 		}
 		return
 	}
+	m.fillLarge(byElement(n, key), key, value)
+}
+
+// fillLarge makes an empty map a large one. order is the result of byElement.
+func (m *Map) fillLarge(order []ranked, key, value func(i int) []byte) {
 	m.grow()
-	m.large.Grow(n)
-	for _, r := range byElement(n, key) {
-		k, v := m.element(key(r.at)), value(r.at)
-		m.large.Put(k, v)
-		m.bytes += elementSize(k, v)
-		m.length++
+	m.large.Grow(len(order))
+	m.length, m.changed = len(order), true
+	each := func(put func(k, v []byte)) {
+		for _, r := range order {
+			k, v := m.element(key(r.at)), value(r.at)
+			put(k, v)
+			m.bytes += elementSize(k, v)
+		}
 	}
-	m.changed = true
+	if !m.builds() {
+		each(m.large.Put)
+		return
+	}
+	tree := m.paged.main.Build()
+	each(tree.Add)
+	tree.Finish()
 }
 
 // Clear removes all entries of a large map at once. The key keeps its expiry, and Save deletes the old elements.
@@ -106,8 +110,26 @@ type Scored struct {
 	Score  float64
 }
 
+// sortByScore sorts different members in the order of a sorted set.
+func sortByScore(order []ranked, member func(i int) Scored) {
+	for i := range order {
+		m := member(order[i].at)
+		order[i].rank, order[i].begin = scoreRank(positiveZero(m.Score)), beginOf(m.Member)
+	}
+	sortRanked(order, func(a, b ranked) int {
+		if a.begin != b.begin {
+			return cmp.Compare(a.begin, b.begin)
+		}
+		return bytes.Compare(member(a.at).Member, member(b.at).Member)
+	})
+}
+
 // Fill adds members to an empty set. If one occurs several times, the last one counts.
 func (z *SortedSet) Fill(members []Scored) {
+	member := func(i int) Scored { return members[i] }
+	if z.Create(len(members), member) {
+		return
+	}
 	if len(members) <= maxEntries {
 		for _, m := range members {
 			z.Add(m.Member, m.Score)
@@ -119,22 +141,13 @@ func (z *SortedSet) Fill(members []Scored) {
 	z.large.Grow(2 * len(members))
 	order := byElement(len(members), func(i int) []byte { return members[i].Member })
 	var score [8]byte
-	for i, r := range order {
+	for _, r := range order {
 		m := &members[r.at]
 		m.Score = positiveZero(m.Score)
-		order[i].rank, order[i].begin = scoreRank(m.Score), beginOf(m.Member)
 		z.large.Put(z.memberKey(m.Member), appendScore(score[:0], m.Score))
 		z.bytes += memberSize(m.Member)
 	}
-	slices.SortFunc(order, func(a, b ranked) int {
-		switch {
-		case a.rank != b.rank:
-			return cmp.Compare(a.rank, b.rank)
-		case a.begin != b.begin:
-			return cmp.Compare(a.begin, b.begin)
-		}
-		return bytes.Compare(members[a.at].Member, members[b.at].Member)
-	})
+	sortByScore(order, member)
 	z.length = len(order)
 	if z.paged != nil {
 		for _, r := range order {
@@ -166,6 +179,9 @@ func (z *SortedSet) Fill(members []Scored) {
 
 // Fill adds elements to an empty list.
 func (l *List) Fill(values [][]byte) {
+	if l.Create(values, false) {
+		return
+	}
 	if len(values) <= maxEntries || l.store.Format().Has(format.PagedCollections) {
 		for _, v := range values {
 			l.Insert(l.Len(), v)

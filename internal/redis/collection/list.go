@@ -107,6 +107,9 @@ func (l *List) grow() {
 
 // offset returns the position in a small list of the element at an index.
 func (l *List) offset(index int) int {
+	if index == l.packed.len() {
+		return max(len(l.packed.b), first)
+	}
 	i := first
 	for ; index > 0; index-- {
 		_, i = l.packed.at(i)

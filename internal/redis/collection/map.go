@@ -63,7 +63,7 @@ func (m *Map) Get(key []byte) (value []byte, ok bool) {
 // find returns the bounds of an entry of a small map, and the position of its value. If there is none, start and end are
 // the end of the map.
 func (m *Map) find(key []byte) (start, value, end int) {
-	for i := first; m.packed.more(i); {
+	for i := m.packed.searchFrom(key); m.packed.more(i); {
 		k, v := m.packed.at(i)
 		_, next := m.packed.at(v)
 		if bytes.Equal(k, key) {
@@ -94,7 +94,7 @@ func (m *Map) set(key, value []byte) (added bool) {
 			return false
 		}
 		if start == end && m.packed.fits(key, value) {
-			m.packed.replace(end, end, 1, key, value)
+			m.packed.appendEntry(key, value)
 			return true
 		}
 		m.grow()

@@ -26,6 +26,12 @@ func (h *head) Keep() {
 	}
 }
 
+// Keep is that of other collections. A small map then gets no index, whose memory would not be counted.
+func (m *Map) Keep() {
+	m.packed.kept = true
+	m.head.Keep()
+}
+
 // keptHome counts the pages that its file has loaded last, and still has.
 type keptHome struct {
 	pages.Home

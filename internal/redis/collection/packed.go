@@ -11,6 +11,10 @@ import (
 type packed struct {
 	b   []byte
 	own bool // b is a copy that may be changed
+	// A map may get an index, unless it is kept beside many others. searches counts since its entries have last moved.
+	kept     bool
+	searches uint8
+	index    *keyIndex
 }
 
 func (p *packed) len() int {
@@ -51,8 +55,15 @@ func (p *packed) replace(from, to, n int, strings ...[]byte) (next int) {
 		from = first
 	}
 	grown := size - (to - from)
+	if grown != 0 && from < len(p.b) {
+		p.index, p.searches = nil, 0
+	}
 	if !p.own || cap(p.b) < len(p.b)+grown {
-		b := make([]byte, len(p.b), len(p.b)+max(grown, 0)+len(p.b)/8+16)
+		room := len(p.b)/8 + 16
+		if p.own { // the command makes several changes
+			room = min(2*len(p.b)+16, maxPacked/2)
+		}
+		b := make([]byte, len(p.b), len(p.b)+max(grown, 0)+room)
 		copy(b, p.b)
 		p.b, p.own = b, true
 	}

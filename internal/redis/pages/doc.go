@@ -5,6 +5,7 @@
 // which it is stored, so nothing is decoded. Pages that change are kept in a Cache; all others come from the caches of the store.
 //
 //	Tree     elements by key, or by index
+//	Builder  fills an empty tree, page by page
 //	File     the pages of one collection that are in memory, with their changes
 //	Journal  the changes of files, to undo them, and their size and checksum
 //	Cache    the files that a node keeps for their next changes

@@ -65,12 +65,19 @@ func (n node) child(i int) uint64 {
 func (n node) count(i int) int { return int(le.Uint64(n[n.start(i+1)-countSize:])) }
 
 // elements returns the number of elements in or below a page of a counted tree.
-func (n node) elements() (sum int) {
+func (n node) elements() int {
 	if n.leaf() {
 		return n.len()
 	}
-	for i := range n.len() {
-		sum += n.count(i)
+	return n.countBefore(n.len())
+}
+
+// countBefore returns the number of elements below the cells before an index.
+func (n node) countBefore(i int) (sum int) {
+	cells := n[n.start(0):]
+	for slots := n[header : header+slotSize*i]; len(slots) >= slotSize; slots = slots[slotSize:] {
+		end := int(le.Uint32(slots))
+		sum += int(le.Uint64(cells[end-countSize : end]))
 	}
 	return sum
 }

@@ -35,9 +35,13 @@ func setFields(v eval.View, name string, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	added := int64(0)
-	for i := 2; i+1 < len(args); i += 2 {
-		if h.Set(args[i], args[i+1], 0) {
-			added++
+	if h.Create(args[2:]) {
+		added = int64(h.Len())
+	} else {
+		for i := 2; i+1 < len(args); i += 2 {
+			if h.Set(args[i], args[i+1], 0) {
+				added++
+			}
 		}
 	}
 	h.Save()
@@ -65,15 +69,14 @@ func evalHGet(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte 
 
 func evalHMGet(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
 	c := eval.Collect(v, out)
-	for _, field := range args[2:] {
-		value, _, found := h.Get(field)
-		if !found {
-			c.Out = resp.AppendNull(c.Out)
-			c.N++
-		} else if !c.Bulk(value) {
-			break
+	h.GetMany(args[2:], func(value []byte, found bool) bool {
+		if found {
+			return c.Bulk(value)
 		}
-	}
+		c.Out = resp.AppendNull(c.Out)
+		c.N++
+		return true
+	})
 	return c.End(resp.AppendArray)
 }
 

@@ -34,8 +34,10 @@ func push(v eval.View, args [][]byte, left, create bool, out []byte) []byte {
 	if l.Len() == 0 && !create {
 		return resp.AppendInt(out, 0)
 	}
-	for _, value := range args[2:] {
-		l.Insert(end(&l, left), value)
+	if !l.Create(args[2:], left) {
+		for _, value := range args[2:] {
+			l.Insert(end(&l, left), value)
+		}
 	}
 	l.Save()
 	v.Notify(eval.ListEvent, pushEvent(left), args[1])

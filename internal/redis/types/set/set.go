@@ -19,8 +19,11 @@ func openSet(s collection.Store, key []byte) (collection.Map, bool) {
 func endSet(c *eval.Collector) []byte { return c.End(resp.AppendSet) }
 
 func evalSAdd(v eval.View, args [][]byte, s collection.Map, out []byte) []byte {
-	added := int64(0)
-	for _, member := range args[2:] {
+	added, members := int64(0), args[2:]
+	if s.Create(len(members), func(i int) []byte { return members[i] }, noValue) {
+		added, members = int64(len(members)), nil
+	}
+	for _, member := range members {
 		if _, has := s.Get(member); !has { // SADD of a present member changes nothing, also for WATCH
 			s.Add(member, nil)
 			added++
@@ -54,19 +57,21 @@ func evalSCard(_ eval.View, _ [][]byte, s collection.Map, out []byte) []byte {
 }
 
 func evalSIsMember(_ eval.View, args [][]byte, s collection.Map, out []byte) []byte {
-	return appendMembership(&s, args[2], out)
+	_, found := s.Get(args[2])
+	return appendMembership(out, found)
 }
 
 func evalSMIsMember(_ eval.View, args [][]byte, s collection.Map, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
-	for _, member := range args[2:] {
-		out = appendMembership(&s, member, out)
-	}
+	s.GetMany(args[2:], func(_ []byte, found bool) bool {
+		out = appendMembership(out, found)
+		return true
+	})
 	return out
 }
 
-func appendMembership(s *collection.Map, member, out []byte) []byte {
-	if _, found := s.Get(member); found {
+func appendMembership(out []byte, found bool) []byte {
+	if found {
 		return resp.AppendInt(out, 1)
 	}
 	return resp.AppendInt(out, 0)

@@ -268,7 +268,10 @@ func combineScored(name string, operation operationOf, weighted bool) eval.Func 
 			return resp.AppendError(out, eval.ResultTooLarge(v))
 		}
 		slices.SortFunc(result.list, func(a, b collection.Scored) int {
-			return cmp.Or(cmp.Compare(a.Score, b.Score), bytes.Compare(a.Member, b.Member))
+			if a.Score != b.Score {
+				return cmp.Compare(a.Score, b.Score)
+			}
+			return bytes.Compare(a.Member, b.Member)
 		})
 		c := eval.Collect(v, out)
 		for _, m := range result.list {

@@ -88,6 +88,9 @@ func (o *scoreOptions) add(v eval.View, key []byte, pairs [][]byte, out []byte) 
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	added, changed := int64(0), int64(0)
+	if !o.xx && !o.incr && z.Create(len(scores), func(i int) collection.Scored { return collection.Scored{Member: pairs[2*i+1], Score: scores[i]} }) {
+		added, scores = int64(len(scores)), nil
+	}
 	for i, score := range scores {
 		member := pairs[2*i+1]
 		old, found := z.Score(member)
@@ -138,19 +141,21 @@ func evalZCard(_ eval.View, _ [][]byte, z collection.SortedSet, out []byte) []by
 }
 
 func evalZScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
-	return appendScore(&z, args[2], out)
+	score, found := z.Score(args[2])
+	return appendScore(out, score, found)
 }
 
 func evalZMScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
-	for _, member := range args[2:] {
-		out = appendScore(&z, member, out)
-	}
+	members := z.Members()
+	members.GetMany(args[2:], func(value []byte, found bool) bool {
+		out = appendScore(out, collection.DecodeScore(value), found)
+		return true
+	})
 	return out
 }
 
-func appendScore(z *collection.SortedSet, member, out []byte) []byte {
-	score, found := z.Score(member)
+func appendScore(out []byte, score float64, found bool) []byte {
 	if !found {
 		return resp.AppendNull(out)
 	}
