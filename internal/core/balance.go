@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -244,6 +245,8 @@ func (c *Core) updatePlacement() {
 	b.placement, err = placement.NewMap(c.members.Registry().Tokens(c.members.CanHold), c.members.Registry().Slots(), c.members.Registry().Settings().Replicas, c.members.Registry().Zone)
 	if err != nil {
 		c.log.Warn("the members' tokens do not form a ring", "error", err)
+	} else if c.members.Registry().Settings().Has(format.EvenLeaders) {
+		b.placement = b.placement.EvenLeaders()
 	}
 }
 

@@ -40,6 +40,9 @@ func (w *World) FoundMany(nodes int) ([]*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
+	if reg.Settings().Has(format.EvenLeaders) {
+		targets = targets.EvenLeaders()
+	}
 	store := func(id ident.NodeID, write *kv.Write) {
 		pending, failure := w.byID[id].dir.disk.Apply(write, true)
 		if failure == nil {

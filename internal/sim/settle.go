@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -71,6 +72,9 @@ func (w *World) Unsettled() string {
 	targets, err := placement.NewMap(tokens, w.slots, w.cfg.Replicas, w.zoneOf)
 	if err != nil {
 		return err.Error()
+	}
+	if members.Settings().Has(format.EvenLeaders) {
+		targets = targets.EvenLeaders()
 	}
 	for t := range w.slots.Tablets() {
 		if why := w.misplaced(t, machines, targets.Targets(t)); why != "" {

@@ -15,6 +15,7 @@
 // Tested properties:
 //   - No node has more than 1.15 times its fair share, rounded up, of first targets and of replicas. The fair share is in
 //     proportion to the node's tokens, as far as its zone allows.
+//   - After EvenLeaders, each node has its fair share of first targets, rounded up or down, as far as the replicas allow.
 //   - With few tablets, a join copies at most 1.5 times the fair share of the new node on average.
 //   - With 64 tablets per node, hardly any node is full. A join then copies the fair share of the new node.
 //   - The result does not depend on the order in which tokens are given.
