@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -41,6 +42,8 @@ func keepHistory(c *Core) {
 			wanted.Bytes = 0
 		case slices.ContainsFunc(p.group.Descriptor().Replicas, low):
 			wanted.Bytes = backlog.LowBytes
+		case p.group.Format().Has(format.LargeTablets):
+			wanted.Bytes = tablet.HistoryOf(p.group).Bound(p.group.Sizes().Bytes.Total())
 		}
 		if p.history.Keep(p.group, c.now.Mono, wanted) {
 			c.touch(p)

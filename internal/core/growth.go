@@ -23,7 +23,8 @@ type Growth = growth.Limits
 
 const (
 	growEvery = 2 * time.Second
-	// splitWait is how long new replicas of a tablet wait for its split, after the last change of the placement.
+	// splitWait is how long new replicas of a tablet wait for its split, after the last change of the placement. A split counts
+	// the keys first, so each full GiB adds as much again.
 	splitWait = time.Minute
 	// oversizedAgain is the pause after a split that would not have helped, because nearly all data is in one slot.
 	oversizedAgain = time.Hour
@@ -58,7 +59,7 @@ func (c *Core) tickGrowth() {
 			continue
 		}
 		slots := p.group.Slots()
-		p.oversized = slots.End-slots.First == 1 && c.cfg.Growth.TooLarge(p.group.Sizes().Bytes.Total())
+		p.oversized = slots.End-slots.First == 1 && c.cfg.Growth.TooLarge(&c.growth.cluster, p.group.Sizes().Bytes.Total())
 		p.decision = c.growth.decide(c, p)
 		if p.decision.Splits() && c.startSplit(p) == request.Accepted {
 			p.splitting.bySize = p.decision.Need == growth.Size
@@ -71,7 +72,7 @@ func (f *growthFacts) gather(c *Core) {
 	reg := c.members.Registry()
 	all := growth.Cluster{
 		Replicas: reg.Settings().Replicas, Tablets: len(c.tablets), Never: reg.Settings().NeverSplit, Coordinator: c.Rules().Coordinator,
-		LowerLimits: !reg.Settings().Has(format.CommandMemory),
+		LowerLimits: !reg.Settings().Has(format.CommandMemory), SmallTablets: !reg.Settings().Has(format.LargeTablets),
 	}
 	f.disks = f.disks[:0]
 	moving := len(c.transfers.out) > 0
@@ -130,8 +131,8 @@ func (f *growthFacts) disksOf(d *tablet.Descriptor) (fullest, emptiest int) {
 // splitsFirst reports whether a tablet led here is split before it gets new replicas, because otherwise more data would be copied, and
 // part of it twice. A tablet that lacks a voter does not wait for that. want is the number of its targets.
 func (c *Core) splitsFirst(p *tabletState, want int) bool {
-	d := p.group.Descriptor()
-	if p == c.system || c.now.Mono > c.balance.changedAt+splitWait || len(d.Replicas) > d.CountVoters() || d.CountVoters() < want ||
+	d, wait := p.group.Descriptor(), splitWait*time.Duration(1+p.group.Sizes().Bytes.Total()>>30)
+	if p == c.system || c.now.Mono > c.balance.changedAt+wait || len(d.Replicas) > d.CountVoters() || d.CountVoters() < want ||
 		p.group.MissingVoters(c.members.Live) > 0 {
 		return false
 	}

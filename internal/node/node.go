@@ -251,9 +251,9 @@ func (n *Node) storeConfig() store.Config {
 	}
 }
 
-// growth splits a tablet with more than 1 GiB of data, which is also the largest part that moves at once. A smaller part relieves a
+// growth splits a tablet with more than 8 GiB of data, which is also the largest part that moves at once. A smaller part relieves a
 // crowded disk.
-var growth = core.Growth{MaxBytes: 1 << 30, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
+var growth = core.Growth{MaxBytes: 8 << 30, SmallBytes: 1 << 30, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
 
 func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	var seed [8]byte

@@ -10,6 +10,8 @@ import (
 type Limits struct {
 	// MaxBytes is the largest size of a tablet, without its other replicas. It also bounds the size of snapshots. 0 means no bound.
 	MaxBytes int64
+	// SmallBytes replaces MaxBytes in a cluster with SmallTablets, unless it is 0.
+	SmallBytes int64
 	// CrowdedBytes replaces MaxBytes if the disk of a replica is half full, and that of a node without one is at most half as full.
 	// 0 means that disks do not matter.
 	CrowdedBytes int64
@@ -44,6 +46,8 @@ type Cluster struct {
 	Never, Coordinator bool
 	// LowerLimits is set in a format in which a command may use less data across tablets than in one. No log records such a command.
 	LowerLimits bool
+	// SmallTablets is set in a format whose releases copy a whole tablet after a short absence.
+	SmallTablets bool
 }
 
 // Tablet is what a leader knows of its tablet.
@@ -152,7 +156,7 @@ func (l Limits) has(n Need, c *Cluster, t *Tablet) bool {
 		return l.tooWide(t, c.Nodes, c.Replicas)
 	case Size:
 		crowded := t.FullestDisk >= 50 && t.EmptiestDisk > 0 && 2*t.EmptiestDisk <= t.FullestDisk
-		return l.TooLarge(t.Bytes) || crowded && l.CrowdedBytes > 0 && t.Bytes > l.CrowdedBytes
+		return l.TooLarge(c, t.Bytes) || crowded && l.CrowdedBytes > 0 && t.Bytes > l.CrowdedBytes
 	default:
 		return l.Busy > 0 && t.Busy >= l.Busy && c.Tablets < c.Lanes && c.Idle >= mostIdle
 	}
@@ -166,8 +170,13 @@ func (l Limits) counted(c *Cluster) int {
 	return c.Nodes
 }
 
-// TooLarge reports whether a tablet of this size exceeds MaxBytes.
-func (l Limits) TooLarge(bytes int64) bool { return l.MaxBytes > 0 && bytes > l.MaxBytes }
+// TooLarge reports whether a tablet of this size exceeds MaxBytes, or SmallBytes where that applies.
+func (l Limits) TooLarge(c *Cluster, bytes int64) bool {
+	if c.SmallTablets && l.SmallBytes > 0 {
+		return bytes > l.SmallBytes
+	}
+	return l.MaxBytes > 0 && bytes > l.MaxBytes
+}
 
 // tooWide reports whether a tablet has so many slots that there are too few tablets for all nodes.
 func (l Limits) tooWide(t *Tablet, nodes, replicas int) bool {

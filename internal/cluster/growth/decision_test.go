@@ -7,7 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
-var limits = Limits{MaxBytes: 1 << 30, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
+var limits = Limits{MaxBytes: 1 << 30, SmallBytes: 512 << 20, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
 
 // A split that does not help makes programs slower for good, and one that is missing leaves nodes idle or disks full.
 func TestDecide(t *testing.T) {
@@ -62,6 +62,7 @@ func TestDecide(t *testing.T) {
 
 		{"at the largest size", []change{mib(1024)}, Decision{}},
 		{"too large", []change{mib(1025)}, Decision{Size, NoVeto}},
+		{"too large for format 3", []change{mib(513), func(c *Cluster, _ *Tablet) { c.SmallTablets = true }}, Decision{Size, NoVeto}},
 		{"too large, one slot", []change{mib(1025), tablets(slot.Count)}, Decision{}},
 		{"too large, spanned", []change{mib(1025), spanned}, Decision{Size, Spanned}},
 		{"too large, spanned, further nodes", []change{mib(1025), spanned, nodes(4, time.Hour)}, Decision{Size, NoVeto}},

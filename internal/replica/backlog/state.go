@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// The values of Settings.Bytes: MaxBytes, or LowBytes while the disk of a replica is almost full.
+// The values of Settings.Bytes: MaxBytes, more for a large tablet (State.Bound), or LowBytes while the disk of a replica is almost full.
 const MaxBytes, LowBytes = 512 << 20, 1 << 20
 
 // Settings tell what a tablet keeps. The leader proposes those of the registry.
@@ -55,6 +55,16 @@ func DecodeState(r *codec.Reader) State {
 
 // Size returns the size of the records in bytes.
 func (s *State) Size() int64 { return int64(s.end - s.start) }
+
+// Bound returns Settings.Bytes for a tablet with so many bytes of data. It is what the tablet's parts would keep together if it were split at
+// 1 GiB, for up to eight parts. Like their number it does not shrink, so a flush leaves the earlier changes.
+func (s *State) Bound(size int64) uint64 {
+	parts := int64(1)
+	for parts < 8 && size > parts<<30 {
+		parts *= 2
+	}
+	return max(uint64(parts)*MaxBytes, s.Bytes)
+}
 
 // Tx is the state of a tablet while it applies an entry.
 type Tx interface {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -501,13 +502,15 @@ func TestRejectedHintsAreKeptUntilTheyAreDropped(t *testing.T) {
 }
 
 func TestRejectedHintsBeyondTheBoundAreCounted(t *testing.T) {
-	c := newCarts(t)
-	c.state.hints.Kept = maxRejected - 1
-	c.merge(30, stream(1), hintsAt(20, "incr x;incr x;incr x;incr c"))
-	if got := c.state.Rejected(); got != (Rejected{Kept: maxRejected, Lost: 2}) || len(c.rejections()) != 1 {
-		t.Errorf("%+v, of which %d are new", got, len(c.rejections()))
+	for number, bound := range map[format.Number]uint64{3: 65_536, 4: 524_288} {
+		c := newCarts(t)
+		c.state.raised, c.state.hints.Kept = number, bound-1
+		c.merge(30, stream(1), hintsAt(20, "incr x;incr x;incr x;incr c"))
+		if got := c.state.Rejected(); got != (Rejected{Kept: bound, Lost: 2}) || len(c.rejections()) != 1 {
+			t.Errorf("%+v, of which %d are new", got, len(c.rejections()))
+		}
+		c.want("c", "1")
 	}
-	c.want("c", "1")
 }
 
 // Keys outside the keyspace get no stamps, so their writes change the same stored keys as in a tablet without one.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -13,8 +14,10 @@ import (
 // A tablet keeps at most maxRejected rejected hints, and takes no further one beyond maxRejectedBytes. It only counts the others. If the
 // merge waited for an operator instead, all later hints of the stream would wait too.
 const (
-	maxRejected      = 1 << 16
-	maxRejectedBytes = 64 << 20
+	maxRejected      = 1 << 19
+	maxRejectedBytes = 512 << 20
+	// smallTabletShare divides both bounds in the formats whose tablets are so many times smaller.
+	smallTabletShare = 8
 	// rejectedPage is the size in bytes from which a reply takes no further rejection.
 	rejectedPage = 1 << 20
 )
@@ -25,8 +28,11 @@ func rejectionKey(first uint16, serial uint64) []byte {
 
 // reject keeps a hint that cannot be applied.
 func (v *writeView) reject(s hint.Stream, h *hint.Hint, reason string) {
-	state := v.m.hints
-	if state.Kept >= maxRejected || state.rejectedBytes >= maxRejectedBytes {
+	state, share := v.m.hints, uint64(1)
+	if !v.Format().Has(format.LargeTablets) {
+		share = smallTabletShare
+	}
+	if state.Kept >= maxRejected/share || state.rejectedBytes >= maxRejectedBytes/share {
 		state.Lost++
 		return
 	}
