@@ -12,8 +12,8 @@ import (
 )
 
 // A large snapshot is received in bulk (tablet.BulkSnapshot): other goroutines write its chunks, and the store ingests it at once. Small
-// ones go through the turns, because an ingestion costs a checkpoint. So do repairs, and the next snapshot after an attempt that has
-// failed: Writes replace damaged data without reading it.
+// ones go through the turns, because an ingestion costs a checkpoint. So do those for a replica that cannot be opened, and the next one
+// after an attempt that has failed: Writes replace damaged data without reading it.
 
 const (
 	defaultBulkBytes = 4 << 20 // see Config.BulkBytes
@@ -50,7 +50,7 @@ func (b *bulks) maxWriters() int { return min(max(b.core.cfg.Lanes.Count, 1), ma
 
 // suits reports whether a tablet's replica receives a snapshot in bulk.
 func (b *bulks) suits(p *tabletState, s *tablet.IncomingSnapshot) bool {
-	return s.Size() >= b.core.cfg.BulkBytes && p.id != System && !p.bulkFailed && p.corrupt == nil && p.group.Corruption() == nil
+	return s.Size() >= b.core.cfg.BulkBytes && p.id != System && !p.bulkFailed && p.corrupt == nil
 }
 
 // write lets other goroutines write the chunks that wait, of each snapshot in turn.
@@ -96,6 +96,9 @@ func (b *bulks) wrote(in *incoming, n int, last bool, err error) {
 	case err != nil:
 		c.log.Warn("a snapshot was declined", "tablet", in.tablet.id, "error", err)
 		in.tablet.bulkFailed = !errors.Is(err, kv.ErrNoRoom) // Writes would need twice as much
+		if !in.tablet.bulkFailed {
+			m.room.ranOut(in, c.now.Mono)
+		}
 		c.cancelIncoming(in.tablet)
 		return
 	}
@@ -193,5 +196,7 @@ func (b *bulks) undo(in *incoming, cause error) {
 		c.quarantine(p, err, in.log)
 	} else if err != nil {
 		c.fail(err)
+	} else if p.group != nil && in.damage != nil { // no checksum would find it again if the replica differs from the others
+		p.group.NoteCorruption(in.damage)
 	}
 }

@@ -188,6 +188,7 @@ func (c *Core) restartTransfers() {
 func (c *Core) cancelAllIncoming() {
 	for _, p := range c.all() {
 		if in := p.incoming; in != nil && !in.installing {
+			c.transfers.room.ranOut(in, c.now.Mono)
 			c.cancelIncoming(p)
 		}
 	}

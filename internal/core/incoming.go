@@ -33,6 +33,9 @@ type incoming struct {
 	slots          slot.Range           // while installing: those of the snapshot and of the state that it replaces
 	log            kv.Group             // the replica's log before the installation
 	at             time.Duration        // when the last chunk arrived, or the connection was lost
+	free           uint64               // the room on the disk at its beginning
+	appended       int64                // bytes of the appends that a damaged replica has taken meanwhile
+	damage         error                // while installing: what the old replica had found, or nil
 }
 
 // incomingKey identifies an incoming snapshot. The sender chooses the transfer number.
@@ -76,12 +79,12 @@ func (c *Core) handleSnapshotOffer(from ident.NodeID, m *wire.SnapshotOffer) {
 		return
 	}
 	inBulk := c.transfers.bulks.suits(p, sink)
-	if inBulk && c.transfers.bulks.open >= maxBulks {
+	if inBulk && c.transfers.bulks.open >= maxBulks || !c.transfers.room.admits(c, p, sink, inBulk) {
 		decline()
 		return
 	}
 	c.cancelIncoming(p)
-	in := &incoming{key: key, tablet: p, snapshot: sink, at: c.now.Mono, requestAt: c.now.Mono + requestAgainAfter}
+	in := &incoming{key: key, tablet: p, snapshot: sink, at: c.now.Mono, requestAt: c.now.Mono + requestAgainAfter, free: c.disk.free}
 	if inBulk {
 		in.bulk = sink.InBulk(c.cfg.MinFree / fullShare)
 		c.transfers.bulks.open++
@@ -235,6 +238,9 @@ func (in *incoming) beginInstall(c *Core) {
 	in.slots = slot.Range{First: in.snapshot.Slots().First, End: max(in.slots.End, in.snapshot.Slots().End)}
 	in.installing, in.log = true, p.snapshotReceiver().Log()
 	in.missed = p.group == nil || p.group.Initialized()
+	if p.group != nil {
+		in.damage = p.group.Corruption()
+	}
 	c.stopReplica(p)
 }
 

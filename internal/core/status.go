@@ -371,6 +371,8 @@ func (c *Core) workers() []admin.Worker {
 	r := admin.Worker{Name: "receive snapshots", State: "idle", Total: int64(len(c.transfers.in))}
 	if r.Total > 0 {
 		r.State, r.BytesPerSec = "running", c.transfers.received.at(c.now.Mono)
+	} else if room := &c.transfers.room; c.now.Mono < room.shortageEnds {
+		r.State, r.Why = "waiting", room.shortage
 	}
 	return append([]admin.Worker{b, s, r, c.splitWorker()}, c.lags.Workers(c.advice.Describe)...)
 }

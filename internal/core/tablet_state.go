@@ -98,7 +98,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, Sharing: c.sharing,
 		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
-		DiskLow: func() bool { return c.disk.low },
+		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },
 	}
 }
 

@@ -62,6 +62,7 @@ type transfers struct {
 	resumeAt time.Duration
 	answerAt time.Duration // when the next answers to all senders are due
 	bulks    bulks
+	room     copyRoom
 	reads    pace // of chunks
 	// balancing is the result of mayWait. It is renewed at judgeAt.
 	balancing bool
@@ -190,7 +191,7 @@ func (c *Core) sendSnapshot(p *tabletState, r tablet.Replica, mends bool) {
 		id: c.transfers.next<<16 | c.cfg.Boot&bootMask, tablet: p, group: p.group, to: r.Node, boot: c.members.Boot(r.Node),
 		replica: r.ID, snapshot: src, repairs: mends, long: isLong(p), bytes: tablet.SnapshotBytes(p.group),
 	}
-	o.bulky = o.long && !mends && o.bytes >= c.cfg.BulkBytes
+	o.bulky = o.long && o.bytes >= c.cfg.BulkBytes
 	c.transfers.out[o.id] = o
 	c.offer(o)
 }

@@ -72,11 +72,14 @@ func (n *Node) watchDiskSpace() {
 	}
 }
 
-// reclaimSpace lets the store free the space of deleted data.
+// reclaimSpace lets the store free the space of deleted data, and tells the core how much it takes.
 func (n *Node) reclaimSpace() {
 	ticker := time.NewTicker(store.ReclaimEvery)
 	defer ticker.Stop()
 	for {
+		if m, err := n.store.Metrics(); err == nil { // otherwise the core keeps the earlier size
+			n.worker.do(n.ctx, func(c *core.Core) { c.SetStoredBytes(m.DiskBytes) })
+		}
 		select {
 		case <-ticker.C:
 		case <-n.ctx.Done():

@@ -42,6 +42,8 @@ type Config struct {
 	// CheckpointSoon has it write them in the background. Both may be nil together.
 	Withheld       func(group uint32) (bytes int64, checkpoints uint64)
 	CheckpointSoon func()
+	// CopyLeft returns how many bytes of its snapshot the replica on a node still lacks, or 0 if that is unknown. It may be nil.
+	CopyLeft func(ident.NodeID) uint64
 	// DiskLow reports whether the disk is almost full, so that no log is kept for absent voters. It may be nil. Lanes call it.
 	DiskLow func() bool
 	Timing  Timing

@@ -21,6 +21,8 @@ const (
 	// The copy of a large tablet takes long, and every few checkpoints cost a compaction, however small they are. So one withheldShare of
 	// its size may stay withheld, up to maxWithheld.
 	withheldShare, maxWithheld = 256, 4 << 20
+	// copyEnd is the rest of a copy from which on the replicas prepare. It takes several seconds, as the first checkpoint may.
+	copyEnd = 512 << 20
 )
 
 // checkpointWait is a replica's part in the checkpoints before a change of the members.
@@ -50,9 +52,12 @@ func (w *checkpointWait) holds(cfg *Config, now time.Duration) bool {
 	return w.waiting
 }
 
-// prepare keeps the withheld changes few while the tablet has a learner. size is that of its data.
+// prepare keeps the withheld changes few while a learner may soon be promoted. size is that of its data.
 func (w *checkpointWait) prepare(cfg *Config, d *Descriptor, size int64, now time.Duration) {
-	if cfg.Withheld == nil || now < w.prepareAt || !slices.ContainsFunc(d.Replicas, func(r Replica) bool { return r.Role == Learner }) {
+	soon := func(r Replica) bool {
+		return r.Role == Learner && (cfg.CopyLeft == nil || cfg.CopyLeft(r.Node) <= copyEnd)
+	}
+	if cfg.Withheld == nil || now < w.prepareAt || !slices.ContainsFunc(d.Replicas, soon) {
 		return
 	}
 	if withheld, _ := cfg.Withheld(cfg.Tablet); withheld > min(max(size/withheldShare, fewWithheld), maxWithheld) {

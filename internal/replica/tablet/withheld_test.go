@@ -3,6 +3,8 @@ package tablet
 import (
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/ident"
 )
 
 // A learner catches up only now and then, so its promotion is tried rarely. Meanwhile the withheld changes grow.
@@ -39,6 +41,21 @@ func TestALongCopyTakesFewCheckpoints(t *testing.T) {
 		}
 		if asked != c.want {
 			t.Errorf("%d bytes, and %d more each second: %d checkpoints in 30 s, want %d", c.size, c.perSecond, asked, c.want)
+		}
+	}
+}
+
+// The checkpoints for a promotion, and the compactions after them, do not slow down the whole copy of a large tablet.
+func TestCheckpointsBeginNearTheEndOfACopy(t *testing.T) {
+	for left, want := range map[uint64]bool{8 << 30: false, copyEnd: true, 0: true} {
+		asked := false
+		cfg := Config{
+			Withheld: func(uint32) (int64, uint64) { return 2 * maxWithheld, 0 }, CheckpointSoon: func() { asked = true },
+			CopyLeft: func(ident.NodeID) uint64 { return left },
+		}
+		new(checkpointWait).prepare(&cfg, &Descriptor{Replicas: []Replica{{Role: Learner}}}, 8<<30, time.Second)
+		if asked != want {
+			t.Errorf("%d bytes before the end, a checkpoint begins: %v", left, asked)
 		}
 	}
 }

@@ -108,6 +108,21 @@ func (r *reports) hear(from ident.NodeID, l wire.Lag) {
 	}
 }
 
+// Lacks reports whether a node is said to need a copy, or to lack more than so many bytes of the logs.
+func (t *Tracker) Lacks(node ident.NodeID, bytes uint64) bool {
+	return slices.ContainsFunc(t.reports.heard, func(h heardReport) bool { return h.Node == node && (h.Copies > 0 || h.Bytes > bytes) })
+}
+
+// CopyLeft returns how many bytes a node lacks of the copy of a tablet. It returns 0 unless a report is about that tablet alone.
+func (t *Tracker) CopyLeft(node ident.NodeID, tablet uint32) uint64 {
+	for _, h := range t.reports.heard {
+		if h.Node == node && h.Tablet == tablet && h.Tablets == 1 && h.Copies == 1 {
+			return h.Bytes
+		}
+	}
+	return 0
+}
+
 // Workers returns a row of the status for each node that is behind, in the whole cluster. name returns the name of a node.
 func (t *Tracker) Workers(name func(ident.NodeID) string) (rows []admin.Worker) {
 	var lags []wire.Lag
