@@ -20,7 +20,7 @@ CHECK_STAGES := race-live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
 SOAK_STAGES := s3 copies failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
-SOAK_AFTER := overload repeat
+SOAK_AFTER := short-day overload repeat
 
 # The sizes of the stages of `make soak`. SEED is fresh unless it is given.
 ifndef SEED
@@ -355,6 +355,13 @@ growth: ## what clients notice when tablets are split and when a node joins 1 Gi
 .PHONY: steady
 steady: ## service levels for each of ten minutes in which a node is killed, one joins and one leaves
 	go -C test run ./peers steady $(ARGS)
+
+.PHONY: day short-day
+day: ## 10 GB under load through joins, restarts, a kill, a backup, damage and a split; needs 50 GB (ARGS='-mb 1000 -steps absence')
+	go -C test run ./peers day $(ARGS)
+
+short-day:
+	go -C test run ./peers day -mb 300 -steps join,kill,restart,absence,backup,outdated,damage,split
 
 .PHONY: delay
 delay: ## how long the most expensive commands of one client delay others; takes minutes

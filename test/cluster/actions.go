@@ -42,23 +42,33 @@ func (c *Cluster) Leader(ctx context.Context, key string) (leader, other *Node, 
 // Metric returns the sum of a metric over all nodes and labels. Each node must have it.
 func (c *Cluster) Metric(ctx context.Context, name string) (sum float64, err error) {
 	for _, n := range c.Nodes {
-		body, _, err := n.HTTP(ctx, "/metrics")
+		value, err := n.Metric(ctx, name)
 		if err != nil {
 			return 0, err
 		}
-		found := false
-		for line := range strings.SplitSeq(string(body), "\n") {
-			if strings.HasPrefix(line, name+" ") || strings.HasPrefix(line, name+"{") {
-				value, err := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
-				if err != nil {
-					return 0, fmt.Errorf("the metrics of %s: %w", n.Name, err)
-				}
-				sum, found = sum+value, true
+		sum += value
+	}
+	return sum, nil
+}
+
+// Metric returns the sum of a metric over all labels. The node must have it.
+func (n *Node) Metric(ctx context.Context, name string) (sum float64, err error) {
+	body, _, err := n.HTTP(ctx, "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	found := false
+	for line := range strings.SplitSeq(string(body), "\n") {
+		if strings.HasPrefix(line, name+" ") || strings.HasPrefix(line, name+"{") {
+			value, err := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
+			if err != nil {
+				return 0, fmt.Errorf("the metrics of %s: %w", n.Name, err)
 			}
+			sum, found = sum+value, true
 		}
-		if !found {
-			return 0, fmt.Errorf("%s has no metric %s", n.Name, name)
-		}
+	}
+	if !found {
+		return 0, fmt.Errorf("%s has no metric %s", n.Name, name)
 	}
 	return sum, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/test/aging"
 	"github.com/quorddb/quord/test/breadth"
+	"github.com/quorddb/quord/test/day"
 	"github.com/quorddb/quord/test/delay"
 	"github.com/quorddb/quord/test/idle"
 	"github.com/quorddb/quord/test/many"
@@ -30,6 +31,7 @@ var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
 	{"balance", "paper.md", labTable("balance").bind},
 	{"claims", "paper.md", labTable("claims").bind},
+	{"day", "benchmarks.md", day.Bind},
 	{"delay", "benchmarks.md", delay.Bind},
 	{"families", "benchmarks.md", families.bind},
 	{"idle", "benchmarks.md", idle.Bind},

@@ -29,6 +29,7 @@ var groups = []group{
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "benchmarks.md", diskSystems, writeDisk},
 	{"tablets", "", tabletSystems, writeTablets},
+	{"sharded", "benchmarks.md", shardedSystems, writeSharded},
 	{"growth", "benchmarks.md", growthSystems, writeGrowth},
 	{"copies", "benchmarks.md", copySystems, writeCopies},
 	{"archive", "benchmarks.md", archiveSystems, writeArchive},
