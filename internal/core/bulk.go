@@ -19,6 +19,8 @@ const (
 	defaultBulkBytes = 4 << 20 // see Config.BulkBytes
 	maxBulks         = 32      // snapshots that are received in bulk at the same time; each has an open file, 1 MiB and its longest value
 	maxBulkWriters   = 4       // goroutines that write them, if there are processors for so many
+	// repairAgain is the time after a repair in which further damage may be the same. The scrub reads 28 GB in it.
+	repairAgain = 24 * time.Hour
 )
 
 // bulks holds the snapshots that this node receives in bulk.
@@ -48,9 +50,13 @@ func (b *bulks) dueAt() time.Duration {
 // maxWriters returns how many goroutines may write chunks. As with the lanes, half of the processors are left.
 func (b *bulks) maxWriters() int { return min(max(b.core.cfg.Lanes.Count, 1), maxBulkWriters) }
 
-// suits reports whether a tablet's replica receives a snapshot in bulk.
+// suits reports whether a tablet's replica receives a snapshot in bulk. Damage soon after a repair may be in a table that the ingestion
+// has left behind. The way through turns deletes all old data at once, which removes such a table.
 func (b *bulks) suits(p *tabletState, s *tablet.IncomingSnapshot) bool {
-	return s.Size() >= b.core.cfg.BulkBytes && p.id != System && !p.bulkFailed && p.corrupt == nil
+	if p.corrupt != nil || p.group.Corruption() != nil && p.repairedAt > 0 && b.core.now.Mono < p.repairedAt+repairAgain {
+		return false
+	}
+	return s.Size() >= b.core.cfg.BulkBytes && p.id != System && !p.bulkFailed
 }
 
 // write lets other goroutines write the chunks that wait, of each snapshot in turn.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -8,6 +9,7 @@ import (
 	"runtime"
 	"sync"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -20,6 +22,8 @@ import (
 const (
 	// bulkTableBytes is the size of the pairs in one table, with kv.OpCost for each. Its index and filter are in memory until it is complete.
 	bulkTableBytes = 32 << 20
+	// maxStretch is how many times as large a table may become to cover a damaged one.
+	maxStretch = 16
 	// bulkStepBytes is the number of bytes after which a Bulk has the disk begin to write, so that a sync of the journal does not wait for
 	// much of it, and looks at the free space.
 	bulkStepBytes = 1 << 20
@@ -45,13 +49,14 @@ type bulk struct {
 	// filter has got all keys. It is the store's filter at the beginning, or nil.
 	filter *keyFilter
 
-	tables  []*looseTable // the last one is being written, unless the Bulk is finished
-	filled  [][2][]byte   // the ranges with pairs
-	index   int           // of the current range
-	bytes   int           // of the pairs in the current table
-	checkIn int           // bytes until the next look at the free space
-	key     []byte        // scratch
-	err     error         // why it takes no more pairs; errFinished if it may be ingested
+	tables    []*looseTable // the last one is being written, unless the Bulk is finished
+	filled    [][2][]byte   // the ranges with pairs
+	index     int           // of the current range
+	bytes     int           // of the pairs in the current table
+	checkIn   int           // bytes until the next look at the free space
+	damageEnd []byte        // the last key in Pebble of the damaged table that the current one covers
+	key       []byte        // scratch
+	err       error         // why it takes no more pairs; errFinished if it may be ingested
 }
 
 var (
@@ -111,7 +116,7 @@ func (b *bulk) add(key, value []byte) error {
 			b.index, b.filled = index, append(b.filled, b.order.Ranges[index])
 			err = b.beginTable(b.order.Ranges[index][0])
 		}
-	case b.bytes >= s.bulks.tableBytes:
+	case b.bytes >= s.bulks.tableBytes && (b.bytes >= maxStretch*s.bulks.tableBytes || !b.withinDamage(key)):
 		if err = b.endTable(key); err == nil {
 			err = b.beginTable(key)
 		}
@@ -131,6 +136,31 @@ func (b *bulk) add(key, value []byte) error {
 	b.bytes += size + kv.OpCost
 	b.key = append(append(b.key[:0], statePrefix), key...)
 	return b.tables[len(b.tables)-1].writer.Set(b.key, value)
+}
+
+// withinDamage reports whether a table that is known to be damaged spans a key. A new table should not end there. Pebble drops a table unread
+// only if one deletion covers all of it, and until then scans seek in it to the end of each deletion.
+func (b *bulk) withinDamage(key []byte) bool {
+	s, at := b.store, stateKey(key)
+	if bytes.Compare(at, b.damageEnd) <= 0 {
+		return true
+	}
+	if s.counts.corruptions.Load() == 0 {
+		return false
+	}
+	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(at, append(stateKey(key), 0)))
+	if err != nil {
+		return false // the new table is right wherever it ends
+	}
+	for _, level := range levels {
+		for _, t := range level {
+			if s.damage.has(s.bareFS.PathJoin(s.cfg.Dir, t.BackingSSTNum.String()+tableSuffix)) {
+				b.damageEnd = t.Largest.UserKey
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (b *bulk) beginTable(lower []byte) error {

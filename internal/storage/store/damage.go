@@ -37,6 +37,13 @@ func (d *damage) add(path string) bool {
 	return true
 }
 
+func (d *damage) has(path string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, known := d.tables[path]
+	return known
+}
+
 func (d *damage) tooMany() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -258,6 +258,43 @@ func TestAnIngestionOverDamage(t *testing.T) {
 	}
 }
 
+// After a repair in bulk, no scan meets the damaged table again. Otherwise the replica would be repaired over and over.
+func TestAnIngestionCoversADamagedTable(t *testing.T) {
+	s := openCopied(t, vfs.NewMem())
+	var pairs []kv.Op
+	random := rand.NewChaCha8([32]byte{})
+	for i := range byte(20) {
+		pairs = append(pairs, kv.Op{Kind: kv.Set, Key: []byte{'x', i}, Value: make([]byte, 5000)})
+		_, _ = random.Read(pairs[i].Value)
+	}
+	ingest := func(tableBytes int, lower, upper string) {
+		s.bulks.tableBytes = tableBytes
+		b := s.NewBulk([][2][]byte{{[]byte(lower), []byte(upper)}}, 0)
+		for _, op := range pairs {
+			s.must(b.Add(op.Key, op.Value))
+		}
+		s.must(errors.Join(b.Finish(), s.Ingest(&kv.Write{}, []kv.Bulk{b})))
+	}
+	ingest(1<<20, "x", "y")
+	for _, path := range s.files(tableSuffix) {
+		if info, err := s.fs.Stat(path); err == nil && info.Size() > 100_000 {
+			s.flip(path, pairs[10].Value[10:90])
+		}
+	}
+	found := 0
+	scan := func() error {
+		found = 0
+		return s.Scan([]byte("x"), []byte("y"), func(_, _ []byte) bool { found++; return true })
+	}
+	if err := scan(); !errors.Is(err, kv.ErrCorrupt) {
+		t.Fatalf("the damage is not found: %v", err)
+	}
+	ingest(50_000, "w", "z") // by its size, the first table would end at the damaged pair
+	if err := scan(); err != nil || found != len(pairs) {
+		t.Errorf("after the repair, a scan finds %d pairs: %v", found, err)
+	}
+}
+
 // Ingested tables are mended like others.
 func TestIngestedTablesHaveParities(t *testing.T) {
 	s := openCopied(t, vfs.NewMem())
