@@ -13,12 +13,11 @@ var (
 	Version74           = define(four, "HELLO, INFO and scripts report Redis 7.4.")
 	CountedMemory       = define(four, "`command-memory-limit` also bounds the working memory of a command, such as the patterns of JSON paths. The history has a gap after a change above 1.25 times that limit, and records a large Bloom filter as BF.LOADCHUNK.")
 	ReadsAmongWrites    = define(four, "Short reads between the writes of a pipeline join their log entry.")
-	ShorterWays         = define(four, "Some commands, such as PFADD, SADD and ZUNIONSTORE, do less work and count less towards the limits.")
-	LargePieces         = define(four, "A long string that is written whole is stored in larger pieces.")
+	ShorterWays         = define(four, "A command that creates a large collection builds whole pages, and counts less work. PFADD changes single registers, so a dense HyperLogLog stays dense.")
 	SeparatedValues     = define(four, "Long values are stored in files of their own, which compactions seldom rewrite.")
-	LargeTablets        = define(four, "A tablet is split at 8 GiB instead of 1 GiB.")
+	LargeTablets        = define(four, "A tablet is split at 8 GiB instead of 1 GiB, and keeps up to eight times as much history and rejected hints.")
 	EvenLeaders         = define(four, "The leaders of the tablets are spread evenly over the nodes.")
-	BatchMoments        = define(four, "The history records a transaction across tablets with the time of its commit, even if an outage has held up all its tablets.")
+	BatchMoments        = define(four, "The history gives a transaction across tablets the time at which it locked its keys, even if an outage has held up all its tablets.")
 )
 
 // The rules of format 3.
