@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -184,7 +185,7 @@ func TestJudgesNotice(t *testing.T) {
 			inPhase(r, "judging", func() {
 				for _, m := range r.w.machines {
 					if m != r.w.Leader(0) {
-						forget(r, m, func([]byte) bool { return true })
+						forget(r, m, func(k []byte) bool { return r.w.slots.Tablet(record.SlotOf(k)) == 0 }) // it may lead other tablets
 						return
 					}
 				}
