@@ -265,10 +265,9 @@ func (j *Journal) Prepare() error {
 	}
 	zeros := make([]byte, min(j.cfg.FileBytes, zeroBytes))
 	for left := j.cfg.FileBytes; left > 0 && err == nil; left -= int64(len(zeros)) {
-		_, err = f.Write(zeros)
-	}
-	if err == nil {
-		err = f.Sync()
+		if _, err = f.Write(zeros); err == nil {
+			err = f.Sync()
+		}
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("prepare %s: %w", name, err)
@@ -280,8 +279,8 @@ func (j *Journal) Prepare() error {
 	return nil
 }
 
-// zeroBytes is the number of bytes of a new file that are written at a time.
-const zeroBytes = 1 << 20
+// zeroBytes is the number of bytes of a new file that are written and synced at a time. A sync of records may have to wait for so many.
+const zeroBytes = 512 << 10
 
 func (j *Journal) fail(action string, err error) error {
 	if j.err == nil {
@@ -293,30 +292,39 @@ func (j *Journal) fail(action string, err error) error {
 // Release allows the journal to delete the records up to number, which must be durable.
 func (j *Journal) Release(number uint64) error {
 	j.fileMu.Lock()
-	defer j.fileMu.Unlock()
 	j.release(number)
-	return j.keepSpares(j.cfg.Spares)
+	surplus := j.keepSpares(j.cfg.Spares)
+	j.fileMu.Unlock()
+	return j.remove(surplus)
 }
 
 // Trim removes the files that are kept for reuse, except one of the usual size. It is for a journal with few new records.
 func (j *Journal) Trim() error {
 	j.fileMu.Lock()
-	defer j.fileMu.Unlock()
+	keep := 1
 	if n := len(j.spares); n > 0 {
 		if info, err := j.cfg.FS.Stat(j.path(j.spares[n-1])); err == nil && info.Size() > 2*j.cfg.FileBytes {
-			return j.keepSpares(0)
+			keep = 0
 		}
 	}
-	return j.keepSpares(1)
+	surplus := j.keepSpares(keep)
+	j.fileMu.Unlock()
+	return j.remove(surplus)
 }
 
-// keepSpares removes all but the newest n files for reuse.
-func (j *Journal) keepSpares(n int) error {
-	for len(j.spares) > n {
-		if err := j.cfg.FS.Remove(j.path(j.spares[0])); err != nil {
+// keepSpares keeps the newest n files for reuse, and returns the others.
+func (j *Journal) keepSpares(n int) (surplus []uint64) {
+	extra := max(len(j.spares)-n, 0)
+	surplus, j.spares = j.spares[:extra], j.spares[extra:]
+	return surplus
+}
+
+// remove removes files. That can take long, so the caller does not hold fileMu, which syncs need.
+func (j *Journal) remove(files []uint64) error {
+	for _, number := range files {
+		if err := j.cfg.FS.Remove(j.path(number)); err != nil {
 			return fmt.Errorf("journal %s: remove an old file: %w", j.cfg.Dir, err)
 		}
-		j.spares = j.spares[1:]
 	}
 	return nil
 }
