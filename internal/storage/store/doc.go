@@ -32,9 +32,9 @@
 //     trigger one.
 //
 // A read looks for a key first in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes
-// that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go), and then in Pebble
+// that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go, slab.go), and then in Pebble
 // (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go).
-// A checkpoint first commits to Pebble, then updates the cache, and then removes the memtables.
+// A checkpoint updates the cache, commits to Pebble, and then removes the memtables.
 //
 // # Concurrency
 //

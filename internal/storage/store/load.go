@@ -62,7 +62,6 @@ func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, va
 	for _, t := range w.tables {
 		paths = append(paths, t.path)
 	}
-	s.pebbleVersion.Store(c.number)
 	err := s.unlessWedged(func() error {
 		return guard(func() error { return s.db.Ingest(context.Background(), paths) })
 	})

@@ -101,6 +101,7 @@ func (c *valueCache) prefetch(keys []wanted) (rest []wanted) {
 	for _, w := range keys {
 		s := c.shard(w.hash)
 		s.mu.Lock()
+		s.short.prefetchCell(w.hash)
 		s.entries.prefetch(w.hash)
 		s.mu.Unlock()
 	}
@@ -110,6 +111,10 @@ func (c *valueCache) prefetch(keys []wanted) (rest []wanted) {
 	for _, w := range keys {
 		s := c.shard(w.hash)
 		s.mu.Lock()
+		if s.short.prefetchPair(w.hash) {
+			s.mu.Unlock()
+			continue
+		}
 		e := s.entries.find(w.hash, nil)
 		s.mu.Unlock()
 		if e == nil {

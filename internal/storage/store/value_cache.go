@@ -19,23 +19,22 @@ import (
 //
 // The cache must not return a value older than one that was visible before the read began. This follows from:
 //
-// Invariant: an entry that is not pending holds the value that Pebble currently has for its key.
+// Invariant: the cache holds the value that Pebble has for a key, or will have when the running checkpoint has committed.
 //
-// Writer (one at a time: a checkpoint). hide marks the entry of each key that it writes as pending, under the lock of its
-// shard, and makes the version of the key's stripe odd. Then Pebble commits. Then end removes the marks, because the
-// entries now hold the committed values, and makes the versions even. So reads of these keys miss the cache from before
-// the commit until after it, and go to Pebble. No other checkpoint commits between the commit and end, so the entries
-// agree with Pebble.
+// Writer (one at a time: a checkpoint). update replaces the value of each key that it writes, under the lock of its shard, and makes
+// the version of the key's stripe odd. Then Pebble commits. Then end makes the versions even. A new value may show before the commit,
+// because the memtables of the checkpoint already show it, and Store.pebbleVersion was raised before.
 //
 // Reader. After a miss, the reader remembers the version of the key's stripe and reads from Pebble. It may insert the
 // value only if that version is even and unchanged, which it checks under the lock of the shard. Then no Write to the
 // stripe was running between the two checks, so Pebble still has this value. A Write that starts later finds the entry
-// and marks it.
+// and replaces it.
 //
 // A checkpoint with DeleteRanges does the same with one version for all keys (ranges). hideRanges makes the version odd
 // and then removes the entries in the ranges. If a reader checked the version before, the removal finds
-// its entry; if it checks afterwards, the insertion is refused. Keys that are set after a range are pending until end,
-// like all others.
+// its entry; if it checks afterwards, the insertion is refused.
+//
+// Short pairs lie in a slab (slab.go), and each other one is a cacheEntry. A key is in at most one of the two.
 //
 // Bounds: each shard has an equal share of the memory and evicts entries with the CLOCK algorithm. A new entry has no
 // second chance until its first hit, so a scan of cold keys does not evict hot ones. A written value that is not in the
@@ -64,22 +63,27 @@ const (
 	// entryCost is the estimated memory of an entry in addition to key and value, in bytes: the entry itself, and its
 	// places in the hash table and the clock.
 	entryCost = 180
+	// chunksPerShard is the least number of chunks for which a shard has room. It evicts a chunk at a time.
+	chunksPerShard = 16
+	// maxSecondChances is the number of chunks whose used pairs one eviction keeps. It bounds the time for which readers wait.
+	maxSecondChances = 16
 )
 
 type shard struct {
 	mu sync.Mutex
 	// All below is guarded by mu.
+	short   slab
 	entries hashTable[cacheEntry]
 	clock   []*cacheEntry
 	// buckets holds the first entry of each bucket (bucketOf), so that a DeleteRange looks only at the entries of its buckets.
 	buckets map[uint32]*cacheEntry
 	hand    int
-	bytes   int64
-	limit   int64
+	// lead is the part of a round by which the eviction in short is ahead of hand. Both go round at the same pace.
+	lead  float64
+	bytes int64 // of the entries
+	limit int64 // of the entries and short
 	// versions holds one version for each stripe. It is odd while a Write to the stripe is running.
-	versions [stripes]uint64
-	// pending holds the entries that hide has marked.
-	pending      []*cacheEntry
+	versions     [stripes]uint64
 	hits, misses uint64
 }
 
@@ -89,14 +93,12 @@ type cacheEntry struct {
 	// reader refers to a long value of size bytes while a reader uses it. Then value is nil.
 	reader weak.Pointer[byte]
 	size   int
-	// clockIndex is the index in the clock of the shard, or -1 after the entry was removed.
+	// clockIndex is the index in the clock of the shard.
 	clockIndex int
 	// next and previous are the neighbours in the bucket.
 	next, previous *cacheEntry
 	// used is set by a hit and cleared by the hand of the clock.
 	used bool
-	// pending hides the entry while a Write changes it. gone is set if the entry must be removed afterwards.
-	pending, gone bool
 }
 
 func (e *cacheEntry) cost() int64 { return int64(len(e.key)+len(e.value)) + entryCost }
@@ -124,6 +126,7 @@ func newValueCache(bytes int64) *valueCache {
 	for i := range c.shards {
 		c.shards[i].buckets = make(map[uint32]*cacheEntry)
 		c.shards[i].limit = limit
+		c.shards[i].short.chunkBytes = int(min(limit/chunksPerShard, maxChunkBytes))
 	}
 	return c
 }
@@ -141,7 +144,13 @@ func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
 	hash := hashOf(key)
 	s := c.shard(hash)
 	s.mu.Lock()
-	if e := s.find(key, hash); e != nil && !e.pending {
+	if i := s.short.find(key, hash); i >= 0 {
+		v := s.short.use(i)
+		s.hits++
+		s.mu.Unlock()
+		return v, ticket{hash: hash}, true
+	}
+	if e := s.find(key, hash); e != nil {
 		v := e.value
 		if e.size > 0 {
 			v = e.long()
@@ -184,6 +193,13 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 		}
 		return // another reader was faster
 	}
+	if s.short.takes(key, value) {
+		if s.short.find(key, t.hash) < 0 {
+			s.short.add(t.hash, key, value)
+			s.shrink(nil)
+		}
+		return
+	}
 	e := &cacheEntry{key: string(key), value: value}
 	if long {
 		e.value, e.reader, e.size = nil, weak.Make(&value[0]), len(value)
@@ -214,84 +230,95 @@ func (c *valueCache) maybeLong(hash uint64) bool {
 	return c.long[bit/64].Load()&(1<<(bit%64)) != 0
 }
 
-// hide marks the entry of a key as pending and sets its new value; nil means that the key is deleted. The caller must call
-// it before the commit, and end afterwards. The cache refers to key and value if they are long. It copies short ones, because they may
-// share their memory with many others. A key without an entry gets one only with admit.
-func (c *valueCache) hide(key string, value []byte, admit bool) {
+// update sets the new value of a key; nil means that the key is deleted. The caller must call it before the commit, and end
+// afterwards. The cache refers to key and value if they are long. It copies short ones, because they may share their memory with many
+// others. A key that the cache lacks is added only with admit.
+func (c *valueCache) update(key string, value []byte, admit bool) {
 	if c == nil {
 		return
 	}
-	hash := hashOf(bytesOf(key))
-	keep := value != nil
+	name := bytesOf(key)
+	hash := hashOf(name)
 	if len(value) > c.maxValue {
 		c.noteLong(hash)
-		keep, value = false, nil
+		value = nil
 	}
 	s := c.shard(hash)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.versions[stripe(hash)] |= 1
-	e := s.find(bytesOf(key), hash)
-	short := keep && len(key)+len(value) <= maxPair
-	switch {
-	case e != nil:
-		if short {
-			value = bytes.Clone(value)
-		}
-		s.bytes += int64(len(value) - len(e.value))
-		e.value, e.reader, e.size, e.gone = value, weak.Pointer[byte]{}, 0, !keep
-	case admit && keep && s.bytes+int64(len(key)+len(value))+entryCost <= s.limit:
-		if short {
-			key, value = strings.Clone(key), bytes.Clone(value)
-		}
-		e = &cacheEntry{key: key, value: value}
-		s.add(e, hash)
-	default:
+	short, used := value != nil && s.short.takes(name, value), false
+	if i := s.short.find(name, hash); i >= 0 && short {
+		s.short.replace(i, name, value)
+		s.shrink(nil)
+		return
+	} else if i >= 0 {
+		s.short.remove(i)
+	} else if e := s.find(name, hash); e != nil {
+		used = e.used
+		s.remove(e)
+	} else if !admit || s.size()+max(int64(len(key)+len(value))+entryCost, s.short.growth()) > s.limit {
 		return
 	}
-	if !e.pending {
-		e.pending = true
-		s.pending = append(s.pending, e)
+	var e *cacheEntry
+	switch {
+	case short:
+		s.short.add(hash, name, value)
+	case value != nil:
+		if len(key)+len(value) <= maxPair {
+			key, value = strings.Clone(key), bytes.Clone(value)
+		}
+		e = &cacheEntry{key: key, value: value, used: used}
+		s.add(e, hash)
 	}
 	s.shrink(e)
 }
 
 // hideRanges removes the entries with keys in the ranges, which are about to be deleted. Each list is ordered, and its ranges do
-// not overlap. The caller must call it at most once, before hide, and end after the commit.
+// not overlap. The caller must call it at most once, before update, and end after the commit.
 func (c *valueCache) hideRanges(lists ...[]keyRange) {
 	lists = slices.DeleteFunc(lists, func(l []keyRange) bool { return len(l) == 0 })
 	if c == nil || len(lists) == 0 {
 		return
 	}
 	c.ranges.Add(1)
+	chains := chainsOf(lists)
 	for i := range c.shards {
-		c.shards[i].removeRanges(lists)
+		c.shards[i].removeRanges(lists, chains)
 		runtime.Gosched()
 	}
 }
 
 // removeRanges removes the entries with keys in the ranges. It looks at maxLocked entries at a time. No other goroutine adds or removes
 // entries meanwhile.
-func (s *shard) removeRanges(lists [][]keyRange) {
+func (s *shard) removeRanges(lists [][]keyRange, chains *chainSet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	looked := 0
+	pause := func() {
+		if looked++; looked%maxLocked == 0 {
+			s.mu.Unlock()
+			s.mu.Lock()
+		}
+	}
+	deleted := func(key []byte) bool {
+		name := unsafe.String(unsafe.SliceData(key), len(key))
+		return slices.ContainsFunc(lists, func(l []keyRange) bool { return within(l, name) })
+	}
 	for id, e := range s.buckets {
 		if !slices.ContainsFunc(lists, func(l []keyRange) bool { return touchesBucket(l, id) }) {
 			continue
 		}
 		for e != nil {
-			if looked++; looked%maxLocked == 0 {
-				s.mu.Unlock()
-				s.mu.Lock()
-			}
+			pause()
 			next := e.next
-			if slices.ContainsFunc(lists, func(l []keyRange) bool { return within(l, e.key) }) {
+			if deleted(bytesOf(e.key)) {
 				s.remove(e)
 			}
 			e = next
 		}
 	}
+	s.short.removeIf(chains, deleted, pause)
 }
 
 // touchesBucket reports whether one of the ranges may have keys of a bucket.
@@ -300,13 +327,13 @@ func touchesBucket(ranges []keyRange, id uint32) bool {
 	return i < len(ranges) && bucketOf(ranges[i].lower) <= id
 }
 
-// end makes the entries visible that hide has marked.
+// end lets readers insert values again, and frees the memory of removed pairs.
 func (c *valueCache) end() {
 	if c == nil {
 		return
 	}
 	for i := range c.shards {
-		for s := &c.shards[i]; !s.show(); {
+		for s := &c.shards[i]; !s.end(); {
 		}
 	}
 	if c.ranges.Load()&1 != 0 {
@@ -314,29 +341,15 @@ func (c *valueCache) end() {
 	}
 }
 
-// show makes up to maxLocked pending entries visible. It returns true when there are no more, and readers may insert
-// values again.
-func (s *shard) show() bool {
+// end drops one chunk if the slab has much garbage. Otherwise it makes the versions even, and returns true.
+func (s *shard) end() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	left := max(0, len(s.pending)-maxLocked)
-	for _, e := range s.pending[left:] {
-		switch {
-		case e.clockIndex < 0: // evicted since
-		case e.gone:
-			s.remove(e)
-		default:
-			e.pending = false
-		}
-	}
-	clear(s.pending[left:]) // do not keep evicted entries alive
-	s.pending = s.pending[:left]
-	if left > 0 {
+	if s.short.wasteful() {
+		s.short.dropOldest(allPairs)
 		return false
 	}
-	if cap(s.pending) > maxLocked {
-		s.pending = nil
-	}
+	s.shrink(nil)
 	for i := range s.versions {
 		s.versions[i] += s.versions[i] & 1
 	}
@@ -369,7 +382,6 @@ func (s *shard) remove(e *cacheEntry) {
 	s.clock[e.clockIndex], moved.clockIndex = moved, e.clockIndex
 	s.clock[last] = nil
 	s.clock = s.clock[:last]
-	e.clockIndex = -1
 	s.entries.remove(hashOf(bytesOf(e.key)), e)
 	if e.next != nil {
 		e.next.previous = e.previous
@@ -386,22 +398,48 @@ func (s *shard) remove(e *cacheEntry) {
 	s.bytes -= e.cost()
 }
 
+// size returns the memory of the shard.
+func (s *shard) size() int64 { return s.bytes + s.short.bytes() }
+
 // shrink evicts entries until the shard is within its limit. It evicts newest, the entry that needs the room, only if
 // no other is left. It terminates, because the first round of the hand clears used everywhere.
 func (s *shard) shrink(newest *cacheEntry) {
-	for s.bytes > s.limit && len(s.clock) > 0 {
-		if s.hand >= len(s.clock) {
-			s.hand = 0
-		}
-		switch e := s.clock[s.hand]; {
-		case e == newest && len(s.clock) > 1:
-		case e.used:
-			e.used = false
-		default:
-			s.remove(e) // the last entry takes its place, and stays for a whole round of the hand
-		}
-		s.hand++
+	if s.short.wasteful() {
+		s.short.dropOldest(allPairs)
 	}
+	for dropped := 0; s.size() > s.limit || len(s.short.chunks) >= maxChunks; {
+		chunks, entries := len(s.short.chunks), len(s.clock)
+		onlyNewest := entries == 1 && s.clock[0] == newest
+		if chunks == 0 || entries == 0 || onlyNewest {
+			s.lead = 0
+		}
+		if chunks == 0 || s.lead > 0 && chunks < maxChunks {
+			s.lead -= 1 / float64(entries)
+			s.moveHand(newest)
+			continue
+		}
+		s.lead += 1 / float64(chunks)
+		if dropped++; dropped <= maxSecondChances {
+			s.short.dropOldest(usedPairs)
+		} else {
+			s.short.dropOldest(noPairs)
+		}
+	}
+}
+
+// moveHand evicts the entry at the hand, unless it is used or newest. There must be an entry.
+func (s *shard) moveHand(newest *cacheEntry) {
+	if s.hand >= len(s.clock) {
+		s.hand = 0
+	}
+	switch e := s.clock[s.hand]; {
+	case e == newest && len(s.clock) > 1:
+	case e.used:
+		e.used = false
+	default:
+		s.remove(e) // the last entry takes its place, and stays for a whole round of the hand
+	}
+	s.hand++
 }
 
 // metrics adds up the metrics of all shards.
@@ -413,8 +451,8 @@ func (c *valueCache) metrics() ValueCacheMetrics {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		m.Entries += len(s.clock)
-		m.Bytes += s.bytes
+		m.Entries += len(s.clock) + s.short.len
+		m.Bytes += s.size()
 		m.LimitBytes += s.limit
 		m.Hits += s.hits
 		m.Misses += s.misses

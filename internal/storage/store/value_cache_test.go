@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -46,7 +47,16 @@ func (c *valueCache) begin(ops ...kv.Op) {
 		if op := &ops[i]; op.Kind == kv.DeleteRange {
 			c.hideRanges([]keyRange{{lower: string(op.Key), upper: string(op.Value)}})
 		} else {
-			c.hide(string(op.Key), op.Value, true)
+			c.update(string(op.Key), op.Value, true)
+		}
+	}
+}
+
+// evictShort evicts all short pairs.
+func (c *valueCache) evictShort() {
+	for i := range c.shards {
+		for s := &c.shards[i].short; len(s.chunks) > 0; {
+			s.dropOldest(noPairs)
 		}
 	}
 }
@@ -83,6 +93,7 @@ func TestSlowReaderInsertsNothingStale(t *testing.T) {
 			t.Run("a Write that ended between", func(t *testing.T) {
 				c := newValueCache(1 << 20)
 				c.begin(ops...)
+				c.evictShort()
 				tk := miss(t, c, "key")
 				c.end()
 				stale(t, c, tk)
@@ -90,6 +101,7 @@ func TestSlowReaderInsertsNothingStale(t *testing.T) {
 			t.Run("within a Write", func(t *testing.T) {
 				c := newValueCache(1 << 20)
 				c.begin(ops...)
+				c.evictShort()
 				stale(t, c, miss(t, c, "key"))
 				c.end()
 				if v, _, ok := c.get([]byte("key")); ok && string(v) == "old" {
@@ -111,12 +123,13 @@ func TestWriteUnderWayHidesTheOldValue(t *testing.T) {
 		c.write(setOp("key", "old"))
 		hit(t, c, "key", "old")
 		c.begin(op)
-		miss(t, c, "key")
-		c.end()
-		if name == "set" {
-			hit(t, c, "key", "new")
-		} else {
-			miss(t, c, "key")
+		for range 2 { // before and after the end
+			if name == "set" {
+				hit(t, c, "key", "new")
+			} else {
+				miss(t, c, "key")
+			}
+			c.end()
 		}
 	}
 }
@@ -184,12 +197,13 @@ func TestCacheIsBounded(t *testing.T) {
 				t.Errorf("a shard has %d entries, %d in its clock, %d in buckets", s.entries.len, len(s.clock), listed)
 			}
 			for place, e := range s.clock {
-				if e.clockIndex != place || s.find([]byte(e.key), hashOf([]byte(e.key))) != e || e.pending {
+				if e.clockIndex != place || s.find([]byte(e.key), hashOf([]byte(e.key))) != e {
 					t.Errorf("entry %q does not know its place", e.key)
 				}
 				sum += e.cost()
 			}
-			entries += len(s.clock)
+			checkSlab(t, &s.short)
+			sum, entries = sum+s.short.bytes(), entries+len(s.clock)+s.short.len
 		}
 		if sum != m.Bytes || entries != m.Entries {
 			t.Errorf("%d bytes in %d entries, metrics say %d in %d", sum, entries, m.Bytes, m.Entries)
@@ -215,7 +229,7 @@ func TestALongValueIsSharedByItsReaders(t *testing.T) {
 		t.Errorf("the value counts %d bytes although the cache does not keep it", m.Bytes)
 	}
 	c.begin(kv.Op{Kind: kv.Set, Key: key, Value: []byte("short")})
-	if _, _, ok := c.get(key); ok {
+	if got, _, _ := c.get(key); len(got) == len(long) {
 		t.Error("a value is served while it is being replaced")
 	}
 	c.end()
@@ -245,6 +259,7 @@ func TestALongValueIsSharedByItsReaders(t *testing.T) {
 func TestNewKeysEvictNothing(t *testing.T) {
 	c := newValueCache(1 << 20)
 	const read = 500
+	written := strings.Repeat("2", 100)
 	for i := range read {
 		key := fmt.Sprintf("read%d", i)
 		c.insert(miss(t, c, key), []byte(key), []byte("1"))
@@ -252,7 +267,7 @@ func TestNewKeysEvictNothing(t *testing.T) {
 	for i := range 100 {
 		var ops []kv.Op
 		for j := range 200 {
-			ops = append(ops, setOp(fmt.Sprintf("written%d", i*200+j), "2"))
+			ops = append(ops, setOp(fmt.Sprintf("written%d", i*200+j), written))
 		}
 		c.write(ops...)
 	}
@@ -270,9 +285,9 @@ func TestAFullCacheKeepsWhatWasReadLast(t *testing.T) {
 	c := newValueCache(minShardBytes) // one shard, so the hash plays no part
 	key := func(i int) string { return fmt.Sprintf("key%d", i) }
 	for i := range 5000 {
-		c.insert(miss(t, c, key(i)), []byte(key(i)), make([]byte, i%300))
+		c.insert(miss(t, c, key(i)), []byte(key(i)), make([]byte, i%300*(1+i/2500*5)))
 		for back := range min(i, 3) {
-			if k := []byte(key(i - back)); c.shards[0].find(k, hashOf(k)) == nil {
+			if k, s := []byte(key(i-back)), &c.shards[0]; s.find(k, hashOf(k)) == nil && s.short.find(k, hashOf(k)) < 0 {
 				t.Fatalf("key %d was evicted for key %d", i-back, i)
 			}
 		}
@@ -281,10 +296,10 @@ func TestAFullCacheKeepsWhatWasReadLast(t *testing.T) {
 
 // A deleted collection may have more entries in the cache than are removed at once.
 func TestALargeRangeIsRemoved(t *testing.T) {
-	c := newValueCache(minShardBytes)
+	c := newValueCache(2*minShardBytes - 1)
 	var ops []kv.Op
 	for i := range 3 * maxLocked {
-		ops = append(ops, setOp(fmt.Sprintf("a%03d", i), "1"))
+		ops = append(ops, setOp(fmt.Sprintf("a%03d", i), strings.Repeat("1", 1+i%2*maxSlabPair)))
 	}
 	c.write(append(ops, setOp("b", "2"))...)
 	hit(t, c, "a000", "1")
