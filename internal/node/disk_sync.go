@@ -181,6 +181,8 @@ func (w *worker) syncEnded(now, idle time.Duration) error {
 
 // goOn handles the input while a sync is delayed or under way.
 func (w *worker) goOn() error {
+	w.disk.step.Add(1)
+	defer w.disk.step.Add(1)
 	if w.inbox.signalled.Load() {
 		w.handleInput()
 	}

@@ -202,6 +202,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		return err
 	}
 	n.openConsole(l)
+	n.worker.disk.writesFiles = n.store.WritesFiles
 	n.spawn(n.watchDisk)
 	n.spawn(n.watchDiskSpace)
 	n.spawn(n.reclaimSpace)

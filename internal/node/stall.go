@@ -16,12 +16,17 @@ import (
 // During a long one it stops further turns, and ends the requests that reach their deadline. After stallAfter the node is stalled: it is not ready,
 // refuses requests, tells the other members why, and closes its connections. The others then treat it as dead: they elect new leaders,
 // also for quiescent tablets, and replace its replicas after the grace period. When the wait ends, the node connects again.
+//
+// A wait also lasts if the worker is only slow, for example while it helps the garbage collector on a crowded machine. Then no file is
+// being written, and the node is not stalled.
 
 const (
 	watchEvery = 250 * time.Millisecond
 	// stallAfter is how long one wait for the disk lasts until the node is stalled. The watcher counts its own ticks, so a pause of the
 	// whole process is no stall.
 	stallAfter = 4 * time.Second
+	// slowAtMost is how long a slow worker explains a wait. The disk may also hang in a call that the store does not report, such as a read.
+	slowAtMost = 16 * time.Second
 )
 
 var (
@@ -34,11 +39,23 @@ var (
 type diskWait struct {
 	number  waitNumber
 	stalled atomic.Bool
+	// step is odd while the worker handles input during a sync. It may notice the end of the sync only afterwards.
+	step atomic.Uint64
 
 	mu   sync.Mutex
 	lent bool // guarded by mu: the worker is inside the store or in awaitOwnSync, so the holder of mu may use the core
 	// ahead is guarded by mu, too. It is set in awaitOwnSync: the worker waits for the sync of entries that it has evaluated.
 	ahead bool
+	// writesFiles is Store.WritesFiles; tests replace it. It is guarded by mu.
+	writesFiles func() bool
+}
+
+// onlySlow reports whether the worker has been in the store or in one step since the last tick, while no file is being written.
+func (d *diskWait) onlySlow(inStore bool, lastStep uint64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	step := d.step.Load()
+	return (inStore || step == lastStep && step%2 == 1) && !d.writesFiles()
 }
 
 // waitNumber increases at the beginning and at the end of each wait, so it is odd during one.
@@ -118,8 +135,8 @@ func (w *worker) visit(fn func(*core.Core)) {
 func (n *Node) watchDisk() {
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
-	var lastWrite, lastSync uint64
-	var waited time.Duration
+	var lastWrite, lastSync, lastStep uint64
+	var waited, hung time.Duration // the whole wait, and its latest part in which the disk has not answered
 	for {
 		select {
 		case <-ticker.C:
@@ -127,34 +144,37 @@ func (n *Node) watchDisk() {
 			return
 		}
 		write, sync := n.worker.disk.number.Load(), n.worker.sync.number.Load()
-		if write == lastWrite && write%2 == 1 || sync == lastSync && sync%2 == 1 {
-			waited += watchEvery
-			n.duringWait(waited)
+		if inStore := write == lastWrite && write%2 == 1; inStore || sync == lastSync && sync%2 == 1 {
+			waited, hung = waited+watchEvery, hung+watchEvery
+			if hung <= stallAfter && waited <= slowAtMost && n.worker.disk.onlySlow(inStore, lastStep) {
+				hung = 0
+			}
+			n.duringWait(waited, hung)
 		} else {
-			n.afterWait(waited)
-			waited = 0
+			n.afterWait(hung)
+			waited, hung = 0, 0
 		}
 		if write == lastWrite && sync == lastSync && waited == 0 {
 			ticker.Stop()
 			n.worker.awaitDisk(write, sync)
 			ticker.Reset(watchEvery)
 		}
-		lastWrite, lastSync = write, sync
+		lastWrite, lastSync, lastStep = write, sync, n.worker.disk.step.Load()
 	}
 }
 
-// duringWait does what is due when the worker has waited for so long.
-func (n *Node) duringWait(waited time.Duration) {
+// duringWait does what is due when the worker has waited, and the disk has hung, for so long.
+func (n *Node) duringWait(waited, hung time.Duration) {
 	w := n.worker
 	w.visit(func(c *core.Core) {
 		w.driver.Overdue()
 		c.ExpireRequests()
-		if waited >= stallAfter {
+		if hung >= stallAfter {
 			refuseStalled(w.driver.TakeHeld())
 		}
 	})
 	switch {
-	case waited < stallAfter:
+	case hung < stallAfter:
 		if waited >= n.cfg.RequestTimeout {
 			w.lookAhead(func(*core.Core) { // the core does not get these requests, so it cannot end them
 				for _, r := range w.inbox.takeRequests() {
@@ -163,7 +183,7 @@ func (n *Node) duringWait(waited time.Duration) {
 			})
 		}
 		return
-	case waited == stallAfter:
+	case hung == stallAfter:
 		w.disk.stalled.Store(true)
 		n.sentinel.publish()
 		n.log.Error("the disk hangs: this node is not ready, and takes no part in the cluster until its write ends", "dir", n.cfg.Dir, "waited", waited.String())

@@ -46,8 +46,14 @@ func (p hangingSync) Wait() error {
 }
 
 // hang makes the node's disk hang until resume is called.
-func (m *machine) hang(inApply bool) (resume func()) {
+func (m *machine) hang(inApply bool) (resume func()) { return m.hold(inApply, true) }
+
+// hold makes the node's store wait until resume is called. inFile says whether it waits for a file.
+func (m *machine) hold(inApply, inFile bool) (resume func()) {
 	w := m.node.worker
+	w.disk.mu.Lock()
+	w.disk.writesFiles = func() bool { return inFile }
+	w.disk.mu.Unlock()
 	s := hangingStore{m.node.store, inApply, make(chan struct{})}
 	w.do(m.t.Context(), func(*core.Core) { w.store = s })
 	resume = sync.OnceFunc(func() { close(s.resume) })
@@ -101,6 +107,28 @@ func TestTheOnlyDiskHangs(t *testing.T) {
 				t.Error("the disk was not noticed after 4 s")
 			}
 		})
+	}
+}
+
+// A worker that lacks processor time must not make the node refuse requests, and send its operator to look at a healthy disk.
+func TestASlowWorkerIsNoHangingDisk(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init", "--request-timeout", "1m")
+	c, w := m.client(), m.node.worker
+	c.must("+OK", "SET", "k", "before")
+	resume, ticks := m.hold(true, false), 0
+	w.disk.mu.Lock()
+	w.disk.writesFiles = func() bool {
+		if ticks++; ticks > int(stallAfter/watchEvery) {
+			resume()
+		}
+		return false
+	}
+	w.disk.mu.Unlock()
+	c.must("before", "GETSET", "k", "after")
+	if log := m.log.String(); strings.Contains(log, "the disk hangs") {
+		t.Errorf("the node blames its disk:\n%s", log)
 	}
 }
 

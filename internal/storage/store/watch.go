@@ -19,6 +19,9 @@ type watchedFS struct {
 	store *Store
 }
 
+// WritesFiles reports whether a file is being created, written or synced at this moment, other than through a kv.Queue.
+func (s *Store) WritesFiles() bool { return s.fileOperations.Load() > 0 }
+
 // markerPrefix begins the names of Pebble's markers, which name the valid one of several files.
 const markerPrefix = "marker."
 
@@ -90,6 +93,8 @@ func (fs watchedFS) report(action, name string, err error) {
 
 // retryIfFull calls fn. If the disk is full, it removes the ballast and calls fn once more.
 func retryIfFull[T any](s *Store, fn func() (T, error)) (T, error) {
+	s.fileOperations.Add(1)
+	defer s.fileOperations.Add(-1)
 	before := s.ballast.removals.Load()
 	v, err := fn()
 	if err != nil && vfs.IsNoSpaceError(err) && s.freeBallast(before) {
@@ -121,22 +126,23 @@ func (f watchedFile) WriteAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-func (f watchedFile) Sync() error {
-	err := f.File.Sync()
-	f.fs.report("sync", f.name, err)
-	return err
-}
+func (f watchedFile) Sync() error     { return f.sync(f.File.Sync) }
+func (f watchedFile) SyncData() error { return f.sync(f.File.SyncData) }
 
-func (f watchedFile) SyncData() error {
-	err := f.File.SyncData()
-	f.fs.report("sync", f.name, err)
-	return err
-}
-
-func (f watchedFile) SyncTo(length int64) (bool, error) {
-	full, err := f.File.SyncTo(length)
-	f.fs.report("sync", f.name, err)
+func (f watchedFile) SyncTo(length int64) (full bool, err error) {
+	err = f.sync(func() (err error) {
+		full, err = f.File.SyncTo(length)
+		return err
+	})
 	return full, err
+}
+
+func (f watchedFile) sync(fn func() error) error {
+	f.fs.store.fileOperations.Add(1)
+	err := fn()
+	f.fs.store.fileOperations.Add(-1)
+	f.fs.report("sync", f.name, err)
+	return err
 }
 
 func (f watchedFile) Close() error {
