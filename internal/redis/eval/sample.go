@@ -59,6 +59,9 @@ type Population struct {
 	Value func(dst, value []byte) []byte
 }
 
+// pickWork is the work that each element of a sample with repetitions counts.
+const pickWork = 16
+
 // Reply appends random elements.
 func (c *Sample) Reply(v View, out []byte, from Population) []byte {
 	if !c.counted {
@@ -90,7 +93,11 @@ func (c *Sample) Reply(v View, out []byte, from Population) []byte {
 	switch {
 	case from.Length == 0 || c.Count == 0:
 	case c.Count < 0:
+		counts := v.Format().Has(format.ReadsAmongWrites) // picks from a small collection read nothing that counts
 		for i := int64(0); i > c.Count; i-- {
+			if counts {
+				v.Spend(pickWork)
+			}
 			if !add(from.Random()) {
 				break
 			}

@@ -3,6 +3,7 @@ package statemachine
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +48,29 @@ func TestEnclosedReads(t *testing.T) {
 		}
 		if found, missed := m.applier.Lookups.Load(); found != hits || missed != 1 {
 			t.Errorf("%s: %d hits and %d misses", line, found, missed)
+		}
+	}
+}
+
+// Every replica evaluates an enclosed read while other writes wait. So a long one must end at its bound, and not only be dropped afterwards.
+func TestALongEnclosedReadEndsEarly(t *testing.T) {
+	for _, line := range []string{"SRANDMEMBER set -1000000", "HRANDFIELD hash -1000000 WITHVALUES", "MGET" + strings.Repeat(" long", 500)} {
+		m := newMeteredTablet(t)
+		m.do(commandOf("SADD set first second"))
+		m.do(commandOf("HSET hash field value"))
+		m.do(words("SET", "long", strings.Repeat("x", 30_000)))
+		sent := []request.Command{commandOf("INCR n"), commandOf(line), commandOf("INCR n")}
+		sent[1].Enclosed = 2
+		e := Entry{Kind: Write, ID: RequestID{Boot: 1, Number: 100}, Time: someTime, MaxValue: 32 << 20, Commands: sent}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r, err := m.applier.Apply(100, &e, false)
+		runtime.ReadMemStats(&after)
+		if err != nil || string(r.Replies[1]) != request.Skipped {
+			t.Fatalf("%.20s: %.40q, %v", line, r.Replies, err)
+		}
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 2<<20 {
+			t.Errorf("%.20s allocates %d bytes before it is skipped", line, allocated)
 		}
 	}
 }
