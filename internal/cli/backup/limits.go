@@ -81,7 +81,7 @@ func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) e
 	})
 }
 
-// checkPresence returns an error if the cluster lacks a restored key that it may have evicted. The next run then begins again.
+// checkPresence returns an error if the cluster lacks a restored key that it may have evicted.
 func (r *restoring) checkPresence(ctx context.Context, evictable func(parts.Key) bool) error {
 	p := presence{cluster: r.cluster}
 	_, err := r.backup.read(ctx, r.Only, r.meter("looking for evicted keys", 0, r.backup.Keys), func(item parts.Item) error {
@@ -104,7 +104,6 @@ func (r *restoring) checkPresence(ctx context.Context, evictable func(parts.Key)
 	if err != nil || p.absent == 0 {
 		return err
 	}
-	r.done.Chunk, r.done.Item, r.done.Stored, r.done.Expired, r.done.Lasting = 0, 0, 0, 0, 0
 	return fmt.Errorf("the cluster has evicted %d of the restored keys, or a program has deleted them: raise maxmemory. Among them:%s", p.absent, p.named)
 }
 

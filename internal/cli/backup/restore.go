@@ -45,7 +45,7 @@ type Restored struct {
 }
 
 // Restore verifies the backup, and stores its content in the cluster of a node. It continues a restore of the same backup that has not
-// finished. If it fails after the last key, it returns the result and an error.
+// finished; one of some keys stores them all again. If it fails after the last key, it returns the result and an error.
 func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOptions) (*Restored, error) {
 	if b.Locked() {
 		return nil, fmt.Errorf("%s is encrypted: want --identity with the file of its private key", b.Path())
@@ -213,23 +213,27 @@ func (r *restoring) findStart(ctx context.Context) error {
 	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
 	others, count := r.Only.others(s.Backups.Restore)
+	repeats := earlier != nil && sameJob(earlier, &r.done)
 	// The keys of an earlier run may have been deleted since.
-	continues := earlier != nil && sameJob(earlier, &r.done) && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
+	continues := repeats && keys > 0 && (!r.Only.All() || keys >= earlier.Lasting && earlier.Chunk >= 0)
 	switch {
 	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
 		return unfinishedError(earlier)
 	case count >= maxUnfinished:
 		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(others))
-	case continues && earlier.ShiftTTL == r.ShiftTTL:
+	case continues && earlier.ShiftTTL == r.ShiftTTL && r.Only.All():
 		r.done = *earlier
+	case continues && earlier.ShiftTTL == r.ShiftTTL:
+		// Programs, evictions and other restores have gone on, and the number of all keys says nothing about the chosen ones. So this
+		// run stores them all again.
+		r.done.Name = earlier.Name
 	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:
 		return fmt.Errorf("the backup is of another cluster, and this one has keys (%d): to overwrite them with it, name its folder:%s",
 			keys, list([]*Backup{r.backup}))
 	case keys == 0 || r.Replace:
 	case continues:
 		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
-	case earlier != nil && sameJob(earlier, &r.done) && !r.Only.All(): // some of its keys were evicted, so it begins again
-	case earlier != nil && !sameJob(earlier, &r.done):
+	case earlier != nil && !repeats:
 		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)

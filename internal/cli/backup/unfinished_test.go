@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// target stands for a cluster into which the keys a1, a2, b1 and b2 of a backup are restored.
+type target struct {
+	t           *testing.T
+	addr, place string
+
+	mu         sync.Mutex
+	keys       map[string]bool
+	unfinished *admin.Restore
+	attempt    int
+	refused    string            // a key that cannot be stored
+	before     map[string]func() // each runs once, before the first command with that beginning
+}
+
+func newTarget(t *testing.T) *target {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	c := &target{t: t, addr: l.Addr().String(), place: t.TempDir(), keys: map[string]bool{}, before: map[string]func(){}}
+	must(t, writeFiles(newBackup(bucket.Dir(c.place), 0, ownCluster), nil,
+		listPart("a1", 0, true, "x"), listPart("a2", 0, true, "x"), listPart("b1", 0, true, "x"), listPart("b2", 0, true, "x")))
+	var server sync.WaitGroup
+	t.Cleanup(func() { _ = l.Close(); server.Wait() })
+	server.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			server.Go(func() { c.serve(conn) })
+		}
+	})
+	return c
+}
+
+// session is the state of a connection to a target.
+type session struct {
+	attempt  int
+	database string
+}
+
+func (c *target) serve(conn net.Conn) {
+	defer conn.Close()
+	var s session
+	for commands := resp.NewReplyReader(conn, 1<<20); ; {
+		command, err := commands.Read()
+		if err != nil {
+			return
+		}
+		var words []string
+		for _, e := range command.Elems {
+			words = append(words, string(e.Text))
+		}
+		hook := func() {}
+		c.locked(func() {
+			for beginning, fn := range c.before {
+				if strings.HasPrefix(strings.Join(words, " "), beginning) {
+					hook = fn
+					delete(c.before, beginning)
+				}
+			}
+		})
+		hook()
+		var reply string
+		c.locked(func() { reply = c.answer(&s, words) })
+		if _, err := io.WriteString(conn, reply); err != nil {
+			return
+		}
+	}
+}
+
+func (c *target) locked(fn func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	fn()
+}
+
+func (c *target) answer(s *session, words []string) string {
+	switch words[0] {
+	case "QUORD.RING":
+		return mapReply(admin.Ring{Cluster: ownCluster})
+	case "QUORD.KEYSPACE":
+		return "%0\r\n"
+	case "QUORD.STATUS":
+		var status admin.Status
+		status.Upgrade.Format, status.Backups.Restore = int(format.Attempts.Since), c.unfinished
+		return mapReply(status)
+	case "CONFIG":
+		return mapReply(map[string]string{"proto-max-bulk-len": "1048576", "maxmemory": "0"})
+	case "SELECT":
+		s.database = words[1]
+	case "DBSIZE":
+		if s.database != "0" {
+			return ":0\r\n"
+		}
+		return fmt.Sprintf(":%d\r\n", len(c.keys))
+	case "QUORD.ATTEMPT":
+		if words[1] == "BEGIN" {
+			c.attempt++
+		}
+		s.attempt = c.attempt
+		return fmt.Sprintf(":%d\r\n", s.attempt)
+	case "QUORD.STORE":
+		if words[1] == c.refused {
+			return "-OOM no room\r\n"
+		}
+		c.keys[words[1]] = true
+		return ":1\r\n"
+	case "QUORD.BACKUP":
+		if s.attempt != c.attempt {
+			return "-SUPERSEDED another attempt has begun\r\n"
+		}
+		c.unfinished = admin.BackupsOf(map[string]string{admin.RestoreParameter: words[3]}).Restore
+	}
+	return "+OK\r\n"
+}
+
+// mapReply encodes a value with the field names of its JSON.
+func mapReply(v any) string {
+	b, _ := json.Marshal(v)
+	var plain any
+	_ = json.Unmarshal(b, &plain)
+	switch plain := plain.(type) {
+	case map[string]any:
+		reply := fmt.Sprintf("%%%d\r\n", len(plain))
+		for name, value := range plain {
+			reply += mapReply(name) + mapReply(value)
+		}
+		return reply
+	case string:
+		return string(resp.AppendBulk(nil, plain))
+	case float64:
+		return fmt.Sprintf(":%d\r\n", int64(plain))
+	case bool:
+		return fmt.Sprintf("#%c\r\n", b[0])
+	}
+	return "_\r\n"
+}
+
+func keysOf(prefix string) Selection { return Selection{Match: pattern.NewSet(prefix + "*")} }
+
+// restore restores the keys with a prefix. It must fail exactly if there is a key to refuse.
+func (c *target) restore(prefix, refused string) {
+	c.locked(func() { c.refused = refused })
+	defer c.locked(func() { c.refused = "" })
+	b, err := Open(c.t.Context(), bucket.Dir(c.place), nil, io.Discard)
+	if err == nil {
+		_, err = b.Restore(c.t.Context(), client.Login{Addr: c.addr}, RestoreOptions{Replace: true, Only: keysOf(prefix), Progress: quiet})
+	}
+	if (err != nil) != (refused != "") || err != nil && client.Code(err) != "OOM" {
+		c.t.Errorf("the restore of %s*, with %q refused: %v", prefix, refused, err)
+	}
+}
+
+// A repeated restore of some keys brings back those that were deleted after its first run, however many other keys there are.
+func TestARepeatedRestoreOfSomeKeysStoresThemAll(t *testing.T) {
+	for name, addOthers := range map[string]func(*target){
+		"a program":       func(c *target) { c.locked(func() { c.keys["b1"], c.keys["b2"] = true, true }) },
+		"another restore": func(c *target) { c.restore("b", "") },
+	} {
+		c := newTarget(t)
+		c.restore("a", "a2")
+		c.locked(func() { clear(c.keys) })
+		addOthers(c)
+		c.restore("a", "")
+		c.locked(func() {
+			if len(c.keys) != 4 {
+				t.Errorf("after the writes of %s, the cluster has %v", name, slices.Sorted(maps.Keys(c.keys)))
+			}
+		})
+	}
+}
