@@ -53,10 +53,13 @@ func isProgress(old, values map[string]string) bool {
 	return false
 }
 
-// RecordAttempt implements server.Backend.
+// RecordAttempt implements server.Backend. It waits for this node's copy of the registry, so that the new attempt reads all changes of the
+// earlier ones.
 func (b *backend) RecordAttempt(ctx context.Context, attempt uint32) error {
 	values := map[string]string{registry.LatestAttempt: strconv.FormatUint(uint64(attempt), 10)}
-	return b.propose(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}})
+	return b.changeHere(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}}, func(r *registry.Registry) bool {
+		return r.Parameters()[registry.LatestAttempt] == values[registry.LatestAttempt]
+	})
 }
 
 // warnOfIgnored warns of each setting for a new cluster that differs from the parameter of the running one. Users of Redis

@@ -108,7 +108,7 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 	err = errors.Join(err, r.setPolicies(ctx, restored.keyspaces)) // after the keys, because W may need nodes that have not joined yet
 	err = errors.Join(err, r.checkLimits(ctx, restored.Content, restored.Others))
 	if err == nil {
-		err = r.cluster.record(ctx, "RESTORE", r.done.Earlier)
+		err = r.cluster.recordEnd(ctx, &r.done)
 	}
 	if err == nil && r.Users && restored.HasUsers() { // last, because the password of this connection may change
 		if _, refused := r.cluster.do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
@@ -150,7 +150,7 @@ func (r *restoring) fail(ctx context.Context, err error) error {
 	if !r.Only.All() { // programs go on meanwhile, within their limits
 		done.KeyspaceExcess = 0
 	}
-	_ = r.cluster.record(ctx, "RESTORE", done) // otherwise the next run repeats some keys
+	_ = r.recordProgress(ctx, done) // otherwise the next run repeats some keys
 	return fmt.Errorf("%w\nthe restore is unfinished: the same command continues it, and `quord restore --abandon` gives it up", err)
 }
 
@@ -169,7 +169,7 @@ func Abandon(ctx context.Context, node client.Login, endCopy func(source string)
 	switch b := s.Backups; {
 	case b.Restore != nil:
 		c.begin("restore") // a stalled node must not end a later one
-		return b.Restore, nil, c.record(ctx, "RESTORE", b.Restore.Earlier)
+		return b.Restore, nil, c.recordEnd(ctx, b.Restore)
 	case b.Standby != nil:
 		if err := endCopy(b.Standby.Source); err != nil {
 			return nil, nil, err
@@ -212,15 +212,13 @@ func (r *restoring) findStart(ctx context.Context) error {
 	r.keys, r.memory = keys, s.CommandMemory
 	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
-	others, count := r.Only.others(s.Backups.Restore)
+	refusal := r.Only.checkBeside(s.Backups.Restore)
 	repeats := earlier != nil && sameJob(earlier, &r.done)
 	// The keys of an earlier run may have been deleted since.
 	continues := repeats && keys > 0 && (!r.Only.All() || keys >= earlier.Lasting && earlier.Chunk >= 0)
 	switch {
-	case earlier.IsWhole() && !r.Only.All(): // its end would make the cluster look complete
-		return unfinishedError(earlier)
-	case count >= maxUnfinished:
-		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(others))
+	case refusal != nil:
+		return refusal
 	case continues && earlier.ShiftTTL == r.ShiftTTL && r.Only.All():
 		r.done = *earlier
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
@@ -238,7 +236,6 @@ func (r *restoring) findStart(ctx context.Context) error {
 	default:
 		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
 	}
-	r.done.Earlier = others
 	return nil
 }
 

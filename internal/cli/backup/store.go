@@ -54,7 +54,7 @@ func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 	if r.done.Chunk > 0 || r.done.Item > 0 {
 		fmt.Fprintf(r.Log, "quord: the restore continues after %d keys\n", r.done.Stored+r.done.Expired)
 	}
-	if err := r.cluster.record(ctx, "RESTORE", r.done); err != nil {
+	if err := r.recordProgress(ctx, r.done); err != nil {
 		return err
 	}
 	m := r.meter("restoring", r.done.Stored+r.done.Expired, keys)
@@ -216,7 +216,7 @@ func (s *storer) note(ctx context.Context, bytes int) {
 	s.meter.note(s.done.Stored+s.done.Expired, bytes)
 	if time.Since(s.recorded) >= recordEvery {
 		s.recorded = time.Now()
-		_ = s.cluster.record(ctx, "RESTORE", s.done) // a later one may succeed
+		_ = s.recordProgress(ctx, s.done) // a later one may succeed
 	}
 }
 

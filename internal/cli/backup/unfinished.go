@@ -2,10 +2,12 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // A backup that a timer takes during a restore lacks keys. During a restore of all keys it is refused. During one of some keys it is
@@ -78,4 +80,63 @@ func (s Selection) others(unfinished *admin.Restore) (_ *admin.Restore, n int) {
 	}
 	other.KeyspaceExcess = 0 // it does not run
 	return &other, n + 1
+}
+
+// checkBeside returns an error if a restore of these keys must not be recorded beside the unfinished ones.
+func (s Selection) checkBeside(unfinished *admin.Restore) error {
+	if unfinished.IsWhole() && !s.All() { // its end would make the cluster look complete
+		return unfinishedError(unfinished)
+	}
+	if others, n := s.others(unfinished); n >= maxUnfinished {
+		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(others))
+	}
+	return nil
+}
+
+// without returns the unfinished restores but one.
+func without(unfinished, ended *admin.Restore) *admin.Restore {
+	switch {
+	case unfinished == nil:
+		return nil
+	case sameJob(unfinished, ended):
+		return unfinished.Earlier
+	}
+	other := *unfinished
+	other.Earlier = without(unfinished.Earlier, ended)
+	return &other
+}
+
+// recordProgress records this restore as the latest unfinished one.
+func (r *restoring) recordProgress(ctx context.Context, done admin.Restore) error {
+	return r.cluster.changeUnfinished(ctx, func(unfinished *admin.Restore) (*admin.Restore, error) {
+		done.Earlier, _ = r.Only.others(unfinished)
+		return &done, r.Only.checkBeside(unfinished)
+	})
+}
+
+// recordEnd removes a restore from the unfinished ones.
+func (c *cluster) recordEnd(ctx context.Context, ended *admin.Restore) error {
+	return c.changeUnfinished(ctx, func(unfinished *admin.Restore) (*admin.Restore, error) { return without(unfinished, ended), nil })
+}
+
+// changeUnfinished replaces the record of the unfinished restores by the result of change, unless that returns an error.
+//
+// Several restores may run at once. The read and the write belong to one attempt, and another restore writes the record only in an
+// attempt of its own. So if it comes between them, the cluster refuses the write, and both are repeated.
+func (c *cluster) changeUnfinished(ctx context.Context, change func(*admin.Restore) (*admin.Restore, error)) error {
+	return c.try(ctx, func(node *client.Client) error {
+		var s admin.Status
+		if err := node.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
+			return err
+		}
+		changed, err := change(s.Backups.Restore)
+		if err != nil {
+			return err
+		}
+		b, err := json.Marshal(changed)
+		if err == nil {
+			_, err = node.Do(ctx, "QUORD.BACKUP", "RECORD", "RESTORE", b)
+		}
+		return err
+	})
 }

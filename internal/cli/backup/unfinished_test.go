@@ -185,3 +185,47 @@ func TestARepeatedRestoreOfSomeKeysStoresThemAll(t *testing.T) {
 		})
 	}
 }
+
+// Restores that run at once leave exactly the failed ones unfinished. Otherwise --keep deletes no backup, or one that is still needed.
+func TestRestoresAtOnceKeepEachOthersRecords(t *testing.T) {
+	for _, story := range []struct {
+		name string
+		// The restore of b* runs before this command of that of a*. refused is its failure, and begun tells that it has failed earlier.
+		at, refused string
+		begun       bool
+	}{
+		{"the other one ends", "QUORD.STORE a1", "", true},
+		{"the other one fails", "QUORD.STORE a1", "b2", false},
+		{"the other one fails just before the first record", "QUORD.BACKUP RECORD RESTORE {", "b2", false},
+		{"the other one fails just before the last record", "QUORD.BACKUP RECORD RESTORE null", "b2", false},
+	} {
+		c := newTarget(t)
+		if story.begun {
+			c.restore("b", "b2")
+		}
+		c.locked(func() { c.before[story.at] = func() { c.restore("b", story.refused) } })
+		c.restore("a", "")
+		c.locked(func() {
+			others, _ := keysOf("b").others(c.unfinished)
+			if failed := keysOf("b").among(c.unfinished) != nil; others != nil || failed != (story.refused != "") {
+				t.Errorf("%s: the cluster has recorded %+v", story.name, c.unfinished)
+			}
+		})
+	}
+}
+
+// A restore of some keys that still runs when one of all keys begins does not make the cluster look complete.
+func TestARestoreOfSomeKeysLeavesALaterFullOneUnfinished(t *testing.T) {
+	for _, refused := range []string{"", "a2"} {
+		c := newTarget(t)
+		c.locked(func() {
+			c.before["QUORD.STORE a1"] = func() { c.locked(func() { c.unfinished = &admin.Restore{Name: "all"} }) }
+		})
+		c.restore("a", refused)
+		c.locked(func() {
+			if !c.unfinished.IsWhole() {
+				t.Errorf("with %q refused, the cluster has recorded %+v", refused, c.unfinished)
+			}
+		})
+	}
+}
