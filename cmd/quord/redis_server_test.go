@@ -201,6 +201,20 @@ func TestRedisSettingsApplyAtEveryStart(t *testing.T) {
 	f.want("[default]", "ACL USERS")
 }
 
+// A user who cannot widen its rights in Redis cannot do so with the commands of Quord.
+func TestRedisUsersCannotWidenTheirRights(t *testing.T) {
+	f := newFixture(t)
+	const rules = " on >p ~app:* +@all -acl -config -flushall -sync -psync"
+	f.write("redis.conf", "bind 127.0.0.1\nport $PORT\nuser app"+rules)
+	f.start("redis-server redis.conf")
+	f.want("OK", "ACL SETUSER later"+rules)
+	for _, login := range []string{"AUTH app p; ", "AUTH later p; "} {
+		f.want("OK", login+"SET app:1 v")
+		f.want("NOPERM", login+`QUORD.USERS LOAD "user wide on nopass ~* +@all"`)
+	}
+	f.want("user app ", "QUORD.USERS DUMP")
+}
+
 // Clients see all data of Redis or none, and their writes are never replaced by it.
 func TestRedisDataIsImportedOnce(t *testing.T) {
 	f := newFixture(t)

@@ -70,6 +70,9 @@ func (d *Directory) Set(ctx context.Context, name string, rules []string) error 
 			u = d.withOwnPassword(name, u)
 		}
 		u, err = u.With(rules, auth.HashLike)
+		if err == nil {
+			u, err = d.confined(u)
+		}
 		switch {
 		case err != nil:
 			return acl.Change{}, err
@@ -78,6 +81,14 @@ func (d *Directory) Set(ctx context.Context, name string, rules []string) error 
 		}
 		return acl.Change{Users: []acl.Stored{s.storing(name, u)}}, d.checkFormat(u)
 	})
+}
+
+// confined returns the user that a change stores for u.
+func (d *Directory) confined(u *acl.User) (*acl.User, error) {
+	if !d.cfg.RedisRules {
+		return u, nil
+	}
+	return command.ConfineAsInRedis(u)
 }
 
 // checkFormat returns an error if a node of the cluster's format could not parse the user.
@@ -123,6 +134,12 @@ func (d *Directory) load(ctx context.Context, text string, replace, dryRun bool)
 	file, err := command.RuleTable().ParseFile(text, auth.HashLike)
 	if err != nil {
 		return done, err
+	}
+	for i, u := range file {
+		file[i].User, err = d.confined(u.User)
+		if err != nil {
+			return done, fmt.Errorf("user %s: %w", u.Name, err)
+		}
 	}
 	compute := func(s *state) (c acl.Change, _ error) {
 		done = admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}

@@ -27,8 +27,10 @@ type Store interface {
 type Config struct {
 	// Password is this node's own password for the default user; "" means none.
 	Password string
-	Store    Store
-	Log      *slog.Logger
+	// RedisRules takes all rules as written for Redis: a change stores the result of command.ConfineAsInRedis.
+	RedisRules bool
+	Store      Store
+	Log        *slog.Logger
 }
 
 // Directory holds the users at one node.

@@ -190,6 +190,12 @@ func (s *Selector) allowsChannel(name []byte, isPattern bool) bool {
 	return s.table.grants(s.channels, name, 0)
 }
 
+// Allows reports whether the selector allows a command of the table, whatever its first argument is.
+func (s *Selector) Allows(command string) bool {
+	n, known := s.table.numbers[command]
+	return known && s.commands.has(n)
+}
+
 // Commands returns the rules about commands, as in ACL GETUSER.
 func (s *Selector) Commands() string { return strings.Join(s.commandRules, " ") }
 

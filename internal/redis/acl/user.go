@@ -32,6 +32,22 @@ func (u *User) With(rules []string, hash Hasher) (*User, error) {
 	return u.with(rules, &editor{hash: hash})
 }
 
+// WithInSelectors returns the user after each selector has got the further rules that a function returns for it.
+func (u *User) WithInSelectors(rules func(*Selector) []string) (*User, error) {
+	changed := *u
+	changed.Selectors = nil
+	for _, s := range u.Selectors {
+		s = s.clone()
+		for _, rule := range rules(&s) {
+			if err := s.apply(rule); err != nil {
+				return nil, &RuleError{Rule: rule, Cause: err}
+			}
+		}
+		changed.Selectors = append(changed.Selectors, s)
+	}
+	return changed.With(nil, nil) // seals the rights, and checks their length
+}
+
 // Parse returns the user whose String is text.
 func (t *Table) Parse(text string) (*User, error) {
 	if len(text) > MaxUser {
