@@ -96,6 +96,18 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	return d, nil
 }
 
+// IsEmpty reports whether the files at a path are whole, and have no key, library or command. It reads only up to the first of these.
+func IsEmpty(path string) bool {
+	paths, err := parts(path)
+	if err != nil {
+		return false
+	}
+	found := errors.New("the file has data")
+	v := Visitor{Key: func(*keycopy.Key) error { return found }, Library: func(keycopy.Library) error { return found }}
+	d := &Dump{Modules: map[string]bool{}}
+	return d.read(paths, v, func(io.Reader) error { return found }) == nil
+}
+
 // Each passes the content to a visitor.
 func (d *Dump) Each(ctx context.Context, v Visitor) error {
 	v = d.arriving.refuse(v)

@@ -5,13 +5,40 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
 )
 
-// A start imports what Redis would load, and never begins empty beside data.
+// contents are the files that a test can name after a =.
+var contents = map[string]string{
+	"nokeys":   "REDIS0011\xff\x00\x00\x00\x00\x00\x00\x00\x00",
+	"key":      "REDIS0011\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00",
+	"command":  "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n",
+	"manifest": "file a.aof.1.base.rdb seq 1 type b\nfile a.aof.1.incr.aof seq 1 type i\n",
+}
+
+// writeFiles writes files such as "name" or "name=key", each a second newer than the one before it.
+func writeFiles(t *testing.T, files string) {
+	t.Helper()
+	for i, file := range strings.Fields(files) {
+		name, kind, given := strings.Cut(file, "=")
+		if !given {
+			kind = "key"
+		}
+		at := time.Unix(1e9+int64(i), 0)
+		if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(contents[kind]), 0o600) != nil || os.Chtimes(name, at, at) != nil {
+			t.Fatal("cannot write", name)
+		}
+	}
+}
+
+// A start imports what Redis would load, and never begins empty or outdated beside data.
 func TestWhatAStartImports(t *testing.T) {
-	const parts = "log/a.aof.manifest log/a.aof.1.incr.aof "
+	const (
+		unused = "log/a.aof.manifest=manifest log/a.aof.1.base.rdb=nokeys log/a.aof.1.incr.aof= " // as Redis 7 makes them at its start
+		parts  = unused + "log/a.aof.1.incr.aof=command "
+	)
 	for _, c := range []struct {
 		files         string
 		appendOnly    bool
@@ -26,6 +53,13 @@ func TestWhatAStartImports(t *testing.T) {
 		{files: parts, error: "would load only snapshot"},
 		{files: "log/a.aof.1.incr.aof", appendOnly: true, error: "has data of Redis"},
 		{files: "other.rdb", error: "other.rdb"},
+		{files: "snapshot " + parts, error: "would load only snapshot, which is older"},
+		{files: "snapshot a.aof=command", error: "has data of Redis (a.aof)"},
+		{files: "snapshot other.rdb " + unused, source: "snapshot"},
+		{files: "snapshot " + unused, appendOnly: true, error: "has data of Redis (snapshot)"},
+		{files: "snapshot a.aof=", appendOnly: true, error: "a.aof, which has no keys"},
+		{files: unused + "snapshot=nokeys", appendOnly: true, source: "log/a.aof.manifest"},
+		{files: parts + "snapshot=nokeys", error: "snapshot, which has no keys"},
 		{files: "snapshot=", error: "is empty"},
 		{files: "snapshot quord-node/node.key quord-node/imported"},
 		{files: "snapshot quord-node/node.key quord-node/importing", source: "snapshot"},
@@ -33,15 +67,7 @@ func TestWhatAStartImports(t *testing.T) {
 		{files: "node.key", error: "quord serve"},
 	} {
 		t.Chdir(t.TempDir())
-		for _, file := range strings.Fields(c.files) {
-			name, content, given := strings.Cut(file, "=")
-			if !given {
-				content = "REDIS0011"
-			}
-			if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(content), 0o600) != nil {
-				t.Fatal("cannot write", name)
-			}
-		}
+		writeFiles(t, c.files)
 		d, err := OpenDir(".", redisconf.Files{AppendOnly: c.appendOnly, RDB: "snapshot", AOF: "a.aof", AOFDir: "log"})
 		if err != nil {
 			if c.error == "" || !strings.Contains(err.Error(), c.error) {

@@ -22,7 +22,7 @@ type redisDir struct {
 func (r redisDir) manifest() string { return filepath.Join(r.AOFDir, r.AOF+".manifest") }
 
 // loaded returns the path of the file that Redis would load, or "" if the directory has no data. It returns an error where Redis would
-// start empty beside its data, as with appendonly and only an RDB file.
+// start empty or outdated beside its data, as with appendonly and only an RDB file.
 func (r redisDir) loaded() (string, error) {
 	names := []string{r.RDB}
 	if r.AppendOnly {
@@ -34,16 +34,48 @@ func (r redisDir) loaded() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if found {
-			return path, r.checkContent(path)
+		if !found {
+			continue
 		}
+		if err := r.checkContent(path); err != nil {
+			return "", err
+		}
+		return path, r.checkChoice(name)
 	}
-	if others := r.dataFiles(); len(others) > 0 {
-		return "", fmt.Errorf("%s has data of Redis (%s), but with these settings Redis would load only %s\n"+
-			"to import the data, let appendonly, dbfilename, appendfilename and appenddirname name it for one start; to start empty, move it away",
-			r.path, strings.Join(others, ", "), names[0])
+	return "", r.leftOut(r.dataFiles(), names[0])
+}
+
+// checkChoice refuses a file that is probably not the one with the data: an empty one beside a full one, or an RDB file that is older
+// than a part of an append-only file. Redis saves the RDB file last when it stops.
+func (r redisDir) checkChoice(chosen string) error {
+	isEmpty := func(name string) bool { return redisfile.IsEmpty(filepath.Join(r.path, name)) }
+	switch {
+	case isEmpty(chosen):
+		return r.leftOut(slices.DeleteFunc(r.dataFiles(), isEmpty), chosen+", which has no keys")
+	case r.AppendOnly:
+		return nil
 	}
-	return "", nil
+	saved, err := os.Stat(filepath.Join(r.path, chosen))
+	if err != nil {
+		return err
+	}
+	newer := slices.DeleteFunc(r.changedAfter(saved.ModTime()), func(name string) bool { return !r.isOfAOF(name) || isEmpty(name) })
+	return r.leftOut(newer, chosen+", which is older")
+}
+
+// isOfAOF reports whether a name from dataFiles is that of an append-only file, or of a part of one.
+func (r redisDir) isOfAOF(name string) bool {
+	return name == r.AOF || filepath.Ext(name) == ".aof" || filepath.Dir(name) != "."
+}
+
+// leftOut returns the error for files that an import would leave out, or nil if there are none.
+func (r redisDir) leftOut(files []string, chosen string) error {
+	if len(files) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s has data of Redis (%s), but with these settings Redis would load only %s\n"+
+		"to import the data, set appendonly for one start: yes for an append-only file, no for an RDB file. dbfilename, appendfilename and "+
+		"appenddirname give other names. To start without the data, move it away", r.path, strings.Join(files, ", "), chosen)
 }
 
 // checkContent refuses a file that is none of Redis. An import would take an empty one for JSON Lines without keys.
