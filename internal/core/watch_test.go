@@ -113,6 +113,32 @@ func TestWatchOfAnExpiredKeyAtTheCoordinator(t *testing.T) {
 	w.want("EXEC after another expiry", w.reply(n.Coordinate(exec)), "*-1\r\n")
 }
 
+// Damaged deletions that only the coordinator meets are repaired, and EXEC gets its answer from another replica. The only replica
+// answers without them, and reports the damage.
+func TestTheCoordinatorMeetsDamagedDeletions(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		w := newRing(t, 376, nodes)
+		const tab = 5 * tabletSlots
+		n, k := w.nodes[0], key(tab)
+		exec := multi(w.watchedIn(w.coordinated(n, "_watch", k), k))
+		w.plain(n, "SET", k, "1")
+		w.plain(n, "DEL", k)
+		w.run(time.Second)
+		leader := w.Leader(tab)
+		w.flip(leader, []byte{'k', tab >> 8, tab & 0xff, 'e'}, 7) // the latest deletions
+		if nodes == 1 {
+			w.watchedIn(w.coordinated(n, "_watch", k), k)
+		} else {
+			w.want("EXEC", w.reply(n.Coordinate(exec)), "*-1\r\n")
+			w.repaired(30 * time.Second)
+		}
+		w.run(time.Millisecond)
+		if m := leader.Core().Metrics(); m.CorruptFound == 0 || nodes > 1 && m.Repaired != 1 {
+			t.Errorf("with %d nodes, the leader has found damage %d times, and repaired %d replicas", nodes, m.CorruptFound, m.Repaired)
+		}
+	}
+}
+
 // watch returns a key with its token.
 func (w *world) watch(n *sim.Machine, key string) []eval.WatchedKey {
 	w.t.Helper()

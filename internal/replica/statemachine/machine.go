@@ -236,6 +236,6 @@ type ReadContext struct {
 	Long   bool
 	// CrossSlot is set by Read if a command has used keys of several slots together.
 	CrossSlot bool
-	// Corruption is set by Read and FindExpired if they found corrupt data. Only a tablet without other replicas uses the replies then.
+	// Corruption is set by Read, Fetch and FindExpired if they found corrupt data. Only a tablet without other replicas uses the replies then.
 	Corruption error
 }

@@ -39,12 +39,19 @@ func (g *Group) yieldsToTransaction(k statemachine.Kind) bool {
 	return k != statemachine.Write && g.locking.reserved == txn.Whole
 }
 
-// Fetch reads data for the coordinator of transactions from the applied state.
+// Fetch reads data for the coordinator of transactions from the applied state. Damaged deletions are an error, unless this is the only
+// replica: that answers without them, and notes the damage. The caller must pass a damage error to NoteCorruption.
 func (g *Group) Fetch(now time.Duration, f *txn.Fetch) (txn.Answer, error) {
 	r := g.readContext(now)
 	r.Locks = nil
 	a, err := g.applier.Fetch(&r, f)
 	a.Applied = g.Applied()
+	if err == nil && r.Corruption != nil {
+		if !g.OnlyReplica() {
+			return txn.Answer{}, r.Corruption
+		}
+		g.NoteCorruption(r.Corruption)
+	}
 	return a, err
 }
 

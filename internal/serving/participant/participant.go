@@ -257,8 +257,11 @@ func compare(known request.Known, g *tablet.Group) request.Outcome {
 }
 
 func (p *Participant) answer(t *tabletState, f *fetch) {
-	g := t.group
+	g, found := t.group, t.group.CorruptCount()
 	a, err := g.Fetch(p.node.Now, &f.Fetch)
+	if g.CorruptCount() != found { // the node reports the damage in the tablet's next turn
+		p.node.Touch(g.Tablet())
+	}
 	switch {
 	case err == nil:
 		if f.reserved && t.reservation.batch == f.Batch {
