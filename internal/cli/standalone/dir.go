@@ -28,9 +28,10 @@ const (
 type Dir struct {
 	Path string
 
-	redis  redisDir
-	lock   *os.File // the directory itself
-	source string   // the file to import, or ""
+	redis   redisDir
+	lock    *os.File // the directory itself
+	source  string   // the file to import, or ""
+	listing string   // the files of Redis when source was chosen
 }
 
 // OpenDir makes a place for the node below the directory of Redis, and decides whether this start imports. The caller must close the
@@ -56,7 +57,7 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 		err = d.planImport()
 	}
 	if err == nil {
-		err = syncDir(path)
+		err = syncPath(path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
@@ -83,18 +84,20 @@ func (d *Dir) planImport() error {
 	if err != nil || !incomplete && node.Exists(d.Path) {
 		return err
 	}
+	d.listing = d.redis.listing()
 	d.source, err = d.redis.loaded()
 	switch {
 	case err != nil:
 		return err
 	case incomplete && d.source == "":
 		return fmt.Errorf("an import has not finished, and the files of Redis are gone: put them back, or delete %s to start empty", d.Path)
+	case d.source == "":
+		return nil
 	case incomplete:
 		err = d.deleteNode()
-	case d.source != "":
-		err = os.WriteFile(filepath.Join(d.Path, importingFile), nil, 0o600)
 	}
-	return errors.Join(err, d.lock.Sync())
+	importing := filepath.Join(d.Path, importingFile)
+	return errors.Join(err, os.WriteFile(importing, []byte(d.listing), 0o600), syncPath(importing), d.lock.Sync())
 }
 
 // deleteNode deletes everything but the record of the incomplete import.
@@ -108,13 +111,12 @@ func (d *Dir) deleteNode() error {
 	return err
 }
 
-// finishImport records that the node has all data of Redis.
+// finishImport records that the node has all data of Redis. It fails if the files have changed since planImport, as by a last save.
 func (d *Dir) finishImport() error {
-	importing, now := filepath.Join(d.Path, importingFile), time.Now()
-	if err := os.Chtimes(importing, now, now); err != nil {
-		return err
+	if d.redis.listing() != d.listing {
+		return fmt.Errorf("the files of Redis in %s have changed during the import: wait until Redis has stopped, and start again", d.redis.path)
 	}
-	if err := os.Rename(importing, filepath.Join(d.Path, importedFile)); err != nil {
+	if err := os.Rename(filepath.Join(d.Path, importingFile), filepath.Join(d.Path, importedFile)); err != nil {
 		return err
 	}
 	return d.lock.Sync()
@@ -147,7 +149,7 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-func syncDir(path string) error {
+func syncPath(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package standalone
 
 import (
+	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,8 +29,9 @@ func writeFiles(t *testing.T, files string) {
 			kind = "key"
 		}
 		at := time.Unix(1e9+int64(i), 0)
-		if os.MkdirAll(filepath.Dir(name), 0o700) != nil || os.WriteFile(name, []byte(contents[kind]), 0o600) != nil || os.Chtimes(name, at, at) != nil {
-			t.Fatal("cannot write", name)
+		err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(contents[kind]), 0o600), os.Chtimes(name, at, at))
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 }
@@ -78,6 +81,40 @@ func TestWhatAStartImports(t *testing.T) {
 		kept, _ := exists("quord-node/node.key")
 		if d.Close() != nil || c.error != "" || d.source != c.source || kept != strings.Contains(c.files, "imported") {
 			t.Errorf("%+v: imports %q, and keeps the node: %v", c, d.source, kept)
+		}
+	}
+}
+
+// A last save during the import, or a backup that arrives with its old time, must not go unnoticed.
+func TestChangedFilesAreNoticed(t *testing.T) {
+	for _, change := range []string{"snapshot=nokeys", "notes.txt snapshot", "other.rdb"} { // another size, another time, another name
+		t.Chdir(t.TempDir())
+		writeFiles(t, "snapshot")
+		d, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeFiles(t, change)
+		if err := d.finishImport(); err == nil || !strings.Contains(err.Error(), "changed during the import") {
+			t.Errorf("%s: the import ends with %v", change, err)
+		}
+
+		_ = os.Remove("other.rdb") // only one case has it
+		writeFiles(t, "notes.txt notes.txt snapshot")
+		if err := errors.Join(d.planImport(), d.finishImport()); err != nil {
+			t.Fatalf("%s: the next import ends with %v", change, err)
+		}
+		warns := func() bool {
+			var log strings.Builder
+			if err := d.checkNewFiles(t.Context(), nil, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+				t.Fatal(err)
+			}
+			return strings.Contains(log.String(), "are not loaded")
+		}
+		before := warns()
+		writeFiles(t, change)
+		if after := warns(); d.Close() != nil || before || !after {
+			t.Errorf("%s: a start warns before the change: %v, and after it: %v", change, before, after)
 		}
 	}
 }

@@ -7,13 +7,16 @@
 //
 //	dump.rdb, appendonlydir/   the files of Redis
 //	quord-node/                the node
-//	quord-node/importing       an empty file while the import is incomplete
+//	quord-node/importing       the list of the files of Redis, while the import is incomplete
 //	quord-node/imported        the same file afterwards
+//
+// The list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //
 // # Invariants
 //
 //   - The file importing is on disk before the node exists, and is renamed before the first client is accepted. So a node with this
 //     file holds no write of a client, and the next start deletes it.
+//   - An import is complete only if the files of Redis still match the list at its end.
 //   - The node has bound its addresses before the import begins. So a Redis that still serves there stops the start.
 //   - Every start stores all users and all parameters that the settings can name. Nothing of earlier settings remains.
 //

@@ -2,7 +2,9 @@ package standalone
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -69,22 +71,24 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 	return nil
 }
 
-// checkNewFiles looks for files of Redis that have arrived since the first start, which is how users of Redis restore a backup. They
-// stop a node that has neither keys nor an import. Any other node only warns.
+// checkNewFiles looks for files of Redis that have arrived or changed since the first start, which is how users of Redis restore a
+// backup. They stop a node that has neither keys nor an import. Any other node only warns.
 func (d *Dir) checkNewFiles(ctx context.Context, c *client.Client, log *slog.Logger) error {
-	var imported time.Time
-	if info, err := os.Stat(filepath.Join(d.Path, importedFile)); err == nil {
-		imported = info.ModTime()
+	listing, err := os.ReadFile(filepath.Join(d.Path, importedFile))
+	imported := !errors.Is(err, fs.ErrNotExist)
+	if imported && err != nil {
+		return err
 	}
-	files := d.redis.changedAfter(imported)
+	files := d.redis.changedSince(string(listing))
 	if len(files) == 0 {
 		return nil
 	}
-	if imported.IsZero() && isEmpty(ctx, c) {
+	if !imported && isEmpty(ctx, c) {
 		return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
 			"or move the data away", strings.Join(files, ", "), d.Path)
 	}
-	log.Warn("files of Redis were written after the first start, and are not loaded: `quord import FILE` adds their keys", "files", files)
+	log.Warn("files of Redis have appeared or changed since the first start, and are not loaded: `quord import FILE` adds their keys",
+		"files", files)
 	return nil
 }
 

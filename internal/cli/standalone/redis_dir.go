@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/cli/redisfile"
@@ -59,7 +58,10 @@ func (r redisDir) checkChoice(chosen string) error {
 	if err != nil {
 		return err
 	}
-	newer := slices.DeleteFunc(r.changedAfter(saved.ModTime()), func(name string) bool { return !r.isOfAOF(name) || isEmpty(name) })
+	newer := slices.DeleteFunc(r.dataFiles(), func(name string) bool {
+		info, err := os.Stat(filepath.Join(r.path, name))
+		return err != nil || !info.ModTime().After(saved.ModTime()) || !r.isOfAOF(name) || isEmpty(name)
+	})
 	return r.leftOut(newer, chosen+", which is older")
 }
 
@@ -109,10 +111,25 @@ func (r redisDir) dataFiles() []string {
 	})
 }
 
-// changedAfter returns the names of the data files that were written after a time.
-func (r redisDir) changedAfter(t time.Time) []string {
-	return slices.DeleteFunc(r.dataFiles(), func(name string) bool {
-		info, err := os.Stat(filepath.Join(r.path, name))
-		return err != nil || !info.ModTime().After(t)
-	})
+// listing returns a line for each data file, with its name, size and time.
+func (r redisDir) listing() string {
+	var lines strings.Builder
+	for _, name := range r.dataFiles() {
+		lines.WriteString(r.line(name))
+	}
+	return lines.String()
+}
+
+// line returns a file's line in a listing, or "" if the file is gone.
+func (r redisDir) line(name string) string {
+	info, err := os.Stat(filepath.Join(r.path, name))
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%q %d %d\n", name, info.Size(), info.ModTime().UnixNano())
+}
+
+// changedSince returns the names of the data files that a listing lacks, or has with another size or time.
+func (r redisDir) changedSince(listing string) []string {
+	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return strings.Contains("\n"+listing, "\n"+r.line(name)) })
 }
