@@ -163,6 +163,7 @@ func withOwner(err error, dir string) error {
 	if !errors.Is(err, fs.ErrPermission) || syscall.Stat(dir, &s) != nil || int(s.Uid) == os.Getuid() {
 		return err
 	}
-	return fmt.Errorf("%w\n%s belongs to the user %d, and this process to %d: run it as the owner, in Compose with `user: \"%[3]d\"`",
-		err, dir, s.Uid, os.Getuid())
+	return fmt.Errorf("%w\n%s belongs to the user %d, and this process to %d: run it as the owner, or change the owner. "+
+		"For a volume of Docker, run this once: docker run --rm -v VOLUME:/data busybox chown -R %[4]d:%[5]d /data",
+		err, dir, s.Uid, os.Getuid(), os.Getgid())
 }

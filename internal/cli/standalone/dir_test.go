@@ -2,6 +2,8 @@ package standalone
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -116,5 +118,17 @@ func TestChangedFilesAreNoticed(t *testing.T) {
 		if after := warns(); d.Close() != nil || before || !after {
 			t.Errorf("%s: a start warns before the change: %v, and after it: %v", change, before, after)
 		}
+	}
+}
+
+// The advice for a volume of Redis must not change the user of the service, because no other user can open a new volume.
+func TestAdviceForAnotherOwner(t *testing.T) {
+	dir := t.TempDir()
+	if os.Chown(dir, os.Getuid()+1, -1) != nil {
+		dir = "/" // the test is not root
+	}
+	want := fmt.Sprintf("chown -R %d:%d /data", os.Getuid(), os.Getgid())
+	if err := withOwner(fs.ErrPermission, dir); !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }
