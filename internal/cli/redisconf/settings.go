@@ -122,7 +122,7 @@ func (l *loader) apply(d directive) (err error) {
 	case d.name == "user":
 		l.userLines = append(l.userLines, d)
 	case slices.Contains(parameters, d.name):
-		l.Parameters[d.name], err = value, server.CheckParameter(d.name, value)
+		err = l.setParameter(d.name, value)
 	case applied[d.name] != nil:
 		err = applied[d.name](l, value)
 	case !slices.Contains(l.Ignored, d.name):
@@ -236,6 +236,15 @@ func chosenFlag(flag string, choices map[string]string) func(*loader, string) er
 func (l *loader) setFlag(name, value string) error {
 	l.flags[name] = value
 	return config.Check(name, value)
+}
+
+func (l *loader) setParameter(name, value string) error {
+	if n, err := strconv.ParseInt(value, 10, 64); name == "slowlog-max-len" && err == nil && n > server.MaxSlowlog {
+		value = strconv.Itoa(server.MaxSlowlog)
+		l.Warnings = append(l.Warnings, "slowlog-max-len is lowered to "+value+", the most entries that Quord keeps")
+	}
+	l.Parameters[name] = value
+	return server.CheckParameter(name, value)
 }
 
 func (l *loader) setPort(v string) error {

@@ -48,6 +48,8 @@ func TestMeaning(t *testing.T) {
 		{"--requirepass|x|--aclfile|users.acl", "", "user default on sanitize-payload #pbkdf2"},
 		{"--requirepass|x|--user|default|off", "", "requirepass has no effect"},
 		{"--proto-max-bulk-len|512mb", "", "lowered to 48MiB"},
+		{"--slowlog-max-len|100000", "", "slowlog-max-len is lowered to 10000,"},
+		{"--slowlog-max-len|100000", "", " slowlog-max-len:10000 "},
 		{"-|--tls-port|0|--slaveof|NO|ONE|--loadmodule|/lib/rejson.so", "tls-port 1", "Ignored:[tls-port replicaof loadmodule]"},
 	} {
 		s, err := Load(strings.Split(c.args, "|"), c.stdin, image)

@@ -60,7 +60,7 @@ var runtimeParameters = []parameter{
 		return intParameter(v, -1, math.MaxInt64, func(n int64) { p.slowerThan = scaled(n, time.Microsecond) })
 	}, nil},
 	{"slowlog-max-len", always("128"), func(p *parameters, v string) string {
-		return intParameter(v, 0, maxSlowlog, func(n int64) { p.slowlogLen = int(n) })
+		return intParameter(v, 0, MaxSlowlog, func(n int64) { p.slowlogLen = int(n) })
 	}, nil},
 	{"latency-monitor-threshold", always("0"), func(p *parameters, v string) string {
 		return intParameter(v, 0, math.MaxInt64, func(n int64) { p.latencyThreshold = scaled(n, time.Millisecond) })

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxSlowlog bounds slowlog-max-len. An entry takes at most about 5 KB.
-	maxSlowlog = 10_000
+	// MaxSlowlog bounds slowlog-max-len. An entry takes at most about 5 KB.
+	MaxSlowlog = 10_000
 	// An entry shows at most slowArgs arguments, and slowArgBytes of each, as in Redis.
 	slowArgs, slowArgBytes = 32, report.ShownBytes
 )
