@@ -242,6 +242,32 @@ func TestRedisDataIsImportedOnce(t *testing.T) {
 	}
 }
 
+// Redis writes only an RDB file by default. Its keys, expiries and functions must all arrive.
+func TestRedisSnapshotIsImported(t *testing.T) {
+	f := newFixture(t)
+	f.must(os.Mkdir(filepath.Join(f.dir, "source"), 0o700))
+	n := f.start(redisServer + "--dir source")
+	f.want("lib", `FUNCTION LOAD "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"`)
+	f.want("2", "SET k v PXAT 4102444800123; SELECT 2; RPUSH list a b")
+	f.run("real-quord export dump.rdb --format rdb --addr 127.0.0.1:$PORT", 0, "")
+	f.stop(n)
+	snapshot := f.read("dump.rdb")
+
+	n = f.start(redisServer)
+	f.want("v", "GET k")
+	f.want("4102444800123", "PEXPIRETIME k")
+	f.want("[a b]", "SELECT 2; LRANGE list 0 -1")
+	f.want("7", "FCALL seven 0")
+	f.want("1", "DEL k")
+	f.stop(n)
+
+	f.start(redisServer)
+	f.want("0", "EXISTS k")
+	if log := f.read(f.log); f.read("dump.rdb") != snapshot || strings.Contains(log, "are not loaded") {
+		t.Errorf("the file of Redis has changed, or the node thinks so:\n%s", log)
+	}
+}
+
 // A file that is put there later, or that a running Redis still writes, must not get lost.
 func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
 	f := newFixture(t)
