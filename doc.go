@@ -1,4 +1,4 @@
-// Package quord runs a node of Quord inside a Go program. Quord is a replicated Redis without a master: nodes form a
+// Package quord runs a node of Quord inside a Go program. Quord is one big Redis that does not lose writes: nodes form a
 // Chord ring, and a Raft group replicates each range of slots. The program uses its node with any Redis client:
 //
 //	package main

@@ -106,7 +106,7 @@ func isUsage(err error) bool {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "quord VERB",
-		Short: "A replicated key-value store without a master that speaks the Redis protocol",
+		Short: "One big Redis that does not lose writes",
 		Long: "Quord keeps keys on several nodes that stand on a ring. Any Redis client works with any node.\n" +
 			"Exit codes: 0 done, 1 failed, 2 wrong usage.",
 		Example: "  quord dev                                    a ring of three on this machine\n" +
