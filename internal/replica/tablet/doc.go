@@ -37,6 +37,8 @@
 //
 //   - The head, which holds the applied position, and the data are written in one batch, so they never disagree.
 //   - A crash may take back the changes of ordinary writes, but no others, and the log still has their entries (replay.go).
+//   - Entries that are not committed are in memory. Committed ones may be only on disk, even before they are applied. A replica with
+//     such entries does not campaign (stored_log.go).
 //   - Only log entries change the descriptor. Each change raises its epoch. Replica ids are never reused.
 //   - A removed voter keeps running and voting until a majority of the remaining voters has its removal on disk.
 //   - Messages that make a promise (append and vote responses) are sent only after the fsync of their own turn and all earlier ones. A

@@ -146,6 +146,9 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if now < e.campaignAt {
 		return e.campaignAt
 	}
+	if refusesToLead(g) {
+		return now + t.Stagger
+	}
 	e.campaignAt = 0
 	if err := g.raft.Campaign(); err == nil {
 		// Schedule the next attempt in case no candidate wins. Replicas further down the line of succession wait

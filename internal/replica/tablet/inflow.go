@@ -9,7 +9,7 @@ import (
 // appends wait before the library. The follower does not acknowledge them, and the leader sends no more than its window.
 
 const (
-	// maxUnapplied is the size of the entries in memory from which appends wait, if some of them can be applied.
+	// maxUnapplied is the size of the entries in memory from which appends wait, if some of them are committed and will leave it.
 	maxUnapplied = 4 * maxApplyPerTurn
 	// The waiting appends have room for a leader's window and its retries. Further ones are lost, and sent again.
 	maxWaitingAppends, maxWaitingBytes = 2 * maxInflight, 2 * maxInflightBytes
@@ -35,7 +35,7 @@ func (f *inflow) add(m *message, size int) {
 
 // release passes the appends to the library, unless the replica is far behind. Then it has work, and its turns call release again.
 func (f *inflow) release(g *Group, now time.Duration) error {
-	if g.log.bytes > maxUnapplied && g.log.hard.Commit > g.head.applied.Index && !g.corruption.stuck {
+	if g.log.bytes > maxUnapplied && g.log.hard.Commit > max(passed(g), g.log.tailStart()) {
 		return nil
 	}
 	for len(f.appends) > 0 {

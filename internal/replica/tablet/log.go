@@ -18,15 +18,21 @@ type raftLog struct {
 
 	hard  kv.HardState
 	start kv.Position // the log is truncated up to and including this position
-	known kv.Position // an applied position whose term is known without its entry
+	known kv.Position // a committed position whose term is known without its entry
 	last  uint64
 	// split is the index of the last Split, or of an entry before it. It is 0 if the log has none that is not applied.
+	// It ignores the entries that loadTail has skipped. The replica does not lead before it has applied them.
 	split uint64
 
-	// tail holds the entries (last-len(tail), last]; bytes is the total size of their data.
+	// tail holds the entries (last-len(tail), last]; bytes is the total size of their data. Invariant: all entries before
+	// tail are committed. They need not be applied (stored_log.go).
 	tail  []*pb.Entry
 	bytes int
-	// corrupt is set when an entry in the store cannot be read. All entries that are not in tail are applied.
+	// ahead holds the next entries to apply if they are before tail, but only while the library makes a Ready.
+	ahead []*pb.Entry
+	// credit is the size of the entries that may leave tail before they are applied.
+	credit int
+	// corrupt is set when an entry in the store cannot be read.
 	corrupt bool
 
 	conf func() *pb.ConfState
@@ -72,16 +78,24 @@ func (l *raftLog) added(e *pb.Entry) {
 // forget drops applied entries from memory until at most keep entries and tailBytes bytes remain. Entries after
 // applied stay.
 func (l *raftLog) forget(applied uint64, keep int) {
-	drop, applying := 0, min(len(l.tail), int(applied-l.tailStart()))
+	drop, applying := 0, min(len(l.tail), int(applied-min(applied, l.tailStart())))
 	for drop < applying && (len(l.tail)-drop > keep || l.bytes > tailBytes) {
 		l.bytes -= len(l.tail[drop].GetData())
 		drop++
 	}
-	if drop > 0 {
-		n := copy(l.tail, l.tail[drop:])
-		clear(l.tail[n:])
-		l.tail = l.tail[:n]
+	l.dropFirst(drop)
+}
+
+// dropFirst removes the first count entries from tail. They must be committed, and no longer count in bytes.
+func (l *raftLog) dropFirst(count int) {
+	if count == 0 {
+		return
 	}
+	e := l.tail[count-1]
+	l.known = kv.Position{Index: e.GetIndex(), Term: e.GetTerm()} // the library panics without the term of the last entry
+	n := copy(l.tail, l.tail[count:])
+	clear(l.tail[n:])
+	l.tail = l.tail[:n]
 }
 
 // truncate records that the entries up to and including to are deleted.
@@ -141,7 +155,10 @@ func (l *raftLog) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if lo > l.tailStart() {
 		return limit(l.tail[lo-l.tailStart()-1:hi-l.tailStart()-1], maxSize), nil
 	}
-	stored, err := l.store.Entries(l.group, lo, hi, maxSize)
+	if len(l.ahead) > 0 && l.ahead[0].GetIndex() == lo {
+		return limit(l.ahead[:min(uint64(len(l.ahead)), hi-lo)], maxSize), nil
+	}
+	entries, err := l.read(lo, hi, maxSize)
 	if errors.Is(err, kv.ErrNotFound) {
 		return nil, raft.ErrUnavailable
 	}
@@ -152,9 +169,18 @@ func (l *raftLog) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read log entries %d to %d of tablet %d: %w", lo, hi, l.group, err)
 	}
+	return entries, nil
+}
+
+// read returns the entries [lo, hi) from the store, up to maxSize bytes but at least one.
+func (l *raftLog) read(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
+	stored, err := l.store.Entries(l.group, lo, hi, maxSize)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]*pb.Entry, len(stored))
 	for i, e := range stored {
-		out[i] = newEntry(e.Index, e.Term, pb.EntryType(e.Type), e.Data)
+		out[i] = newEntry(e.Index, e.Term, entryType(e.Type), e.Data)
 	}
 	return out, nil
 }

@@ -18,7 +18,8 @@ type Position struct {
 	Pending uint64
 }
 
-// maxPending is the number of entries that Position examines. If more are not applied, it takes the last one for Pending.
+// maxPending is the number of entries that Position examines. If more are not applied, or some are only on disk, it takes
+// the last one for Pending.
 const maxPending = 1024
 
 // Position returns the position of this replica for reads of some keys. ok is false if the replica cannot answer them, because it
@@ -28,7 +29,7 @@ func (g *Group) Position(keys *statemachine.ReadSet) (p Position, ok bool) {
 		return Position{}, false
 	}
 	p = Position{Replica: g.replica, Epoch: g.head.descriptor.Epoch, Applied: g.head.applied.Index}
-	if g.log.last > p.Applied+maxPending {
+	if g.log.last > p.Applied+maxPending || AppliesFromDisk(g) {
 		p.Pending = g.log.last
 		return p, true
 	}

@@ -58,7 +58,11 @@ func (g *Group) Ready(t *Turn) error {
 		}
 		return nil
 	}
+	if err := readAhead(g); err != nil {
+		return err
+	}
 	rd := g.takeReady()
+	g.log.ahead = nil
 	g.work.applying, g.work.committed, g.work.inTurn, g.work.proposed = rd.CommittedEntries, len(rd.CommittedEntries), true, uint64(len(g.proposals.entries))
 	t.Groups = append(t.Groups, g)
 	g.updateLeadership(t.Now, &rd)

@@ -3,7 +3,6 @@ package tablet
 import (
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -162,10 +161,12 @@ func (c *Copy) Settle(cfg Config, log kv.Group, write func(*kv.Write) error) (cr
 		return nil, err
 	}
 	g.settling = true
-	if g.work.applying, err = g.log.Entries(c.Applied.Index+1, c.Last.Index+1, math.MaxUint64); err != nil {
-		return nil, fmt.Errorf("tablet %d: %w", log.ID, err)
-	}
 	for t := (Turn{}); g.head.applied.Index < c.Last.Index; {
+		if len(g.work.applying) == 0 {
+			if g.work.applying, err = g.log.Entries(g.head.applied.Index+1, c.Last.Index+1, maxUnapplied); err != nil {
+				return nil, fmt.Errorf("tablet %d: %w", log.ID, err)
+			}
+		}
 		t.Reset(0)
 		t.Groups = append(t.Groups, g)
 		for more := true; more; {

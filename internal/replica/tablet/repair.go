@@ -29,14 +29,15 @@ import (
 // record without reading it, or when the record expires.
 //
 // An entry that becomes corrupt after it was applied is needed only by followers that are far behind. The replica
-// truncates its log there, and these followers get a snapshot. A replica cannot be opened if its head or its log
-// after the applied position is corrupt. Package core keeps such a replica out of service until it has received a
-// snapshot that replaces the lost data.
+// truncates its log there, and these followers get a snapshot. A replica cannot be opened if its head or the entries
+// that Open loads are corrupt. Package core keeps such a replica out of service until it has received a snapshot
+// that replaces the lost data.
 
 // corruption describes the corrupt data that a replica has found.
 type corruption struct {
 	err         error // nil: none
 	stuck       bool
+	lostLog     bool          // stuck at an unreadable entry, so the members are no longer known; see readAhead
 	retryAt     time.Duration // when the only voter tries again whether the damage still exists
 	retainIndex uint64        // the log is kept after this index for the snapshot that is on its way; 0: none
 }
@@ -162,18 +163,6 @@ func (g *Group) AwaitRepair(p kv.Position) {
 	}
 }
 
-// checkLog returns an error if the entries from from up to and including upto cannot be read.
-func (g *Group) checkLog(from, upto uint64) error {
-	for from <= upto {
-		entries, err := g.cfg.Store.Entries(g.cfg.Tablet, from, upto+1, 4<<20)
-		if err != nil {
-			return err
-		}
-		from += uint64(len(entries))
-	}
-	return nil
-}
-
 // Log returns the extent and the hard state of this replica's log.
 func (g *Group) Log() kv.Group {
 	return kv.Group{ID: g.cfg.Tablet, Hard: g.log.hard, Start: g.log.start, Last: g.log.last}
@@ -248,23 +237,6 @@ func (l *CorruptReplica) HasEntry(p kv.Position) (bool, error) {
 		return false, fmt.Errorf("tablet %d: look for the place of a snapshot in the log: %w", l.log.ID, err)
 	}
 	return entries[0].Term == p.Term, nil
-}
-
-// loadTail loads the entries that are not applied yet into memory. They are needed soon, and the replica cannot be
-// used if they are unreadable.
-func (l *raftLog) loadTail(applied uint64) error {
-	for next := applied + 1; next <= l.last; {
-		stored, err := l.store.Entries(l.group, next, l.last+1, 4<<20)
-		if err != nil {
-			return fmt.Errorf("%w beyond entry %d: %w", errLog, next-1, err)
-		}
-		for _, e := range stored {
-			l.tail = append(l.tail, newEntry(e.Index, e.Term, entryType(e.Type), e.Data))
-			l.added(l.tail[len(l.tail)-1])
-		}
-		next += uint64(len(stored))
-	}
-	return nil
 }
 
 // dropCorruptLog truncates the log up to the applied position because an applied entry is damaged.

@@ -2,6 +2,7 @@ package tablet
 
 import (
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -48,13 +49,15 @@ func Replay(cfg Config, stored kv.Group) (Replayed, error) {
 		return Replayed{}, err
 	}
 	g.replaying = true
-	for _, e := range g.log.tail {
-		if e.GetIndex() > g.log.hard.Commit || !g.derives(e) {
+	for t := (Turn{}); !g.corruption.stuck; {
+		if len(g.work.applying) == 0 {
+			if g.work.applying, err = nextReplayed(g); err != nil {
+				return Replayed{}, err
+			}
+		}
+		if len(g.work.applying) == 0 {
 			break
 		}
-		g.work.applying = append(g.work.applying, e)
-	}
-	for t := (Turn{}); len(g.work.applying) > 0 && !g.corruption.stuck; {
 		t.Reset(0)
 		t.Groups = append(t.Groups, g)
 		more, err := t.Apply()
@@ -70,6 +73,21 @@ func Replay(cfg Config, stored kv.Group) (Replayed, error) {
 		r.Refused = g.corruptCount
 	}
 	return r, nil
+}
+
+// nextReplayed returns the next entries for Replay, or none at its end. It leaves an unreadable entry to the turns.
+func nextReplayed(g *Group) ([]*pb.Entry, error) {
+	if g.head.applied.Index >= g.log.hard.Commit {
+		return nil, nil
+	}
+	entries, err := g.log.Entries(g.head.applied.Index+1, g.log.hard.Commit+1, maxUnapplied)
+	if err != nil && !g.log.corrupt {
+		return nil, err
+	}
+	if i := slices.IndexFunc(entries, func(e *pb.Entry) bool { return !g.derives(e) }); i >= 0 {
+		entries = entries[:i]
+	}
+	return entries, nil
 }
 
 func writeReplayed(store kv.Store, w *kv.Write) error {

@@ -317,12 +317,12 @@ func LogAfter(w *kv.Write, before kv.Group) (kv.Group, error) {
 	return e.After, err
 }
 
-// HasEntry implements SnapshotReceiver. Entries that are not applied yet are in memory, where disk damage does not
-// matter. Entries applied after p must be readable, because they will be applied again.
+// HasEntry implements SnapshotReceiver. The committed entries after p that Open reads first must be intact, or the replica would be
+// out of service after the installation. Damage in later ones only costs another repair (readAhead).
 func (g *Group) HasEntry(p kv.Position) (bool, error) {
-	if p.Index <= g.head.applied.Index { // the position of a snapshot is committed, and so are all applied entries
-		if err := g.checkLog(p.Index+1, g.head.applied.Index); err != nil {
-			return false, fmt.Errorf("tablet %d: read again what was applied after the place of a snapshot: %w", g.cfg.Tablet, err)
+	if commit := max(g.log.hard.Commit, g.head.applied.Index); p.Index <= commit { // the position of a snapshot is committed too
+		if _, err := g.log.readPage(p.Index+1, commit+1); err != nil {
+			return false, fmt.Errorf("tablet %d: read the log after the place of a snapshot: %w", g.cfg.Tablet, err)
 		}
 		return true, nil
 	}

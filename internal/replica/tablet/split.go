@@ -61,7 +61,7 @@ func (g *Group) Slots() slot.Range {
 // get its outcome, even if the tablet was split since.
 func (g *Group) Knows(id statemachine.RequestID) bool { return g.applier.Knows(id) }
 
-// Splitting reports whether the log has a Split that is not applied.
+// Splitting reports whether the log has a Split that is not applied. It may miss one while AppliesFromDisk holds.
 func (g *Group) Splitting() bool { return g.log.split > g.head.applied.Index }
 
 // SplitProblem returns the reason why the last Split had no effect.

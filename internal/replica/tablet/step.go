@@ -34,6 +34,10 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 		if m.GetType() == pb.MsgPreVote {
 			g.elect.yield(g, now, &m.Message)
 		}
+	case pb.MsgTimeoutNow:
+		if refusesToLead(g) {
+			return nil
+		}
 	case pb.MsgPreVoteResp:
 		if now < g.elect.yieldUntil {
 			return nil

@@ -105,6 +105,7 @@ func (g *Group) applyMembershipOnly() error {
 	var space statemachine.CommandBuffer
 	for _, raw := range g.work.applying {
 		switch data := raw.GetData(); {
+		case g.corruption.lostLog: // it may have missed an earlier change
 		case raw.GetType() == pb.EntryConfChangeV2:
 			if err := g.applyMembership(raw); err != nil {
 				return err
@@ -118,6 +119,9 @@ func (g *Group) applyMembershipOnly() error {
 				return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 			}
 		}
+	}
+	if n := len(g.work.applying); n > 0 && !g.fastPath.on { // after the fast path, the library would ask for them again
+		g.log.forget(g.work.applying[n-1].GetIndex(), tailEntries)
 	}
 	g.work.applying = nil
 	return nil
