@@ -34,7 +34,6 @@ type incoming struct {
 	log            kv.Group             // the replica's log before the installation
 	at             time.Duration        // when the last chunk arrived, or the connection was lost
 	free           uint64               // the room on the disk at its beginning
-	appended       int64                // bytes of the appends that a damaged replica has taken meanwhile
 	damage         error                // while installing: what the old replica had found, or nil
 }
 

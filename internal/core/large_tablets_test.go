@@ -66,8 +66,9 @@ func TestARepairIsIngested(t *testing.T) {
 	}
 }
 
-// The writes during a long repair do not fill the memory of its node. But the tablet survives the death of another node meanwhile.
-func TestTheLogOfARepairIsBounded(t *testing.T) {
+// A replica under repair counts for the majority however much is written, so the tablet survives a broken link meanwhile. Afterwards
+// it applies these writes from its disk, and leads again.
+func TestWritesGoOnDuringALongRepair(t *testing.T) {
 	var n *sim.Machine
 	var held []func()
 	watch := new(bulkWatch)
@@ -84,21 +85,27 @@ func TestTheLogOfARepairIsBounded(t *testing.T) {
 	n = w.Leader(0)
 	w.damageLeader()
 	w.until(time.Minute, "the first chunk", func() bool { return len(held) > 0 })
-	leader, before := w.Leader(0), n.Core().Replica(0).Log().Last
-	for range 40 {
-		w.must(leader, "SET", "1", strings.Repeat("w", copiedBulk))
-	}
-	if stored := n.Core().Replica(0).Log().Last - before; stored < 4 || stored > 12 {
-		t.Errorf("the damaged replica has stored %d of 40 entries, want about 8", stored)
-	}
+	leader := w.Leader(0)
 	third := w.nodes[slices.IndexFunc(w.nodes, func(m *sim.Machine) bool { return m != n && m != leader })]
-	third.Kill()
-	if got := w.must(leader, "SET", "1", "last"); got != "+OK\r\n" {
-		t.Errorf("without the third node, a write gets %q", got)
+	for i := range 24 {
+		w.must(leader, "SET", "1", strings.Repeat("w", 256<<10))
+		if i == 1 {
+			w.Sever(leader, third)
+		}
 	}
-	third.Start()
+	w.Heal()
+	term := leader.Core().Replica(0).Term()
+	w.run(5 * time.Second) // the leader forgets the request for the repair
 	held[0]()
+	w.until(time.Minute, "the repair", func() bool { return n.Core().Metrics().Repaired == 1 })
+	if w.run(2 * time.Second); w.Leader(0) != leader {
+		t.Error("the leader was not told to wait with the handover")
+	}
 	w.repaired(time.Minute)
+	w.until(time.Minute, "the first leader", func() bool { return w.Leader(0) == n })
+	if got := n.Core().Replica(0).Term(); got != term+1 {
+		t.Errorf("the term has risen from %d to %d", term, got)
+	}
 }
 
 // A copy that cannot fit beside the old replica is not begun, and the status says so. One that fits after compression is.

@@ -112,9 +112,6 @@ func (c *Core) handleRaft(from ident.NodeID, m wire.Raft) {
 	if c.dropIfFull(p, m.Body) {
 		return
 	}
-	if p.incoming != nil && p.incoming.postpones(c, m.Body) {
-		return
-	}
 	if p.group == nil || !p.group.Initialized() {
 		if whole := c.overlapping(p, p.firstSlot()); whole != nil {
 			if whole.group != nil {

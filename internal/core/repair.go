@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -98,6 +99,20 @@ func (c *Core) handOver(p *tabletState) {
 	if g.HandOver(c.now.Mono, able) {
 		c.tickHandover(p)
 		c.touch(p)
+	}
+}
+
+// declineLeadership keeps the leader from handing over to a replica that still applies its log from disk, as after a long repair. The
+// replica would refuse, and the attempt would cost the leader its lease. A request for a repair says that; no replica can fulfil this one.
+func (p *tabletState) declineLeadership(c *Core) {
+	if !tablet.AppliesFromDisk(p.group) || c.now.Mono < p.declineAt {
+		return
+	}
+	p.declineAt = c.now.Mono + repairEvery
+	for _, r := range p.group.Descriptor().Replicas {
+		if r.Node != c.self {
+			c.out.Add(r.Node, false, &wire.RepairRequest{Tablet: p.id, Index: math.MaxUint64})
+		}
 	}
 }
 

@@ -71,6 +71,7 @@ type tabletState struct {
 	corruptCount uint64                         // the group's count of damage at the last call of noteCorruption
 	corruptNodes map[ident.NodeID]time.Duration // nodes with a damaged replica, and when each entry expires
 	repairedAt   time.Duration                  // when a damaged replica was last repaired
+	declineAt    time.Duration                  // when declineLeadership may tell the other replicas again
 
 	// Removal of the replica.
 	retired          uint64        // the newest replica id deleted here, which may not be persisted yet
@@ -275,6 +276,7 @@ func (c *Core) checkGroup(p *tabletState) {
 		return
 	}
 	c.noteCorruption(p)
+	p.declineLeadership(c)
 	if err := g.TakeFailure(); err != nil {
 		c.log.Warn("a command failed with an internal error", "tablet", p.id, "error", err)
 	}

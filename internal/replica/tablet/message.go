@@ -185,9 +185,6 @@ func isVoteOrAppend(b []byte) bool {
 	return len(b) > 0 && (pb.MessageType(b[0]) == pb.MsgVote || pb.MessageType(b[0]) == pb.MsgApp)
 }
 
-// IsAppend reports whether an encoded raft message is an append, with or without entries.
-func IsAppend(b []byte) bool { return len(b) > 0 && pb.MessageType(b[0]) == pb.MsgApp }
-
 // IsPreVote reports whether an encoded raft message is from a replica that has lost the leader, and asks whether it would be elected.
 func IsPreVote(b []byte) bool { return len(b) > 0 && pb.MessageType(b[0]) == pb.MsgPreVote }
 

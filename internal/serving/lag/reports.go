@@ -108,11 +108,6 @@ func (r *reports) hear(from ident.NodeID, l wire.Lag) {
 	}
 }
 
-// Lacks reports whether a node is said to need a copy, or to lack more than so many bytes of the logs.
-func (t *Tracker) Lacks(node ident.NodeID, bytes uint64) bool {
-	return slices.ContainsFunc(t.reports.heard, func(h heardReport) bool { return h.Node == node && (h.Copies > 0 || h.Bytes > bytes) })
-}
-
 // CopyLeft returns how many bytes a node lacks of the copy of a tablet. It returns 0 unless a report is about that tablet alone.
 func (t *Tracker) CopyLeft(node ident.NodeID, tablet uint32) uint64 {
 	for _, h := range t.reports.heard {
