@@ -13,7 +13,7 @@ import (
 
 // A large snapshot is received in bulk (tablet.BulkSnapshot): other goroutines write its chunks, and the store ingests it at once. Small
 // ones go through the turns, because an ingestion costs a checkpoint. So do those for a replica that cannot be opened, and the next one
-// after an attempt that has failed: Writes replace damaged data without reading it.
+// after an attempt that has failed, if there is room: Writes replace damaged data without reading it.
 
 const (
 	defaultBulkBytes = 4 << 20 // see Config.BulkBytes
@@ -51,12 +51,16 @@ func (b *bulks) dueAt() time.Duration {
 func (b *bulks) maxWriters() int { return min(max(b.core.cfg.Lanes.Count, 1), maxBulkWriters) }
 
 // suits reports whether a tablet's replica receives a snapshot in bulk. Damage soon after a repair may be in a table that the ingestion
-// has left behind. The way through turns deletes all old data at once, which removes such a table.
+// has left behind. The way through turns deletes all old data at once, which removes such a table. But it needs twice the room, and
+// without that another ingestion is better than no copy.
 func (b *bulks) suits(p *tabletState, s *tablet.IncomingSnapshot) bool {
-	if p.corrupt != nil || p.group.Corruption() != nil && p.repairedAt > 0 && b.core.now.Mono < p.repairedAt+repairAgain {
+	c := b.core
+	failed := p.bulkFailedAt > 0
+	if p.corrupt != nil || s.Size() < c.cfg.BulkBytes || p.id == System || failed && c.now.Mono < p.bulkFailedAt+attemptAgain {
 		return false
 	}
-	return s.Size() >= b.core.cfg.BulkBytes && p.id != System && !p.bulkFailed
+	damagedAgain := p.group.Corruption() != nil && p.repairedAt > 0 && c.now.Mono < p.repairedAt+repairAgain
+	return !failed && !damagedAgain || c.transfers.room.total(c, p, s, false) > int64(c.disk.free)
 }
 
 // write lets other goroutines write the chunks that wait, of each snapshot in turn.
@@ -101,9 +105,10 @@ func (b *bulks) wrote(in *incoming, n int, last bool, err error) {
 		return
 	case err != nil:
 		c.log.Warn("a snapshot was declined", "tablet", in.tablet.id, "error", err)
-		in.tablet.bulkFailed = !errors.Is(err, kv.ErrNoRoom) // Writes would need twice as much
-		if !in.tablet.bulkFailed {
+		if errors.Is(err, kv.ErrNoRoom) { // Writes would need twice as much
 			m.room.ranOut(in, c.now.Mono)
+		} else {
+			in.tablet.bulkFailedAt = c.now.Mono
 		}
 		c.cancelIncoming(in.tablet)
 		return
@@ -197,7 +202,7 @@ func (b *bulks) undo(in *incoming, cause error) {
 	p := in.tablet
 	c.log.Warn("a snapshot was declined", "tablet", p.id, "error", cause)
 	c.endIncoming(in, wire.Declined)
-	p.bulkFailed = true
+	p.bulkFailedAt = c.now.Mono
 	if err := c.openGroup(p, in.log); errors.Is(err, kv.ErrCorrupt) {
 		c.quarantine(p, err, in.log)
 	} else if err != nil {

@@ -17,6 +17,7 @@ const (
 	// sampleShare is the part of a snapshot's size that a node must hold to estimate its compression.
 	sampleShare = 8
 	// attemptAgain is the pause after a copy that has run out of room. It ends when the disk has an eighth more room than that copy had.
+	// It is also the pause after a failed ingestion, if only an ingestion fits.
 	attemptAgain = 10 * time.Minute
 	// shortageLasts is how long the status tells of a snapshot that was declined. Its sender offers it every second.
 	shortageLasts = 5 * offerEvery
@@ -53,11 +54,10 @@ func (r *copyRoom) needs(s *tablet.IncomingSnapshot, inBulk bool) int64 {
 	return int64(float64(size) * min(float64(r.stored)/float64(r.data), 1))
 }
 
-// admits reports whether a snapshot for a tablet may fit beside those that other tablets receive. Otherwise it notes the reason.
-func (r *copyRoom) admits(c *Core, p *tabletState, s *tablet.IncomingSnapshot, inBulk bool) bool {
-	free := int64(c.disk.free)
-	if free == 0 || p.id == System || s.Size() < c.cfg.BulkBytes {
-		return true
+// total returns the room that a snapshot for a tablet needs, with those that other tablets receive. It returns 0 if no check applies.
+func (r *copyRoom) total(c *Core, p *tabletState, s *tablet.IncomingSnapshot, inBulk bool) int64 {
+	if c.disk.free == 0 || p.id == System || s.Size() < c.cfg.BulkBytes {
+		return 0
 	}
 	needed := r.needs(s, inBulk) + int64(c.cfg.MinFree/fullShare)
 	for _, in := range c.transfers.in {
@@ -68,6 +68,12 @@ func (r *copyRoom) admits(c *Core, p *tabletState, s *tablet.IncomingSnapshot, i
 	if f := r.failed; c.now.Mono < f.until && s.Size() > f.size/2 {
 		needed = max(needed, f.free+f.free/8)
 	}
+	return needed
+}
+
+// admits reports whether a snapshot for a tablet may fit. Otherwise it notes the reason.
+func (r *copyRoom) admits(c *Core, p *tabletState, s *tablet.IncomingSnapshot, inBulk bool) bool {
+	needed, free := r.total(c, p, s, inBulk), int64(c.disk.free)
 	if needed <= free {
 		return true
 	}

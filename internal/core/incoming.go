@@ -280,7 +280,7 @@ func (c *Core) finishInstall(in *incoming, w *kv.Write) {
 		c.fail(err)
 		return
 	}
-	p.corrupt, p.bulkFailed = nil, false
+	p.corrupt, p.bulkFailedAt = nil, 0
 	c.startReplica(p, g)
 	c.endRepair(p)
 	c.log.Debug("snapshot installed", "tablet", p.id, "index", stored.Last, "bytes", in.snapshot.Bytes)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -123,6 +124,46 @@ func TestACopyNeedsRoomForBothStates(t *testing.T) {
 	n.Do(func(c *core.Core) { c.SetStoredBytes(copiedBytes / 4) })
 	w.repaired(time.Minute)
 	w.until(10*time.Second, "the end of the report", func() bool { return !lacksRoom(n) })
+}
+
+// leaveRoomForOneCopy leaves a node room for an ingestion, but not for a copy through turns.
+func leaveRoomForOneCopy(n *sim.Machine) {
+	setDiskFree(n, copiedBytes*3/2)
+	n.Do(func(c *core.Core) { c.SetStoredBytes(copiedBytes) })
+}
+
+// A second repair within a day goes through turns. If only an ingestion fits, the replica must not stay damaged for that day.
+func TestASecondRepairTakesTheWayThatFits(t *testing.T) {
+	watch := new(bulkWatch)
+	w := newCopied(t, watch, nil)
+	n := w.Leader(0)
+	for i, ingested := range []int{1, 1, 2} {
+		w.until(time.Minute, "the first leader", func() bool { return w.Leader(0) == n })
+		if i == 2 {
+			leaveRoomForOneCopy(n)
+		}
+		w.damageLeader()
+		w.until(time.Minute, "the repair", func() bool { return int(n.Core().Metrics().Repaired) > i })
+		if watch.ingested != ingested {
+			t.Fatalf("%d ingestions in %d repairs, want %d", watch.ingested, i+1, ingested)
+		}
+	}
+}
+
+// After a failed ingestion, a node without room for the other way tries again, but not at once.
+func TestAFailedIngestionIsRepeatedAfterAPause(t *testing.T) {
+	short.Skip(t, short.Size)
+	watch := &bulkWatch{refusal: kv.ErrCorrupt}
+	w := newCopied(t, watch, nil)
+	n := w.Leader(0)
+	leaveRoomForOneCopy(n)
+	w.damageLeader()
+	w.run(time.Minute)
+	if watch.bulks != 1 || !lacksRoom(n) {
+		t.Fatalf("%d attempts in bulk; the workers are %+v", watch.bulks, n.Core().StatusInfo().Workers)
+	}
+	watch.refusal = nil
+	w.until(10*time.Minute, "the repair", func() bool { return n.Core().Metrics().Repaired == 1 })
 }
 
 // An empty node cannot tell whether a copy fits. After one attempt it waits for more room, and does not keep the sender busy.

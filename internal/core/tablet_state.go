@@ -56,7 +56,7 @@ type tabletState struct {
 
 	// Snapshots.
 	incoming      *incoming     // the snapshot that the replica is receiving, or nil
-	bulkFailed    bool          // the next snapshot is not received in bulk
+	bulkFailedAt  time.Duration // when a snapshot in bulk last failed although it had room; 0 after an installation
 	inSendQueue   bool          // it is in transfers.sendQueue
 	snapshotAfter time.Duration // until then, no snapshot is offered to a lagging replica, because one was declined
 
