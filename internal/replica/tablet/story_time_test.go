@@ -136,6 +136,33 @@ func TestSlowSweepsRest(t *testing.T) {
 	}
 }
 
+// A cluster with a few large tablets deletes expired keys as fast as one with many small ones.
+func TestALargeTabletSweepsMore(t *testing.T) {
+	const keys = (2 + maxSweepScale) * sweepLimit
+	for size, want := range map[int64]int64{0: sweepLimit, 5 << 29: 3 * sweepLimit, 100 << 30: maxSweepScale * sweepLimit} {
+		w := grown(t, 1, 1, 1)
+		l := w.nodes[0]
+		l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
+		set := []string{"MSETEX", fmt.Sprint(keys)}
+		for i := range keys {
+			set = append(set, key(fmt.Sprint(i)), "v")
+		}
+		w.newClient(0).expect(":1\r\n", append(set, "PX", "1000")...)
+		w.pass(2 * time.Second)
+		l.group.head.state.Sizes.Bytes[0] += size
+		for _, want := range []int64{sweepLimit, want} {
+			before := l.group.Keys()
+			l.do(func() {
+				_, err := l.group.Sweep(l.mono())
+				l.must(err)
+			})
+			if w.pass(SweepAgain); before-l.group.Keys() != want {
+				t.Errorf("a tablet of %d bytes has deleted %d keys, want %d", size, before-l.group.Keys(), want)
+			}
+		}
+	}
+}
+
 // The fields of one hash are deleted as fast as they expire, even if these are tens of thousands a second.
 func TestManyFieldsOfOneHashExpire(t *testing.T) {
 	w := grown(t, 1, 3, 3)

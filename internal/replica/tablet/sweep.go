@@ -8,10 +8,12 @@ import (
 )
 
 const (
-	// sweepLimit is the number of keys that one entry expires at most, unless the one before was full. Then it also expires twice as
+	// sweepLimit is the number of keys that one entry expires at most, unless the one before was full. Then it expires so many for
+	// each GiB of the tablet, up to maxSweepScale, so that a few large tablets are as fast as many small ones. It also expires twice as
 	// many as the writes have set expiries meanwhile, up to maxSweep. So expiry keeps up with any rate of writes.
-	sweepLimit = 256
-	maxSweep   = 8192
+	sweepLimit    = 256
+	maxSweepScale = 8
+	maxSweep      = 8192
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
 	SweepAgain = 20 * time.Millisecond
 	// After a sweep that took long, because the replicas had to read the expired data from their disks, they have sweepRest times as long
@@ -59,7 +61,8 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	r := g.readContext(now)
 	limit := sweepLimit
 	if s.full {
-		limit = min(limit+2*added, maxSweep)
+		scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
+		limit = min(scale*sweepLimit+2*added, maxSweep)
 	}
 	keys, err := g.applier.FindExpired(&r, limit)
 	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
