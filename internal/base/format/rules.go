@@ -12,6 +12,7 @@ var (
 	ExactPackedJSON     = define(four, "RESTORE keeps all digits of the numbers in a JSON array that Redis 8.8 has packed.")
 	Version74           = define(four, "HELLO, INFO and scripts report Redis 7.4.")
 	CountedMemory       = define(four, "`command-memory-limit` also bounds the working memory of a command, such as the patterns of JSON paths. The history has a gap after a change above 1.25 times that limit, and records a large Bloom filter as BF.LOADCHUNK.")
+	LibraryMemory       = define(four, "`command-memory-limit` bounds the memory with which a new library registers its functions.")
 	ReadsAmongWrites    = define(four, "Short reads between the writes of a pipeline join their log entry.")
 	ShorterWays         = define(four, "A command that creates a large collection builds whole pages, and counts less work. PFADD changes single registers, so a dense HyperLogLog stays dense.")
 	SeparatedValues     = define(four, "Long values are stored in files of their own, which compactions seldom rewrite.")

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/lua"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
@@ -95,12 +97,11 @@ func (c catalog) add(text []byte, replace bool) (l *script.Library, problem stri
 		return nil, fmt.Sprintf("ERR Library '%s' already exists", name)
 	}
 	c.remove(name)
-	c.v.Memory().Need(int(script.DefaultLimits.Bytes)) // the text runs with these limits
-	l, err = script.CompileLibrary(text, versionOfScripts(c.v))
+	d := script.DigestOf(text)
+	l, err = c.compileNew(d, text)
 	if err != nil {
 		return nil, err.Error()
 	}
-	d := script.DigestOf(text)
 	for _, f := range l.Functions {
 		key := under(libraryOf, string(bytes.ToLower([]byte(f.Name))))
 		if _, exists := c.v.Libraries().Get(key); exists {
@@ -111,6 +112,21 @@ func (c catalog) add(text []byte, replace bool) (l *script.Library, problem stri
 	}
 	c.v.Libraries().Put(under(libraryText, l.Name), text)
 	return l, ""
+}
+
+// compileNew compiles a library that is about to be stored. Stored ones keep script.DefaultLimits, so that they can be listed and removed
+// after eval.MemoryLimit was lowered.
+func (c catalog) compileNew(d script.Digest, text []byte) (*script.Library, error) {
+	memory, bytes := c.v.Memory(), script.DefaultLimits.Bytes
+	memory.Need(int(bytes))
+	if c.v.Format().Has(format.LibraryMemory) && memory.Limit > 0 {
+		bytes = min(bytes, int64(memory.Limit))
+	}
+	l, err := script.CompileLibraryWithin(d, text, versionOfScripts(c.v), bytes)
+	if errors.Is(err, lua.ErrMemory) && bytes < script.DefaultLimits.Bytes {
+		return nil, fmt.Errorf("%w: it allocates more than %d MiB (CONFIG SET %s)", err, bytes>>20, eval.MemoryLimit)
+	}
+	return l, err
 }
 
 // remove deletes a library and its functions, and reports whether it was there.
@@ -249,6 +265,9 @@ func evalFunctionDump(v eval.View, _ [][]byte, out []byte) []byte {
 	return resp.AppendBulk(out, rdb.AppendLibraries(nil, catalog{v}.texts()))
 }
 
+// listCopies is how often FUNCTION LIST holds the description of a function: in a list that grows, and in the reply.
+const listCopies = 3
+
 // evalFunctionList implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
 func evalFunctionList(v eval.View, args [][]byte, out []byte) []byte {
 	var pattern []byte
@@ -280,6 +299,7 @@ func evalFunctionList(v eval.View, args [][]byte, out []byte) []byte {
 		if !code {
 			text = nil
 		}
+		v.Hold(listCopies * l.FunctionsSize())
 		list = appendLibrary(list, l, text)
 	}
 	return append(resp.AppendArray(out, n), list...)

@@ -20,6 +20,7 @@ type Library struct {
 	Name      string
 	Functions []Function // sorted by name
 	code      *lua.Program
+	loadsIn   int64 // bytes that are known to suffice for registering the functions
 }
 
 // Function is a function of a library.
@@ -46,11 +47,15 @@ func ParseLibrary(text string) (name string, header int, err error) {
 		return "", 0, errors.New("ERR Missing library metadata")
 	}
 	line, _, found := strings.Cut(text, "\n")
-	words := strings.Fields(line)
-	if !found || len(words) == 0 {
+	if !found {
 		return "", 0, errors.New("ERR Invalid library metadata")
 	}
-	for _, word := range words[1:] {
+	first := "" // it begins with #!
+	for word := range strings.FieldsSeq(line) {
+		if first == "" {
+			first = word
+			continue
+		}
 		if len(word) < 5 || !strings.EqualFold(word[:5], "name=") {
 			return "", 0, fmt.Errorf("ERR Invalid metadata value given: %s", word)
 		}
@@ -62,7 +67,7 @@ func ParseLibrary(text string) (name string, header int, err error) {
 			return "", 0, errName
 		}
 	}
-	switch engine := words[0][2:]; {
+	switch engine := first[2:]; {
 	case name == "":
 		return "", 0, errors.New("ERR Library name was not given")
 	case !strings.EqualFold(engine, "lua"):
@@ -95,7 +100,13 @@ func CompileLibrary(text []byte, v resp.RedisVersion) (*Library, error) {
 
 // CompileLibraryAs is like CompileLibrary, for a text with a known digest.
 func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, error) {
-	if l := libraries[v].find(d); l != nil {
+	return CompileLibraryWithin(d, text, v, DefaultLimits.Bytes)
+}
+
+// CompileLibraryWithin is like CompileLibraryAs, but the text may allocate only so many bytes while it registers its functions. Beyond
+// that, the error wraps lua.ErrMemory. The result is the same whether the node has compiled the library before or not.
+func CompileLibraryWithin(d Digest, text []byte, v resp.RedisVersion, bytes int64) (*Library, error) {
+	if l := libraries[v].find(d); l != nil && l.loadsIn <= bytes {
 		return l, nil
 	}
 	if len(text) > MaxText {
@@ -109,12 +120,15 @@ func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, err
 	if err != nil {
 		return nil, fmt.Errorf("ERR Error compiling function: %w", err)
 	}
-	l := &Library{Name: name, code: code}
+	l := &Library{Name: strings.Clone(name), code: code, loadsIn: bytes}
 	r := Run{Limits: DefaultLimits, Host: noHost{}, Version: v}
-	r.Limits.Large = &largeLibrary
+	r.Limits.Bytes, r.Limits.Large = bytes, &largeLibrary
 	s := lua.NewState(globals[r.Version].load, r.Limits)
 	defer s.Close()
 	if err := r.load(s, l); err != nil {
+		if errors.Is(err, lua.ErrMemory) {
+			return nil, fmt.Errorf("ERR Error registering functions: %w", err)
+		}
 		message := err.Error()
 		var failure *lua.Error
 		if errors.As(err, &failure) {
@@ -125,13 +139,24 @@ func CompileLibraryAs(d Digest, text []byte, v resp.RedisVersion) (*Library, err
 	if len(r.functions) == 0 {
 		return nil, errors.New("ERR No functions registered")
 	}
-	for _, f := range r.functions {
-		f.callback = lua.Value{}
-		l.Functions = append(l.Functions, f)
+	l.Functions = r.functions
+	for i, f := range l.Functions { // a name or a description may be a part of a long string, which must not stay
+		l.Functions[i] = Function{Name: strings.Clone(f.Name), Description: strings.Clone(f.Description), Flags: f.Flags}
 	}
 	slices.SortFunc(l.Functions, func(a, b Function) int { return cmp.Compare(a.Name, b.Name) })
-	libraries[v].add(d, l, code.Size()+len(text))
+	libraries[v].add(d, l, code.Size()+len(text)+l.FunctionsSize())
 	return l, nil
+}
+
+// functionBytes is about the memory for a Function, without its name and description.
+const functionBytes = 64
+
+// FunctionsSize returns about the memory for Functions in bytes. A short text can compute many functions with long descriptions.
+func (l *Library) FunctionsSize() (bytes int) {
+	for _, f := range l.Functions {
+		bytes += len(f.Name) + len(f.Description) + functionBytes
+	}
+	return bytes
 }
 
 // largeLibrary is lua.Limits.Large while a library registers its functions. All tablets of a node may load it at once.
@@ -149,10 +174,10 @@ func (noHost) Log(int, string)      {}
 
 // load executes the text of a library, which registers its functions.
 func (r *Run) load(s *lua.State, l *Library) error {
-	s.Host, r.functions, r.loading = r, nil, true
+	s.Host, r.functions, r.names, r.loading = r, nil, nil, true
 	s.Freeze()
 	_, err := s.Run(l.code.Function())
-	r.loading = false
+	r.names, r.loading = nil, false
 	return err
 }
 
@@ -215,14 +240,31 @@ func registerFunction(c lua.Call) int {
 	case problem != "":
 	case !isName(f.Name):
 		problem = strings.TrimPrefix(errName.Error(), "ERR ")
-	case slices.ContainsFunc(r.functions, func(o Function) bool { return o.Name == f.Name }):
+	case r.hasFunction(f.Name):
 		problem = "Function already exists in the library"
 	default:
-		c.State().Allocate(len(f.Name) + len(f.Description) + 64)
+		c.State().Allocate(len(f.Name) + len(f.Description) + functionBytes)
 		r.functions = append(r.functions, f)
 		return 0
 	}
 	return fail(c, true, problem)
+}
+
+// fewFunctions is the number of functions from which a map finds a name faster than a search.
+const fewFunctions = 32
+
+// hasFunction reports whether the library has registered a name.
+func (r *Run) hasFunction(name string) bool {
+	if len(r.functions) < fewFunctions {
+		return slices.ContainsFunc(r.functions, func(f Function) bool { return f.Name == name })
+	}
+	if r.names == nil {
+		r.names = map[string]bool{}
+	}
+	for _, f := range r.functions[len(r.names):] {
+		r.names[f.Name] = true
+	}
+	return r.names[name]
 }
 
 // namedFunction reads the arguments of registerFunction from a table.

@@ -121,3 +121,24 @@ func TestHeldMemoryIsARuleOfTheFormat(t *testing.T) {
 		}
 	}
 }
+
+// A library that takes more memory than a command may would kill every replica. All of them must refuse it, also those that have compiled
+// it under a higher limit. Older entries keep their results, and a stored library can always be removed.
+func TestTheMemoryOfALibraryIsARuleOfTheFormat(t *testing.T) {
+	const text = "#!lua name=large\nlocal s = ('x'):rep(9 * 2^20) redis.register_function('f', function() end)"
+	const refused = "-ERR Error registering functions: the script needs too much memory: it allocates more than 8 MiB (CONFIG SET command-memory-limit)\r\n"
+	p, loaded := newPart(t), "$5\r\nlarge\r\n"
+	want := func(reply, got string) {
+		t.Helper()
+		if got != reply {
+			t.Errorf("got %q, want %q", got, reply)
+		}
+	}
+	want(refused, p.ask(8, "_function", "LOAD", text))
+	want(loaded, p.ask(16, "_function", "LOAD", text))
+	want(refused, p.ask(8, "_function", "LOAD", "REPLACE", text))
+	want("+OK\r\n", p.ask(8, "_function", "DELETE", "large"))
+	p = newPart(t)
+	p.state.raised = format.LibraryMemory.Since - 1
+	want(loaded, p.ask(8, "_function", "LOAD", text))
+}
