@@ -149,3 +149,22 @@ func TestABacklogMovesInFewPasses(t *testing.T) {
 		t.Errorf("%d passes", passes)
 	}
 }
+
+// The coordinator refuses a command with more keys than it has memory for before it asks any tablet, and goes on with the next one.
+func TestTheCoordinatorRefusesTooManyKeysAtOnce(t *testing.T) {
+	w := newRing(t, 366, 3)
+	w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{eval.MemoryLimit: fmt.Sprint(eval.MinMemory)}}})
+	w.run(2 * time.Second)
+	n, args := w.Leader(0), []string{"DEL"}
+	for i := range 33_000 {
+		args = append(args, fmt.Sprint(i))
+	}
+	w.plain(n, "SET", "0", "x")
+	before := n.Received()
+	w.want("too many keys", w.coordinated(n, args...),
+		"-ERR the command has no effect, because its keys are in several tablets and it would read more than 8 MiB (CONFIG SET command-memory-limit)\r\n")
+	if got := n.Received() - before; got > 20_000 {
+		t.Errorf("the coordinator has received %d bytes", got)
+	}
+	w.want("fewer keys", w.coordinated(n, args[:1000]...), ":1\r\n")
+}

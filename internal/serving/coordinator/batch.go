@@ -231,9 +231,7 @@ func (b *batch) fetched() {
 			return
 		}
 	case tooLarge:
-		memory := b.draft.Memory()
-		b.items[b.confirmed].problem = memory.Named(fmt.Sprintf(
-			"ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", cmp.Or(memory.Limit, statemachine.MaxDraftBytes)>>20))
+		b.items[b.confirmed].problem = b.readsTooMuch()
 	case tooSlow:
 		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it finds them one after the other: "+
 			"more than %d times the work of %d ms (CONFIG SET %s)", scriptsPerCommand, b.scriptLimit, command.ScriptTimeLimit)

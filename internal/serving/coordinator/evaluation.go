@@ -56,10 +56,18 @@ type item struct {
 	work   int
 }
 
-// wantDeclared asks for the keys that the commands name.
+// wantDeclared asks for the keys that the commands name. A key takes its memory before it is fetched. So a command with too many keys is
+// refused here, and the batch ends once it has too many.
 func (e *evaluation) wantDeclared() {
 	for i := range e.items {
+		if len(e.data.keys) > e.data.maxBytes/e.data.keyBytes && i > 0 {
+			e.cut(i)
+			return
+		}
 		c, kind := e.items[i].command, txn.Record
+		if e.items[i].problem == "" && e.data.tooManyKeys(c) {
+			e.items[i].problem = e.readsTooMuch()
+		}
 		if e.items[i].problem != "" {
 			continue
 		}
@@ -76,6 +84,13 @@ func (e *evaluation) wantDeclared() {
 		})
 		e.data.wantFindings(c)
 	}
+}
+
+// readsTooMuch returns the error for a command whose data exceeds fetched.maxBytes.
+func (e *evaluation) readsTooMuch() string {
+	memory := e.draft.Memory()
+	return memory.Named(fmt.Sprintf(
+		"ERR the command has no effect, because its keys are in several tablets and it would read more than %d MiB", cmp.Or(memory.Limit, statemachine.MaxDraftBytes)>>20))
 }
 
 // heavy reports whether a pass may take too long for the node's worker.

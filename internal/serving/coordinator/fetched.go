@@ -179,6 +179,21 @@ func (f *fetched) key(k txn.Key) *keyData {
 	return d
 }
 
+// tooManyKeys reports whether the different keys that a command names count more than maxBytes, even if all of them are absent.
+func (f *fetched) tooManyKeys(c *request.Command) bool {
+	most, named := f.maxBytes/f.keyBytes, 0
+	c.EachKey(func(uint8, []byte) bool { named++; return true })
+	if named <= most {
+		return false
+	}
+	different := map[txn.Key]struct{}{}
+	c.EachKey(func(database uint8, key []byte) bool {
+		different[txn.Key{Database: database, Name: string(key)}] = struct{}{}
+		return len(different) <= most
+	})
+	return len(different) > most
+}
+
 // available reports whether a key can be fetched now.
 func (f *fetched) available(d *keyData) bool {
 	l := f.slots.Layout()
