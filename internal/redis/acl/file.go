@@ -29,21 +29,27 @@ func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
 		return nil, errors.New("the file has null bytes: want text in UTF-8")
 	}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
-	for i, line := range strings.Split(text, "\n") {
-		words := split(line)
-		if len(words) == 0 || words[0][0] == '#' {
+	number := 0
+	for line := range strings.Lines(text) {
+		number++
+		line = strings.Trim(line, spaces)
+		if line == "" || line[0] == '#' {
 			continue
 		}
-		u, err := t.parseLine(words, users, hash)
+		u, err := t.parseLine(line, users, hash)
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 		users = append(users, u)
 	}
 	return users, nil
 }
 
-func (t *Table) parseLine(words []string, earlier []Named, hash Hasher) (Named, error) {
+func (t *Table) parseLine(line string, earlier []Named, hash Hasher) (Named, error) {
+	if len(line) > maxChange {
+		return Named{}, errTooLong
+	}
+	words := split(line)
 	if len(words) < 2 || lower(words[0]) != "user" {
 		return Named{}, errors.New("want the word user, a name, and rules")
 	}

@@ -83,8 +83,16 @@ func (u *User) String() string {
 // maxRules bounds the work of one change. A user of MaxUser bytes has fewer rules.
 const maxRules = MaxUser
 
+// maxChange bounds the bytes of the rules in one change, because a parsed pattern takes ten times the memory of its text. It leaves room
+// for long passwords, and for rules that later ones undo.
+const maxChange = 16 * MaxUser
+
 func (u *User) with(words []string, e *editor) (*User, error) {
-	if len(words) > maxRules {
+	size := 0
+	for _, word := range words {
+		size += len(word)
+	}
+	if len(words) > maxRules || size > maxChange {
 		return nil, errTooLong
 	}
 	rules, err := joinSelectors(words)
