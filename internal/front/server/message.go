@@ -11,6 +11,8 @@ type message struct {
 	encoded []byte // in RESP3
 	resp2   []byte // in RESP2, if more than the first byte differs
 	first   byte   // the first byte in RESP2 otherwise
+	// head precedes encoded if messages share that. Then encoded is longer than freeReplies, so the message is sent alone, by split.
+	head []byte
 }
 
 // newMessage returns a message for session.push. reply is one complete RESP3 reply.
@@ -48,6 +50,13 @@ func (m *message) appendTo(dst []byte, proto uint8) []byte {
 
 // split returns the message in two parts, of which only the short first one is a copy.
 func (m *message) split(proto uint8) (first, rest []byte) {
+	if m.head != nil {
+		first = bytes.Clone(m.head)
+		if proto == 2 {
+			first[0] = m.first
+		}
+		return first, m.encoded
+	}
 	if proto == 2 && m.resp2 != nil {
 		return nil, m.resp2
 	}

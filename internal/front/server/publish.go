@@ -15,30 +15,52 @@ func (s *Server) Deliver(m *pubsub.Message) (clients int) {
 		s.forgetKeys(&changed)
 		return 0
 	}
+	var body []byte
 	if t := s.topics.find(m.Kind, m.Channel); t != nil {
-		clients += s.push(t, m)
+		clients += s.push(t, encodeFor(t, m, &body))
 	}
 	for _, p := range m.Patterns {
 		if t := s.topics.find(pubsub.Pattern, []byte(p)); t != nil {
-			clients += s.push(t, m)
+			clients += s.push(t, encodeFor(t, m, &body))
 		}
 	}
 	return clients
 }
 
-// push sends a message to all subscribers of a topic, and returns their number.
-func (s *Server) push(t *topic, m *pubsub.Message) (clients int) {
-	text := make([]byte, 0, 64+len(t.Name)+len(m.Channel)+len(m.Payload))
-	switch t.Kind {
-	case pubsub.Channel:
-		text = resp.AppendBulk(append(text, ">3\r\n"...), "message")
-	case pubsub.Shard:
-		text = resp.AppendBulk(append(text, ">3\r\n"...), "smessage")
-	case pubsub.Pattern:
-		text = resp.AppendBulk(resp.AppendBulk(append(text, ">4\r\n"...), "pmessage"), t.Name)
+// encodeFor returns a published message for the subscribers of a topic. The topics of a long message share its channel and payload in
+// body, which is nil at first. Otherwise each pattern that matches would take a copy.
+func encodeFor(t *topic, m *pubsub.Message, body *[]byte) *message {
+	const framing = 64
+	size := len(m.Channel) + len(m.Payload)
+	if size <= freeReplies || len(m.Patterns) == 0 {
+		return newPush(appendBody(appendHead(make([]byte, 0, framing+len(t.Name)+size), t), m))
 	}
-	text = resp.AppendBulk(resp.AppendBulk(text, m.Channel), m.Payload)
-	message := newPush(text)
+	if *body == nil {
+		*body = appendBody(make([]byte, 0, framing+size), m)
+	}
+	shared := newPush(*body)
+	shared.head = appendHead(nil, t)
+	return shared
+}
+
+// appendHead appends a published message up to its channel.
+func appendHead(text []byte, t *topic) []byte {
+	switch t.Kind {
+	case pubsub.Shard:
+		return resp.AppendBulk(append(text, ">3\r\n"...), "smessage")
+	case pubsub.Pattern:
+		return resp.AppendBulk(resp.AppendBulk(append(text, ">4\r\n"...), "pmessage"), t.Name)
+	default:
+		return resp.AppendBulk(append(text, ">3\r\n"...), "message")
+	}
+}
+
+func appendBody(text []byte, m *pubsub.Message) []byte {
+	return resp.AppendBulk(resp.AppendBulk(text, m.Channel), m.Payload)
+}
+
+// push sends a message to all subscribers of a topic, and returns their number.
+func (s *Server) push(t *topic, message *message) (clients int) {
 	t.mu.Lock()
 	t.idle = t.idle[:0]
 	wait := false
