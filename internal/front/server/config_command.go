@@ -54,6 +54,9 @@ func (c *session) configGet(args [][]byte, out []byte) []byte {
 	return out
 }
 
+// maxParameter is the length of the longest value that the registry stores. Of a password, it stores only a hash.
+const maxParameter = 1024
+
 // configSet implements CONFIG SET. It changes the parameters of all nodes, or none if one of them is invalid. A parameter
 // that cannot be changed may be set to the value that it has.
 func (c *session) configSet(args [][]byte, out []byte) []byte {
@@ -87,6 +90,9 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		}
 		if name == "requirepass" && value == "" && c.srv.cfg.Password != "" {
 			return fail(args[i], users.ErrOwnPassword.Error())
+		}
+		if len(value) > maxParameter && name != "requirepass" {
+			return fail(args[i], fmt.Sprintf("argument must have at most %d bytes", maxParameter))
 		}
 		problem := p.apply(&parameters{}, value)
 		if problem == "" && name == "maxmemory-policy" {

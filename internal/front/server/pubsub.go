@@ -21,8 +21,9 @@ import (
 // A cluster-aware client asks every master and combines the replies itself, so each master tells it only of a part. Channels and
 // patterns are divided by the nodes of their subscribers (Topology.Counts), and shard channels by their slots, like keys.
 
-// askAll returns the replies to a PUBSUB command of the nodes that count for this client.
-func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
+// askAll calls use with the reply to a PUBSUB command of each node that counts for this client. It parses one reply at a time, because a
+// parsed one takes many times the memory. problem is the text of an error.
+func (c *session) askAll(args [][]byte, use func(reply resp.Value)) (problem string) {
 	question := resp.AppendCommand(nil, args...)
 	var texts [][]byte
 	var t *topology.Topology
@@ -43,11 +44,11 @@ func (c *session) askAll(args [][]byte) (replies []resp.Value, problem string) {
 			err = v.Err()
 		}
 		if err != nil {
-			return nil, err.Error()
+			return err.Error()
 		}
-		replies = append(replies, v)
+		use(v)
 	}
-	return replies, ""
+	return ""
 }
 
 func aboutShards(subcommand string) bool { return strings.HasPrefix(subcommand, "shard") }
@@ -152,17 +153,19 @@ func topicNames(subcommand string) handler {
 
 // allTopics returns the names of the topics on all nodes.
 func (c *session) allTopics(subcommand string, pattern ...[]byte) (names map[string]struct{}, problem string) {
-	replies, problem := c.askAll(append([][]byte{[]byte("pubsub"), []byte(subcommand)}, pattern...))
 	names, elsewhere := map[string]struct{}{}, ofOtherMaster(c, subcommand)
-	for _, r := range replies {
+	problem = c.askAll(append([][]byte{[]byte("pubsub"), []byte(subcommand)}, pattern...), func(r resp.Value) {
 		for _, name := range r.Elems {
 			if !elsewhere(name.Text) {
 				names[string(name.Text)] = struct{}{}
 			}
 		}
-	}
+	})
 	return names, problem
 }
+
+// maxCountedChannels bounds the channels of one PUBSUB NUMSUB or SHARDNUMSUB, because every node parses all their names.
+const maxCountedChannels = 1 << 16
 
 // countClients returns the handler of PUBSUB NUMSUB or SHARDNUMSUB.
 func countClients(subcommand string) handler {
@@ -171,16 +174,18 @@ func countClients(subcommand string) handler {
 		if len(names) == 0 {
 			return resp.AppendArray(out, 0)
 		}
-		replies, problem := c.askAll(append([][]byte{[]byte("pubsub"), []byte(subcommand)}, names...))
-		if problem != "" {
-			return resp.AppendError(out, problem)
+		if len(names) > maxCountedChannels {
+			return resp.AppendError(out, fmt.Sprintf("ERR at most %d channels are counted at a time", maxCountedChannels))
 		}
 		counts := make([]int64, len(names))
-		for _, r := range replies {
+		problem := c.askAll(append([][]byte{[]byte("pubsub"), []byte(subcommand)}, names...), func(r resp.Value) {
 			for i, n := range r.Elems[:min(len(r.Elems), len(counts))] {
 				more, _ := n.Int() // other nodes send numbers
 				counts[i] += more
 			}
+		})
+		if problem != "" {
+			return resp.AppendError(out, problem)
 		}
 		out = resp.AppendArray(out, 2*len(names))
 		elsewhere := ofOtherMaster(c, subcommand)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -58,6 +59,7 @@ func subscribe(k topicKind) handler {
 			return resp.AppendError(out, "ERR "+err.Error())
 		}
 		c.beginWriting()
+		out = roomForConfirmations(out, k.subscribed, args[1:])
 		for _, name := range args[1:] {
 			if len(topics) > 0 && topics[0].Name == string(name) { // otherwise the client has it already
 				c.add(c.srv.topics.subscribe(c, topics[0]))
@@ -78,12 +80,14 @@ func (c *session) newTopics(k topicKind, names [][]byte) (topics []pubsub.Topic,
 	if k.Kind == pubsub.Pattern {
 		limit = eval.MaxPattern
 	}
-	seen := map[string]bool{}
+	seen, size := map[string]bool{}, int64(0)
 	for _, name := range names {
 		if len(name) > limit {
 			return nil, fmt.Sprintf("ERR a %s of %d bytes is over the limit of %d bytes", k.noun, len(name), limit)
 		}
-		if c.subscriptions.of[k.Kind][string(name)] == nil && !seen[string(name)] {
+		// Topics beyond the memory of all clients are refused below, so the list need not have them.
+		if size <= c.srv.cfg.MaxSubscribed && c.subscriptions.of[k.Kind][string(name)] == nil && !seen[string(name)] {
+			size += int64(subscriptionBytes + len(name))
 			t := pubsub.Topic{Kind: k.Kind, Name: string(name)}
 			seen[t.Name] = true
 			topics = append(topics, t)
@@ -93,7 +97,7 @@ func (c *session) newTopics(k topicKind, names [][]byte) (topics []pubsub.Topic,
 	mine, all := c.resize(topics, 1)
 	if free := c.srv.cfg.MaxSubscribed - all; len(topics) > 0 && mine > free {
 		c.resize(topics, -1)
-		return nil, fmt.Sprintf("OOM no memory for these subscriptions: those of this client would take %d bytes, and %d of %d would remain",
+		return nil, fmt.Sprintf("OOM no memory for these subscriptions: those of this client would take at least %d bytes, and %d of %d would remain",
 			mine, max(free, 0), c.srv.cfg.MaxSubscribed)
 	}
 	return topics, ""
@@ -134,6 +138,7 @@ func unsubscribe(k topicKind) handler {
 			}
 		}
 		var ended []pubsub.Topic
+		out = roomForConfirmations(out, k.unsubscribed, names)
 		for _, name := range names {
 			if sub := c.subscriptions.of[k.Kind][string(name)]; sub != nil {
 				ended = append(ended, c.remove(sub))
@@ -179,6 +184,17 @@ func (c *session) unsubscribeAll() {
 		}
 	}
 	c.forget(ended)
+}
+
+// roomForConfirmations grows out once for the replies to a list of topics. They are many times as long as short names, and growing in steps
+// would hold them twice.
+func roomForConfirmations(out []byte, word string, names [][]byte) []byte {
+	const framing = 24
+	size := 0
+	for _, name := range names {
+		size += framing + len(word) + len(name)
+	}
+	return slices.Grow(out, size)
 }
 
 // appendConfirmation appends the reply for one topic. name may be nil.

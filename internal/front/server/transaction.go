@@ -194,7 +194,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 	}
 	var reqs []*request.Request
 	of := map[uint32]*request.Request{}
-	versions := map[watchedKey]watchedState{}
+	versions, limit := map[watchedKey]watchedState{}, c.srv.cfg.limits(true).MaxCommand
 	for _, key := range args[1:] {
 		w := watchedKey{database, string(key)}
 		_, watched := t.watched[w]
@@ -206,6 +206,9 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 		}
 		versions[w] = watchedState{} // until the leader replies
 		size += len(key) + watchedSize
+		if t.size+size > limit {
+			return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
+		}
 		tablet := slots.TabletOf(database, key)
 		if slots.Layout().HasTwoPlaces(database, key) {
 			tablet = pipeline.Several
@@ -220,9 +223,6 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 			of[tablet], reqs = r, append(reqs, r)
 		}
 		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
-	}
-	if limit := c.srv.cfg.limits(true).MaxCommand; t.size+size > limit {
-		return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
 	}
 	c.ask(reqs)
 	for _, r := range reqs {

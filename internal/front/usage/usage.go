@@ -62,7 +62,7 @@ func Parse(args [][]byte) (Options, error) {
 		number, isNumber := numbers[option]
 		switch {
 		case len(words) == 1 || !isNumber && option != "PREFIX":
-			return o, fmt.Errorf("syntax error at %q: QUORD.USAGE [PREFIX prefix] [DB database] [DEPTH levels] [SAMPLE keys]", option)
+			return o, fmt.Errorf("syntax error at %.128q: QUORD.USAGE [PREFIX prefix] [DB database] [DEPTH levels] [SAMPLE keys]", option)
 		case isNumber:
 			n, isInt := resp.ParseInt(words[1])
 			if !isInt || n < number.least || n > number.most {
