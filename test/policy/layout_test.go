@@ -51,6 +51,7 @@ var layout = map[string]struct {
 	"internal/base/eventlog":   {pure, ""},
 	"internal/base/loop":       {shell, "slowmotion"},
 	"internal/base/slowmotion": {pure, ""},
+	"internal/base/costly":     {support, ""},
 	"internal/base/freeport":   {support, ""},
 	"internal/base/seed":       {support, ""},
 	"internal/base/short":      {support, ""},

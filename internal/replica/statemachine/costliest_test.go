@@ -4,19 +4,13 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"errors"
-	"fmt"
-	"os"
-	"os/exec"
 	"regexp"
-	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/costly"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -35,8 +29,8 @@ var betweenNodes = strings.Fields(`_attempt _changes _commit _cut _decision _dro
 // A new command has to show what it takes at worst, or one call of it may kill all replicas, and again at each start.
 func TestEveryCommandHasACostlyInput(t *testing.T) {
 	has := map[*eval.Spec]bool{}
-	for _, s := range readCostlySections(t) {
-		for _, line := range s.inputs {
+	for _, s := range costly.Read(t) {
+		for _, line := range s.Inputs {
 			has[words(strings.Fields(line)...).Spec] = true
 		}
 	}
@@ -47,31 +41,19 @@ func TestEveryCommandHasACostlyInput(t *testing.T) {
 	}
 }
 
-// The memory that a command takes, as a multiple of what it may count. A node has six times eval.MemoryLimit, and its store needs the rest.
-const takenPerCounted = 5
-
-// exactCollections is the GODEBUG with which a collection takes no garbage for live memory. Set it to run a single section.
-const exactCollections = "gcstoptheworld=1"
-
-// No command takes much more memory than it counts: as a write with history on, as a write beside others, and as a read.
+// No command takes much more memory than it counts: as a write with history on, as a write beside others, as a read, and at the coordinator.
 func TestCommandsCountTheirMemory(t *testing.T) {
-	if !strings.Contains(os.Getenv("GODEBUG"), exactCollections) {
-		again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()), "-test.timeout=20m")
-		again.Env = append(os.Environ(), "GODEBUG="+exactCollections)
-		if out, err := again.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+	if !costly.Prepare(t) {
 		return
 	}
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so memoryTaken gets a turn after each collection
-	sections := readCostlySections(t)
+	sections := costly.Read(t)
 	if testing.Short() {
 		sections = sections[:1]
 	}
 	for _, s := range sections {
-		t.Run(s.name, func(t *testing.T) {
+		t.Run(s.Name, func(t *testing.T) {
 			c := newCostlyTablet(t, s)
-			for _, line := range s.inputs {
+			for _, line := range s.Inputs {
 				c.try(line)
 			}
 		})
@@ -86,15 +68,15 @@ type costlyTablet struct {
 	head  []byte
 }
 
-func newCostlyTablet(t *testing.T, s *costlySection) *costlyTablet {
-	c := &costlyTablet{part: newPart(t), t: t, limit: s.mib << 20}
+func newCostlyTablet(t *testing.T, s *costly.Section) *costlyTablet {
+	c := &costlyTablet{part: newPart(t), t: t, limit: s.MiB << 20}
 	c.state.slots = slot.All
-	if s.name == "ledgers" {
+	if s.Name == "ledgers" {
 		c.apply(Entry{Kind: SetLayout, Commands: LayoutCommands(&slot.Layout{Version: 1, Kept: []slot.Keyspace{{Prefix: "l"}}, Ledgers: []slot.Ledger{{Prefix: "l"}}})})
 		c.flush()
 		c.resume()
 	}
-	for _, line := range s.setup {
+	for _, line := range s.Setup {
 		if reply := c.write(c.applier, nil, c.entry(c.command(line), eval.MaxMemory)); reply[0] == '-' {
 			t.Fatalf("%s: %.200s", line, reply)
 		}
@@ -109,7 +91,7 @@ func newCostlyTablet(t *testing.T, s *costlySection) *costlyTablet {
 
 // command returns the command of a line, as a tablet gets it.
 func (c *costlyTablet) command(line string) request.Command {
-	args := expand(strings.Fields(line))
+	args := costly.Expand(strings.Fields(line))
 	for i, arg := range args {
 		if inner, ok := strings.CutPrefix(arg, "="); ok {
 			args[i] = c.computed(strings.Split(inner, ":"))
@@ -144,7 +126,7 @@ func (c *costlyTablet) computed(args []string) string {
 	case "part": // of a list with a number of empty elements
 		var b parts.Builder
 		b.Begin(parts.List, 0, 0)
-		for range mustAtoi(args[1]) {
+		for range costly.Number(args[1]) {
 			b.Text(nil)
 		}
 		return string(b.End(true))
@@ -207,11 +189,11 @@ var namesALimit = regexp.MustCompile(`command-memory-limit|--max-value|counted w
 func (c *costlyTablet) try(line string) {
 	check := func(how string, counted int, run func() (reply []byte)) {
 		var reply []byte
-		taken := memoryTaken(takenPerCounted*counted, func() {
+		taken := costly.Taken(costly.TakenPerCounted*counted, func() {
 			whole := run()
 			reply = bytes.Clone(whole[:min(len(whole), 300)])
 		})
-		if taken > takenPerCounted*counted {
+		if taken > costly.TakenPerCounted*counted {
 			c.t.Errorf("%s: %s takes %.1f times the %d KiB that it may count, and answers %.30q", line, how, float64(taken)/float64(counted), counted>>10, reply)
 		}
 		if bytes.HasPrefix(bytes.TrimPrefix(reply, []byte("*1\r\n")), []byte("-")) && !namesALimit.Match(reply) {
@@ -238,37 +220,7 @@ func (c *costlyTablet) try(line string) {
 	if !cmd.Spec.IsWrite() {
 		check("a read", replyOfRead(c.limit), func() []byte { return c.read(cmd, c.limit) })
 	}
-}
-
-// memoryTaken returns the bytes that fn allocates. If these are more than enough, it calls fn again to leave out the garbage: it returns the
-// most that any of frequent collections has found in use.
-func memoryTaken(enough int, fn func()) int {
-	const allocated, live = "/gc/heap/allocs:bytes", "/gc/heap/live:bytes"
-	before := heapMetric(allocated)
-	fn()
-	if all := heapMetric(allocated) - before; all <= enough {
-		return all
+	if mayCrossTablets(&cmd) {
+		check("a draft", c.limit, func() []byte { return c.draft(&cmd) })
 	}
-	runtime.GC()
-	runtime.GC() // empties the pools
-	before = heapMetric(live)
-	defer debug.SetGCPercent(debug.SetGCPercent(max(1, 100*(enough/4)/(before+enough))))
-	var ended atomic.Bool
-	peak := make(chan int)
-	go func() {
-		most := 0
-		for ; !ended.Load(); runtime.Gosched() {
-			most = max(most, heapMetric(live))
-		}
-		peak <- max(most, heapMetric(live))
-	}()
-	fn()
-	ended.Store(true)
-	return <-peak - before
-}
-
-func heapMetric(name string) int {
-	sample := []metrics.Sample{{Name: name}}
-	metrics.Read(sample)
-	return int(sample[0].Value.Uint64())
 }

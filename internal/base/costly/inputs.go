@@ -1,4 +1,14 @@
-package statemachine
+// Package costly reads files with the costliest inputs of commands, and measures the memory that an input takes. It is for tests.
+//
+// The notation of a file:
+//
+//	== NAME MIB    a section, with its command-memory-limit
+//	+ COMMAND      data for the section
+//	a|b            the line with each of these words
+//	3( a b% )      a b1 a b2 a b3
+//	<3:a%,>        a1,a2,a3,
+//	␣ ⏎ ∅          a space, a line break, nothing
+package costly
 
 import (
 	"os"
@@ -9,35 +19,37 @@ import (
 	"testing"
 )
 
-// costlySection is a section of testdata/costliest.txt, whose head describes the notation.
-type costlySection struct {
-	name          string
-	mib           int
-	setup, inputs []string
+// Section is a section of a file. Its lines have no alternatives any more.
+type Section struct {
+	Name          string
+	MiB           int
+	Setup, Inputs []string
 }
 
-func readCostlySections(t *testing.T) (sections []*costlySection) {
+// Read returns the sections of testdata/costliest.txt.
+func Read(t *testing.T) (sections []*Section) {
 	text, err := os.ReadFile("testdata/costliest.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var s *costlySection
+	var s *Section
 	for line := range strings.Lines(string(text)) {
 		switch fields := strings.Fields(line); {
 		case len(fields) == 0 || fields[0] == "#":
 		case fields[0] == "==":
-			s = &costlySection{name: fields[1], mib: mustAtoi(fields[2])}
+			s = &Section{Name: fields[1], MiB: Number(fields[2])}
 			sections = append(sections, s)
 		case fields[0] == "+":
-			s.setup = append(s.setup, alternatives(fields[1:])...)
+			s.Setup = append(s.Setup, alternatives(fields[1:])...)
 		default:
-			s.inputs = append(s.inputs, alternatives(fields)...)
+			s.Inputs = append(s.Inputs, alternatives(fields)...)
 		}
 	}
 	return sections
 }
 
-func mustAtoi(s string) int {
+// Number parses a number of a file, and panics if it is none.
+func Number(s string) int {
 	n, err := strconv.Atoi(s)
 	if err != nil {
 		panic(err)
@@ -64,21 +76,21 @@ var (
 	whiteSpace    = strings.NewReplacer("␣", " ", "⏎", "\n", "∅", "")
 )
 
-// expand returns the arguments for the words of a line.
-func expand(fields []string) (args []string) {
+// Expand returns the arguments for the words of a line.
+func Expand(fields []string) (args []string) {
 	for ; len(fields) > 0; fields = fields[1:] {
 		if m := repeatedWords.FindStringSubmatch(fields[0]); m != nil {
 			end := slices.Index(fields, ")")
-			args = append(args, withNumbers(mustAtoi(m[1]), expand(fields[1:end])...)...)
+			args = append(args, withNumbers(Number(m[1]), Expand(fields[1:end])...)...)
 			fields = fields[end:]
 			continue
 		}
 		args = append(args, repeatedText.ReplaceAllStringFunc(whiteSpace.Replace(fields[0]), func(s string) string {
 			m := repeatedText.FindStringSubmatch(s)
 			if !strings.Contains(m[2], "%") {
-				return strings.Repeat(m[2], mustAtoi(m[1]))
+				return strings.Repeat(m[2], Number(m[1]))
 			}
-			return strings.Join(withNumbers(mustAtoi(m[1]), m[2]), "")
+			return strings.Join(withNumbers(Number(m[1]), m[2]), "")
 		}))
 	}
 	return args
