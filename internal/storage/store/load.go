@@ -13,10 +13,9 @@ import (
 
 // A checkpoint whose changes are mostly a load (kv.Op.Loaded) writes its tables itself, and Pebble ingests them in one record of its
 // manifest, as it would add those of a flush. That needs no batch. Tables that overlap no others go to the last level at once, so no
-// compaction rewrites them.
+// compaction rewrites them. A large checkpoint of short values is written in the same way, because its batch would be a second copy in memory.
 //
-// In any checkpoint, the cache of values takes no new keys of a kind that has loaded ones. Each would cost fresh memory, and time in every
-// garbage collection.
+// In any checkpoint, the cache of values takes no new keys of a kind that has loaded ones. Each would cost fresh memory.
 
 // loadTables is the number of tables of a load that are together as large as one of a Bulk. They are small, because the first one of a
 // checkpoint usually overlaps the last one of the checkpoint before.
@@ -43,6 +42,16 @@ func (ls memtables) load() *load {
 		}
 	}
 	return all
+}
+
+// manyShortChanges reports whether memtables are large, and their values mostly short. Only a batch puts long values into blob files.
+func (s *Store) manyShortChanges(ls memtables) bool {
+	const large = 16 // times Config.MemTableBytes
+	var changes int64
+	for _, l := range ls {
+		changes += l.len()
+	}
+	return ls.bytes() > large*s.cfg.MemTableBytes && ls.batchBytes() < changes*minSeparatedValue/2
 }
 
 // writeLoad is like writeBatch, with tables.

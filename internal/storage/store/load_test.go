@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -171,4 +172,29 @@ func TestALoadOverDamage(t *testing.T) {
 	s.wantNoLooseTables()
 	s.must(s.Close())
 	openCopied(t, s.fs).wantPairs(2)
+}
+
+// The batch of a large checkpoint would hold all its changes a second time. Long values still take a batch, which can separate them.
+func TestALargeCheckpointOfShortValuesIsIngested(t *testing.T) {
+	for length, ingestions := range map[int]uint64{100: 1, minSeparatedValue: 0} {
+		s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), MemTableBytes: minMemTableBytes})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := new(kv.Write)
+		for i := range 5000 {
+			w.State = append(w.State, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "key%d", i), Value: make([]byte, length)})
+		}
+		_, err = s.Apply(w, false)
+		if err := errors.Join(err, s.Checkpoint()); err != nil {
+			t.Fatal(err)
+		}
+		if n, cached := s.db.Metrics().Ingest.Count, s.valueCache.metrics().Entries; n != ingestions || cached != len(w.State) {
+			t.Errorf("values of %d bytes: %d ingestions, %d values in the cache", length, n, cached)
+		}
+		stored := 0
+		if err := errors.Join(s.Scan(nil, nil, func(_, _ []byte) bool { stored++; return true }), s.Close()); err != nil || stored != len(w.State) {
+			t.Errorf("values of %d bytes: %d are stored, %v", length, stored, err)
+		}
+	}
 }

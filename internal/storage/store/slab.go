@@ -94,8 +94,8 @@ func (s *slab) growth() int64 {
 // crowded reports whether the cells are too few for so many pairs.
 func (s *slab) crowded(pairs int) bool { return 4*pairs > 3*len(s.cells) }
 
-// wasteful reports whether more than a third of the chunks is garbage, apart from the first and the last.
-func (s *slab) wasteful() bool { return (len(s.chunks)-2)*s.chunkBytes > s.live*3/2 }
+// wasteful reports whether more than a quarter of the chunks is garbage, apart from the first and the last.
+func (s *slab) wasteful() bool { return (len(s.chunks)-2)*s.chunkBytes > s.live*4/3 }
 
 func (s *slab) home(tag uint32) int {
 	return int(uint64(tag&^usedBit) * uint64(len(s.cells)) >> 32)
