@@ -72,11 +72,13 @@ func (g *growth) change(which *int, percent int) {
 }
 
 // heapPercent returns by how much a heap may grow. A collection takes time for the bytes with pointers, which it scans, and none for long
-// values. So the copies that a large command holds for a moment do not earn four times as much garbage.
+// values. So the copies that a large command holds for a moment do not earn four times as much garbage. Beyond
+// muchGarbage, collections are rare enough, and memory counts more.
 func heapPercent(live, scanned uint64) int {
 	const leastGarbage, perScanned, step = 128 << 20, 8, 25
-	percent := 100 * max(leastGarbage, perScanned*scanned) / max(live, 1)
-	return int(min(max(percent/step*step, step), busyPercent))
+	const muchGarbage, perScannedBeyond = 512 << 20, 2
+	garbage := min(max(leastGarbage, perScanned*scanned), max(muchGarbage, perScannedBeyond*scanned))
+	return int(min(max(100*garbage/max(live, 1)/step*step, step), busyPercent))
 }
 
 const (
