@@ -119,7 +119,7 @@ func (c catalog) add(text []byte, replace bool) (l *script.Library, problem stri
 func (c catalog) compileNew(d script.Digest, text []byte) (*script.Library, error) {
 	memory, bytes := c.v.Memory(), script.DefaultLimits.Bytes
 	memory.Need(int(bytes))
-	if c.v.Format().Has(format.LibraryMemory) && memory.Limit > 0 {
+	if c.v.Format().Has(format.LibraryMemory) && memory.Limit > 0 && !memory.Copying {
 		bytes = min(bytes, int64(memory.Limit))
 	}
 	l, err := script.CompileLibraryWithin(d, text, versionOfScripts(c.v), bytes)

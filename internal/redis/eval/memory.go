@@ -21,6 +21,8 @@ type Memory struct {
 	Limit int
 	// Reply bounds the reply of a command, and a result that it collects before it stores it.
 	Reply int
+	// Copying is set for the command of a restore or an import. Its data was accepted once, perhaps with other limits.
+	Copying bool
 	// Allowance may be nil.
 	Allowance Allowance
 }

@@ -138,6 +138,10 @@ func TestTheMemoryOfALibraryIsARuleOfTheFormat(t *testing.T) {
 	want(loaded, p.ask(16, "_function", "LOAD", text))
 	want(refused, p.ask(8, "_function", "LOAD", "REPLACE", text))
 	want("+OK\r\n", p.ask(8, "_function", "DELETE", "large"))
+	p.ask(8, "_attempt", "restore", "7")
+	restored := words("_function", "LOAD", text) // a backup must restore whatever it has
+	restored.Attempt = 7
+	want(loaded, string(p.apply(Entry{Kind: Write, ID: RequestID{Number: p.index + 1}, Time: p.state.Time, Memory: 8, Commands: []request.Command{restored}}).Replies[0]))
 	p = newPart(t)
 	p.state.raised = format.LibraryMemory.Since - 1
 	want(loaded, p.ask(8, "_function", "LOAD", text))

@@ -54,7 +54,11 @@ func memoryOf(f format.Number, mib uint64) int {
 }
 
 // Memory implements eval.View.
-func (v *writeView) Memory() eval.Memory { return v.m.bounds() }
+func (v *writeView) Memory() eval.Memory {
+	bounds := v.m.bounds()
+	bounds.Copying = v.copying
+	return bounds
+}
 
 func (m *ApplyContext) bounds() eval.Memory {
 	return eval.Memory{Limit: m.Memory, Reply: cmp.Or(m.Memory, eval.MaxReply), Allowance: m.allowance}
