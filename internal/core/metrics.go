@@ -120,7 +120,8 @@ func (c *Core) HandOver() int {
 // handOverAll asks other replicas to take over all leadership. It returns how many were asked.
 func (c *Core) handOverAll() (asked int) {
 	for _, p := range c.all() {
-		if p.group != nil && p.group.Leading() && p.group.HandOver(c.now.Mono, c.members.CanLead) {
+		if p.group != nil && p.group.Leading() &&
+			(p.group.HandOver(c.now.Mono, c.canLeadTablet(p)) || p.group.HandOver(c.now.Mono, c.members.CanLead)) {
 			asked++
 			c.tickHandover(p)
 			c.touch(p)

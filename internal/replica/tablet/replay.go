@@ -41,8 +41,13 @@ type Replayed struct {
 
 // Replay applies the committed entries again whose changes a crash has taken from a stored replica. It is for the start of a node,
 // before Open, so that requests do not have to wait for it. Open alone is safe too. If other replicas can repair damaged data,
-// Replay stops before it.
-func Replay(cfg Config, stored kv.Group) (Replayed, error) {
+// Replay stops before it, and also after maxReplayed bytes of entries.
+func Replay(cfg Config, stored kv.Group) (Replayed, error) { return replay(cfg, stored, maxReplayed) }
+
+// maxReplayed is more than a crash takes back. A longer log is left by a repair, and the turns apply its rest while the node serves.
+const maxReplayed = 512 << 20
+
+func replay(cfg Config, stored kv.Group, budget int) (Replayed, error) {
 	cfg.Changed, cfg.Events = nil, nil // clients were told the first time
 	g, err := Open(cfg, stored, 0)
 	if err != nil {
@@ -50,9 +55,12 @@ func Replay(cfg Config, stored kv.Group) (Replayed, error) {
 	}
 	g.replaying = true
 	for t := (Turn{}); !g.corruption.stuck; {
-		if len(g.work.applying) == 0 {
+		if len(g.work.applying) == 0 && (budget > 0 || g.OnlyReplica()) {
 			if g.work.applying, err = nextReplayed(g); err != nil {
 				return Replayed{}, err
+			}
+			for _, e := range g.work.applying {
+				budget -= len(e.GetData())
 			}
 		}
 		if len(g.work.applying) == 0 {
@@ -75,7 +83,7 @@ func Replay(cfg Config, stored kv.Group) (Replayed, error) {
 	return r, nil
 }
 
-// nextReplayed returns the next entries for Replay, or none at its end. It leaves an unreadable entry to the turns.
+// nextReplayed returns the next entries for Replay, or none at its end. It leaves an unreadable entry to the next Open.
 func nextReplayed(g *Group) ([]*pb.Entry, error) {
 	if g.head.applied.Index >= g.log.hard.Commit {
 		return nil, nil

@@ -3,6 +3,7 @@ package tablet
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -50,6 +51,28 @@ func TestReplayRestoresTheState(t *testing.T) {
 			if got, err := cfg.Store.Get(headKey(theTablet)); string(got) != string(want) {
 				t.Errorf("node %d of %d has another head after the replay: %v", n.at, replicas, err)
 			}
+		}
+	}
+}
+
+// A node must not apply gigabytes before its other tablets vote again. Only a tablet without other replicas is worth the wait.
+func TestReplayEndsWithItsBudget(t *testing.T) {
+	for _, replicas := range []int{1, 3} {
+		w := grown(t, 1, replicas, replicas)
+		c, n := w.newClient(0), w.nodes[0]
+		for range 3 * maxUnapplied / longEntry {
+			c.expect("+OK\r\n", "SET", key("k"), strings.Repeat("v", longEntry))
+		}
+		n.write(&kv.Write{})
+		cfg := n.config()
+		cfg.Store = n.store.Durable()
+		before := storedApplied(t, cfg.Store, theTablet)
+		n.must(cfg.Store.Groups(func(stored kv.Group) error {
+			_, err := replay(cfg, stored, 1)
+			return err
+		}))
+		if after, all := storedApplied(t, cfg.Store, theTablet), n.group.Applied(); after <= before || (after == all) != (replicas == 1) {
+			t.Errorf("with %d replicas, the replay goes from entry %d to %d of %d", replicas, before, after, all)
 		}
 	}
 }
