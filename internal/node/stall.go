@@ -32,7 +32,7 @@ const (
 var (
 	errStalled      = fmt.Errorf("the disk of this node hangs: a write or fsync has lasted more than %v", stallAfter)
 	stalledFailure  = &request.Failure{Outcome: request.Busy, Message: errStalled.Error() + "; nothing was applied. Use another node"}
-	slowDiskFailure = &request.Failure{Outcome: request.Busy, Message: "this node has waited for its disk beyond --request-timeout; nothing was applied"}
+	slowDiskFailure = &request.Failure{Outcome: request.Busy, Message: "this node has waited for its store beyond --request-timeout; nothing was applied"}
 )
 
 // diskWait is a wait for the disk in which the worker takes no input, as other goroutines see it.
@@ -175,12 +175,13 @@ func (n *Node) duringWait(waited, hung time.Duration) {
 	})
 	switch {
 	case hung < stallAfter:
-		if waited >= n.cfg.RequestTimeout {
-			w.lookAhead(func(*core.Core) { // the core does not get these requests, so it cannot end them
-				for _, r := range w.inbox.takeRequests() {
-					r.End(nil, slowDiskFailure)
-				}
-			})
+		endWaiting := func(*core.Core) { // the core does not get these requests, so it cannot end them
+			for _, r := range w.inbox.takeRequests() {
+				r.End(nil, slowDiskFailure)
+			}
+		}
+		if waited >= n.cfg.RequestTimeout && !w.lookAhead(endWaiting) && w.disk.number.Load()%2 == 1 && hung < waited {
+			endWaiting(nil)
 		}
 		return
 	case hung == stallAfter:

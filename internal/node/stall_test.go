@@ -132,6 +132,23 @@ func TestASlowWorkerIsNoHangingDisk(t *testing.T) {
 	}
 }
 
+// A request that waits behind a slow worker ends at its timeout, although the node is not stalled.
+func TestRequestsBehindASlowWorkerEnd(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init", "--request-timeout", "2s")
+	first, second, w := m.client(), m.client(), m.node.worker
+	first.must("+OK", "SET", "k", "before")
+	m.hold(true, false)
+	if got, err := first.do("SET", "k", "v"); !strings.HasPrefix(got, "-UNCERTAIN ") && !strings.HasPrefix(got, "-TRYAGAIN ") {
+		t.Errorf("the write in the store got %q, %v", got, err)
+	}
+	second.must("-"+slowDiskFailure.Error(), "SET", "k", "refused")
+	if w.disk.stalled.Load() {
+		t.Error("the node is stalled")
+	}
+}
+
 // The worker is stuck inside the store, and takes no input. The other nodes learn why all the same.
 func TestStuckWorkerIsNamed(t *testing.T) {
 	t.Parallel()
