@@ -1,7 +1,8 @@
-// Package breadth measures many kinds of work on one node beside a Valkey that syncs every write. It has two groups of test/peers:
+// Package breadth measures many kinds of work on one node beside a Valkey that syncs every write. It has three groups of test/peers:
 //
 //	workloads  work that is hard for Quord, and mixes shaped like those of public benchmarks (workloads.go)
 //	walk       every data command on a small and a large value (walk.go)
+//	large      millions of keys, and gigabytes beside Kvrocks (large.go)
 //
 // Each data set gets new servers. They take turns on each load, and the one that waits is suspended, so that its checkpoints and
 // compactions fall into its own time. An error, or a reply that has found nothing, fails the load; the other loads go on.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/test/workload"
 )
 
 // generator sends operations to a server, with a goroutine for each connection. It shares the processors with the server, so it skips
@@ -141,6 +142,62 @@ func (g *generator) run(ctx context.Context, mix []part, pipeline int, duration 
 		return ctx.Err()
 	})
 	return operations.Load(), err
+}
+
+// repeat executes an operation so many times, in pipelines. The keys are random, or with inOrder each is used once.
+func (g *generator) repeat(ctx context.Context, operation string, operations, pipeline int, inOrder bool) error {
+	t, err := parseTemplate(operation)
+	if err != nil {
+		return err
+	}
+	var taken atomic.Int64
+	return g.each(func(_ int, c *connection) error {
+		for ctx.Err() == nil {
+			first := int(taken.Add(int64(pipeline))) - pipeline
+			if first >= operations {
+				break
+			}
+			for n := first; n < min(first+pipeline, operations); n++ {
+				key := n
+				if !inOrder {
+					key = c.random.IntN(g.keys)
+				}
+				if err := c.add(&t, key); err != nil {
+					return err
+				}
+			}
+			if err := c.exchange(); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// steadily executes some operations in turn on random keys, at a rate a second, and returns the longest wait for a reply.
+func (g *generator) steadily(ctx context.Context, operations []string, rate int, duration time.Duration) (time.Duration, error) {
+	templates := make([]template, len(operations))
+	for i, operation := range operations {
+		var err error
+		if templates[i], err = parseTemplate(operation); err != nil {
+			return 0, err
+		}
+	}
+	longest, begun := make([]time.Duration, len(g.connections)), time.Now()
+	err := g.each(func(i int, c *connection) error {
+		for n := 0; ; n++ {
+			due := time.Duration(n*len(g.connections)+i) * time.Second / time.Duration(rate)
+			if err := workload.Sleep(ctx, due-time.Since(begun)); err != nil || due >= duration {
+				return err
+			}
+			sent := time.Now()
+			if err := errors.Join(c.add(&templates[(n+i)%len(templates)], c.random.IntN(g.keys)), c.exchange()); err != nil {
+				return err
+			}
+			longest[i] = max(longest[i], time.Since(sent))
+		}
+	})
+	return slices.Max(longest), err
 }
 
 // add adds the commands of an operation to the pipeline.

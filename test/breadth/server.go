@@ -19,17 +19,21 @@ import (
 )
 
 // The names of the servers.
-const quord, valkey, redis = "Quord", "Valkey", "Redis"
+const quord, valkey, redis, kvrocks = "Quord", "Valkey", "Redis", "Kvrocks"
 
 // server is a running process.
 type server struct {
-	addr   string
-	pid    int
-	stop   func() error // also removes the data
-	forks  bool         // to rewrite its append-only file; it leads a process group
-	filled bool
-	turns  uint64
-	serial atomic.Int64 // the latest value of <new>
+	addr  string
+	pid   int
+	dir   string       // of a peer
+	watch string       // tells a person where to look at the server
+	stop  func() error // also removes the data
+	// restart kills Quord, and returns how long it takes to be ready again. It is nil for a peer.
+	restart func(context.Context) (time.Duration, error)
+	forks   bool // to rewrite its append-only file; it leads a process group
+	filled  bool
+	turns   uint64
+	serial  atomic.Int64 // the latest value of <new>
 }
 
 // signal sends a signal to the server and its children.
@@ -57,15 +61,22 @@ func (all servers) use(ctx context.Context, name string) (s *server, err error) 
 	if s = all[name]; s != nil {
 		return s, nil
 	}
+	if s, err = start(ctx, name, 0); err == nil {
+		all[name] = s
+	}
+	return s, err
+}
+
+// start starts a server. memory is the size of its caches in MiB, or 0 for its default.
+func start(ctx context.Context, name string, memory int) (s *server, err error) {
 	if name == quord {
-		s, err = startQuord(ctx)
+		s, err = startQuord(ctx, memory)
 	} else {
-		s, err = startPeer(ctx, strings.ToLower(name))
+		s, err = startPeer(ctx, name, memory)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
-	all[name] = s
 	return s, nil
 }
 
@@ -99,21 +110,34 @@ func (all servers) peerFor(ctx context.Context, commands []string) (string, erro
 // patience bounds the start of a server, and its replies to a pipeline.
 const patience = time.Minute
 
-func startQuord(ctx context.Context) (*server, error) {
+func startQuord(ctx context.Context, memory int) (*server, error) {
 	if _, err := cluster.Binary(); err != nil { // a build may take longer than a start
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	c, err := cluster.Start(ctx, cluster.Config{Nodes: 1})
+	cfg := cluster.Config{Nodes: 1}
+	if memory > 0 {
+		cfg.Flags = []string{"--memory", fmt.Sprint(memory, "MiB")}
+	}
+	c, err := cluster.Start(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &server{addr: c.Addresses()[0], pid: c.Nodes[0].PID(), stop: c.Remove}, nil
+	n := c.Nodes[0]
+	restart := func(ctx context.Context) (time.Duration, error) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		err := n.Kill()
+		begun := time.Now()
+		err = errors.Join(err, n.Start(), n.WaitReady(ctx))
+		return time.Since(begun), err
+	}
+	return &server{addr: c.Addresses()[0], pid: n.PID(), watch: "http://" + n.HTTPAddr + "/debug/pprof/profile", stop: c.Remove, restart: restart}, nil
 }
 
-// startPeer starts a server that `make valkey` has installed.
-func startPeer(ctx context.Context, name string) (*server, error) {
+// startPeer starts a server that `make bench` has installed.
+func startPeer(ctx context.Context, name string, memory int) (*server, error) {
 	root, err1 := cluster.Root()
 	addr, err2 := freeport.Addr()
 	if err := errors.Join(err1, err2); err != nil {
@@ -126,12 +150,17 @@ func startPeer(ctx context.Context, name string) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(addr)
-	s, err := cluster.StartServer(ctx, addr, filepath.Join(dir, "log"), filepath.Join(root, "bin", "tools", name, "bin", name+"-server"),
-		"--bind", host, "--port", port, "--dir", dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always")
+	tool := strings.ToLower(name)
+	program, args := tool+"-server", []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always"}
+	if name == kvrocks {
+		program, args = tool, []string{"--rocksdb.write_options.sync", "yes", "--rocksdb.block_cache_size", fmt.Sprint(memory)}
+	}
+	s, err := cluster.StartServer(ctx, addr, filepath.Join(dir, "log"), filepath.Join(root, "bin", "tools", tool, "bin", program),
+		append([]string{"--bind", host, "--port", port, "--dir", dir}, args...)...)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return &server{addr: addr, pid: s.PID(), forks: true, stop: func() error { return errors.Join(s.Kill(), os.RemoveAll(dir)) }}, nil
+	return &server{addr: addr, pid: s.PID(), dir: dir, watch: dir, forks: true, stop: func() error { return errors.Join(s.Kill(), os.RemoveAll(dir)) }}, nil
 }
 
 // processorTime returns the time for which the server's threads have run. cluster.ProcessCPU counts in steps of 10 ms, which is too

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -37,6 +38,7 @@ var soloGroups = []soloGroup{
 	{"idle", "benchmarks.md", idle.Bind},
 	{"invariants", "paper.md", labTable("invariants").bind},
 	{"json", "json.md", documents.bind},
+	{"large", "benchmarks.md", breadth.BindLarge},
 	{"many", "scale.md", many.Bind},
 	{"misses", "benchmarks.md", misses.bind},
 	{"scale", "scale.md", bindScale},
@@ -68,5 +70,9 @@ func runSolo(ctx context.Context, o options, root string, words []string) error 
 	if err := measure(ctx, out); err != nil {
 		return err
 	}
-	return store(o, root, g.name, g.page, figures.String())
+	err := store(o, root, g.name, g.page, figures.String())
+	if g.name == "large" {
+		err = errors.Join(err, storePicture(o, root, "large.svg", largePicture(figures.String())))
+	}
+	return err
 }

@@ -178,17 +178,20 @@ func report(o options, root string, g group, r *results) error {
 	var figures strings.Builder
 	g.write(&figures, o, r)
 	fmt.Printf("\n%s", figures.String())
-	errs := []error{store(o, root, g.name, g.page, figures.String())}
-	for name, picture := range map[string][]byte{"valkey.svg": valkeyPicture(r), "growth.svg": growthPicture(r)} {
-		if picture == nil {
-			continue
-		}
-		errs = append(errs, os.WriteFile(filepath.Join(o.out, name), picture, 0o644))
-		if o.doc {
-			errs = append(errs, os.WriteFile(filepath.Join(root, "doc", "figures", name), picture, 0o644))
-		}
+	return errors.Join(store(o, root, g.name, g.page, figures.String()),
+		storePicture(o, root, "valkey.svg", valkeyPicture(r)), storePicture(o, root, "growth.svg", growthPicture(r)))
+}
+
+// storePicture writes a picture to its file, and with -doc to the manual. It does nothing if the picture is nil.
+func storePicture(o options, root, name string, picture []byte) error {
+	if picture == nil {
+		return nil
 	}
-	return errors.Join(errs...)
+	err := os.WriteFile(filepath.Join(o.out, name), picture, 0o644)
+	if o.doc {
+		err = errors.Join(err, os.WriteFile(filepath.Join(root, "doc", "figures", name), picture, 0o644))
+	}
+	return err
 }
 
 // store writes the figures of a group to its file, and with -doc to its page of the manual.

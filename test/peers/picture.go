@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -49,39 +50,78 @@ func valkeyPicture(r *results) []byte {
 
 // growthPicture returns the multiples of the group growth as a bar chart in SVG, or nil if one was not measured.
 func growthPicture(r *results) []byte {
-	const width, left, right, top, row, bottom = 760, 200, 40, 62, 32, 34
 	const linear = manyNodes / fewNodes
-	var multiples []float64
+	var bars []bar
 	for _, g := range growthRows {
 		multiple, _, ok := (&goal{system: g.name, load: onMany, peer: g.name, other: onFew}).reached(r)
 		if !ok {
 			return nil
 		}
-		multiples = append(multiples, multiple)
+		bars = append(bars, bar{g.name, multiple})
 	}
-	end := top + row*len(multiples)
-	x := func(multiple float64) float64 {
-		return left + multiple/max(linear, slices.Max(multiples))*(width-left-right)
+	return barChart("The work of twelve nodes, as a multiple of that of three", "Operations for each second of processor time of the busiest node",
+		"%.1f", bars, []bar{{"1: three nodes", 1}, {fmt.Sprint(linear, ": linear"), linear}})
+}
+
+// largePicture returns the shares in the first table of the group large as a bar chart in SVG, or nil if there are none.
+func largePicture(figures string) []byte {
+	const nameColumn, peerColumn, shareColumn = 1, 3, 4
+	_, rest, _ := strings.Cut(figures, "|--")
+	table, _, _ := strings.Cut(rest, "\n\n")
+	var bars []bar
+	for line := range strings.Lines(table) {
+		cells := strings.Split(line, "|")
+		if len(cells) <= shareColumn {
+			continue
+		}
+		if share, err := strconv.ParseFloat(strings.TrimSpace(cells[shareColumn]), 64); err == nil {
+			name := strings.TrimSpace(cells[nameColumn])
+			if peer, _, named := strings.Cut(cells[peerColumn], ":"); named {
+				name += " (" + strings.TrimSpace(peer) + ")"
+			}
+			bars = append(bars, bar{name, share})
+		}
 	}
+	if bars == nil {
+		return nil
+	}
+	_, rest, _ = strings.Cut(figures, ". ")
+	keys, _, _ := strings.Cut(rest, ",")
+	return barChart("The rate of one node with "+keys+", as a share of its peer's", "The peer is Valkey unless named; all sync every write",
+		"%.2f", bars, []bar{{"0", 0}, {"1: as fast as the peer", 1}})
+}
+
+// bar is a named number in a chart.
+type bar struct {
+	name  string
+	value float64
+}
+
+// barChart returns horizontal bars in SVG, with a line at each mark. format is that of the bars' values.
+func barChart(title, method, format string, bars, marks []bar) []byte {
+	const width, right, top, row, bottom, letter = 760, 70, 62, 32, 34, 7
+	left, highest := 200, 0.0
+	for _, b := range slices.Concat(bars, marks) {
+		left, highest = max(left, 20+letter*len(b.name)), max(highest, b.value)
+	}
+	end := top + row*len(bars)
+	x := func(value float64) float64 { return float64(left) + value/highest*float64(width-left-right) }
 	var b strings.Builder
 	put := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	put(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`, width, end+bottom)
 	put(`<rect width="%d" height="%d" fill="#ffffff"/>`, width, end+bottom)
-	put(`<text x="20" y="22" font-size="15" font-weight="bold">The work of twelve nodes, as a multiple of that of three</text>`)
-	put(`<text x="20" y="40" fill="#555555">Operations for each second of processor time of the busiest node. %s</text>`, html.EscapeString(machine()))
-	for _, mark := range []struct {
-		at   float64
-		name string
-	}{{1, "1: three nodes"}, {linear, fmt.Sprint(linear, ": linear")}} {
-		put(`<path d="M%.1f %dV%d" stroke="#999999"/>`, x(mark.at), top-4, end+4)
-		put(`<text x="%.1f" y="%d" text-anchor="middle" fill="#555555">%s</text>`, x(mark.at), end+20, mark.name)
+	put(`<text x="20" y="22" font-size="15" font-weight="bold">%s</text>`, html.EscapeString(title))
+	put(`<text x="20" y="40" fill="#555555">%s. %s</text>`, method, html.EscapeString(machine()))
+	for _, mark := range marks {
+		put(`<path d="M%.1f %dV%d" stroke="#999999"/>`, x(mark.value), top-4, end+4)
+		put(`<text x="%.1f" y="%d" text-anchor="middle" fill="#555555">%s</text>`, x(mark.value), end+20, mark.name)
 	}
-	for i, multiple := range multiples {
+	for i, one := range bars {
 		y := top + i*row
-		put(`<text x="%d" y="%d" text-anchor="end">%s</text>`, left-8, y+row/2+4, growthRows[i].name)
-		put(`<rect x="%d" y="%d" width="%.1f" height="%d" fill="#1f5fa8"/>`, left, y+5, x(multiple)-left, row-10)
-		put(`<rect x="%.1f" y="%d" width="28" height="16" fill="#ffffff"/>`, x(multiple)+2, y+row/2-8) // covers a mark
-		put(`<text x="%.1f" y="%d">%.1f</text>`, x(multiple)+6, y+row/2+4, multiple)
+		put(`<text x="%d" y="%d" text-anchor="end">%s</text>`, left-8, y+row/2+4, one.name)
+		put(`<rect x="%d" y="%d" width="%.1f" height="%d" fill="#1f5fa8"/>`, left, y+5, x(one.value)-x(0), row-10)
+		put(`<rect x="%.1f" y="%d" width="34" height="16" fill="#ffffff"/>`, x(one.value)+2, y+row/2-8) // covers a mark
+		put(`<text x="%.1f" y="%d">%s</text>`, x(one.value)+6, y+row/2+4, fmt.Sprintf(format, one.value))
 	}
 	put(`</svg>`)
 	return []byte(b.String())
