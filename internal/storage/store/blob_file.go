@@ -39,8 +39,10 @@ type blobFile struct {
 	size  int64
 }
 
-func (s *Store) openBlob(path string, opts ...vfs.OpenOption) (vfs.File, error) {
-	f, err := s.bareFS.Open(path, opts...)
+// openBlob opens a blob file without Pebble's option that turns the system's readahead off. A scan reads up to maxBlobDepth files in turn,
+// each in its order. Pebble reads ahead in none of them, so each block would wait for the disk.
+func (s *Store) openBlob(path string) (vfs.File, error) {
+	f, err := s.bareFS.Open(path)
 	if err != nil {
 		return nil, s.blobError(path, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -254,5 +255,33 @@ func TestPowerCutsAmongBlobFiles(t *testing.T) {
 		b.cfg.FS = disk
 		b.reopen()
 		b.wantIntact()
+	}
+}
+
+// optionsFS counts the blob files that are opened without options, and with some.
+type optionsFS struct {
+	vfs.FS
+	plain, other *atomic.Int32
+}
+
+func (fs optionsFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	if strings.HasSuffix(name, ".blob") && len(opts) == 0 {
+		fs.plain.Add(1)
+	} else if strings.HasSuffix(name, ".blob") {
+		fs.other.Add(1)
+	}
+	return fs.FS.Open(name, opts...)
+}
+
+// With Pebble's option for random reads, copies and backups of data beyond memory wait for the disk at each block.
+func TestBlobFilesKeepTheSystemsReadahead(t *testing.T) {
+	b := newBlobStore(t)
+	b.must(b.Close())
+	fs := optionsFS{b.cfg.FS, new(atomic.Int32), new(atomic.Int32)}
+	b.cfg.FS = fs
+	b.open()
+	b.must(b.Scan(nil, nil, func(_, _ []byte) bool { return true }))
+	if fs.plain.Load() == 0 || fs.other.Load() > 0 {
+		t.Errorf("blob files were opened %d times without options, and %d times with some", fs.plain.Load(), fs.other.Load())
 	}
 }

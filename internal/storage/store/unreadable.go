@@ -51,7 +51,7 @@ func (f readFile) ReadAt(p []byte, offset int64) (int, error) {
 // Open implements vfs.FS.
 func (fs watchedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if isBlobFile(name) {
-		return fs.store.openBlob(name, opts...)
+		return fs.store.openBlob(name)
 	}
 	f, err := fs.FS.Open(name, opts...)
 	if err != nil {
