@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -15,6 +16,9 @@ type Library struct {
 	Name, Code string
 }
 
+// beyondLimit begins the error of a Quord node that has a command, but not the memory for it.
+const beyondLimit = "ERR the command has no effect"
+
 // ReadLibraries returns the libraries of a server. A server before Redis 7 has none.
 func ReadLibraries(ctx context.Context, ask Ask) ([]Library, error) {
 	replies, err := ask(ctx, [][]any{{"FUNCTION", "LIST", "WITHCODE"}})
@@ -22,7 +26,7 @@ func ReadLibraries(ctx context.Context, ask Ask) ([]Library, error) {
 		return nil, err
 	}
 	all, err := list(replies[0])
-	if isRefusal(err) {
+	if isRefusal(err) && !strings.HasPrefix(err.Error(), beyondLimit) {
 		return nil, nil
 	}
 	if err != nil {
