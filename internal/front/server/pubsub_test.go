@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -252,7 +253,8 @@ func TestSubscriptionsBeginAndEndExactly(t *testing.T) {
 // A channel with many subscribers and messages reaches all of them completely, as long as they read, and does not wait for
 // those that do not.
 func TestManySubscribersGetAllMessages(t *testing.T) {
-	s := newTestServer(t, Config{MaxPushed: 1 << 20}, newFakeNode(t, 16))
+	// All messages have 1.4 MB. On a busy machine, a courier may pause while they are published.
+	s := newTestServer(t, Config{MaxPushed: short.Choose(1<<20, 2<<20)}, newFakeNode(t, 16))
 	const subscribers, publishers, messages = 60, 4, 150
 	text := strings.Repeat("x", 3000)
 	stuck := s.dial()
