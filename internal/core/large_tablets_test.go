@@ -21,7 +21,12 @@ const copiedBytes, copiedBulk = 2 << 20, 8 << 10
 // newCopied returns three nodes with one tablet, which has room for a fourth replica.
 func newCopied(t *testing.T, watch *bulkWatch, adjust func(*sim.Machine, *core.Config)) *world {
 	t.Helper()
-	w := newCluster(t, sim.Config{Seed: 1330, Tablets: 1, Replicas: 4, BulkBytes: copiedBulk, Adjust: func(m *sim.Machine, cfg *core.Config) {
+	return newCopiedFrom(t, 1330, watch, adjust)
+}
+
+func newCopiedFrom(t *testing.T, seed uint64, watch *bulkWatch, adjust func(*sim.Machine, *core.Config)) *world {
+	t.Helper()
+	w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Replicas: 4, BulkBytes: copiedBulk, Adjust: func(m *sim.Machine, cfg *core.Config) {
 		cfg.Store = watchedStore{cfg.Store, watch}
 		if adjust != nil {
 			adjust(m, cfg)
@@ -70,10 +75,16 @@ func TestARepairIsIngested(t *testing.T) {
 // A replica under repair counts for the majority however much is written, so the tablet survives a broken link meanwhile. Afterwards
 // it applies these writes from its disk, and leads again.
 func TestWritesGoOnDuringALongRepair(t *testing.T) {
+	for seed := range uint64(4) { // in some worlds, the sender of the snapshot hands over to a replica that knows nothing of it
+		writeDuringALongRepair(t, 1330+seed)
+	}
+}
+
+func writeDuringALongRepair(t *testing.T, seed uint64) {
 	var n *sim.Machine
 	var held []func()
 	watch := new(bulkWatch)
-	w := newCopied(t, watch, func(m *sim.Machine, cfg *core.Config) {
+	w := newCopiedFrom(t, seed, watch, func(m *sim.Machine, cfg *core.Config) {
 		background := cfg.Background
 		cfg.Background = func(work func(time.Duration), done func()) {
 			if m == n && watch.bulks > 0 && len(held) == 0 {
@@ -95,8 +106,10 @@ func TestWritesGoOnDuringALongRepair(t *testing.T) {
 		}
 	}
 	w.Heal()
+	w.run(2 * time.Second) // the other sound replica may be the preferred one
+	leader = w.Leader(0)
 	term := leader.Core().Replica(0).Term()
-	w.run(5 * time.Second) // the leader forgets the request for the repair
+	w.run(5 * time.Second) // the leader would forget the request for the repair
 	held[0]()
 	w.until(time.Minute, "the repair", func() bool { return n.Core().Metrics().Repaired == 1 })
 	if w.run(2 * time.Second); w.Leader(0) != leader {
@@ -105,7 +118,7 @@ func TestWritesGoOnDuringALongRepair(t *testing.T) {
 	w.repaired(time.Minute)
 	w.until(time.Minute, "the first leader", func() bool { return w.Leader(0) == n })
 	if got := n.Core().Replica(0).Term(); got != term+1 {
-		t.Errorf("the term has risen from %d to %d", term, got)
+		t.Errorf("the term has risen from %d to %d\n%s", term, got, w.Recent(12))
 	}
 }
 

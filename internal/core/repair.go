@@ -102,10 +102,11 @@ func (c *Core) handOver(p *tabletState) {
 	}
 }
 
-// declineLeadership keeps the leader from handing over to a replica that still applies its log from disk, as after a long repair. The
-// replica would refuse, and the attempt would cost the leader its lease. A request for a repair says that; no replica can fulfil this one.
+// declineLeadership keeps the leader from handing over to a replica that receives its repair, or still applies its log from disk. The
+// replica would pass the leadership on, or refuse it. A request for a repair says that; no replica can fulfil this one.
 func (p *tabletState) declineLeadership(c *Core) {
-	if !tablet.AppliesFromDisk(p.group) || c.now.Mono < p.declineAt {
+	unable := p.incoming != nil && p.group.Corruption() != nil || tablet.AppliesFromDisk(p.group)
+	if !unable || c.now.Mono < p.declineAt {
 		return
 	}
 	p.declineAt = c.now.Mono + repairEvery
@@ -140,6 +141,7 @@ func (c *Core) tickRepairs() {
 			continue
 		default:
 			c.handOver(p)
+			p.declineLeadership(c) // also while the tablet is quiescent
 			ask.Index = p.group.Applied()
 			var coming kv.Position
 			if p.incoming != nil {
