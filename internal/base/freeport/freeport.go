@@ -14,6 +14,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // Ports lie in [first, last): Linux gives outgoing connections those from 32768 on.
@@ -85,9 +86,17 @@ func free(hosts []string, port int, offsets []int) bool {
 	return true
 }
 
+// closed closes a listener, if there is one. A child process that another goroutine starts at this moment holds a copy of
+// the socket until it has loaded its program. On Linux, a shutdown frees the port in spite of that copy.
 func closed(l net.Listener) error {
 	if l == nil {
 		return nil
 	}
-	return l.Close()
+	raw, err := l.(*net.TCPListener).SyscallConn()
+	if err == nil {
+		err = raw.Control(func(fd uintptr) {
+			_ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) // other systems refuse it for a listener
+		})
+	}
+	return errors.Join(err, l.Close())
 }
