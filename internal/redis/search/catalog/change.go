@@ -1,0 +1,177 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
+
+// The bounds of a catalog. Every change copies it to all tablets, and so does a split.
+const (
+	MaxIndexes = 1024
+	MaxBytes   = 1 << 20
+	maxAlias   = 1024 // bytes of its name
+)
+
+// refusal is an error that is the whole text of its reply.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// Libraries compare these texts with those of Redis, which have no code.
+const (
+	// ErrNothingToDrop is the error of FT.DROPINDEX for an unknown name.
+	ErrNothingToDrop refusal = "Unknown Index name"
+
+	errExists      refusal = "Index already exists"
+	errUnknown     refusal = "Unknown index name"
+	errNoTarget    refusal = "Unknown index name (or name is an alias itself)"
+	errAliasExists refusal = "Alias already exists"
+	errAliasHides  refusal = "Alias conflicts with an existing index name"
+	errNoAlias     refusal = "Alias does not exist"
+)
+
+// Change returns the catalog after FT.CREATE, FT.ALTER, FT.DROPINDEX without DD, FT.ALIASADD, FT.ALIASUPDATE or FT.ALIASDEL. name is that of
+// the command in lower case, and words are its arguments. The error is the whole text of the reply.
+func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
+	next := Catalog{Indexes: slices.Clone(c.Indexes), Aliases: slices.Clone(c.Aliases)}
+	var err error
+	switch {
+	case name == "ft.create" && len(words) > 1:
+		err = next.create(words[0], words[1:])
+	case name == "ft.alter" && len(words) > 1:
+		err = next.alter(words[0], words[1:])
+	case name == "ft.dropindex" && len(words) == 1:
+		err = next.drop(words[0])
+	case name == "ft.aliasadd" && len(words) == 2:
+		err = next.addAlias(words[0], words[1])
+	case name == "ft.aliasupdate" && len(words) == 2:
+		_ = next.deleteAlias(words[0]) // it need not exist
+		err = next.addAlias(words[0], words[1])
+	case name == "ft.aliasdel" && len(words) == 1:
+		err = next.deleteAlias(words[0])
+	default:
+		err = refusal("ERR syntax error")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(next.appendContent(nil)) > MaxBytes {
+		return nil, refusal(fmt.Sprintf("ERR the definitions of all indexes and their aliases would take more than %d bytes", MaxBytes))
+	}
+	return build(c.Version+1, next.Indexes, next.Aliases), nil
+}
+
+func (c *Catalog) create(name string, words []string) error {
+	switch {
+	case c.Resolve(name) != nil:
+		return errExists
+	case len(c.Indexes) >= MaxIndexes:
+		return refusal(fmt.Sprintf("ERR a cluster may have %d indexes", MaxIndexes))
+	}
+	d := define(name, words)
+	c.Indexes = append(c.Indexes, d)
+	_, err := d.Index()
+	return err
+}
+
+func (c *Catalog) alter(name string, words []string) error {
+	old := c.Resolve(name)
+	if old == nil {
+		return errUnknown
+	}
+	words, err := schema.Alter(old.Name, old.Words, words)
+	if err != nil {
+		return err
+	}
+	d := define(old.Name, words)
+	c.Indexes[slices.Index(c.Indexes, old)] = d
+	_, err = d.Index()
+	return err
+}
+
+func (c *Catalog) drop(name string) error {
+	gone := c.Resolve(name)
+	if gone == nil {
+		return ErrNothingToDrop
+	}
+	c.Indexes = slices.DeleteFunc(c.Indexes, func(d *Definition) bool { return d == gone })
+	c.Aliases = slices.DeleteFunc(c.Aliases, func(a Alias) bool { return a.Index == gone.Name })
+	return nil
+}
+
+func (c *Catalog) addAlias(name, index string) error {
+	switch {
+	case c.Find(index) == nil:
+		return errNoTarget
+	case c.alias(name) >= 0:
+		return errAliasExists
+	case c.Find(name) != nil:
+		return errAliasHides
+	case len(name) > maxAlias:
+		return refusal(fmt.Sprintf("ERR the name of an alias may have %d bytes", maxAlias))
+	}
+	c.Aliases = append(c.Aliases, Alias{name, index})
+	return nil
+}
+
+func (c *Catalog) deleteAlias(name string) error {
+	i := c.alias(name)
+	if i < 0 {
+		return errNoAlias
+	}
+	c.Aliases = slices.Delete(c.Aliases, i, i+1)
+	return nil
+}
+
+// Then returns the content of another catalog as the next version of c.
+func (c *Catalog) Then(next *Catalog) *Catalog {
+	return build(max(c.Version, next.Version)+1, slices.Clone(next.Indexes), slices.Clone(next.Aliases))
+}
+
+// Commands returns the commands that turn c into another catalog. An altered index is dropped and created again.
+func (c *Catalog) Commands(to *Catalog) (commands [][]string) {
+	stays := func(index string) bool { return c.Find(index) != nil && c.Find(index).Equal(to.Find(index)) }
+	for _, a := range c.Aliases {
+		if stays(a.Index) && !to.has(a) {
+			commands = append(commands, []string{"FT.ALIASDEL", a.Name})
+		}
+	}
+	for _, d := range c.Indexes {
+		if !stays(d.Name) {
+			commands = append(commands, []string{"FT.DROPINDEX", d.Name})
+		}
+	}
+	for _, d := range to.Indexes {
+		if !stays(d.Name) {
+			commands = append(commands, append([]string{"FT.CREATE", d.Name}, d.Words...))
+		}
+	}
+	for _, a := range to.Aliases {
+		if !stays(a.Index) || !c.has(a) {
+			commands = append(commands, []string{"FT.ALIASADD", a.Name, a.Index})
+		}
+	}
+	return commands
+}
+
+func (c *Catalog) has(a Alias) bool {
+	i := c.alias(a.Name)
+	return i >= 0 && c.Aliases[i] == a
+}
+
+// After returns the catalog after commands, such as those of Commands.
+func (c *Catalog) After(commands [][]string) (*Catalog, error) {
+	for _, words := range commands {
+		if len(words) == 0 {
+			return nil, ErrDamaged
+		}
+		var err error
+		if c, err = c.Change(strings.ToLower(words[0]), words[1:]); err != nil {
+			return nil, fmt.Errorf("%.64q: %w", words[:min(2, len(words))], err)
+		}
+	}
+	return c, nil
+}

@@ -1,0 +1,122 @@
+// Package exchange defines the question that a search asks the leader of each tablet, and the answer. Package gather asks, and package
+// indexing answers.
+//
+// # Formats
+//
+// A question is the command _search with the name of the index, a header, and the client's command. That travels as text, because the
+// versions of two nodes may stem a word differently. The header, with numbers as uvarints:
+//
+//	kind (1 byte)  digest of the catalog (8 bytes)  room  counts (the rest)
+//
+// An answer is an error reply, or a bulk string:
+//
+//	status (1 byte)  version of the layout  version of the catalog  its digest (8 bytes)  number  body (the rest)
+//
+// The package is pure.
+package exchange
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Kind is what a question asks for. The numbers are on the wire.
+type Kind uint8
+
+// The kinds of questions.
+const (
+	// Probe only asks which catalog the tablet has.
+	Probe Kind = iota
+	// Counts asks for the counts of words from which scores follow.
+	Counts
+	// Rows asks for the tablet's part of the result.
+	Rows
+	// Info is like Rows for FT.INFO, which is answered also if the index does not fit into memory.
+	Info
+)
+
+// Question is a question to one tablet.
+type Question struct {
+	Kind Kind
+	// Index is a name that is no alias.
+	Index string
+	// Catalog is the digest of the catalog that the asking node knows.
+	Catalog uint64
+	// Room bounds the body of the answer, in bytes.
+	Room int
+	// Counts holds the counts of words in all tablets. It is empty if the tablet's own ones do.
+	Counts []byte
+	// Args are the client's command.
+	Args [][]byte
+}
+
+// Command returns the arguments of the question's command.
+func (q *Question) Command() [][]byte {
+	header := binary.BigEndian.AppendUint64([]byte{byte(q.Kind)}, q.Catalog)
+	header = append(binary.AppendUvarint(header, uint64(q.Room)), q.Counts...)
+	return append([][]byte{[]byte("_search"), []byte(q.Index), header}, q.Args...)
+}
+
+// ErrDamaged is returned for a question or an answer that no node sends.
+var ErrDamaged = errors.New("ERR internal error: a message of a search is damaged")
+
+// ParseQuestion parses the result of Command. The question aliases args.
+func ParseQuestion(args [][]byte) (Question, error) {
+	if len(args) < 4 {
+		return Question{}, ErrDamaged
+	}
+	r := codec.NewReader(args[2])
+	kind, digest, room := Kind(r.Byte()), r.Uint64(), r.Uvarint()
+	if r.Failed() || kind > Info || room > math.MaxInt32 {
+		return Question{}, ErrDamaged
+	}
+	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), Counts: r.Rest(), Args: args[3:]}, nil
+}
+
+// Status says what an answer holds. The numbers are on the wire.
+type Status uint8
+
+// The statuses.
+const (
+	// Done: the body is what was asked for. It is empty for a Probe, and if the tablet has another catalog than the question.
+	Done Status = iota
+	// Building: the index lacks keys of the tablet. The number changes as long as the replica makes progress.
+	Building
+	// NeedsRoom: the body would take this number of bytes.
+	NeedsRoom
+)
+
+// Answer is the answer of one tablet.
+type Answer struct {
+	Status Status
+	// Layout is the version of the tablet's layout.
+	Layout uint64
+	// Version and Catalog are the version and the digest of the tablet's catalog.
+	Version, Catalog uint64
+	Number           uint64
+	Body             []byte
+}
+
+// Append appends the answer as a reply.
+func (a *Answer) Append(out []byte) []byte {
+	header := binary.AppendUvarint(binary.AppendUvarint([]byte{byte(a.Status)}, a.Layout), a.Version)
+	header = binary.AppendUvarint(binary.BigEndian.AppendUint64(header, a.Catalog), a.Number)
+	size := len(header) + len(a.Body)
+	out = resp.Grow(resp.AppendBulkHeader(out, size), size+len("\r\n"))
+	return append(append(append(out, header...), a.Body...), "\r\n"...)
+}
+
+// ParseAnswer parses the output of Append. The body aliases reply.
+func ParseAnswer(reply []byte) (Answer, error) {
+	b, _, err := resp.BulkAt(reply)
+	r := codec.NewReader(b)
+	a := Answer{Status: Status(r.Byte()), Layout: r.Uvarint(), Version: r.Uvarint(), Catalog: r.Uint64(), Number: r.Uvarint(), Body: r.Rest()}
+	if err != nil || r.Failed() || a.Status > NeedsRoom {
+		return Answer{}, ErrDamaged
+	}
+	return a, nil
+}
