@@ -27,6 +27,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/localread"
@@ -90,6 +91,8 @@ type Config struct {
 	PageBytes int
 	// StringBytes bounds the copies of long strings that are kept for further reads; 0 keeps none. It needs SlowRead.
 	StringBytes int
+	// Indexing bounds the indexes of search. The core sets its Store.
+	Indexing indexing.Config
 	// HintBytes is hints.Config.Bytes.
 	HintBytes int
 	// OutOfMemory is told when writes that need space begin or cease to be refused because of maxmemory, as far as this node
@@ -165,6 +168,7 @@ type Core struct {
 	master    masterChoice        // the master that Sentinels name
 	heavy     heavy.Writes        // admission control of heavy writes
 	deferred  deferredReads       // deferred reads of other nodes
+	indexes   *indexing.Service   // the shards of all replicas
 	long      longread.Reads      // reads that other goroutines evaluate
 	quorums   quorum.Reads        // reads that several replicas answer
 	waits     waits.Waits         // clients that wait for data

@@ -29,7 +29,7 @@ func (c *Core) Footprint() []tablet.Usage {
 			single = max(single, len(chunk))
 		}
 	}
-	return append(slices.Concat(c.router.Footprint(), c.hints.Footprint(), c.txn.coordinator.Footprint(), c.txn.participant.Footprint()), []tablet.Usage{
+	return append(slices.Concat(c.router.Footprint(), c.hints.Footprint(), c.txn.coordinator.Footprint(), c.txn.participant.Footprint(), c.indexes.Footprint()), []tablet.Usage{
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
 		{Name: "long reads", Size: c.long.Len(), Limit: longread.Limit},
 		{Name: "quorum reads under way", Size: c.quorums.Len(), Limit: quorum.Limit},

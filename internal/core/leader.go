@@ -33,6 +33,10 @@ func (c *Core) serveRead(p *tabletState, r *tablet.Request) request.Outcome {
 		return c.serveSplit(p, r.Commands, r.Waiter)
 	case eval.ToStored:
 		r.Waiter = countStored(p, r.Commands, r.Waiter)
+	case eval.ToMoves:
+		if o := c.txn.coordinator.HoldMoves(g, r); o != request.Accepted {
+			return o
+		}
 	case eval.ToWait:
 		if wait, waited, ok := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args); ok {
 			return c.waits.Await(p.id, r, wait, waited)

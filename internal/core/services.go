@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/localread"
@@ -40,13 +41,15 @@ func (c *Core) startServices() (err error) {
 	c.quorums, c.waits, c.copies = quorum.New(node, h, &c.long), waits.New(node), acks.New(node, cfg.RequestTimeout)
 	c.txn = transactions{coordinator.New(node, transactionHost{c}), participant.New(node, transactionHost{c})}
 	c.witness, c.backups, c.layouts = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), layouts.New(node, c.statusOf)
-	c.long = longread.New(longread.Config{Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background}, node, h)
+	cfg.Indexing.Store = c.store
+	c.indexes = indexing.New(cfg.Indexing, node)
+	c.long = longread.New(longread.Config{Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background != nil, Search: h.Search}, node, h)
 	c.locator = locate.New(node, c.Policies, func(t uint32) *localread.Tablet { return c.tablet(t).reads })
 	c.advice = outage.Remedies{
 		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },
 	}
 	c.lags = lag.New(node, c.transfers.receivers)
-	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags}
+	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes}
 	return err
 }
 
@@ -75,6 +78,10 @@ func (c *Core) Remedies() *outage.Remedies { return &c.advice }
 type host struct{ core *Core }
 
 func (h host) Read(t uint32, r tablet.Request) request.Outcome { return routerView(h).Read(t, r) }
+
+func (h host) Search(g *tablet.Group, due *tablet.LongRead, ready func()) {
+	h.core.tablet(g.Tablet()).shards.Search(due, ready)
+}
 
 func (h host) Seen(t uint32, applied uint64) { routerView(h).Seen(t, applied) }
 

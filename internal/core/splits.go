@@ -268,6 +268,9 @@ func (c *Core) openSplit(s *tablet.Split) {
 	}
 	if g != nil {
 		c.startReplica(p, g)
+		if parent := c.tablet(s.Parent.Tablet()); parent.group == s.Parent {
+			p.shards.Inherit(parent.shards)
+		}
 		c.growAt = c.now.Mono // perhaps the halves are too large, too
 	}
 	s.EachHeld(func(from ident.NodeID, encoded []byte) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving/acks"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -33,6 +34,7 @@ type tabletState struct {
 	group   *tablet.Group     // this node's replica, or nil
 	led     bool              // the group led at the last call of checkGroup
 	reads   *localread.Tablet // the replica's published read lease; nil for the system group
+	shards  *indexing.Replica // the replica's parts of the indexes; nil for the system group
 
 	// The worker's queues.
 	dirty     bool          // it is in Core.dirty
@@ -91,13 +93,15 @@ func (c *Core) sharing(g *tablet.Group) statemachine.Sharing {
 // groupConfig returns the configuration of a tablet's replica on this node.
 func (c *Core) groupConfig(t uint32) tablet.Config {
 	var lookups *statemachine.Lookups
-	if reads := c.tablet(t).reads; reads != nil {
-		lookups = reads.Lookups()
+	p := c.tablet(t)
+	if p.reads != nil {
+		lookups = p.reads.Lookups()
 	}
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
 		Timing: c.cfg.Tablet, Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, Sharing: c.sharing,
 		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
+		Flushed: func(changes []kv.Op) { p.shards.Note(changes) },
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },
 	}
@@ -161,6 +165,10 @@ func (c *Core) write(w *kv.Write) error {
 // startReplica puts a replica into service.
 func (c *Core) startReplica(p *tabletState, g *tablet.Group) {
 	p.group, p.led, p.quiescent, p.corruptCount = g, false, false, 0
+	p.shards.Stop()
+	if p.id != System {
+		p.shards = c.indexes.Start(g)
+	}
 	c.publishSlots(p)
 	c.ticks.set(p, c.now.Mono)
 	tabletChanged(c)
@@ -209,7 +217,8 @@ func (c *Core) stopReplica(p *tabletState) {
 	}
 	p.group.Abandon()
 	c.copies.Abandon(&p.held)
-	p.group, p.led = nil, false
+	p.shards.Stop()
+	p.group, p.led, p.shards = nil, false, nil
 	c.measure(p)
 	c.ticks.set(p, tablet.Never)
 	p.reads.NextGeneration()

@@ -160,6 +160,10 @@ func (c *Core) Applied() {
 	for _, s := range c.groups.Splits {
 		c.openSplit(s)
 	}
+	for _, g := range c.groups.Groups {
+		c.tablet(g.Tablet()).shards.Applied()
+	}
+	c.indexes.Step()
 	c.limit.keeper.Evict()
 }
 

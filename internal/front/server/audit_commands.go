@@ -24,7 +24,8 @@ func nameSet(names string) map[string]bool {
 
 var (
 	// alsoAdministrative lack the flag Admin.
-	alsoAdministrative = nameSet(`flushall flushdb swapdb script|flush function|flush function|load function|delete function|restore`)
+	alsoAdministrative = nameSet(`flushall flushdb swapdb script|flush function|flush function|load function|delete function|restore
+		ft.create ft.alter ft.dropindex ft.aliasadd ft.aliasupdate ft.aliasdel`)
 	// unrecorded have the flag, and change nothing or only restore data. An operation follows the name of a command that has no subcommands.
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
@@ -33,7 +34,8 @@ var (
 		quord.backup|archived quord.backup|standby`)
 	// withoutSecrets have only arguments that the log may show.
 	withoutSecrets = nameSet(`acl|deluser swapdb function|delete client|kill client|pause client|unblock quord.remove quord.replace
-		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer quord.changes`)
+		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer quord.changes
+		ft.create ft.alter ft.dropindex ft.aliasadd ft.aliasupdate ft.aliasdel`)
 )
 
 // mayAdminister reports whether a command is administrative with some arguments.

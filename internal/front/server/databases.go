@@ -155,7 +155,13 @@ func (c *session) flushDatabases(args [][]byte, cmd request.Command, out []byte)
 	if !c.clusterAware && c.srv.backend.Rules().Coordinator { // a cluster client sends the command to every master
 		return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 	}
-	return c.changeAll(cmd, c.srv.tablets(c.clusterAware), "emptied", out)
+	reply := c.changeAll(cmd, c.srv.tablets(c.clusterAware), "emptied", nil)
+	if !isError(reply) && cmd.Database == 0 { // as it is for FLUSHALL
+		if problem := dropIndexesAfterFlush(c); problem != "" {
+			return resp.AppendError(out, problem)
+		}
+	}
+	return append(out, reply...)
 }
 
 // swapDB implements SWAPDB index1 index2.

@@ -33,6 +33,11 @@
 // part of a run like any other. Commands that the session executes itself, such as PING and PUBLISH, follow after the
 // commit, in the places that they have in the reply. They have no effect if a watched key has changed.
 //
+// # Search
+//
+// FT.SEARCH and its relatives are commands of the Cluster: the session carries out the steps of package gather (search.go). The definitions
+// of indexes change in all tablets together (indexes.go). In a transaction they change with the commit, and searches follow it.
+//
 // # Messages
 //
 // session.push sends a message that the client has not requested, such as that of a channel or a line of MONITOR, from

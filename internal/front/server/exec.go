@@ -123,7 +123,7 @@ func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
 	switch {
 	case spec.Where == eval.Tablet:
-	case spec.Where != eval.Cluster || spec.Inside == nil:
+	case spec.Where != eval.Cluster || spec.Inside == nil || isSearch(spec, q.args):
 		q.own, p.own = true, true
 		if n, selects := q.selects(); selects {
 			p.database = n

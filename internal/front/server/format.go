@@ -9,7 +9,7 @@ import (
 // checkFormat returns the error text for a command or an option that the tablets cannot evaluate in the format of the cluster, or "".
 // The commands that a node answers by itself work in every format.
 func (s *Server) checkFormat(spec *eval.Spec, args [][]byte) (problem string) {
-	if spec.Format == 0 && spec.OptionFormat == nil || spec.Eval == nil {
+	if spec.Format == 0 && spec.OptionFormat == nil || spec.Eval == nil && spec.Categories&eval.SearchCategory == 0 {
 		return ""
 	}
 	needs, used := spec.Needs(args), s.backend.Format()

@@ -39,12 +39,17 @@ func (c *session) scan(args [][]byte, out []byte) []byte {
 	}
 	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
 	o.Match, o.Type = bytes.Clone(o.Match), bytes.Clone(o.Type)
+	return scanDatabase(c, uint8(c.database.Load()), c.clusterAware, o, out)
+}
+
+// scanDatabase is SCAN in a database, of all tablets or only of those that this node leads.
+func scanDatabase(c *session, database uint8, ledHere bool, o eval.ScanOptions, out []byte) []byte {
 	want, cursor := o.Count, o.Cursor
 	var rounds command.Rounds
 	if scansInRounds(c.srv.backend) {
 		cursor, rounds = command.ResumeScan(cursor, c.srv.backend.Slots().Layout())
 	}
-	tablets := c.srv.tablets(c.clusterAware)
+	tablets := c.srv.tablets(ledHere)
 	t, cursor := resumeScan(tablets, cursor) // the next tablet, by its position in tablets
 	var found, looked int64
 	var keys []byte
@@ -60,7 +65,7 @@ scanning:
 			if next != t {
 				o.Cursor = startOf(tablets, next)
 			}
-			reqs = append(reqs, scanRequest(c, tablets[next], &o))
+			reqs = append(reqs, scanRequest(c, database, tablets[next], &o))
 		}
 		if looked+o.Count*int64(len(reqs)) > shortScan {
 			c.task.Leave()
@@ -69,7 +74,7 @@ scanning:
 		before := found
 		for _, r := range reqs {
 			if c.srv.fanout.Divided(r) != nil { // the cursor is valid in the new tablets, too
-				tablets = c.srv.tablets(c.clusterAware)
+				tablets = c.srv.tablets(ledHere)
 				t, cursor = resumeScan(tablets, cursor)
 				width = 1
 				continue scanning
@@ -127,9 +132,9 @@ func scansInRounds(b Backend) bool {
 
 // scanRequest returns the request for a tablet's part of a scan. A tablet with a newer layout refuses it, so this node knows of every move
 // that may have taken a key away.
-func scanRequest(c *session, tablet slot.Range, o *eval.ScanOptions) *request.Request {
+func scanRequest(c *session, database uint8, tablet slot.Range, o *eval.ScanOptions) *request.Request {
 	r := fanout.About(tablet, false, c.command(o.Command()...))
-	r.Layout = c.srv.backend.Slots().Layout().Number()
+	r.Layout, r.Commands[0].Database = c.srv.backend.Slots().Layout().Number(), database
 	return r
 }
 
@@ -242,7 +247,7 @@ func findKeys(c *session, pattern []byte, found *keyList) (out []byte) {
 			reqs := make([]*request.Request, len(open))
 			for i, p := range open {
 				o := eval.ScanOptions{Cursor: p.cursor, Count: eval.ScanBound, Match: pattern}
-				reqs[i] = scanRequest(c, p.tablet, &o)
+				reqs[i] = scanRequest(c, uint8(c.database.Load()), p.tablet, &o)
 			}
 			c.srv.fanout.Ask(reqs)
 			asked := open

@@ -63,7 +63,7 @@ func ofOtherMaster(c *session, subcommand string) func(channel []byte) bool {
 }
 
 // Answer answers the question of another node's AskAll: it returns the reply to a PUBSUB command for this node alone,
-// its hot keys, its part of a report, or the answer of its console. It may take as long as AdminTimeout.
+// its hot keys, its part of a report, the rows of a cursor, or the answer of its console. It may take as long as AdminTimeout.
 func (s *Server) Answer(question []byte) []byte {
 	v, _, err := resp.Parse(question)
 	if err != nil || len(v.Elems) < 2 {
@@ -86,6 +86,10 @@ func (s *Server) Answer(question []byte) []byte {
 	case reportQuestion:
 		if len(args) == 1 {
 			return s.reports.Answer(args[0].Text)
+		}
+	case cursorQuestion:
+		if len(args) == 5 {
+			return answerCursor(s, args)
 		}
 	case consoleQuestion:
 		if s.cfg.AnswerConsole != nil && len(args) == 1 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/front/cursors"
 	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/gather"
 	"github.com/quorddb/quord/internal/serving/hot"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
@@ -60,6 +62,8 @@ type Server struct {
 	atReset       atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
 	errors        errorCounts
 	keys          keyCountCache
+	indexes       gather.Known
+	cursors       *cursors.Table
 	topologyCache topologyCache
 	readers       readers
 	hot           *hot.Keys
@@ -107,7 +111,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	}
 	s.couriers.passed.L = &s.couriers.mu
 	s.hot = hot.New(hot.Config{MaxBytes: cfg.MaxCopies, MaxValue: cfg.MaxValue}, backend)
-	s.runID = newRunID()
+	s.runID, s.cursors = newRunID(), cursors.New(int(cfg.MaxReplies))
 	s.Configure(nil)
 	var err error
 	s.table, s.unknown, err = newTable()
@@ -275,6 +279,7 @@ func (s *Server) Close(ctx context.Context) error {
 		close(done)
 	}()
 	defer s.cancel()
+	defer s.cursors.Close()
 	select {
 	case <-done:
 		return nil

@@ -90,6 +90,11 @@ var handlers = map[string]handler{
 	"dbsize": (*session).dbSize, "scan": (*session).scan, "randomkey": (*session).randomKey, "keys": (*session).matchingKeys,
 	"flushall": (*session).flushAll, "flushdb": (*session).flushDB, "swapdb": (*session).swapDB,
 
+	"ft.create": changeIndexes, "ft.alter": changeIndexes, "ft.dropindex": dropIndex,
+	"ft.aliasadd": changeIndexes, "ft.aliasupdate": changeIndexes, "ft.aliasdel": changeIndexes,
+	"ft._list": describeIndexes(command.AppendIndexNames), "quord.indexes": describeIndexes(command.AppendIndexCommands),
+	"ft.search": search, "ft.aggregate": search, "ft.info": search, "ft.cursor|read": useCursor, "ft.cursor|del": useCursor,
+
 	"subscribe": subscribe(channels), "psubscribe": subscribe(patterns), "ssubscribe": subscribe(shardChannels),
 	"unsubscribe": unsubscribe(channels), "punsubscribe": unsubscribe(patterns), "sunsubscribe": unsubscribe(shardChannels),
 	"pubsub|channels": topicNames("channels"), "pubsub|shardchannels": topicNames("shardchannels"),

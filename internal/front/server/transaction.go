@@ -24,6 +24,7 @@ type transaction struct {
 	// database is that of the latest valid SELECT in the queue, if selects is set.
 	database uint8
 	selects  bool
+	searches searchOrder
 
 	size int // memory of the queue and the watched keys, in bytes
 	// The first copied commands of the queue have memory of their own. The others alias the input buffer.
@@ -115,6 +116,7 @@ func (c *session) queueCommand(b *batch, k *call, cmd resp.Command) {
 	case t.size+q.size() > limit:
 		problem = fmt.Sprintf("ERR the transaction takes more than %d bytes", limit)
 	default:
+		problem = t.searches.add(k.entry.spec, cmd.Args)
 		k.entry.spec.EachKey(0, cmd.Args, func(_ uint8, key []byte) bool {
 			if len(key) > c.srv.cfg.MaxKey {
 				problem = c.srv.cfg.longKey(len(key))

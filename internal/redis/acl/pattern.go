@@ -62,6 +62,16 @@ func (t *Table) grants(patterns []pattern, name []byte, wanted Access) bool {
 	return false
 }
 
+// grantsPrefix reports whether one of the patterns gives the wanted rights to all names with a prefix.
+func grantsPrefix(patterns []pattern, prefix []byte, wanted Access) bool {
+	for i := range patterns {
+		if p := &patterns[i]; p.onlyStar && wanted&^p.access == 0 && bytes.HasPrefix(prefix, p.prefix) {
+			return true
+		}
+	}
+	return false
+}
+
 // keyRule returns the rule that adds a pattern for keys.
 func (p *pattern) keyRule() string {
 	switch p.access &^ ReadAll {

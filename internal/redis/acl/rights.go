@@ -34,6 +34,8 @@ type Database struct {
 type Key struct {
 	Name   []byte
 	Access Access
+	// Prefix is set if the command uses all keys that begin with Name.
+	Prefix bool
 }
 
 // Reason is the kind of right that a user lacks. Of several selectors, the one with the highest reason has come closest.

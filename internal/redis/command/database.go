@@ -79,6 +79,9 @@ func evalLen(v eval.View, _ [][]byte, out []byte) []byte {
 // evalClear removes the keys of the selected database.
 func evalClear(v eval.View, _ [][]byte, out []byte) []byte {
 	v.Clear()
+	if v.Selected() == 0 {
+		dropIndexes(v)
+	}
 	return resp.AppendOK(out)
 }
 
@@ -91,6 +94,7 @@ func evalClearAll(v eval.View, _ [][]byte, out []byte) []byte {
 			v.Stamp(record.DatabaseReplaced, nil, nil)
 		}
 	})
+	dropIndexes(v)
 	return resp.AppendOK(out)
 }
 

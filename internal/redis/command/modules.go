@@ -10,12 +10,15 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// Modules returns the modules of Redis whose types a format has.
+// Modules returns the modules of Redis whose commands a format has.
 func Modules(f format.Number) (modules []*eval.Module) {
 	for _, t := range types {
 		if t.Module != nil && t.Since() <= f {
 			modules = append(modules, t.Module)
 		}
+	}
+	if f.Has(searchModule.Rule) {
+		modules = append(modules, searchModule)
 	}
 	return modules
 }
@@ -35,6 +38,9 @@ func AppendModules(out []byte, f format.Number) []byte {
 
 // inModule reports whether a command belongs to the module with a name.
 func inModule(s *eval.Spec, name []byte) bool {
+	if eval.EqualFold(name, searchModule.Name) {
+		return s.Group == searchGroup
+	}
 	t := findType(func(t *eval.Type) bool { return t.Module != nil && eval.EqualFold(name, t.Module.Name) })
 	return t != nil && s.Group == t.Sections[0].Group
 }

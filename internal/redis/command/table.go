@@ -16,7 +16,9 @@ var table = append(sectionsOf(types), []eval.Section{
 	{Group: "scripting", Specs: scriptingCommands},
 	{Group: "transactions", Categories: eval.TransactionCategory, Specs: transactionCommands},
 	{Group: "cluster", Specs: clusterCommands},
+	{Group: searchGroup, Categories: eval.SearchCategory, Specs: searchCommands},
 	{Group: "module", Specs: ownCommands},
+	{Group: "module", Categories: eval.SearchCategory, Specs: ownSearchCommands},
 	{Group: "module", Specs: backupCommands},
 	{Group: "module", Specs: historyCommands},
 	{Group: "module", Specs: ledgerCommands},
@@ -28,6 +30,7 @@ var table = append(sectionsOf(types), []eval.Section{
 	{Group: "internal", Specs: internalLedgerCommands},
 	{Group: "internal", Specs: internalBackupCommands},
 	{Group: "internal", Specs: internalHistoryCommands},
+	{Group: "internal", Specs: internalSearchCommands},
 	{Group: "internal", Specs: valueCommands},
 	{Group: "internal", Specs: restrictedScripts(scriptingCommands)},
 }...)

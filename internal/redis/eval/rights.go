@@ -88,6 +88,22 @@ func (s *Spec) checkAllRights(f format.Number, r *acl.Rights, database uint8, ar
 	return Refusal{}
 }
 
+// CheckPrefixes returns the right that a client lacks for a command on all keys of database 0 with some prefixes.
+func (s *Spec) CheckPrefixes(r *acl.Rights, args [][]byte, prefixes []string, access acl.Access) Refusal {
+	n := acl.Needs{Command: s.rights.number, First: args[1], Databases: []acl.Database{{Name: args[0]}}}
+	for _, p := range prefixes {
+		n.Keys = append(n.Keys, acl.Key{Name: []byte(p), Access: access, Prefix: true})
+	}
+	switch reason, at := r.Check(&n); reason {
+	case acl.Allowed:
+		return Refusal{}
+	case acl.NoKey:
+		return Refusal{Reason: reason, Object: []byte(prefixes[at] + "*")}
+	default: // the user has been changed since CheckRights
+		return Refusal{Reason: acl.NoCommand, Object: []byte(s.FullName())}
+	}
+}
+
 // neededDatabases returns the databases that the command uses if the client has selected one.
 func (s *Spec) neededDatabases(selected uint8, args [][]byte) (list []acl.Database) {
 	switch {

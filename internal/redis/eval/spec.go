@@ -216,13 +216,15 @@ type Route uint8
 
 // Handlers at the leader.
 const (
-	ToData   Route = iota // the tablet's group reads or proposes it
-	ToStep                // it carries a message of a transaction over several tablets (package txn)
-	ToWait                // it is a condition, which tells whether a client has to wait; see Blocking
-	ToSplit               // it begins a split, or asks about one
-	ToStored              // it counts the replicas that have the log on disk
-	ToCut                 // it is a step of the cut for a backup
-	ToTime                // it sets the tablet's time
+	ToData    Route = iota // the tablet's group reads or proposes it
+	ToStep                 // it carries a message of a transaction over several tablets (package txn)
+	ToWait                 // it is a condition, which tells whether a client has to wait; see Blocking
+	ToSplit                // it begins a split, or asks about one
+	ToStored               // it counts the replicas that have the log on disk
+	ToCut                  // it is a step of the cut for a backup
+	ToTime                 // it sets the tablet's time
+	ToIndexes              // it asks the indexes of the replica
+	ToMoves                // it holds the moves of keys during a search
 )
 
 // Where is the component that executes a command.
@@ -376,11 +378,12 @@ const (
 	GeoCategory
 	JSONCategory
 	BloomCategory
+	SearchCategory
 )
 
 var CategoryNames = [...]string{
 	"keyspace", "read", "write", "string", "fast", "slow", "admin", "dangerous", "connection", "scripting", "bitmap",
-	"hash", "list", "set", "sortedset", "pubsub", "transaction", "stream", "blocking", "hyperloglog", "geo", "json", "bloom",
+	"hash", "list", "set", "sortedset", "pubsub", "transaction", "stream", "blocking", "hyperloglog", "geo", "json", "bloom", "search",
 }
 
 // Names returns the category names for ACL CAT, without the '@'.

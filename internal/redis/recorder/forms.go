@@ -68,6 +68,7 @@ var chosen = []struct {
 	{flush("FLUSHDB"), `flushdb _clear`},
 	{everywhere("SWAPDB"), `swapdb _swap`},
 	{everywhere("FUNCTION"), `function|load function|delete function|flush function|restore _function`},
+	{indexesChanged, `ft.create ft.alter ft.dropindex ft.aliasadd ft.aliasupdate ft.aliasdel _index _dropindexes _adoptindexes`},
 	// Only a node that does not know of the format yet copies libraries.
 	{form{after: func(c *call) { c.lost = true }, withoutRecords: true}, `_setlibraries`},
 	{form{holdsOthers: true}, `_exec eval evalsha fcall`},

@@ -198,9 +198,10 @@ type call struct {
 	database uint8
 	reply    []byte
 	// A form notes here what it has found before the evaluation.
-	count  int64
-	groups []groupBefore
-	wide   bool // see json.Calculate
+	count   int64
+	groups  []groupBefore
+	wide    bool // see json.Calculate
+	indexes []byte
 }
 
 // add appends a command on the database of the write.

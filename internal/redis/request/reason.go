@@ -20,6 +20,7 @@ const (
 	TabletUnavailable
 	Yielded
 	Unmerged
+	KeysMoving
 )
 
 // reasonShift is the position of the reason in an Outcome.
@@ -52,6 +53,7 @@ var reasons = [...]Reason{
 	TabletUnavailable >> reasonShift: {"tablet_unavailable", "a tablet with one of the keys does not answer, or is evicting keys"},
 	Yielded >> reasonShift:           {"yielded", "other clients have waited longer for the data"},
 	Unmerged >> reasonShift:          {"unmerged", "the reads of several clients are too large for one request"},
+	KeysMoving >> reasonShift:        {"keys_moving", "keys are moving to other slots, and take turns with searches"},
 }
 
 // Kind returns the outcome without its reason.

@@ -602,7 +602,7 @@ type draftLibraries struct {
 	draft *Draft
 }
 
-// Put implements collection.Elements. Every change of the libraries ends with a Put of their count.
+// Put implements collection.Elements. Every change of the libraries ends with a Put of their count, and one of the indexes is a Put.
 func (l draftLibraries) Put(key, value []byte) {
 	l.draft.cfg.Source.UseAll()
 	l.draft.libraries = true

@@ -216,6 +216,8 @@ type ReadContext struct {
 	Accesses *eviction.Accesses
 	// Found and Missed are set by Read to what it has added to Lookups.
 	Found, Missed uint64
+	// Search answers _search from the indexes at this state; it may be nil.
+	Search SearchFunc
 	// Applied is that of eval.Looker.
 	Applied uint64
 	// Removed and Format are those of the State. They are unknown if Sizes is nil.

@@ -67,6 +67,9 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("tablet %d: apply up to entry %d: %w", g.cfg.Tablet, g.head.applied.Index, err)
 	}
+	if g.cfg.Flushed != nil {
+		g.cfg.Flushed(ops[before:])
+	}
 	if c := g.LastCut(g.head.applied.Index); c != nil && c.Index > from {
 		l.cuts = append(l.cuts, c)
 	}

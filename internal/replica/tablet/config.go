@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Events, Readers and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -34,6 +34,8 @@ type Config struct {
 	Long *statemachine.LongValues
 	// Changed is told of changed collections; it may be nil.
 	Changed statemachine.ChangeFunc
+	// Flushed is told of the changes of applied entries, on their lane and before the store has them; it may be nil.
+	Flushed func(changes []kv.Op)
 	// Events holds the classes of keyspace notifications that a leader collects; it may be nil.
 	Events *statemachine.EventFilter
 	// Readers reports whether clients of this node read at followers; it may be nil. See notices.

@@ -26,11 +26,18 @@ type LongRead struct {
 	snapshot kv.Snapshot
 	sizes    statemachine.Sizes
 	evaluation
+	// See pinned_read.go.
+	pinned  bool
+	release func()
 }
 
 // Begin prepares the read in a class. It returns false if it has ended the read instead.
 func (r *LongRead) Begin(now time.Duration, class statemachine.ReadClass) bool {
 	g := r.group
+	if r.pinned {
+		r.context.Class, r.context.TooSlow = class, false
+		return true
+	}
 	if !g.mayEvaluate(&r.read) {
 		return false
 	}
@@ -47,11 +54,16 @@ func (r *LongRead) Begin(now time.Duration, class statemachine.ReadClass) bool {
 // Run evaluates the read.
 func (r *LongRead) Run() {
 	r.run(r.machine, r.read.commands)
-	_ = r.snapshot.Close() // the replies are valid nevertheless
+	if !r.pinned {
+		_ = r.snapshot.Close() // the replies are valid nevertheless
+	}
 }
 
 // TooSlow reports after Run that the read needs a slower class. The caller then calls Begin again instead of End.
 func (r *LongRead) TooSlow() bool { return r.context.TooSlow }
 
 // End answers the read, unless it has to wait for the deletion of expired data. The group may have work afterwards.
-func (r *LongRead) End(now time.Duration) { r.group.endRead(now, r.read, &r.evaluation) }
+func (r *LongRead) End(now time.Duration) {
+	r.Release()
+	r.group.endRead(now, r.read, &r.evaluation)
+}

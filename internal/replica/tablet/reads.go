@@ -34,6 +34,8 @@ type read struct {
 	layout uint64
 	// expiry is the tablet time of the Expiry entry for which the read waits, or 0.
 	expiry int64
+	// awaitedBatch is set by LongRead.AwaitBatch.
+	awaitedBatch bool
 }
 
 type readBatch struct {

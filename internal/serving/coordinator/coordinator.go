@@ -68,6 +68,7 @@ type Coordinator struct {
 	ended   []*call // not yet handled
 	work    bool
 	silence silence
+	turns   turns
 	stats   Stats
 	window  window
 }
@@ -92,6 +93,7 @@ type pending struct {
 	since    time.Duration
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
+	moves   bool // it moves keys
 }
 
 type requestKey struct {
@@ -103,7 +105,7 @@ func (p *pending) key() requestKey { return requestKey{p.id.Node, p.id.Boot, p.i
 
 // New returns a Coordinator without requests.
 func New(node *serving.Host, host Host) *Coordinator {
-	return &Coordinator{node: node, host: host, requests: map[requestKey]*pending{}}
+	return &Coordinator{node: node, host: host, requests: map[requestKey]*pending{}, turns: turns{holds: map[string]time.Duration{}}}
 }
 
 // Take takes a request while g leads tablet 0. If it returns request.Accepted, the waiter receives the outcome. The replies end with one more, see
@@ -124,6 +126,14 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 	if len(c.requests) >= maxQueue || c.bytes >= maxQueueBytes {
 		return request.QueueFull
 	}
+	p.moves = movesKeys(r.Commands)
+	if p.moves {
+		if !c.turns.admit(moves, c.node.Now) {
+			return request.KeysMoving
+		}
+		c.turns.moving++
+		c.turns.taken++
+	}
 	p.commands, p.bytes = request.Clone(r.Commands)
 	c.requests[p.key()], c.queue = p, append(c.queue, p)
 	c.bytes += p.bytes
@@ -135,6 +145,9 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 func (c *Coordinator) remove(p *pending) {
 	delete(c.requests, p.key())
 	c.bytes -= p.bytes
+	if p.moves {
+		c.turns.moving--
+	}
 }
 
 // refuse ends a request that is neither in the queue nor in a batch any more.

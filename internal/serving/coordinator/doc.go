@@ -29,7 +29,7 @@
 // The files: coordinator has the events and the queue; batch the steps up to the evaluation, and commit the rest; evaluation the passes;
 // fetched the data of a batch, pages that of one collection, and watched that of watched keys;
 // cache the pages that outlive a batch; calls the requests to tablets
-// and their silence; reply the way back to the client; stats the counts for operators.
+// and their silence; holds the turns of searches and moves; reply the way back to the client; stats the counts for operators.
 //
 // Concurrency: One goroutine uses a Coordinator. While another one evaluates a batch, only that one uses its data. The package is pure.
 package coordinator

@@ -68,7 +68,7 @@ func waitsForAll(r *request.Request, c *request.Command) bool {
 	if !r.Write && r.Level.Kind != request.Leader {
 		return false
 	}
-	return (s.Flags&eval.Internal == 0 || s.IsScript() || s.Flags&eval.Nested != 0) && c.UsesOtherKeys()
+	return (s.Flags&eval.Internal == 0 || s.IsScript() || s.Flags&eval.Nested != 0 || s.Route == eval.ToIndexes) && c.UsesOtherKeys()
 }
 
 // blocks reports whether a request has to wait for the merge of a hint up to a position.

@@ -2,7 +2,7 @@
 //
 // The worker evaluates most reads that other nodes send, because that is fastest, and the reads of this node's clients without a lease.
 // But a read of a large collection may take seconds, in which the worker would send no heartbeat. So another goroutine evaluates it
-// (Config.Background), on a snapshot that the worker takes. The worker only does what precedes and follows the evaluation of every read:
+// (serving.Host.Background), on a snapshot that the worker takes. The worker only does what precedes and follows the evaluation of every read:
 // it confirms that this replica leads, has expired data deleted, and sends the reply.
 //
 // Most reads of a large collection are short nevertheless. So each begins in the class statemachine.Quick, and waits for slow reads only
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -47,8 +48,10 @@ type Config struct {
 	Long  *statemachine.LongValues
 	// Timeout is how long a client waits for its reply.
 	Timeout time.Duration
-	// Background reads on another goroutine, and then calls done on the worker. If it is nil, the worker evaluates all reads.
-	Background func(read func(now time.Duration), done func())
+	// Background is set if the node has other goroutines. Otherwise the worker evaluates all reads.
+	Background bool
+	// Search pins a search to a state of its replica's indexes, and then calls ready. Or it ends the read.
+	Search func(g *tablet.Group, due *tablet.LongRead, ready func())
 }
 
 // Reads holds the reads that other goroutines evaluate.
@@ -90,7 +93,11 @@ type longRead struct {
 
 // IsLong reports whether reads of a replica may take so long that they belong to Start.
 func (l *Reads) IsLong(g *tablet.Group, commands []request.Command) bool {
-	return l.cfg.Background != nil && l.mayTakeLong(g, commands, longElements)
+	return isSearch(commands) || l.cfg.Background && l.mayTakeLong(g, commands, longElements)
+}
+
+func isSearch(commands []request.Command) bool {
+	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Route == eval.ToIndexes
 }
 
 // Start is like Host.Read, but lets another goroutine evaluate the commands.
@@ -124,6 +131,10 @@ func (l *Reads) Start(g *tablet.Group, r *tablet.Request) request.Outcome {
 // Due implements tablet.LongReader.
 func (r *longRead) Due(due *tablet.LongRead) {
 	r.due = due
+	if isSearch(due.Commands()) {
+		r.reads.cfg.Search(r.group, due, r.wait)
+		return
+	}
 	r.wait()
 }
 
@@ -148,12 +159,14 @@ func (l *Reads) startLongReads(class statemachine.ReadClass) {
 		queue[0], l.waiting[class] = nil, queue[1:]
 		switch {
 		case !l.node.Live(r.from) || l.node.Now >= r.begun+l.cfg.Timeout: // its client has gone, or got an error
+			r.due.Release()
 			delete(l.all, r.longReadID)
 		case l.node.Replica(r.group.Tablet()) != r.group:
+			r.due.Release()
 			r.Ended(request.Unknown, nil)
 		case r.due.Begin(l.node.Now, class):
 			l.running[class]++
-			l.cfg.Background(func(time.Duration) { r.due.Run() }, func() { l.endLongRead(r) })
+			l.node.Background(r.due.Run, func() { l.endLongRead(r) })
 		}
 	}
 }
@@ -164,6 +177,7 @@ func (l *Reads) endLongRead(r *longRead) {
 	l.running[class]--
 	switch {
 	case l.node.Replica(r.group.Tablet()) != r.group:
+		r.due.Release()
 		r.Ended(request.Unknown, nil) // the replica was replaced
 	case r.due.TooSlow():
 		r.class = class.Next()

@@ -1,0 +1,158 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/front/fanout"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
+
+// changeIndexes executes a command that changes the definitions of the indexes, in all tablets together.
+func changeIndexes(c *session, args [][]byte, out []byte) []byte {
+	cmd := c.command(append([][]byte{[]byte("_index")}, cloneArgs(args)...)...)
+	cmd.Attempt = c.pipeline.Attempt
+	return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
+}
+
+// readIndexes returns the definitions in the tablet that decides about them.
+func readIndexes(s *Server) (*catalog.Catalog, error) {
+	reply, problem := fanout.Answer(s.askSlot(0, request.NewCommand([]byte("_indexes"))))
+	if problem != "" {
+		return nil, errors.New(problem)
+	}
+	encoded, _, _ := resp.BulkAt(reply) // Decode refuses nil
+	indexes, err := catalog.Decode(encoded)
+	if err != nil {
+		return nil, fmt.Errorf("ERR %w", err)
+	}
+	return indexes, nil
+}
+
+// describeIndexes returns the handler of a command that describes the definitions.
+func describeIndexes(reply func(out []byte, c *catalog.Catalog) []byte) handler {
+	return func(c *session, _ [][]byte, out []byte) []byte {
+		indexes, err := readIndexes(c.srv)
+		if err != nil {
+			return resp.AppendError(out, err.Error())
+		}
+		return reply(out, indexes)
+	}
+}
+
+// dropIndexesAfterFlush drops the indexes after a flush of database 0 that has gone tablet by tablet. It returns the text of an error, or "".
+func dropIndexesAfterFlush(c *session) (problem string) {
+	if !c.srv.backend.Format().Has(format.Search) {
+		return ""
+	}
+	indexes, err := readIndexes(c.srv)
+	switch {
+	case err != nil:
+		problem = err.Error()
+	case len(indexes.Indexes) > 0:
+		_, problem = fanout.Answer(c.srv.fanout.ChangeTogether(request.NewCommand([]byte("_dropindexes"))))
+	}
+	if problem != "" {
+		return request.Unknown.Word() + " the keys are deleted, but perhaps not the indexes: " + problem
+	}
+	return ""
+}
+
+// dropIndex implements FT.DROPINDEX index [DD]. The definition goes last, so the same command continues after a failure.
+func dropIndex(c *session, args [][]byte, out []byte) []byte {
+	if !command.DropsDocuments(command.Lookup(args[0]), args) {
+		return changeIndexes(c, args, out)
+	}
+	x, err := findIndex(c.srv, string(args[1]))
+	if err == nil {
+		err = checkPrefixes(c, args, x, acl.Write)
+	}
+	if err != nil {
+		return appendSearchError(c, args, err, out)
+	}
+	deleted, problem := deleteDocuments(c, x)
+	if problem == "" {
+		reply := changeIndexes(c, [][]byte{args[0], []byte(x.Name)}, nil)
+		if !isError(reply) {
+			return append(out, reply...)
+		}
+		problem = string(reply[1 : len(reply)-2])
+	}
+	if deleted > 0 {
+		problem = fmt.Sprintf("%s %d documents are deleted, and the index may still exist: %s", request.Unknown.Word(), deleted, problem)
+	}
+	return resp.AppendError(out, problem)
+}
+
+func findIndex(s *Server, name string) (*schema.Index, error) {
+	indexes, err := readIndexes(s)
+	if err != nil {
+		return nil, err
+	}
+	d := indexes.Resolve(name)
+	if d == nil {
+		return nil, catalog.ErrNothingToDrop
+	}
+	return d.Index()
+}
+
+// deletedAtOnce is about the number of documents that one command deletes.
+const deletedAtOnce = 256
+
+var globEscapes = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+
+// deleteDocuments deletes the keys of database 0 that have a prefix and the type of an index. problem is the text of an error.
+func deleteDocuments(c *session, x *schema.Index) (deleted int64, problem string) {
+	o := eval.ScanOptions{Count: deletedAtOnce, Type: []byte(record.Hash.String())}
+	if x.On == schema.JSON {
+		o.Type = []byte(record.JSON.String())
+	}
+	if pattern := globEscapes.Replace(x.Prefixes[0]) + "*"; len(x.Prefixes) == 1 && len(pattern) <= eval.MaxPattern {
+		o.Match = []byte(pattern)
+	}
+	for {
+		reply := scanDatabase(c, 0, false, o, nil)
+		next, _, bulks, err := command.CutScanReply(reply)
+		if err != nil {
+			return deleted, string(reply[1 : len(reply)-2])
+		}
+		n, problem := unlinkDocuments(c, x, bulks)
+		deleted += n
+		switch {
+		case problem != "" || next == 0:
+			return deleted, problem
+		case c.abandoned():
+			return deleted, c.giveUp()
+		}
+		o.Cursor = next
+	}
+}
+
+// unlinkDocuments deletes those among some keys that have a prefix of an index. The coordinator does that, because they may be moving.
+func unlinkDocuments(c *session, x *schema.Index, bulks []byte) (deleted int64, problem string) {
+	args := [][]byte{[]byte("unlink")}
+	for len(bulks) > 0 {
+		var key []byte
+		if key, bulks, _ = resp.BulkAt(bulks); x.Holds(key) { // a tablet has built them
+			args = append(args, key)
+		}
+	}
+	if len(args) == 1 {
+		return 0, ""
+	}
+	cmd := request.NewCommand(args...)
+	cmd.Attempt = c.pipeline.Attempt
+	reply, problem := fanout.Answer(c.srv.fanout.AskOne(func(slots *slot.Map) *request.Request { return fanout.Coordinated(slots, cmd) }))
+	deleted, _, _ = resp.IntAt(reply) // 0 after an error
+	return deleted, problem
+}

@@ -1,0 +1,123 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/redis/acl"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/gather"
+)
+
+// search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. It carries out the steps of package gather.
+func search(c *session, args [][]byte, out []byte) []byte {
+	reserved := int64(0)
+	defer func() { c.srv.replies.Give(&c.sending, reserved) }()
+	s := gather.Search{
+		Node: c.srv.backend, Known: &c.srv.indexes, Args: cloneArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
+		Allow: func(x *schema.Index) error { return checkPrefixes(c, args, x, acl.Read) },
+		Reserve: func(bytes int) error {
+			granted, err := reserveRows(c, int64(bytes))
+			reserved += granted
+			return err
+		},
+	}
+	first := true
+	for step := range s.Steps() {
+		if !first && c.abandoned() {
+			return resp.AppendError(out, c.giveUp())
+		}
+		first = false
+		time.Sleep(step.Pause)
+		c.srv.fanout.AskLeaders(step.Requests)
+	}
+	if s.Err != nil {
+		return appendSearchError(c, args, s.Err, out)
+	}
+	count, idle, inPieces := s.Call.Cursor()
+	if !inPieces {
+		return s.Result.Append(out, c.proto == 3)
+	}
+	out, err := c.srv.cursors.Open(out, c.proto == 3, c.rights.name(), s.Result, count, idle)
+	if err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	return out
+}
+
+// cloneArgs copies the arguments of a command. The node may read a failed request after the session has reused its buffer.
+func cloneArgs(args [][]byte) [][]byte {
+	own := make([][]byte, len(args))
+	for i, arg := range args {
+		own[i] = bytes.Clone(arg)
+	}
+	return own
+}
+
+// reserveRows takes memory for the rows of a search from that for replies.
+func reserveRows(c *session, n int64) (granted int64, err error) {
+	replies := c.srv.replies
+	if replies.Take(&c.sending, n) {
+		return n, nil
+	}
+	granted, ok := replies.Wait(&c.sending, n, budget.Wanted{}, c.srv.stopping.Done())
+	if !ok {
+		return 0, fmt.Errorf("TRYAGAIN no memory for rows of %d bytes: others take up the %d bytes that there are for replies", n, replies.Limit())
+	}
+	return granted, nil
+}
+
+// lacksPrefix is the error for a user who may not use all keys of an index.
+type lacksPrefix struct{ eval.Refusal }
+
+func (l lacksPrefix) Error() string { return l.Explain("") }
+
+// checkPrefixes returns a lacksPrefix unless the user has a right to all keys that an index may hold.
+func checkPrefixes(c *session, args [][]byte, x *schema.Index, access acl.Access) error {
+	v := c.rights.now()
+	if v.All() {
+		return nil
+	}
+	if refusal := command.Lookup(args[0]).CheckPrefixes(&v.Rights, args, x.Prefixes, access); refusal.Reason != acl.Allowed {
+		return lacksPrefix{refusal}
+	}
+	return nil
+}
+
+// appendSearchError appends the reply for an error. A lack of rights also goes to ACL LOG.
+func appendSearchError(c *session, args [][]byte, err error, out []byte) []byte {
+	var lacks lacksPrefix
+	if !errors.As(err, &lacks) {
+		return resp.AppendError(out, err.Error())
+	}
+	c.rights.refuse(c.srv.table[command.Lookup(args[0])], lacks.Refusal, c.rights.context())
+	return resp.AppendError(out, "NOPERM "+lacks.Explain(c.rights.name()))
+}
+
+// isSearch reports whether a command reads or deletes the documents of an index. In a transaction, the session executes it after the commit.
+func isSearch(spec *eval.Spec, args [][]byte) bool {
+	return spec.Categories&eval.SearchCategory != 0 && spec.Container == nil && (spec.Inside == nil || command.DropsDocuments(spec, args))
+}
+
+// searchOrder follows the searches in the queue of a transaction.
+type searchOrder struct{ searches, deletes bool }
+
+// add returns the text of an error if a command would take effect before a search that precedes it, and could tell.
+func (o *searchOrder) add(spec *eval.Spec, args [][]byte) (problem string) {
+	switch {
+	case isSearch(spec, args):
+		o.searches, o.deletes = true, o.deletes || spec.IsWrite()
+	case o.deletes && (spec.Where == eval.Tablet || spec.Where == eval.Cluster && spec.Inside != nil):
+		return "ERR in a transaction, FT.DROPINDEX with DD is executed last, so no command on keys or indexes may follow it"
+	case o.searches && spec.IsWrite():
+		return "ERR in a transaction, searches are executed after all writes, so no write may follow one"
+	}
+	return ""
+}

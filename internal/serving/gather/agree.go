@@ -1,0 +1,80 @@
+package gather
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/exchange"
+)
+
+// lastingDispute is the number of attempts after which different catalogs are no longer taken for a change that is under way.
+const lastingDispute = 3
+
+// disputes counts the attempts in a row in which the tablets had the same different catalogs.
+type disputes struct {
+	oldest, newest uint64 // digests
+	count          int
+}
+
+// agree returns nil if all tablets have answered with the layout and the catalog of the attempt. Otherwise it prepares the next attempt.
+func (a *attempt) agree(all []*asked) error {
+	differs := func(digest uint64) bool {
+		return slices.ContainsFunc(all, func(t *asked) bool { return t.answer.Catalog != digest })
+	}
+	byVersion := func(a, b *asked) int { return cmp.Compare(a.answer.Version, b.answer.Version) }
+	switch newest := slices.MaxFunc(all, byVersion); {
+	case differs(newest.answer.Catalog):
+		return a.settle(all[0], slices.MinFunc(all, byVersion), newest)
+	case differs(a.catalog.Digest):
+		encoded, err := a.catalogOf(newest)
+		if err != nil {
+			return err
+		}
+		c, err := catalog.Decode(encoded)
+		if err != nil {
+			return exchange.ErrDamaged
+		}
+		a.Known.catalog.Store(c)
+		return again("the definitions of the indexes keep changing")
+	case slices.ContainsFunc(all, func(t *asked) bool { return t.answer.Layout != a.slots.Layout().Number() }):
+		return again("not all tablets have the newest layout of the keys")
+	}
+	return nil
+}
+
+// settle handles tablets with different catalogs. first is tablet 0.
+func (a *attempt) settle(first, oldest, newest *asked) error {
+	const why = again("the tablets have different definitions of the indexes")
+	d := &a.disputes
+	if d.oldest != oldest.answer.Catalog || d.newest != newest.answer.Catalog {
+		*d = disputes{oldest: oldest.answer.Catalog, newest: newest.answer.Catalog}
+	}
+	if d.count++; d.count < lastingDispute {
+		return why
+	}
+	encoded, err := a.catalogOf(newest)
+	if err == nil {
+		_, err = a.askTablet(0, true, "_adoptindexes", strconv.FormatUint(first.answer.Catalog, 10), string(encoded))
+	}
+	if err != nil {
+		return err
+	}
+	*d = disputes{}
+	return why
+}
+
+// catalogOf returns the encoded catalog of a tablet.
+func (a *attempt) catalogOf(t *asked) ([]byte, error) {
+	reply, err := a.askTablet(t.position, false, "_indexes")
+	if err != nil {
+		return nil, err
+	}
+	encoded, _, err := resp.BulkAt(reply)
+	if err != nil {
+		return nil, exchange.ErrDamaged
+	}
+	return encoded, nil
+}

@@ -1,0 +1,156 @@
+package gather
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/search/exchange"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+)
+
+const (
+	// inFlight is the number of tablets that are asked at the same time.
+	inFlight = 64
+	// The tablets share firstRoom bytes when they are first asked, but each has at least leastRoom if the search has so much.
+	firstRoom, leastRoom = 4 << 20, 256 << 10
+)
+
+// asked is a tablet in one round of questions.
+type asked struct {
+	position int // among the tablets
+	room     int
+	answer   exchange.Answer
+}
+
+// askAll asks all tablets until each has answered, and returns the bodies of the answers.
+func (a *attempt) askAll(q exchange.Question) (bodies [][]byte, err error) {
+	q.Catalog = a.catalog.Digest
+	if q.Args == nil {
+		q.Args = a.Args[:1]
+	}
+	n := a.slots.Len()
+	all := make([]*asked, n)
+	for i := range all {
+		all[i] = &asked{position: i, room: min(max(firstRoom/n, leastRoom), a.Room/n)}
+	}
+	for open := slices.Clone(all); ; {
+		for some := range slices.Chunk(open, inFlight) {
+			if err := a.askSome(some, q); err != nil {
+				return nil, err
+			}
+			if err := a.reserve(all); err != nil {
+				return nil, err
+			}
+		}
+		if err := a.agree(all); err != nil {
+			return nil, err
+		}
+		if open = slices.DeleteFunc(open, func(t *asked) bool { return t.answer.Status == exchange.Done }); len(open) == 0 {
+			break
+		}
+		if err := a.checkTime("an index is being built, without progress"); err != nil {
+			return nil, err
+		}
+	}
+	for _, t := range all {
+		bodies = append(bodies, t.answer.Body)
+	}
+	return bodies, nil
+}
+
+// askSome asks some tablets once.
+func (a *attempt) askSome(tablets []*asked, q exchange.Question) error {
+	requests := make([]*request.Request, len(tablets))
+	for i, t := range tablets {
+		q.Room = t.room
+		requests[i] = a.request(t.position, q.Command())
+		requests[i].Layout = a.slots.Layout().Number()
+	}
+	if err := a.wait(Step{Requests: requests}); err != nil {
+		return err
+	}
+	for i, t := range tablets {
+		reply, err := a.replyOf(requests[i])
+		if err != nil {
+			return err
+		}
+		before := t.answer
+		if t.answer, err = exchange.ParseAnswer(reply); err != nil {
+			return err
+		}
+		switch now := t.answer; {
+		case now.Status == exchange.NeedsRoom:
+			t.room = int(min(now.Number+now.Number/8, uint64(a.Room))) // the data may grow until it is asked again
+		case now.Status == exchange.Building && (before.Status != exchange.Building || before.Number != now.Number):
+			a.progressAt = a.Node.Now()
+		}
+	}
+	return nil
+}
+
+// reserve takes the memory for the answers so far, and for those that are known to be large.
+func (a *attempt) reserve(all []*asked) error {
+	total := uint64(0)
+	for _, t := range all {
+		total += uint64(len(t.answer.Body))
+		if t.answer.Status == exchange.NeedsRoom {
+			total += min(t.answer.Number, eval.MaxMemory+1)
+		}
+	}
+	if total > uint64(a.Room) {
+		return problem(fmt.Sprintf("ERR the rows of all tablets would take more than %d bytes: ask for fewer rows or fields (CONFIG SET %s)", a.Room, eval.MemoryLimit))
+	}
+	if more := int(total) - a.reserved; more > 0 {
+		if err := a.Reserve(more); err != nil {
+			return err
+		}
+		a.reserved += more
+	}
+	return nil
+}
+
+// request returns the request for a read of the tablet at a position.
+func (a *attempt) request(position int, args [][]byte) *request.Request {
+	tablet := a.slots.At(position)
+	r := &request.Request{Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Commands: []request.Command{request.NewCommand(args...)}}
+	if a.timeout > 0 {
+		r.Deadline = max(a.begun+a.timeout, a.Node.Now()+time.Millisecond)
+	}
+	return r
+}
+
+// askTablet returns the reply of the tablet at a position to a command, or that of the coordinator.
+func (a *attempt) askTablet(position int, coordinated bool, words ...string) ([]byte, error) {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	r := a.request(position, args)
+	if coordinated {
+		pipeline.AimAtCoordinator(r, a.slots)
+	}
+	if err := a.wait(Step{Requests: []*request.Request{r}}); err != nil {
+		return nil, err
+	}
+	return a.replyOf(r)
+}
+
+// replyOf returns the reply of an ended request, unless that is an error.
+func (a *attempt) replyOf(r *request.Request) ([]byte, error) {
+	switch f := pipeline.OfRead(r.Failure); {
+	case f != nil && f.Outcome == request.Moved:
+		return nil, again("tablets were split, or keys were given other slots")
+	case f != nil && a.timeout > 0 && a.Node.Now() >= a.begun+a.timeout:
+		return nil, errTimeout
+	case f != nil:
+		return nil, f
+	case len(r.Replies) != 1 || len(r.Replies[0]) < len("-\r\n"):
+		return nil, exchange.ErrDamaged
+	case r.Replies[0][0] == '-':
+		return nil, problem(r.Replies[0][1 : len(r.Replies[0])-2])
+	}
+	return r.Replies[0], nil
+}

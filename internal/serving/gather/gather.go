@@ -1,0 +1,239 @@
+// Package gather executes FT.SEARCH, FT.AGGREGATE and FT.INFO at the client's node: it asks the leaders of all tablets, and merges their
+// parts. The result is complete, or there is an error.
+//
+// # An attempt
+//
+//	hold      only while indexed keys move: the coordinator holds the moves
+//	counts    only for ranked text in several tablets: each leader counts the words of the query, so that a split changes no score
+//	rows      each leader returns its best rows, within its share of the memory. One that needs more is asked again
+//	release   the coordinator confirms that no key has moved
+//
+// The answers must cover each slot once, and come from one layout and one catalog. Otherwise the search begins another attempt. A leader
+// whose index is being built is asked again for as long as it makes progress.
+//
+// A node remembers the catalog, so a search mostly takes one round trip. Even a refusal, such as that of an unknown index, holds only after
+// all leaders have confirmed the catalog. If they keep having different ones, a recovery has set some back: the search then has the
+// coordinator give the newest one to all.
+//
+// Concurrency: A Search is a sequence of steps, which its caller carries out. Searches may share a Known. The package is pure.
+package gather
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/exchange"
+	"github.com/quorddb/quord/internal/redis/search/ft"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
+
+const (
+	// patience is how long a search goes on without progress.
+	patience = 10 * time.Second
+	// firstPause and lastPause bound the pause between two attempts. The first one is repeated at once.
+	firstPause, lastPause = 2 * time.Millisecond, 100 * time.Millisecond
+)
+
+// Node is the client's node.
+type Node interface {
+	Now() time.Duration
+	Slots() *slot.Map
+}
+
+// Known holds the catalog that a node has learned last. The zero value has the empty one.
+type Known struct {
+	catalog atomic.Pointer[catalog.Catalog]
+}
+
+func (k *Known) load() *catalog.Catalog {
+	if c := k.catalog.Load(); c != nil {
+		return c
+	}
+	return catalog.Empty
+}
+
+// Search is one command of a client.
+type Search struct {
+	Node  Node
+	Known *Known
+	// Args are the command. Requests refer to them, also after the search has failed.
+	Args [][]byte
+	// Ticket tells this search from all others in the cluster.
+	Ticket string
+	// Room bounds the bytes of all parts together, and those of the result.
+	Room int
+	// Reserve is asked for the memory of the parts, which the caller frees after the search. Allow is asked whether the client may read an
+	// index. Their errors end the search.
+	Reserve func(bytes int) error
+	Allow   func(*schema.Index) error
+
+	// Call and Result are set by the last step, or else Err. Its text is that of the reply.
+	Call   *ft.Call
+	Result *ft.Result
+	Err    error
+
+	yield      func(Step) bool
+	begun      time.Duration
+	progressAt time.Duration
+	timeout    time.Duration // that the client has given, or 0
+	reserved   int
+	disputes   disputes
+}
+
+// Step is what a Search waits for: a pause, or the end of requests. The caller sets their Owner, and submits them to its node's worker.
+type Step struct {
+	Pause    time.Duration
+	Requests []*request.Request
+}
+
+// again is the error of an attempt after which another one may succeed. It says why.
+type again string
+
+func (a again) Error() string { return string(a) }
+
+// ErrAbandoned is the Err of a search whose caller has not carried out all steps.
+var ErrAbandoned = errors.New("TRYAGAIN the search was abandoned")
+
+// errTimeout has the text of Redis.
+const errTimeout = problem("Timeout limit was reached")
+
+// problem is an error that is the whole text of its reply.
+type problem string
+
+func (p problem) Error() string { return string(p) }
+
+// Steps returns the steps of the search. It may be used once.
+func (s *Search) Steps() iter.Seq[Step] {
+	return func(yield func(Step) bool) {
+		s.yield, s.begun, s.progressAt = yield, s.Node.Now(), s.Node.Now()
+		s.Err = s.run()
+	}
+}
+
+// wait lets the caller carry out a step.
+func (s *Search) wait(step Step) error {
+	if s.yield == nil || !s.yield(step) {
+		s.yield = nil
+		return ErrAbandoned
+	}
+	return nil
+}
+
+func (s *Search) run() error {
+	for pause := time.Duration(0); ; pause = min(max(2*pause, firstPause), lastPause) {
+		var why again
+		if err := s.attempt(); !errors.As(err, &why) {
+			return err
+		}
+		if err := s.checkTime(why); err != nil {
+			return err
+		}
+		if err := s.wait(Step{Pause: pause}); err != nil {
+			return err
+		}
+	}
+}
+
+// checkTime returns an error if the search must not ask again.
+func (s *Search) checkTime(why again) error {
+	switch now := s.Node.Now(); {
+	case s.timeout > 0 && now >= s.begun+s.timeout:
+		return errTimeout
+	case now >= s.progressAt+patience:
+		return problem(fmt.Sprintf("TRYAGAIN the search has no complete result after %v: %s", (now - s.begun).Round(time.Second), why))
+	}
+	return nil
+}
+
+// attempt is one attempt with the tablets, the layout and the catalog that the node knows.
+func (s *Search) attempt() error {
+	a := attempt{Search: s, slots: s.Node.Slots(), catalog: s.Known.load()}
+	x, refusal := a.prepare()
+	if refusal != nil {
+		if _, err := a.askAll(exchange.Question{Kind: exchange.Probe}); err != nil {
+			return err
+		}
+		return refusal
+	}
+	s.timeout = s.Call.Timeout()
+	var parts [][]byte
+	var err error
+	if l := a.slots.Layout(); a.slots.Len() > 1 && slices.ContainsFunc(x.Prefixes, func(p string) bool { return l.MayMove(0, p) }) {
+		parts, err = a.collectBetweenMoves(x)
+	} else {
+		parts, err = a.collect(x)
+	}
+	if err == nil {
+		s.Result, err = s.Call.Merge(parts, s.Room)
+	}
+	return err
+}
+
+// attempt is the state of one attempt.
+type attempt struct {
+	*Search
+	slots   *slot.Map
+	catalog *catalog.Catalog
+}
+
+// prepare finds the index, and parses the command.
+func (a *attempt) prepare() (*schema.Index, error) {
+	d := a.catalog.Resolve(string(a.Args[1]))
+	if d == nil {
+		return nil, ft.UnknownIndex(a.Args)
+	}
+	x, err := d.Index()
+	if err == nil {
+		err = a.Allow(x)
+	}
+	if err == nil {
+		a.Call, err = ft.Parse(x, a.Args)
+	}
+	return x, err
+}
+
+// collect returns the parts of all tablets.
+func (a *attempt) collect(x *schema.Index) ([][]byte, error) {
+	q := exchange.Question{Kind: exchange.Rows, Index: x.Name, Args: a.Args}
+	if a.Call.IsInfo() {
+		q.Kind = exchange.Info
+	}
+	if a.slots.Len() > 1 && a.Call.NeedsCounts() {
+		counting := q
+		counting.Kind = exchange.Counts
+		parts, err := a.askAll(counting)
+		if err != nil {
+			return nil, err
+		}
+		if q.Counts, err = ft.SumCounts(parts); err != nil {
+			return nil, err
+		}
+	}
+	return a.askAll(q)
+}
+
+// collectBetweenMoves is like collect while the coordinator holds the moves.
+func (a *attempt) collectBetweenMoves(x *schema.Index) ([][]byte, error) {
+	before, err := a.askTablet(0, false, "_holdmoves", a.Ticket, "BEGIN")
+	if err != nil {
+		return nil, err
+	}
+	parts, err := a.collect(x)
+	after, err2 := a.askTablet(0, false, "_holdmoves", a.Ticket, "END")
+	switch {
+	case err != nil:
+		return nil, err
+	case err2 != nil:
+		return nil, err2
+	case string(before) != string(after):
+		return nil, again("keys have moved during each attempt")
+	}
+	return parts, nil
+}

@@ -1,0 +1,136 @@
+package indexing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/document"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/redis/search/shard"
+)
+
+// index is one index in one replica. To begin again, the worker replaces it, so that a running round need not be stopped.
+type index struct {
+	definition *catalog.Definition
+	schema     *schema.Index
+	// content is nil if the index does not fit into memory. Only a round may use it.
+	content *content
+	// missing holds the slots that the next walk has to index.
+	missing slotSet
+	// inherits is set while the index waits for the documents of the replica's parent.
+	inherits bool
+
+	// As of the last round. view is nil before the first one.
+	view  *shard.View
+	bytes int64
+	// complete is set once the index has had all slots. strands is set if it has left out a key because the layout strands it.
+	complete, strands bool
+
+	unfit unfit
+}
+
+// content is a shard, with what fills it.
+type content struct {
+	shard  *shard.Shard
+	reader *document.Reader
+}
+
+// loadCatalog reads the definitions. The indexes that have not changed stay as they are.
+func (r *Replica) loadCatalog() {
+	c, indexes, err := r.readCatalog()
+	r.catalog = c
+	r.setIndexes(indexes)
+	if err != nil {
+		r.fail(err)
+	}
+}
+
+func (r *Replica) readCatalog() (c *catalog.Catalog, indexes []*index, err error) {
+	s := r.service
+	var encoded []byte
+	if err := r.group.Inspector().Inspect(s.cfg.Store, func(v eval.Placed) { encoded = command.EncodedIndexes(v) }); err != nil {
+		return nil, nil, err
+	}
+	if c, err = s.decode(encoded); err != nil {
+		return nil, nil, err
+	}
+	for _, d := range c.Indexes {
+		x := r.find(d.Name)
+		if x == nil || !d.Equal(x.definition) {
+			parsed, err := d.Index()
+			if err != nil {
+				return nil, nil, fmt.Errorf("the index %.64q: %w", d.Name, err)
+			}
+			x = newIndex(d, parsed)
+		}
+		indexes = append(indexes, x)
+	}
+	return c, indexes, nil
+}
+
+// newIndex returns an index that lacks all slots.
+func newIndex(d *catalog.Definition, parsed *schema.Index) *index {
+	return &index{definition: d, schema: parsed, content: &content{shard.New(parsed), document.NewReader(parsed)}, missing: allSlots}
+}
+
+// find returns the index with a name, or nil.
+func (r *Replica) find(name string) *index {
+	i, found := slices.BinarySearchFunc(r.indexes, name, func(x *index, name string) int { return strings.Compare(x.definition.Name, name) })
+	if !found {
+		return nil
+	}
+	return r.indexes[i]
+}
+
+// has reports whether an index is still one of the replica's.
+func (r *Replica) has(x *index) bool { return r.find(x.definition.Name) == x }
+
+// rebuild empties the chosen indexes.
+func (r *Replica) rebuild(chosen func(*index) bool) {
+	if !slices.ContainsFunc(r.indexes, chosen) {
+		return
+	}
+	indexes := slices.Clone(r.indexes)
+	for i, x := range indexes {
+		if chosen(x) {
+			indexes[i] = newIndex(x.definition, x.schema)
+		}
+	}
+	r.setIndexes(indexes)
+}
+
+// replace puts one index in the place of another.
+func (r *Replica) replace(old, next *index) {
+	indexes := slices.Clone(r.indexes)
+	indexes[slices.Index(indexes, old)] = next
+	r.setIndexes(indexes)
+}
+
+// setIndexes replaces the indexes, and updates all that follows from them.
+func (r *Replica) setIndexes(indexes []*index) {
+	s := r.service
+	switch had := len(r.indexes) > 0; {
+	case !had && len(indexes) > 0:
+		s.indexed = append(s.indexed, r)
+	case had && len(indexes) == 0:
+		s.indexed = slices.DeleteFunc(s.indexed, func(o *Replica) bool { return o == r })
+	}
+	s.count(r.indexes, indexes)
+	r.indexes = indexes
+	r.prefixes = prefixesOf(r.filled())
+	if r.walk != nil && !slices.ContainsFunc(r.walk.indexes, r.has) {
+		r.walk = nil
+	}
+	if r.hasWork() {
+		s.enqueue(r)
+	}
+}
+
+// filled returns the indexes that have a shard.
+func (r *Replica) filled() []*index {
+	return slices.DeleteFunc(slices.Clone(r.indexes), func(x *index) bool { return x.content == nil })
+}

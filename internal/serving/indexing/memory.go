@@ -1,0 +1,177 @@
+package indexing
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/search/shard"
+	"github.com/quorddb/quord/internal/replica/tablet"
+)
+
+// The shards of a node share Config.Bytes. Beyond that some are dropped: first those of followers, then those on trial, then the largest.
+// Such an index is unfit. It is built again when the memory that it needed is free. It may also have become smaller, which only a trial
+// shows: a search begins one, with growing pauses.
+
+const (
+	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
+	reviveEvery = time.Second
+	// firstTrialAfter and lastTrialAfter bound the pause before a trial.
+	firstTrialAfter, lastTrialAfter = 10 * time.Second, 10 * time.Minute
+)
+
+// memory is the account of a node's shards.
+type memory struct {
+	bytes     int64
+	told      int64 // to Config.Uses
+	unfit     int   // indexes
+	checkedAt time.Duration
+}
+
+// unfit describes why an index was dropped. It is zero for one that never was.
+type unfit struct {
+	needs   int64 // about how many bytes
+	pause   time.Duration
+	trialAt time.Duration
+}
+
+func (m *memory) reviveAt() time.Duration {
+	if m.unfit == 0 {
+		return tablet.Never
+	}
+	return m.checkedAt + reviveEvery
+}
+
+// count notes that some indexes replace others.
+func (s *Service) count(before, after []*index) {
+	add := func(indexes []*index, sign int) {
+		for _, x := range indexes {
+			s.memory.bytes += int64(sign) * x.bytes
+			if x.content == nil {
+				s.memory.unfit += sign
+			}
+		}
+	}
+	add(before, -1)
+	add(after, 1)
+	s.tell()
+}
+
+// setView notes the state of an index after a round.
+func (s *Service) setView(x *index, view *shard.View, bytes int64) {
+	s.memory.bytes += bytes - x.bytes
+	x.view, x.bytes = view, bytes
+	s.tell()
+}
+
+// tell calls Config.Uses if the memory has changed by more than a MiB.
+func (s *Service) tell() {
+	if m := &s.memory; s.cfg.Uses != nil && max(m.bytes-m.told, m.told-m.bytes) > 1<<20 {
+		m.told = m.bytes
+		s.cfg.Uses(m.bytes)
+	}
+}
+
+// makeRoom drops shards until the others fit.
+func (s *Service) makeRoom() {
+	for s.memory.bytes > s.cfg.Bytes {
+		var owner *Replica
+		var victim *index
+		for _, r := range s.indexed {
+			for _, x := range r.indexes {
+				if x.bytes > 0 && (victim == nil || cmp.Or(cmp.Compare(r.rank(x), owner.rank(victim)), cmp.Compare(x.bytes, victim.bytes)) > 0) {
+					owner, victim = r, x
+				}
+			}
+		}
+		owner.drop(victim)
+	}
+}
+
+// rank is higher for an index that goes sooner.
+func (r *Replica) rank(x *index) int {
+	switch {
+	case !r.group.Leading():
+		return 2
+	case x.unfit.needs > 0 && !x.complete:
+		return 1
+	}
+	return 0
+}
+
+// drop makes an index unfit.
+func (r *Replica) drop(x *index) {
+	s := r.service
+	const leastDone = 0.05 // the first slots tell little
+	u := unfit{needs: int64(float64(x.bytes) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}
+	u.trialAt = s.node.Now + u.pause
+	if x.unfit.needs == 0 {
+		s.node.Log.Warn("an index does not fit into --search-memory", "index", x.definition.Name, "tablet", r.group.Tablet(), "leads", r.group.Leading(),
+			"needs_bytes", u.needs, "search_memory", s.cfg.Bytes)
+	}
+	r.replace(x, &index{definition: x.definition, schema: x.schema, unfit: u})
+}
+
+// revive begins to build an unfit index again, and returns the new one.
+func (r *Replica) revive(x *index) *index {
+	next := newIndex(x.definition, x.schema)
+	next.unfit = x.unfit
+	r.replace(x, next)
+	return next
+}
+
+// free returns the memory that an unfit index of a leader or a follower could have. Indexes that are being built again count with their
+// whole need.
+func (s *Service) free(leading bool) int64 {
+	free := s.cfg.Bytes
+	for _, r := range s.indexed {
+		for _, x := range r.indexes {
+			switch {
+			case x.content == nil || leading && !r.group.Leading():
+			case x.complete:
+				free -= x.bytes
+			default:
+				free -= max(x.bytes, x.unfit.needs)
+			}
+		}
+	}
+	return free
+}
+
+// fits reports whether an unfit index fits into free memory, with a tenth to spare.
+func (x *index) fits(free int64) bool { return x.unfit.needs+x.unfit.needs/10 <= free }
+
+// reviveSome builds one unfit index again if it fits now, preferably that of a leader.
+func (s *Service) reviveSome() {
+	if s.node.Now < s.memory.reviveAt() {
+		return
+	}
+	s.memory.checkedAt = s.node.Now
+	for _, leading := range []bool{true, false} {
+		free := s.free(leading)
+		for _, r := range s.indexed {
+			for _, x := range r.indexes {
+				if x.content == nil && r.group.Leading() == leading && x.fits(free) {
+					r.revive(x)
+					return
+				}
+			}
+		}
+	}
+}
+
+// reviveFor returns the index that a search gets in place of an unfit one.
+func (r *Replica) reviveFor(x *index) *index {
+	if s := r.service; s.node.Now >= x.unfit.trialAt || x.fits(s.free(r.group.Leading())) {
+		return r.revive(x)
+	}
+	return x
+}
+
+// tooLarge returns the error of a search whose index is unfit.
+func (r *Replica) tooLarge(x *index) string {
+	s := r.service
+	const mib = 1 << 20
+	return fmt.Sprintf("OOM the index '%.64s' needs about %d MiB for tablet %d, and node %s has %d of its %d MiB free (--search-memory)",
+		x.definition.Name, x.unfit.needs/mib+1, r.group.Tablet(), s.node.Self.Short(), max(s.free(true), 0)/mib, s.cfg.Bytes/mib)
+}

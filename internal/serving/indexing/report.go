@@ -1,0 +1,81 @@
+package indexing
+
+import (
+	"maps"
+	"slices"
+)
+
+// Report describes the shards of a node.
+type Report struct {
+	// Bytes is their memory, and Limit is Config.Bytes.
+	Bytes, Limit int64
+	// Indexes are in the order of their names.
+	Indexes []IndexReport
+}
+
+// IndexReport describes the shards of one index on a node.
+type IndexReport struct {
+	Name string
+	// Documents counts those in the tablets that the node leads, and Failures the keys there that could not be indexed. Both may be a
+	// moment old, and include expired keys.
+	Documents, Failures int64
+	Bytes               int64
+	// Replicas counts the shards. Building counts those that lack slots, and Built is the sum of the shares that all have.
+	Replicas, Building int
+	Built              float64
+	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory, and Needs is about what they would take.
+	UnfitLeaders, UnfitFollowers int
+	Needs                        int64
+}
+
+// Report describes the shards.
+func (s *Service) Report() Report {
+	byName := map[string]*IndexReport{}
+	for _, r := range s.indexed {
+		for _, x := range r.indexes {
+			name := x.definition.Name
+			if byName[name] == nil {
+				byName[name] = &IndexReport{Name: name}
+			}
+			r.describe(x, byName[name])
+		}
+	}
+	report := Report{Bytes: s.memory.bytes, Limit: s.cfg.Bytes}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		report.Indexes = append(report.Indexes, *byName[name])
+	}
+	return report
+}
+
+// describe adds an index of the replica to a report.
+func (r *Replica) describe(x *index, to *IndexReport) {
+	leading := r.group.Leading()
+	to.Replicas++
+	to.Bytes += x.bytes
+	to.Built += r.built(x)
+	switch {
+	case x.content == nil && leading:
+		to.UnfitLeaders, to.Needs = to.UnfitLeaders+1, to.Needs+x.unfit.needs
+	case x.content == nil:
+		to.UnfitFollowers, to.Needs = to.UnfitFollowers+1, to.Needs+x.unfit.needs
+	case r.lacksSlots(x):
+		to.Building++
+	}
+	if leading && x.view != nil {
+		to.Documents += int64(x.view.Documents())
+		to.Failures += int64(x.view.Failures())
+	}
+}
+
+// built returns about which share of the tablet an index has. One that has been complete counts as whole.
+func (r *Replica) built(x *index) float64 {
+	switch {
+	case x.complete:
+		return 1
+	case r.walk != nil && slices.Contains(r.walk.indexes, x):
+		return r.walk.done(r.slots)
+	case x.content != nil && !r.lacksSlots(x):
+		return 1
+	}
+	return 0
+}
