@@ -1,0 +1,118 @@
+package ft
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/search/aggregate"
+	"github.com/quorddb/quord/internal/redis/search/query"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
+
+// The bounds of a command.
+const (
+	// MaxResults is the highest offset, and the highest count, of the LIMIT of FT.SEARCH.
+	MaxResults = 1_000_000
+	// MaxColumns is the number of the fields that RETURN or LOAD may name, and of the different fields that LOAD * may find.
+	MaxColumns = 4096
+	// MaxIdle is the default of MAXIDLE, and replaces higher values.
+	MaxIdle = 5 * time.Minute
+	// maxTimeout replaces higher values of TIMEOUT.
+	maxTimeout = 24 * time.Hour
+	// maxWork is the work after which a leader gives up, in about nanoseconds. The request would time out soon afterwards.
+	maxWork = 3_000_000_000
+)
+
+// The defaults of Redis.
+const defaultResults, defaultCursorRows = 10, 1000
+
+// allRows is the number of rows that a command without a bound needs.
+const allRows = math.MaxInt
+
+type command uint8
+
+const (
+	searchCommand command = iota
+	aggregateCommand
+	infoCommand
+)
+
+// Call is a parsed command.
+type Call struct {
+	command command
+	index   *schema.Index
+	query   *query.Query
+	keys    map[string]bool // of INKEYS, or nil
+	timeout time.Duration
+
+	// columns are what a leader sends of each row. With allFields, the other fields of a hash follow them.
+	columns   []column
+	allFields bool
+	// The command needs only the first rows in an order. The keys decide last.
+	rows        int
+	order       []sortColumn
+	keysDescend bool
+	scored      bool // the result depends on scores that are not all 0
+
+	// Only FT.SEARCH has these.
+	offset                              int
+	noContent, withScores, withSortKeys bool
+
+	// Only FT.AGGREGATE has these. cursorRows is 0 without WITHCURSOR.
+	plan       aggregate.Plan
+	cursorRows int
+	cursorIdle time.Duration
+}
+
+// refusal is the whole text of an error reply. Where Redis has the same error, it begins with Redis's text, which has no code such as ERR.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
+
+// UnknownIndex returns the error for a command whose index does not exist. Libraries compare that of FT.INFO as a whole. In the others they
+// look for the words of different versions of Redis, which differ in their case.
+func UnknownIndex(args [][]byte) error {
+	if len(args) < 2 || eval.EqualFold(args[0], "ft.info") {
+		return refusal("Unknown index name")
+	}
+	return refuse("No such index %.64s: FT._LIST has no such index, and it is no alias", args[1])
+}
+
+// Parse parses a whole command for an index. It keeps no reference to args.
+func Parse(x *schema.Index, args [][]byte) (*Call, error) {
+	c := &Call{index: x}
+	switch {
+	case len(args) == 2 && eval.EqualFold(args[0], "ft.info"):
+		c.command = infoCommand
+		return c, nil
+	case len(args) > 2 && eval.EqualFold(args[0], "ft.search"):
+		c.command = searchCommand
+	case len(args) > 2 && eval.EqualFold(args[0], "ft.aggregate"):
+		c.command = aggregateCommand
+	default:
+		return nil, refusal("ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE or FT.INFO")
+	}
+	p := parser{Call: c, words: words{rest: args[3:]}, count: defaultResults}
+	if err := p.parse(string(args[2])); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// IsInfo reports whether the command is FT.INFO.
+func (c *Call) IsInfo() bool { return c.command == infoCommand }
+
+// NeedsCounts reports whether the result depends on scores. Then several tablets must each get the counts of all.
+func (c *Call) NeedsCounts() bool { return c.scored }
+
+// Timeout returns the value of TIMEOUT, or 0 for none.
+func (c *Call) Timeout() time.Duration { return c.timeout }
+
+// Cursor returns the rows of each reply, and the time for which the cursor may be idle. ok is false without WITHCURSOR.
+func (c *Call) Cursor() (count int, idle time.Duration, ok bool) {
+	return c.cursorRows, c.cursorIdle, c.cursorRows > 0
+}

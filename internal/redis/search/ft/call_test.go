@@ -1,0 +1,96 @@
+package ft
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// A user would not learn what is wrong with a command, or an option would be ignored silently.
+func TestRefusals(t *testing.T) {
+	newCluster(t, 1, jsonDefinition).check([]exchange{
+		{"FT.SEARCH idx", "ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE or FT.INFO"},
+		{"FT.SEARCH idx * nonsense", "Unknown argument `nonsense` for FT.SEARCH"},
+		{"FT.SEARCH idx * WITHCURSOR", "Unknown argument `WITHCURSOR` for FT.SEARCH"},
+		{"FT.AGGREGATE idx * RETURN 0", "Unknown argument `RETURN` for FT.AGGREGATE"},
+		{"FT.SEARCH idx * highlight", "HIGHLIGHT is not supported"},
+		{"FT.SEARCH idx * SUMMARIZE LEN 3", "SUMMARIZE is not supported"},
+		{"FT.SEARCH idx * WITHSCORES EXPLAINSCORE", "EXPLAINSCORE is not supported"},
+		{"FT.SEARCH idx * FORMAT EXPAND", "FORMAT EXPAND is not supported"},
+		{"FT.SEARCH idx word SCORER TFIDF", "SCORER TFIDF is not supported: the only scorer is BM25STD"},
+		{"FT.AGGREGATE idx word SCORER TFIDF ADDSCORES", "SCORER TFIDF is not supported: the only scorer is BM25STD"},
+		{"FT.SEARCH idx * LIMIT 0", "Bad arguments for LIMIT: Expected an argument, but none provided"},
+		{"FT.SEARCH idx * LIMIT -1 1", "Bad arguments for LIMIT: expected an integer of at least 0, got `-1`"},
+		{"FT.SEARCH idx * LIMIT 1 0", "The `offset` of the LIMIT must be 0 when `num` is 0"},
+		{"FT.SEARCH idx * LIMIT 0 1000001", "LIMIT exceeds maximum of 1000000"},
+		{"FT.SEARCH idx * LIMIT 1000001 1", "OFFSET exceeds maximum of 1000000"},
+		{"FT.SEARCH idx * TIMEOUT 1.5", "Bad arguments for TIMEOUT: expected an integer of at least 0, got `1.5`"},
+		{"FT.SEARCH idx * DIALECT 5", "DIALECT requires a non negative integer >=1 and <= 4"},
+		{"FT.SEARCH idx * SORTBY lacks", "Property `lacks` not loaded nor in schema"},
+		{"FT.SEARCH idx * SORTBY n SORTBY name", "Multiple SORTBY steps are not allowed"},
+		{"FT.SEARCH idx * RETURN 3 a b", "Bad arguments for RETURN: Expected 3 arguments, but 2 follow"},
+		{"FT.SEARCH idx * RETURN 2 a AS", "RETURN path AS name - must be accompanied with NAME"},
+		{"FT.SEARCH idx * RETURN 4097" + strings.Repeat(" a", 4097), "RETURN may name at most 4096 fields"},
+		{"FT.SEARCH idx * RETURN 20" + strings.Repeat(" $."+strings.Repeat("a", 60_000), 20), "The JSON paths of the command are too long or too complex"},
+		{"FT.SEARCH idx * PARAMS 1 a", "Parameters must be specified in PARAM VALUE pairs"},
+		{"FT.SEARCH idx * PARAMS 4 a 1 a 2", "Duplicate parameter `a`"},
+		{"FT.SEARCH idx * PARAMS 0 PARAMS 0", "Multiple PARAMS are not allowed. Parameters can be defined only once"},
+		{"FT.SEARCH idx * FILTER n x 1", "Bad lower range: x"},
+		{"FT.AGGREGATE idx * GROUPBY 0 LOAD *", "LOAD cannot be applied after projectors or reducers"},
+		{"FT.AGGREGATE idx * SORTBY 1 @__score", "Property `__score` not loaded nor in schema"},
+		{"FT.AGGREGATE idx * LIMIT 1", "LIMIT requires two arguments"},
+		{"FT.AGGREGATE idx * WITHCURSOR COUNT 0", "Bad arguments for COUNT: expected an integer of at least 1, got `0`"},
+	}...)
+}
+
+// Libraries would not notice that their index is missing, or that their query or path is wrong.
+func TestErrorsThatLibrariesLookFor(t *testing.T) {
+	if got := UnknownIndex(split("ft.info idx")).Error(); got != "Unknown index name" {
+		t.Errorf("FT.INFO: got %s", got)
+	}
+	if got := UnknownIndex(split("FT.SEARCH idx *")).Error(); !strings.HasPrefix(got, "No such index idx") || !strings.Contains(got, "no such index") {
+		t.Errorf("FT.SEARCH: got %s", got)
+	}
+	c := newCluster(t, 1, jsonDefinition)
+	for command, want := range map[string]string{"FT.SEARCH idx (": "Syntax error", "FT.SEARCH idx * RETURN 1 $[": "Invalid JSONPath '$['"} {
+		if got := c.reply(command, false); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %s, want %s", command, got, want)
+		}
+	}
+}
+
+// A search in several tablets would take a second round trip for nothing, or rank by the counts of single tablets.
+func TestNeedsCounts(t *testing.T) {
+	x := newCluster(t, 1, vectorsDefinition+" text TEXT").index
+	for command, want := range map[string]bool{
+		"FT.INFO idx":                                                    false,
+		"FT.SEARCH idx word":                                             true,
+		"FT.SEARCH idx word LIMIT 0 0":                                   false,
+		"FT.SEARCH idx word SORTBY n":                                    false,
+		"FT.SEARCH idx word SORTBY n WITHSCORES":                         true,
+		"FT.SEARCH idx -word WITHSCORES":                                 false,
+		"FT.SEARCH idx *":                                                false,
+		"FT.SEARCH idx '@kind:{a} @n:[1 2]'":                             false,
+		"FT.SEARCH idx '@kind:{a}' WITHSCORES":                           true,
+		"FT.SEARCH idx '@kind:{a|b}'":                                    true,
+		"FT.SEARCH idx 'word=>[KNN 1 @v $v]'" + atOrigin:                 false,
+		"FT.AGGREGATE idx word":                                          false,
+		"FT.AGGREGATE idx word ADDSCORES":                                true,
+		"FT.AGGREGATE idx word ADDSCORES GROUPBY 1 @kind":                false,
+		"FT.AGGREGATE idx '(~word)=>[KNN 1 @v $v]' ADDSCORES" + atOrigin: true,
+	} {
+		if call, err := Parse(x, split(command)); err != nil || call.NeedsCounts() != want || call.IsInfo() != (command == "FT.INFO idx") {
+			t.Errorf("%s: want %v, got the opposite or %v", command, want, err)
+		}
+	}
+}
+
+// TIMEOUT would have no effect, or a large one would overflow and end the search at once.
+func TestTimeout(t *testing.T) {
+	x := newCluster(t, 1, shopDefinition).index
+	for option, want := range map[string]time.Duration{"": 0, "TIMEOUT 0": 0, "TIMEOUT 250": 250 * time.Millisecond, "TIMEOUT 1e18": maxTimeout} {
+		if call, err := Parse(x, split("FT.SEARCH idx * "+option)); err != nil || call.Timeout() != want {
+			t.Errorf("%q: want %v, got another time or %v", option, want, err)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+// Package ft implements FT.SEARCH, FT.AGGREGATE and FT.INFO: their options, the part of the result that the leader of each tablet
+// contributes, the merge of the parts at the client's node, and the replies.
+//
+//	client's node                      each leader
+//	Parse                              Parse
+//	SumCounts, if Call.NeedsCounts  <- Call.Counts
+//	Call.Merge                      <- Call.Part
+//	Result.Append or AppendNext
+//
+// # Invariants
+//
+//   - The reply is the same however the documents are divided into tablets, unless the sieve of HNSW misses a vector. For that, equal
+//     rows are in the order of their keys, and scores follow from the counts of all tablets.
+//   - A reply is complete, or there is an error. The text of every error is the whole error reply.
+//   - A leader keeps no state between calls, and holds no lock. So its view may end a call by a panic at any time.
+//   - Documents that are due at the time of the view are absent. A hash with a due field is read from the store, and matched by itself.
+//   - Replies are encoded in RESP3. Their structure differs between the protocols, and the caller chooses it.
+//
+// # Formats
+//
+// The nodes of one search may have different versions. All three formats begin with a byte that holds formatNumber. Numbers are uvarints,
+// and a blob has its length before it.
+//
+//	counts  documents, the sum of their lengths, the number of terms; for each in the order of the names: name (blob), documents
+//	info    documents, failures, the lowest key of a failure (blob), its reason (blob), bytes in all, of words, of vectors
+//	rows    matches, the number of columns, the name of each (blob); then rows up to the end, in any order
+//
+//	row     key (blob), the length of the rest (4 bytes, big endian), distance of KNN (value), sort value (value), score (value),
+//	        a value for each column; then up to the end further fields of a hash: name (blob), content (blob)
+//	value   shard.Kind (1 byte); then for a number its IEEE 754 bits (8 bytes, big endian), and for a text a blob
+//
+// # Concurrency
+//
+// A Call never changes after Parse, so goroutines may share it. A Result belongs to one goroutine at a time. The package is pure.
+package ft

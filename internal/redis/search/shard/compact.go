@@ -1,0 +1,80 @@
+package shard
+
+// leastWaste is the size of the dead documents from which on a compaction is worth its fixed costs.
+const leastWaste = 16 << 10
+
+// Wasteful reports whether Compact is worth its time. Half of the shard must be dead, by the sizes of the documents, so that the
+// compactions together take no longer than the changes before them.
+func (s *Shard) Wasteful() bool {
+	return 2*s.deadSize >= s.totalSize && (s.deadSize >= leastWaste || s.deadSize > 0 && s.deadSize == s.totalSize)
+}
+
+// renumbering holds for each document its new number plus 1, or 0 if it is left behind.
+type renumbering []uint32
+
+func (r renumbering) of(old uint32) (document uint32, kept bool) { return r[old] - 1, r[old] != 0 }
+
+// Compact returns a new shard with the present documents of some slots, and without doubts. s does not change.
+func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
+	next, numbers := New(s.index), make(renumbering, s.places.len())
+	for old := range s.present {
+		if place := s.places.at(old); keep(slotOf(place)) {
+			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.expiries.of(old), s.reason(old)})
+			numbers[old] = uint32(next.places.len())
+		}
+	}
+	if next.places.len() == 0 {
+		return next
+	}
+	next.prepare()
+	numbers.copyWords(next.words, s.words)
+	for i := range s.fields {
+		from, to := &s.fields[i], &next.fields[i]
+		to.values, to.missing = numbers.column(&from.values), numbers.column(&from.missing)
+		numbers.copyWords(to.tags, from.tags)
+		if from.vectors != nil {
+			to.vectors = from.vectors.Compact(numbers.of)
+		}
+	}
+	next.measure()
+	return next
+}
+
+// column returns the rows of the kept documents.
+func (r renumbering) column(from *column) (to column) {
+	for row, old := range from.documents {
+		switch document, kept := r.of(old); {
+		case !kept:
+		case len(from.numbers) > 0:
+			to.addNumber(document, from.numbers[row])
+		case from.texts.len() > 0:
+			to.addText(document, from.texts.at(uint32(row)))
+		default:
+			to.documents = append(to.documents, document)
+		}
+	}
+	return to
+}
+
+// copyWords adds the occurrences in the kept documents to an empty dictionary. from may be nil.
+func (r renumbering) copyWords(to, from *dictionary) {
+	source := from.lexicon(len(r))
+	var buffer [batchSize]occurrence
+	var room [onlyBytes]byte
+	for word := range uint32(source.words.len()) {
+		c := source.open(word, room[:])
+		number, added := uint32(0), false
+		for batch := c.read(buffer[:]); len(batch) > 0; batch = c.read(buffer[:]) {
+			for _, o := range batch {
+				document, kept := r.of(o.document)
+				if !kept {
+					continue
+				}
+				if !added {
+					number, added = to.number(source.words.at(word)), true
+				}
+				to.note(number, occurrence{o.spot, document})
+			}
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package shard
+
+import (
+	"math"
+	"math/bits"
+
+	"github.com/quorddb/quord/internal/redis/geo"
+	"github.com/quorddb/quord/internal/redis/search/scan"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/redis/search/text"
+)
+
+// textGap is the difference between the positions of the last word of one text of a field and the first word of the next, as in Redis.
+const textGap = 100
+
+// textFields describes the indexed TEXT fields, which have ordinals from 0. It never changes.
+type textFields struct {
+	ordinals []uint32 // by the position of a field
+	// bits is the number of the bits of an ordinal in a spot.
+	bits int
+	// An occurrence counts as so many words, by ordinal. It has the stemWeights if only its stem matches, which are 0 with NOSTEM.
+	weights, stemWeights []uint32
+}
+
+func newTextFields(x *schema.Index) *textFields {
+	const stemShare = 0.2 // as in Redis, which also rounds down
+	t := &textFields{ordinals: make([]uint32, len(x.Fields))}
+	for i := range x.Fields {
+		f := &x.Fields[i]
+		if f.Type != schema.Text || f.NoIndex {
+			continue
+		}
+		stemWeight := max(uint32(f.Weight*stemShare), 1)
+		if f.NoStem {
+			stemWeight = 0
+		}
+		t.ordinals[i], t.bits = uint32(len(t.weights)), bits.Len(uint(len(t.weights)))
+		t.weights, t.stemWeights = append(t.weights, max(uint32(f.Weight), 1)), append(t.stemWeights, stemWeight)
+	}
+	return t
+}
+
+func (t *textFields) ordinalOf(spot uint64) uint32 { return uint32(spot) & (1<<(t.bits&31) - 1) }
+
+// metrics translates the metrics of a definition.
+var metrics = [...]scan.Metric{schema.L2: scan.L2, schema.IP: scan.IP, schema.Cosine: scan.Cosine}
+
+// prepare makes the empty structures of the fields, before the first document.
+func (s *Shard) prepare() {
+	x := s.index
+	s.splitter, s.textFields, s.fields = text.NewSplitter(x), newTextFields(x), make([]field, len(x.Fields))
+	s.words = &dictionary{hasSpots: true}
+	for i := range x.Fields {
+		switch f := &x.Fields[i]; {
+		case f.NoIndex:
+		case f.Type == schema.Text && !f.NoStem && s.words.stemmer == nil:
+			s.words.stemmer = text.NewStemmer(x.Language)
+		case f.Type == schema.Tag:
+			s.fields[i].tags = &dictionary{}
+		case f.Type == schema.Vector:
+			s.fields[i].vectors = scan.New(f.Vector.Dimensions, metrics[f.Vector.Metric])
+		}
+	}
+}
+
+// addFields adds the values of a new document, and returns its length: the number of its words, each with the weight of its field.
+func (s *Shard) addFields(document uint32, fields []Values) uint32 {
+	var length uint64
+	for i := range fields {
+		f, to, v := &s.index.Fields[i], &s.fields[i], &fields[i]
+		if !v.Present {
+			if f.IndexMissing {
+				to.missing.documents = append(to.missing.documents, document)
+			}
+			continue
+		}
+		if len(v.Texts) > 0 && HasValues(f) {
+			var room [64]byte
+			to.values.addText(document, text.AppendSortValue(room[:0], f, v.Texts[0]))
+		}
+		switch {
+		case f.Type == schema.Numeric && HasValues(f):
+			for _, n := range v.Numbers {
+				to.values.addNumber(document, n)
+			}
+		case f.NoIndex:
+		case f.Type == schema.Text:
+			length += s.addWords(document, i, v.Texts)
+		case f.Type == schema.Tag:
+			s.addTags(document, i, v.Texts)
+		case f.Type == schema.Geo:
+			for _, p := range v.Points {
+				to.values.addNumber(document, float64(geo.Encode(p)))
+			}
+		case f.Type == schema.Vector:
+			to.values.documents = append(to.values.documents, document)
+			to.vectors.Add(document, v.Numbers)
+		}
+	}
+	return uint32(min(length, math.MaxUint32))
+}
+
+// addWords adds the texts of a TEXT field, and returns what they add to the length of the document.
+func (s *Shard) addWords(document uint32, field int, values [][]byte) (length uint64) {
+	ordinal := s.textFields.ordinals[field]
+	var first, position uint64
+	for _, value := range values {
+		for i, word := range s.splitter.Words(&s.index.Fields[field], value) {
+			position = first + uint64(i)
+			s.words.note(s.words.number(word), occurrence{position<<s.textFields.bits | uint64(ordinal), document})
+			length++
+		}
+		first = position + textGap
+	}
+	return length * uint64(s.textFields.weights[ordinal])
+}
+
+func (s *Shard) addTags(document uint32, field int, values [][]byte) {
+	tags := s.fields[field].tags
+	for _, value := range values {
+		for tag := range s.splitter.Tags(&s.index.Fields[field], value) {
+			tags.note(tags.number(tag), occurrence{document: document})
+		}
+	}
+}

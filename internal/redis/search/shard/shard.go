@@ -1,0 +1,251 @@
+package shard
+
+import (
+	"math"
+	"slices"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/redis/search/text"
+)
+
+// documents describes the documents of a shard, of a view or of a search. A document is present if it is live or has failed.
+type documents struct {
+	// These are only appended to, apart from expiries.earliest.
+	places   texts // by document, see appendPlace
+	lengths  []uint32
+	reasons  column // of the failures
+	expiries expiries
+
+	// live covers all documents, and failed only those up to the last failure.
+	live, failed           bitset
+	liveCount, failedCount int
+	totalLength            uint64 // of the live ones
+}
+
+func (d *documents) has(document uint32) bool { return d.live.has(document) || d.failed.has(document) }
+
+// present yields the present documents. The caller may remove the one that it has got.
+func (d *documents) present(yield func(uint32) bool) {
+	for document := range uint32(d.places.len()) {
+		if d.has(document) && !yield(document) {
+			return
+		}
+	}
+}
+
+// leaveOut removes a present document from the sets and the counts.
+func (d *documents) leaveOut(document uint32) {
+	if d.failed.has(document) {
+		d.failed.remove(document)
+		d.failedCount--
+		return
+	}
+	d.live.remove(document)
+	d.liveCount--
+	d.totalLength -= uint64(d.lengths[document])
+}
+
+// reason returns why a document has failed, or nil.
+func (d *documents) reason(document uint32) []byte {
+	if !d.failed.has(document) {
+		return nil
+	}
+	return d.reasons.texts.at(uint32(seek(d.reasons.documents, 0, document)))
+}
+
+// Shard is the part of one index in one replica.
+type Shard struct {
+	index *schema.Index
+	documents
+	byPlace      table
+	fingerprints []xxh3.Uint128
+	sizes        []uint32 // see Document.Size
+	doubted      bitset
+	// The sums of the sizes of all documents, and of those that are gone.
+	totalSize, deadSize int64
+
+	// These are nil before the first document.
+	fields     []field
+	words      *dictionary
+	textFields *textFields
+	splitter   *text.Splitter
+
+	bytes int64
+	view  *View // nil after a change
+}
+
+// emptyBytes is the memory of an empty shard with its view.
+const emptyBytes = int64(unsafe.Sizeof(Shard{}) + unsafe.Sizeof(View{}))
+
+// New returns an empty shard of an index.
+func New(x *schema.Index) *Shard { return &Shard{index: x, bytes: emptyBytes} }
+
+// Put adds a document, or replaces the one in its place. It keeps no reference to d. If nothing has changed, it only ends the doubt.
+func (s *Shard) Put(d *Document) {
+	var room [128]byte
+	e := entry{place: appendPlace(room[:0], d.Place), fingerprint: d.fingerprint(), expiry: expiryOf(d), reason: []byte(d.Failure)}
+	if old, found := s.find(e.place); found {
+		if s.fingerprints[old] == e.fingerprint {
+			s.doubted.remove(old)
+			return
+		}
+		s.remove(old)
+	}
+	if s.fields == nil {
+		s.prepare()
+	}
+	if e.size = uint32(min(d.Size(s.index), math.MaxInt32)); d.Failure == "" {
+		e.length = s.addFields(uint32(s.places.len()), d.Fields)
+	}
+	s.add(&e)
+	s.measure()
+}
+
+// entry is what a shard has of a document besides its fields.
+type entry struct {
+	place        []byte
+	fingerprint  xxh3.Uint128
+	size, length uint32
+	expiry       expiry
+	reason       []byte // is empty unless the document has failed
+}
+
+// add gives a document the next number.
+func (s *Shard) add(e *entry) {
+	s.byPlace = s.byPlace.withRoom(&s.places)
+	cell := s.byPlace.cell(&s.places, e.place)
+	document := s.places.add(e.place)
+	*cell = document + 1
+	s.fingerprints, s.sizes, s.lengths = append(s.fingerprints, e.fingerprint), append(s.sizes, e.size), append(s.lengths, e.length)
+	s.expiries.add(document, e.expiry)
+	s.live, s.totalSize, s.view = s.live.covering(document), s.totalSize+int64(e.size), nil
+	if len(e.reason) > 0 {
+		s.reasons.addText(document, e.reason)
+		s.failed = s.failed.covering(document)
+		s.failed.add(document)
+		s.failedCount++
+		return
+	}
+	s.live.add(document)
+	s.liveCount++
+	s.totalLength += uint64(e.length)
+}
+
+// find returns the present document in an encoded place.
+func (s *Shard) find(place []byte) (document uint32, found bool) {
+	document, found = s.byPlace.find(&s.places, place)
+	return document, found && s.has(document)
+}
+
+func (s *Shard) remove(document uint32) {
+	s.leaveOut(document)
+	s.forgetExpiry(document)
+	s.doubted.remove(document)
+	s.deadSize, s.view = s.deadSize+int64(s.sizes[document]), nil
+}
+
+// Delete removes the document in a place, if there is one.
+func (s *Shard) Delete(at Place) {
+	var room [128]byte
+	if document, found := s.find(appendPlace(room[:0], at)); found {
+		s.remove(document)
+	}
+}
+
+// Retain removes the documents for which keep returns false.
+func (s *Shard) Retain(keep func(Place) bool) {
+	for document := range s.present {
+		if !keep(placeOf(s.places.at(document))) {
+			s.remove(document)
+		}
+	}
+}
+
+// Doubt doubts the documents of some slots, and no others. Put and Delete end the doubt of a document.
+func (s *Shard) Doubt(doubts func(slot uint16) bool) {
+	s.doubted = make(bitset, len(s.live))
+	for document := range s.present {
+		if doubts(slotOf(s.places.at(document))) {
+			s.doubted.add(document)
+		}
+	}
+}
+
+// DropDoubted removes the documents that are still doubted.
+func (s *Shard) DropDoubted() {
+	for document := range s.doubted.ascending {
+		s.remove(document)
+	}
+	s.doubted = nil
+}
+
+// Bytes returns the memory of the shard and its latest view. It takes constant time.
+func (s *Shard) Bytes() int64 { return s.bytes }
+
+// measure updates the result of Bytes after the shard has grown.
+func (s *Shard) measure() {
+	const helperBytes = 512 // of the splitter, the stemmer and the textFields
+	copied := bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.expiries.earliest) + int64(len(s.fields))*int64(unsafe.Sizeof(fieldView{}))
+	s.bytes = emptyBytes + helperBytes + copied + s.places.bytes() + bytesOf(s.lengths) + s.reasons.bytes() + s.expiries.bytes() +
+		bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.byPlace) + bytesOf(s.fingerprints) + bytesOf(s.sizes) + bytesOf(s.fields) +
+		s.words.bytes()
+	for i := range s.fields {
+		s.bytes += s.fields[i].bytes()
+	}
+}
+
+// View is a shard at one moment. It never changes.
+type View struct {
+	index *schema.Index
+	documents
+	earliestDue int64
+
+	// These are empty if the shard has never had a document.
+	fields     []fieldView
+	words      lexicon
+	textFields *textFields
+
+	memory Memory
+}
+
+// Memory is the memory of a shard, in bytes.
+type Memory struct {
+	Total int64
+	// Words and Vectors are the parts of the total that the dictionaries and the codes of vectors take.
+	Words, Vectors int64
+}
+
+// View returns the present state. After a change it copies a bit for each document, and otherwise it returns the same view again.
+func (s *Shard) View() *View {
+	if s.view != nil {
+		return s.view
+	}
+	n := s.places.len()
+	v := &View{
+		index: s.index, documents: s.documents, earliestDue: never, fields: make([]fieldView, len(s.fields)), words: s.words.lexicon(n),
+		textFields: s.textFields, memory: Memory{Total: s.bytes, Words: s.words.bytes()},
+	}
+	v.live, v.failed, v.expiries.earliest = slices.Clone(s.live), slices.Clone(s.failed), slices.Clone(s.expiries.earliest)
+	for _, at := range v.expiries.earliest {
+		v.earliestDue = min(v.earliestDue, at)
+	}
+	for i := range s.fields {
+		f := &s.fields[i]
+		v.fields[i] = f.view(n)
+		v.memory.Words, v.memory.Vectors = v.memory.Words+f.tags.bytes(), v.memory.Vectors+f.vectorBytes()
+	}
+	s.view = v
+	return v
+}
+
+// Documents returns the number of the indexed documents, whether they have expired or not.
+func (v *View) Documents() int { return v.liveCount }
+
+// Failures returns the number of the documents that cannot be indexed, whether they have expired or not.
+func (v *View) Failures() int { return v.failedCount }
+
+// Memory returns the memory that the shard had.
+func (v *View) Memory() Memory { return v.memory }
