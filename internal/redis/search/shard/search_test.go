@@ -57,8 +57,10 @@ func TestPositions(t *testing.T) {
 		newDocument("late", Values{}, textValues(strings.Repeat("war x x ", 30_000)+"war worlds")),
 	}).View()
 	for query, want := range map[string]string{
-		`"war worlds"`:                         "adjacent late",
-		`@a:"war worlds"`:                      "adjacent",
+		`"war worlds"`:    "adjacent late",
+		`@a:"war worlds"`: "adjacent",
+		`(("worlds war"|(x y)|x) war)=>{$slop:0}`:    "late reversed",
+		`(("x x war"|"x worlds") worlds)=>{$slop:0}`: "late",
 		`"war war"`:                            "",
 		"(war worlds)=>{$slop:1}":              "adjacent late reversed",
 		"(war worlds)=>{$slop:98}":             "adjacent late reversed",
