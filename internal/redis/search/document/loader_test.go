@@ -20,7 +20,9 @@ func load(l *Loader, name string, form Form) string {
 	if err != nil {
 		return err.Error()
 	}
-	return [...]string{shard.Missing: "missing", shard.Null: "null", shard.Number: fmt.Sprint(v.Number), shard.Text: "'" + string(v.Text) + "'"}[v.Kind]
+	return [...]string{
+		shard.Missing: "missing", shard.Null: "null", shard.Number: fmt.Sprint(v.Number), shard.Text: "'" + string(v.Text) + "'",
+	}[v.Kind]
 }
 
 // RETURN and LOAD would show other values of a JSON document than Redis does in its dialects.

@@ -165,6 +165,7 @@ func TestLargeDocuments(t *testing.T) {
 		descents += "..*"
 	}
 	mebibyte := strings.Repeat("x", 1<<20)
+	nested := strings.Repeat("[", 100) + `"` + mebibyte[:3000] + `"` + strings.Repeat("]", 100)
 	for _, c := range []struct {
 		index *schema.Index
 		view  *testView
@@ -173,7 +174,7 @@ func TestLargeDocuments(t *testing.T) {
 		{newIndex(t, "SCHEMA"+copies), withHash(t, "$.f", mebibyte), errTooLarge},
 		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":"`+mebibyte+`"}`), errTooLarge},
 		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":[`+strings.Repeat(`"",`, 40_000)+`""]}`), errTooLarge},
-		{newIndex(t, "ON JSON SCHEMA $"+descents+".f TAG"), withJSON(t, strings.Repeat("[", 100)+`"`+mebibyte[:3000]+`"`+strings.Repeat("]", 100)), errTooSlow},
+		{newIndex(t, "ON JSON SCHEMA $"+descents+".f TAG"), withJSON(t, nested), errTooSlow},
 	} {
 		if got := describe(NewReader(c.index), c.view); !strings.HasSuffix(got, c.want.Error()) {
 			t.Errorf("got %.200s, want %v", got, c.want)

@@ -48,7 +48,8 @@ func TestErrorsThatLibrariesLookFor(t *testing.T) {
 	if got := UnknownIndex(split("ft.info idx")).Error(); got != "Unknown index name" {
 		t.Errorf("FT.INFO: got %s", got)
 	}
-	if got := UnknownIndex(split("FT.SEARCH idx *")).Error(); !strings.HasPrefix(got, "No such index idx") || !strings.Contains(got, "no such index") {
+	got := UnknownIndex(split("FT.SEARCH idx *")).Error()
+	if !strings.HasPrefix(got, "No such index idx") || !strings.Contains(got, "no such index") {
 		t.Errorf("FT.SEARCH: got %s", got)
 	}
 	c := newCluster(t, 1, jsonDefinition)

@@ -28,7 +28,8 @@ func TestExpiry(t *testing.T) {
 			if noted := strings.Join(c.tablets[0].expired, ","); tablets == 1 && noted != at.noted {
 				t.Errorf("at %d: the view is told of %q, want %q", at.now, noted, at.noted)
 			}
-			c.check(exchange{"FT.SEARCH idx @kind:{y} NOCONTENT", at.others}, exchange{"FT.SEARCH idx '*=>[KNN 1 @v $v]' NOCONTENT" + atOrigin, at.nearest})
+			c.check(exchange{"FT.SEARCH idx @kind:{y} NOCONTENT", at.others})
+			c.check(exchange{"FT.SEARCH idx '*=>[KNN 1 @v $v]' NOCONTENT" + atOrigin, at.nearest})
 		}
 		c.check(exchange{"FT.SEARCH idx * LIMIT 0 1", "[:4 b [n 4]]"}, exchange{"FT.SEARCH idx * LIMIT 1 1 RETURN 1 n", "[:4 c [n 3]]"})
 	}

@@ -22,7 +22,8 @@ func drawWrites() (writes []string) {
 	word := func() string { return oneOf("run", "runs", "Boat", "red", "x") }
 	for range 120 {
 		key, fields := fmt.Sprint("k", seed.Rand.IntN(50)), ""
-		for _, field := range []string{"kind " + word(), "n " + digit(), "v <" + digit() + "," + digit() + ">", "text '" + word() + " " + word() + "'"} {
+		vector, text := "<"+digit()+","+digit()+">", "'"+word()+" "+word()+"'"
+		for _, field := range []string{"kind " + word(), "n " + digit(), "v " + vector, "text " + text} {
 			fields += oneOf("", " "+field, " "+field)
 		}
 		writes = append(writes, "HSET "+key+" other "+digit()+fields)

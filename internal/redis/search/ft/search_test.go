@@ -43,12 +43,13 @@ func TestSearchHashes(t *testing.T) {
 	})
 }
 
-// Scores would differ from Redis's, or depend on the tablets. The lengths of the documents are 2, 3, 1 and 1.
+// Scores would differ from Redis's, or depend on the tablets. The lengths of the documents are 2, 3, 1 and 1, so that of red is
+// ln(1 + 3.5/1.5) × 2.2 / (1 + 1.2 × (0.25 + 0.75 × 2/1.75)).
 func TestSearchScores(t *testing.T) {
 	for _, tablets := range []int{1, 3} {
 		c := newCluster(t, tablets, shopDefinition, shop...)
 		for command, want := range map[string]string{
-			"FT.SEARCH idx red WITHSCORES NOCONTENT SCORER BM25STD":     "[:1 p:1 1.137495", // ln(1 + 3.5/1.5) × 2.2 / (1 + 1.2 × (0.25 + 0.75 × 2/1.75))
+			"FT.SEARCH idx red WITHSCORES NOCONTENT SCORER BM25STD":     "[:1 p:1 1.137495",
 			"FT.SEARCH idx red WITHSCORES NOCONTENT SORTBY price":       "[:1 p:1 1.137495",
 			"FT.SEARCH idx * WITHSCORES NOCONTENT LIMIT 0 1":            "[:4 p:3 1.212598",
 			"FT.SEARCH idx '@price:[5 5]' WITHSCORES RETURN 1 name":     "[:1 p:3 0 [name Car]]",
