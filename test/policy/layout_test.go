@@ -74,7 +74,7 @@ var layout = map[string]struct {
 	"internal/redis/collection":       {pure, "codec format pages record"},
 	"internal/redis/longstring":       {pure, "codec collection format record"},
 	"internal/redis/acl":              {pure, ""},
-	"internal/redis/recorder":         {pure, "codec collection command eval format history longstring parts record resp types/bf types/json types/stream"},
+	"internal/redis/recorder":         {pure, "codec collection command eval format history longstring parts record resp search/catalog types/bf types/json types/stream"},
 	"internal/redis/history":          {pure, "codec record resp slot"},
 	"internal/redis/eviction":         {pure, "collection format kv record slot"},
 	"internal/redis/quota":            {pure, "codec eval record slot"},
@@ -105,8 +105,11 @@ var layout = map[string]struct {
 	"internal/redis/search/query":     {pure, "geo search/schema search/text"},
 	"internal/redis/search/scan":      {pure, ""},
 	"internal/redis/search/aggregate": {pure, "resp"},
+	"internal/redis/search/shard":     {pure, "geo lua/elementary search/query search/scan search/schema search/text"},
+	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/schema search/shard"},
+	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/document search/query search/schema search/shard"},
 	"internal/redis/search/exchange":  {pure, "codec resp"},
-	"internal/redis/command":          {pure, "search/catalog acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
+	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script search/catalog slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":   {pure, "command eval"},
 	"internal/redis/command/gen":      {pure, "hyperloglog rdb resp"},
@@ -162,12 +165,14 @@ var layout = map[string]struct {
 	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp serving slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp script slot"},
 	"internal/serving/localread":    {pure, "eviction format kv request slot slowmotion statemachine tablet txn"},
+	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/schema search/shard serving slot statemachine tablet"},
+	"internal/serving/gather":       {pure, "eval pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident longread request resp serving statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
-		`acks admin backlog clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident
+		`acks admin backlog clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident indexing
 		kv lag layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
@@ -175,6 +180,7 @@ var layout = map[string]struct {
 	"internal/core/driver": {pure, "core ident kv membership pubsub request"},
 
 	"internal/front/auth":      {shell, ""},
+	"internal/front/cursors":   {shell, "search/ft"},
 	"internal/front/budget":    {shell, ""},
 	"internal/front/socket":    {shell, "loop"},
 	"internal/front/input":     {shell, "budget loop socket"},
@@ -186,7 +192,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command eval eviction family fanout format hot input ledger loop operator pipeline policy process pubsub record report request resp script secure slot slowmotion socket topology types/stream usage users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command cursors eval eviction family fanout format gather hot input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology types/stream usage users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},

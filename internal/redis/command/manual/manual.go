@@ -41,6 +41,7 @@ var titles = []struct{ group, title string }{
 	{"hyperloglog", "HyperLogLogs"},
 	{"bitmap", "Bitmaps"},
 	{"bf", "Bloom filters"},
+	{"search", "Search"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions"},
 	{"scripting", "Scripts"},
