@@ -20,7 +20,7 @@ import (
 
 // changeIndexes executes a command that changes the definitions of the indexes, in all tablets together.
 func changeIndexes(c *session, args [][]byte, out []byte) []byte {
-	cmd := c.command(append([][]byte{[]byte("_index")}, cloneArgs(args)...)...)
+	cmd := c.command(append([][]byte{[]byte("_index")}, ownArgs(args)...)...)
 	cmd.Attempt = c.pipeline.Attempt
 	return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 }

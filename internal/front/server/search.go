@@ -21,7 +21,7 @@ func search(c *session, args [][]byte, out []byte) []byte {
 	reserved := int64(0)
 	defer func() { c.srv.replies.Give(&c.sending, reserved) }()
 	s := gather.Search{
-		Node: c.srv.backend, Known: &c.srv.indexes, Args: cloneArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
+		Node: c.srv.backend, Known: &c.srv.indexes, Args: ownArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
 		Allow: func(x *schema.Index) error { return checkPrefixes(c, args, x, acl.Read) },
 		Reserve: func(bytes int) error {
 			granted, err := reserveRows(c, int64(bytes))
@@ -52,8 +52,8 @@ func search(c *session, args [][]byte, out []byte) []byte {
 	return out
 }
 
-// cloneArgs copies the arguments of a command. The node may read a failed request after the session has reused its buffer.
-func cloneArgs(args [][]byte) [][]byte {
+// ownArgs copies the arguments of a command. The node may read a failed request after the session has reused its buffer.
+func ownArgs(args [][]byte) [][]byte {
 	own := make([][]byte, len(args))
 	for i, arg := range args {
 		own[i] = bytes.Clone(arg)

@@ -17,6 +17,8 @@ type Needs struct {
 	Command int
 	First   []byte
 	Keys    []Key
+	// Prefixes is set if the command uses all keys that begin with the names in Keys.
+	Prefixes bool
 	// Channels are patterns of PSUBSCRIBE if Patterns is set.
 	Channels [][]byte
 	Patterns bool
@@ -34,8 +36,6 @@ type Database struct {
 type Key struct {
 	Name   []byte
 	Access Access
-	// Prefix is set if the command uses all keys that begin with Name.
-	Prefix bool
 }
 
 // Reason is the kind of right that a user lacks. Of several selectors, the one with the highest reason has come closest.

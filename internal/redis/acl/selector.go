@@ -161,7 +161,7 @@ func (s *Selector) check(n *Needs) (reason Reason, at int) {
 		return NoCommand, 0
 	}
 	for i := 0; i < len(n.Keys) && !s.allKeys; i++ {
-		if k := n.Keys[i]; k.Prefix && !grantsPrefix(s.keys, k.Name, k.Access) || !k.Prefix && !s.table.grants(s.keys, k.Name, k.Access) {
+		if k := n.Keys[i]; n.Prefixes && !grantsPrefix(s.keys, k.Name, k.Access) || !n.Prefixes && !s.table.grants(s.keys, k.Name, k.Access) {
 			return NoKey, i
 		}
 	}

@@ -22,7 +22,7 @@ func EncodedIndexes(v eval.View) []byte {
 }
 
 // catalogWork is the work of decoding a byte of a catalog, and catalogMemory the memory that it takes then. Both are part of the format.
-const catalogWork, catalogMemory = 16, 4
+const catalogWork, catalogMemory = 16, 6
 
 // Indexes returns the catalog of a tablet.
 func Indexes(v eval.View) *indexes.Catalog {

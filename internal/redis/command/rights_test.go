@@ -166,7 +166,7 @@ func TestRulesMayNameCommandsOfRedis8(t *testing.T) {
 	}
 	for _, s := range command.List() {
 		args := words(s.Name + " k")
-		if got, want := s.CheckRights(&users[0].Rights, 0, args), s.CheckRights(rightsOf(t, "~* +@read"), 0, args); got.Reason != want.Reason {
+		if got, want := s.CheckRights(&users[0].Rights, 0, args), s.CheckRights(rightsOf(t, "~* +@read -@search"), 0, args); got.Reason != want.Reason {
 			t.Errorf("%s: %v, want %v", s.Name, got.Reason, want.Reason)
 		}
 	}

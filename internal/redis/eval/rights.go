@@ -90,9 +90,9 @@ func (s *Spec) checkAllRights(f format.Number, r *acl.Rights, database uint8, ar
 
 // CheckPrefixes returns the right that a client lacks for a command on all keys of database 0 with some prefixes.
 func (s *Spec) CheckPrefixes(r *acl.Rights, args [][]byte, prefixes []string, access acl.Access) Refusal {
-	n := acl.Needs{Command: s.rights.number, First: args[1], Databases: []acl.Database{{Name: args[0]}}}
+	n := acl.Needs{Command: s.rights.number, First: args[1], Prefixes: true, Databases: []acl.Database{{Name: args[0]}}}
 	for _, p := range prefixes {
-		n.Keys = append(n.Keys, acl.Key{Name: []byte(p), Access: access, Prefix: true})
+		n.Keys = append(n.Keys, acl.Key{Name: []byte(p), Access: access})
 	}
 	switch reason, at := r.Check(&n); reason {
 	case acl.Allowed:
