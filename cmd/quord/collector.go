@@ -15,7 +15,8 @@ import (
 
 // tuneCollector limits the heap to its share of --memory, and to three quarters of the memory that this process
 // may use. Below it, the heap may grow to a multiple of the live data before a garbage collection. GOGC and GOMEMLIMIT override both.
-func tuneCollector(ctx context.Context, cfg config.Serve) {
+// After a call of followIndexes, the limit also allows for the memory of the search indexes.
+func tuneCollector(ctx context.Context, cfg config.Serve) (followIndexes func(bytes func() int64)) {
 	if os.Getenv("GOGC") == "" {
 		g := &growth{set: debug.SetGCPercent, load: busyPercent, heap: busyPercent}
 		go followLoad(ctx, measureLoad, func(percent int) {
@@ -29,13 +30,27 @@ func tuneCollector(ctx context.Context, cfg config.Serve) {
 			g.setForHeap(heapPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
 		})
 	}
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(heapLimit(cfg))
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return func(func() int64) {}
 	}
+	debug.SetMemoryLimit(heapLimit(cfg, 0))
+	return func(bytes func() int64) { limitHeap(ctx, cfg, bytes, debug.SetMemoryLimit) }
 }
 
-func heapLimit(cfg config.Serve) int64 {
-	limit := node.HeapLimit(cfg.Memory)
+// limitHeap adapts the limit to the memory of the indexes after each collection. That is soon enough, because a heap that nears its limit
+// is collected.
+func limitHeap(ctx context.Context, cfg config.Serve, searchBytes func() int64, set func(limit int64) int64) {
+	current := heapLimit(cfg, 0)
+	afterEachCollection(ctx, func() {
+		if want := heapLimit(cfg, searchBytes()); want != current { // a change stops all goroutines
+			current = want
+			set(want)
+		}
+	})
+}
+
+func heapLimit(cfg config.Serve, searchBytes int64) int64 {
+	limit := node.HeapLimit(cfg.Memory, searchBytes)
 	if cfg.Machine > 0 {
 		limit = min(limit, int64(cfg.Machine)/4*3)
 	}

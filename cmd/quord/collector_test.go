@@ -45,9 +45,24 @@ func TestLittleGarbageIsNoLoad(t *testing.T) {
 
 // The collector's limit follows --memory, and never exceeds the machine.
 func TestTheLimitOfTheHeap(t *testing.T) {
-	for machine, want := range map[config.Size]int64{0: node.HeapLimit(256 << 20), 1 << 30: node.HeapLimit(256 << 20), 256 << 20: 192 << 20} {
-		if got := heapLimit(config.Serve{Memory: 256 << 20, Machine: machine}); got != want {
+	for machine, want := range map[config.Size]int64{0: node.HeapLimit(256<<20, 0), 1 << 30: node.HeapLimit(256<<20, 0), 256 << 20: 192 << 20} {
+		if got := heapLimit(config.Serve{Memory: 256 << 20, SearchMemory: 128 << 20, Machine: machine}, 0); got != want {
 			t.Errorf("the limit on a machine of %d bytes is %d, want %d", machine, got, want)
+		}
+	}
+}
+
+// With a limit below its indexes, a node would collect garbage all the time. Without indexes it must return to its old bound.
+func TestTheLimitFollowsTheIndexes(t *testing.T) {
+	var used, limit atomic.Int64
+	base := node.HeapLimit(64<<20, 0)
+	limitHeap(t.Context(), config.Serve{Memory: 64 << 20, Machine: 4 << 30}, used.Load, limit.Swap)
+	for _, c := range []struct{ used, want int64 }{{500 << 20, base + 1000<<20}, {2 << 30, 3 << 30}, {0, base}} {
+		used.Store(c.used)
+		for deadline := time.Now().Add(time.Minute); limit.Load() != c.want; runtime.GC() {
+			if time.Now().After(deadline) {
+				t.Fatalf("with %d bytes of indexes the limit is %d, want %d", c.used, limit.Load(), c.want)
+			}
 		}
 	}
 }

@@ -77,6 +77,8 @@ func openFake(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningN
 	return n, nil
 }
 
+func (*fakeNode) SearchBytes() int64 { return 0 }
+
 func (n *fakeNode) Banner() string { return "fake node at " + n.l.Addr().String() }
 
 func (n *fakeNode) Wait() error {

@@ -13,6 +13,8 @@ import (
 type runningNode interface {
 	// Banner returns one line with the addresses, the id of the node and that of the cluster.
 	Banner() string
+	// SearchBytes returns the memory that the indexes take.
+	SearchBytes() int64
 	// Wait returns when the node stops by itself: nil after it has left the cluster, otherwise the cause.
 	Wait() error
 	// Close refuses new requests, transfers leadership, flushes the store and stops.

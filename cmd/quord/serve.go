@@ -92,7 +92,7 @@ func (a *app) besideAudit(cfg config.Serve) io.Writer {
 
 // runNode runs a node until ctx ends or the node stops by itself. It calls ready when the node accepts clients.
 func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, open openFunc, ready func(runningNode)) error {
-	tuneCollector(ctx, cfg)
+	followIndexes := tuneCollector(ctx, cfg)
 	surviveHangups(ctx, log)
 	if len(a.overridden) > 0 {
 		log.Warn("flags are given with different values, and only the last one of each counts", "flags", a.overridden)
@@ -105,6 +105,10 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, o
 		log.Warn("--memory is more than half of the memory that this process may use; the process needs more than --memory, so the system may kill it",
 			"memory", cfg.Memory.String(), "available", cfg.Machine.String())
 	}
+	if room := cfg.RoomForSearch(); cfg.SearchMemory > room {
+		log.Warn("--search-memory is too much for this machine beside --memory; the process needs up to twice what the indexes use, so the system may kill it",
+			"search_memory", cfg.SearchMemory.String(), "safe", room.String())
+	}
 	n, err := open(ctx, cfg, log)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
@@ -113,6 +117,7 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, o
 		}
 		return fmt.Errorf("start the node: %w", err)
 	}
+	followIndexes(n.SearchBytes)
 	ready(n)
 
 	ended := make(chan error, 1)

@@ -19,8 +19,8 @@ func (a *app) status() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Whether the cluster is healthy, and why not",
-		Long: "Show whether the cluster is healthy, the reasons if it is not, the largest and busiest tablets, hot keys, and background\n" +
-			"work, as seen by the node at --addr.\n" +
+		Long: "Show whether the cluster is healthy, the reasons if it is not, the largest and busiest tablets, hot keys, indexes, and\n" +
+			"background work, as seen by the node at --addr.\n" +
 			"The exit code is 0 even if the cluster is not healthy; scripts can read `healthy` from --json. `--wait healthy`\n" +
 			"returns when the cluster is healthy, or with exit code 1 after --timeout, and prints the reason for waiting.",
 		Example: "  quord status --addr 10.0.0.1:6379\n  quord status --wait healthy --timeout 5m",
@@ -57,6 +57,9 @@ func (a *app) status() *cobra.Command {
 			s.Why, s.Workers, s.LargestTablets = notNull(s.Why), notNull(s.Workers), notNull(s.LargestTablets)
 			s.Upgrade.Nodes, s.HotKeys = notNull(s.Upgrade.Nodes), notNull(s.HotKeys)
 			s.Transactions.BusiestPrefixes = notNull(s.Transactions.BusiestPrefixes)
+			if s.Search != nil {
+				s.Search.Indexes, s.Search.Missing = notNull(s.Search.Indexes), notNull(s.Search.Missing)
+			}
 			return printJSON(a.out, s)
 		}
 		return a.printStatus(s)
@@ -85,6 +88,7 @@ func (a *app) printStatus(s admin.Status) error {
 	if s.HistoryBytes > 0 && s.Settings != nil {
 		fmt.Fprintf(a.out, "history  %s of changes, with `quord set history %s`\n", bytesText(s.HistoryBytes), s.Settings.History)
 	}
+	printSearch(a.out, s.Search)
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
 	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)
@@ -105,6 +109,9 @@ func (a *app) printStatus(s admin.Status) error {
 		fmt.Fprintf(a.out, "together %s in slot %d of tablet %d, %s, %s\n", keyspaceNames(l.Keyspaces), l.Slot, l.Tablet, plural(l.Keys, "key"), bytesText(l.Bytes))
 	}
 	printFamilies(a.out, s.Families)
+	if err := indexTable(a.out, s.Search); err != nil {
+		return err
+	}
 	if err := tabletTable(a.out, s.LargestTablets, s.Tablets.Total); err != nil || len(s.Workers) == 0 {
 		return err
 	}

@@ -84,6 +84,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections"
+      - alert: QuordSearchMemoryNearLimit
+        expr: quord_search_memory_bytes / quord_search_memory_limit_bytes > 0.8 or max without (role) (quord_search_shards_unfit{role="follower"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The indexes at {{ $labels.instance }} almost fill its --search-memory, or some followers lack theirs"
+      # Now and then a leader tries to build such a shard again. The range bridges that.
+      - alert: QuordIndexDoesNotFit
+        expr: max_over_time(quord_search_shards_unfit{role="leader"}[3m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Searches fail, because an index does not fit into the --search-memory of {{ $labels.instance }}"
       - alert: QuordBackupOld
         expr: time() - max by (job) (quord_backup_time_seconds) > 2 * 86400 or max by (job) (quord_backup_failed) > 0
         for: 15m

@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/acks"
+	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/family"
@@ -169,6 +170,7 @@ type Core struct {
 	heavy     heavy.Writes        // admission control of heavy writes
 	deferred  deferredReads       // deferred reads of other nodes
 	indexes   *indexing.Service   // the shards of all replicas
+	census    *census.Census      // of the shards of all nodes
 	long      longread.Reads      // reads that other goroutines evaluate
 	quorums   quorum.Reads        // reads that several replicas answer
 	waits     waits.Waits         // clients that wait for data

@@ -58,7 +58,7 @@
 //	system            the registry as a replicated state machine
 //
 // For operators: policies holds those of the keyspaces, usage measures how much clients use each tablet, status and metrics report the
-// node's state, survey describes its replicas to other members (package surveys).
+// node's state, survey describes its replicas to other members (package surveys). Package census describes the indexes of all nodes.
 // serving tells whether clients should use the node, rate measures transfers, and footprint lists the queues for tests.
 //
 // Invariants: The ring's answers are only hints. The replicas of a tablet are those in its descriptor. A request ends

@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/acks"
+	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/hints"
@@ -43,13 +44,14 @@ func (c *Core) startServices() (err error) {
 	c.witness, c.backups, c.layouts = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), layouts.New(node, c.statusOf)
 	cfg.Indexing.Store = c.store
 	c.indexes = indexing.New(cfg.Indexing, node)
+	c.census = census.New(node, c.indexes.Report)
 	c.long = longread.New(longread.Config{Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background != nil, Search: h.Search}, node, h)
 	c.locator = locate.New(node, c.Policies, func(t uint32) *localread.Tablet { return c.tablet(t).reads })
 	c.advice = outage.Remedies{
 		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },
 	}
 	c.lags = lag.New(node, c.transfers.receivers)
-	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes}
+	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes, c.census}
 	return err
 }
 
@@ -61,6 +63,12 @@ func (c *Core) placement() *placement.Map {
 
 // Layouts returns the node's part in changes of keyspaces.
 func (c *Core) Layouts() *layouts.Changes { return c.layouts }
+
+// Shards describes the node's part of the search indexes.
+func (c *Core) Shards() indexing.Report { return c.indexes.Report() }
+
+// Census returns what describes the search indexes of the whole cluster.
+func (c *Core) Census() *census.Census { return c.census }
 
 // Locator returns what finds the nodes of keys.
 func (c *Core) Locator() *locate.Locator { return c.locator }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/outage"
@@ -82,6 +83,7 @@ func (c *Core) broadcastStatus() {
 	}
 	c.members.SetPartners(partners(c))
 	p.Limits, c.limit.reported = c.limit.keeper.Report(), c.limit.own.Bytes
+	p.Search = c.census.Summary()
 	c.members.SendStatus(&p)
 }
 
@@ -202,6 +204,7 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Why = append(out.Why, err.Error())
 	}
 	own := c.ownStatus()
+	own.Search = c.census.Summary()
 	statusOf := func(id ident.NodeID) wire.NodeStatus {
 		if id == c.self {
 			return own
@@ -211,6 +214,7 @@ func (c *Core) StatusInfo() admin.Status {
 	leads, pending, oversized, system := 0, 0, 0, false
 	var important []reportedTablet
 	var empty emptyNodes
+	var search census.Summaries
 	out.PlainClients = &admin.PlainClients{LastSeenSeconds: -1}
 	for _, m := range c.members.Registry().Members() {
 		switch stateOf(c.members, &m) {
@@ -249,6 +253,7 @@ func (c *Core) StatusInfo() admin.Status {
 		}
 		addTransactions(&out, m.ID.Short(), &p.Transactions)
 		empty.add(&m, &p)
+		search.Add(m.ID, p.Search, c.advice.Describe)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.advice.Describe(m.ID), users))
@@ -326,6 +331,7 @@ func (c *Core) StatusInfo() admin.Status {
 	c.clocks.Explain(&out)
 	layouts.ExplainWritable(&out, c.members.Registry().Layout())
 	layouts.ExplainMoves(&out, c.members.Registry())
+	search.Explain(&out)
 	out.Backups.Explain(&out, c.now.Wall)
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)

@@ -116,7 +116,7 @@ func (n consoleNode) Machine() web.Machine {
 	stored, _ := n.node.store.Metrics()        // zero after an error, which INFO logs
 	free, total, _ := n.node.store.DiskSpace() // the same, and watchDiskSpace logs it
 	return web.Machine{
-		StoreBytes: stored.DiskBytes, DiskFree: free, DiskBytes: total, MemoryBudget: uint64(n.node.cfg.Memory),
+		StoreBytes: stored.DiskBytes, DiskFree: free, DiskBytes: total, MemoryBudget: uint64(n.node.cfg.Memory), SearchBytes: uint64(n.node.SearchBytes()),
 		Busy: math.Float64frombits(n.node.busy.Load()), Processors: runtime.GOMAXPROCS(0), UptimeMillis: time.Since(n.node.started).Milliseconds(),
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// The resident memory of a node is at most 1.25 times --memory plus 64 MB. The caches have fixed shares of --memory, and the garbage
-// collector keeps the heap within the rest of that bound (HeapLimit).
+// The resident memory of a node is at most 1.25 times --memory plus 64 MB, plus twice what its search indexes take. The caches have fixed
+// shares of --memory, and the garbage collector keeps the heap within the rest of that bound (HeapLimit).
 
 // cacheShares holds the shares of --memory in bytes.
 type cacheShares struct {
@@ -31,6 +31,9 @@ const (
 	maxMemTableBytes = 1 << 20
 	// runtimeBytes is the part of the heap's limit that does not grow with --memory.
 	runtimeBytes = 24 << 20
+	// shardFactor is what the heap may take for a byte of the indexes. A compaction copies up to half of a shard, and as much is left for
+	// garbage. A split copies a whole shard.
+	shardFactor = 2
 )
 
 func sharesOf(memory config.Size) cacheShares {
@@ -38,10 +41,10 @@ func sharesOf(memory config.Size) cacheShares {
 	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
-// HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory. The collector exceeds it a little at times,
-// and so does malloc with the block cache.
-func HeapLimit(memory config.Size) int64 {
-	limit := int64(memory) + int64(memory)/8 + runtimeBytes
+// HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory, whose indexes take searchBytes. The collector
+// exceeds it a little at times, and so does malloc with the block cache.
+func HeapLimit(memory config.Size, searchBytes int64) int64 {
+	limit := int64(memory) + int64(memory)/8 + runtimeBytes + shardFactor*searchBytes
 	if !store.CacheInHeap {
 		limit -= sharesOf(memory).blocks
 	}
@@ -53,7 +56,7 @@ func HeapLimit(memory config.Size) int64 {
 // command at a time (tablet.Lanes).
 const commandFactor = 6
 
-// commandMemory returns the registry.Joiner.CommandMemory of a node.
+// commandMemory returns the registry.Joiner.CommandMemory of a node. It ignores --search-memory, which a cluster without indexes never uses.
 func commandMemory(cfg *config.Serve) uint32 {
 	bytes := max((cfg.Machine-cfg.Memory)/commandFactor, eval.MinMemory)
 	if cfg.Machine == 0 || bytes >= eval.MaxMemory {

@@ -14,6 +14,7 @@ func (n *Node) consoleConfig() httpd.Config {
 		Ready: n.Ready, Serving: n.serving, Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
 		Sources: []httpd.Source{
 			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.sync.times.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
+			n.searchMetrics,
 		},
 	}
 }
@@ -184,6 +185,10 @@ func (n *Node) serverMetrics(e httpd.Emitter) {
 	e.Counter("quord_commands_total", "Commands of clients.", float64(m.Commands))
 	e.Counter("quord_commands_oversize_total", "Commands refused because an argument was too long.", float64(m.Oversize))
 	e.Counter("quord_commands_split_total", "Commands that were split over several tablets.", float64(m.SplitUps))
+	e.Gauge("quord_search_cursors", "Open cursors of FT.AGGREGATE.", float64(m.Cursors.Open))
+	e.Gauge("quord_search_cursors_limit", "Limit of quord_search_cursors.", float64(m.Cursors.MaxOpen))
+	e.Gauge("quord_search_cursors_bytes", "Memory of the rows that these cursors keep.", float64(m.Cursors.Bytes))
+	e.Gauge("quord_search_cursors_limit_bytes", "Limit of quord_search_cursors_bytes.", float64(m.Cursors.MaxBytes))
 	hotMetrics(e, &m.Hot)
 	for _, r := range m.Reads {
 		e.Counter("quord_reads_total", "Reads by the level of the client's choice, and by who has answered: this node's replica, the leader, a quorum of replicas, or a copy of a hot value.",

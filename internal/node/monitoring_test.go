@@ -33,6 +33,7 @@ func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
 	c.must("+OK", "SET", "k", "v")
 	c.must("v", "GET", "k")
 	c.must("-ERR value is not an integer or out of range", "INCR", "k")
+	c.must("+OK", "FT.CREATE", "i", "SCHEMA", "t", "TAG")
 	backup := map[string]string{admin.LatestBackupParameter: `{"name":"b","time_ms":1500}`, admin.ArchiveParameter: `{"time_ms":2500,"gap_ms":500}`}
 	backup[admin.StandbyParameter] = `{"time_ms":3500,"ended":true}`
 	if err := (&backend{m.node}).SetParameters(t.Context(), backup); err != nil {

@@ -31,6 +31,7 @@ import (
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/serving/family"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 )
@@ -63,6 +64,7 @@ type Node struct {
 	listening   atomic.Bool   // all ports for clients accept connections
 	outOfMemory atomic.Bool   // the data of the cluster exceeds maxmemory
 	busy        atomic.Uint64 // the bits of web.Machine.Busy
+	searchBytes atomic.Int64  // see SearchBytes
 	self        ident.NodeID
 	addrs       registry.Addresses
 
@@ -268,6 +270,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
 		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield,
+		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store},
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)

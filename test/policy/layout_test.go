@@ -159,6 +159,7 @@ var layout = map[string]struct {
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
 	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
+	"internal/serving/census":       {pure, "admin codec ident indexing serving slot tablet wire"},
 	"internal/serving/lag":          {pure, "admin ident serving tablet wire"},
 	"internal/serving/heavy":        {pure, "ident request serving statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
@@ -172,7 +173,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`acks admin backlog clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident indexing
+		`acks admin backlog census clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident indexing
 		kv lag layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
@@ -192,7 +193,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin audit auth budget command cursors eval eviction family fanout format gather hot input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology types/stream usage users"},
+	"internal/front/server":    {shell, "acl admin audit auth budget command cursors eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology types/stream usage users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
@@ -202,7 +203,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority config core driver eval failover family format hints hot httpd ident jointoken kv layouts ledger loop membership mover
+		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger loop membership mover
 		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot slowmotion statemachine store topology web
 		wire`,
 	},

@@ -96,6 +96,7 @@ func TestPrometheusRaisesAlerts(t *testing.T) {
 	if client.Incr(ctx, "k").Err() == nil {
 		t.Fatal("INCR of a text has not failed")
 	}
+	must(t, client.Do(ctx, "FT.CREATE", "i", "SCHEMA", "t", "TAG").Err())
 	p := startPrometheus(t, c)
 	await := func(query string) {
 		t.Helper()

@@ -23,7 +23,7 @@ type trouble struct {
 // healthy holds the series to which the rules compare those of troubles.
 var healthy = map[string]string{
 	"quord_commands_total": "0+1000x90", "quord_disk_floor_bytes": "100x90", "quord_clients_limit": "100x90", "quord_hints_limit_bytes": "100x90",
-	"quord_hints_waiting": "0x90", "quord_hints_copies": "0x90", "quord_tls_handshakes_total": "0+1x90",
+	"quord_hints_waiting": "0x90", "quord_hints_copies": "0x90", "quord_tls_handshakes_total": "0+1x90", "quord_search_memory_limit_bytes": "100x90",
 	`quord_fsync_seconds_bucket{le="0.25"}`: "0+100x90", `quord_fsync_seconds_bucket{le="1"}`: "0+100x90", `quord_fsync_seconds_bucket{le="+Inf"}`: "0+100x90",
 }
 
@@ -44,6 +44,9 @@ var troubles = []trouble{
 	{"QuordHintsLost", "quord_hints_lost", "0x9 2 0 2 0x70", 17, 11},
 	{"QuordTimeOff", "quord_tablet_time_ahead_seconds", "59x9 -61x80", 14, 16},
 	{"QuordClientsNearLimit", "quord_clients_connected", "90x9 91x80", 14, 16},
+	{"QuordSearchMemoryNearLimit", "quord_search_memory_bytes", "80x9 81x80", 14, 16},
+	{"QuordSearchMemoryNearLimit", `quord_search_shards_unfit{role="follower"}`, "0x9 1x80", 14, 16},
+	{"QuordIndexDoesNotFit", `quord_search_shards_unfit{role="leader"}`, "0x9 2 0 2 0x70", 17, 11},
 	{"QuordBackupOld", "quord_backup_failed", "0x9 1x80", 24, 26},
 	{"QuordBackupOld", "quord_backup_time_seconds", "-172200x90", 24, 27},
 	{"QuordArchiveOld", "quord_archive_time_seconds", "-10+60x9 530x80", 14, 16},

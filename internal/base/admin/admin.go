@@ -142,6 +142,8 @@ type Status struct {
 	Move *Move `json:"move,omitempty"`
 	// Settings is nil if the node that answers is too old for it.
 	Settings *Settings `json:"settings,omitempty"`
+	// Search is nil if the cluster has no index.
+	Search *Search `json:"search,omitempty"`
 }
 
 // Settings holds those of `quord set` that CONFIG GET does not show, with the values that it takes.

@@ -34,7 +34,8 @@
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
 //	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies,
 //	                    those of kept and lost rejected hints; unless the node knows only format 2: Transactions.Independent, its Growth (likewise),
-//	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history
+//	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history,
+//	                    and its summary of package census with its length
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
 //	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)
@@ -62,6 +63,8 @@
 //	                    that lacks the most, the bytes that all lack, by how many these shrink in a second
 //	Survey              ticket: requests a Report
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
+//	IndexSurvey         ticket: requests an IndexReport
+//	IndexReport         ticket, then the node's part of each index (package census)
 //	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern
 //	BackupPage          ticket, the text of a problem, the next cursor, then items (package parts)
 //	BackupNotice        backup, its state (1 byte), tablet
@@ -72,6 +75,6 @@
 // Frames that begin with a byte of 0x80 or more belong to package pubsub and do not reach this one.
 //
 // Newer versions may add to the protocol: unknown kinds are skipped, and so are further bytes at the end of a
-// NodeStatus, RegistryRequest, DescriptorRequest, SnapshotAck, RepairRequest or Survey. Any other missing or extra byte
-// is an error. The package is pure.
+// NodeStatus, RegistryRequest, DescriptorRequest, SnapshotAck, RepairRequest, Survey or IndexSurvey. Any other missing or
+// extra byte is an error. The package is pure.
 package wire

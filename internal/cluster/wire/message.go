@@ -56,6 +56,8 @@ const (
 	KindPartRequest
 	KindLogFloor
 	KindLag
+	KindIndexSurvey
+	KindIndexReport
 )
 
 // Message is a message from one node to another.
@@ -201,8 +203,12 @@ type NodeStatus struct {
 	// Limits is the node's report of package limits. It is empty while there are none.
 	Limits []byte
 
-	// History is the size of the history in the tablets that the node leads. Nodes of format 3 do not send it.
+	// Nodes of format 3 do not send these fields.
+
+	// History is the size of the history in the tablets that the node leads.
 	History uint64
+	// Search is the node's summary of package census. It is empty while the node has no shard of an index.
+	Search []byte
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -422,7 +428,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
-	return binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History)
+	return codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -618,7 +624,7 @@ func decode(kind Kind, body []byte) (any, error) {
 			}
 		}
 		if len(r.Rest()) > 0 {
-			p.History = r.Uvarint()
+			p.History, p.Search = r.Uvarint(), append([]byte(nil), r.Blob()...)
 		}
 		m = p
 	case KindRegistryRequest:
@@ -653,6 +659,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &LogFloor{Tablet: r.Uvarint32(), Index: r.Uvarint()}
 	case KindLag:
 		m = decodeLag(&r)
+	case KindIndexSurvey:
+		m = &IndexSurvey{Ticket: r.Uvarint()}
+	case KindIndexReport:
+		m = &IndexReport{Ticket: r.Uvarint(), Indexes: r.Rest()}
 	case KindSurvey:
 		m = &Survey{Ticket: r.Uvarint()}
 	case KindReport:

@@ -112,6 +112,16 @@ func (t *Table) Delete(user string, id uint64) bool {
 	return true
 }
 
+// Usage is the number and the memory of the open cursors, with their limits.
+type Usage struct{ Open, MaxOpen, Bytes, MaxBytes int }
+
+// Usage returns the present usage.
+func (t *Table) Usage() Usage {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return Usage{len(t.open), MaxCursors, t.bytes, t.limit}
+}
+
 // Close removes all cursors.
 func (t *Table) Close() {
 	t.mu.Lock()

@@ -59,10 +59,14 @@ func (c call) quordRing(args [][]byte, out []byte) []byte {
 func (o *Operator) Status(ctx context.Context, out []byte, complete func(*admin.Status)) []byte {
 	return withAdminTimeout(call{Operator: o, ctx: ctx}, out, func(ctx context.Context) (admin.Status, error) {
 		s, err := o.cfg.Node.Status(ctx)
-		if err == nil {
-			complete(&s)
+		if err != nil {
+			return s, err
 		}
-		return s, err
+		if s.Search != nil {
+			o.cfg.Node.ListIndexes(ctx, s.Search)
+		}
+		complete(&s)
+		return s, nil
 	})
 }
 

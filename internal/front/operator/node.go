@@ -23,6 +23,8 @@ type Node interface {
 	// Tablets describes all tablets for operators. It asks the other nodes, which takes up to two seconds if one is silent.
 	Tablets(ctx context.Context) ([]admin.Tablet, error)
 	Status(ctx context.Context) (admin.Status, error)
+	// ListIndexes completes a part of the status. It asks the other nodes, which takes up to a second if one is silent.
+	ListIndexes(ctx context.Context, s *admin.Search)
 	// Leave moves all replicas of this node to other nodes and returns when that is done. The node must not stop
 	// before. Any goroutine may call progress.
 	Leave(ctx context.Context, progress func(done, total int64)) error

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -85,6 +86,8 @@ type Backend interface {
 	Identity() Identity
 	// Metrics returns the node's metrics for INFO. It must be quick and must not wait for other nodes.
 	Metrics() NodeMetrics
+	// Shards is like Metrics for the node's part of the search indexes.
+	Shards() indexing.Report
 }
 
 // Identity describes a node.

@@ -30,6 +30,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -560,6 +561,10 @@ func (n *fakeNode) SetParameters(_ context.Context, values map[string]string) er
 func (n *fakeNode) Identity() Identity {
 	return Identity{NodeID: "node-1", ClusterID: "cluster-1", Version: "0.1.0", Replicas: 3, Started: time.Now()}
 }
+
+func (*fakeNode) ListIndexes(context.Context, *admin.Search) {}
+
+func (*fakeNode) Shards() indexing.Report { return indexing.Report{} }
 
 func (n *fakeNode) Metrics() NodeMetrics {
 	return NodeMetrics{Members: 3, Voters: 3, Leads: n.slots.Len(), Holds: n.slots.Len()}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/indexing"
 )
 
 // section is one section of INFO. If byDefault is set, INFO without arguments shows it, as in Redis.
@@ -31,6 +32,7 @@ var sections = []section{
 	{"Replication", true, (*infoText).writeReplication},
 	{"CPU", true, (*infoText).writeCPU},
 	{"Modules", true, (*infoText).writeModules},
+	{"Search", false, (*infoText).writeSearch},
 	{"Commandstats", false, (*infoText).writeCommands},
 	{"Errorstats", true, (*infoText).writeErrors},
 	{"Latencystats", false, (*infoText).writeLatency},
@@ -61,7 +63,7 @@ func (p *infoText) lines(kv ...any) {
 func (c *session) info(args [][]byte, out []byte) []byte {
 	want := func(s section) bool {
 		for _, a := range args[1:] {
-			if is(a, s.name) || is(a, "all") || is(a, "everything") || is(a, "default") && s.byDefault {
+			if is(a, s.name) || is(a, "all") || is(a, "everything") || is(a, "default") && s.byDefault || is(a, "modules") && s.name == "Search" {
 				return true
 			}
 		}
@@ -97,6 +99,19 @@ func (p *infoText) writeModules() {
 	for _, m := range command.Modules(p.srv.backend.Format()) {
 		p.line("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
 	}
+}
+
+// writeSearch describes the node's part of the indexes. As in Redis, INFO MODULES includes it. The last three fields are Quord's own.
+func (p *infoText) writeSearch() {
+	r, cursors := p.srv.backend.Shards(), p.srv.cursors.Usage()
+	all, building := indexing.Sum(r.Indexes), 0
+	for _, x := range r.Indexes {
+		building += min(x.Building, 1)
+	}
+	p.lines("search_number_of_indexes", len(r.Indexes), "search_number_of_active_indexes_indexing", building,
+		"search_total_num_docs_in_indexes", all.Documents, "search_cursors_user_active", cursors.Open,
+		"search_used_memory_indexes", r.Bytes, "search_used_memory_indexes_human", fmt.Sprintf("%.2f", float64(r.Bytes)/(1<<20)),
+		"search_memory_limit", r.Limit, "search_unfit_leaders", all.UnfitLeaders, "search_unfit_followers", all.UnfitFollowers)
 }
 
 func portOf(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }

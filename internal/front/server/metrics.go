@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/front/cursors"
 	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
@@ -126,6 +127,7 @@ type Metrics struct {
 	SplitUps          uint64
 
 	Hot       hot.Metrics
+	Cursors   cursors.Usage
 	Reads     []ReadMetrics     // only sources with at least one read
 	ByCommand []CommandMetrics  // commands that were called at least once, ordered by name
 	Errors    map[string]uint64 // error replies by error code
@@ -156,6 +158,7 @@ func (s *Server) Metrics() Metrics {
 		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(), Batches: c.batches.Load(), Commands: c.commands.Load(),
 		SplitUps: c.splits.Load(),
 		Hot:      s.hot.Metrics(),
+		Cursors:  s.cursors.Usage(),
 		Reads:    c.reads.load(),
 		Errors:   s.errors.load(),
 	}

@@ -9,7 +9,7 @@
 //	routes     the fingers and successors of a node
 //	keys       a page of the keys with a prefix
 //	value      the beginning of a value, or one level of a JSON document
-//	notable    the hot keys, and the largest collection
+//	notable    the hot keys, the largest collection, and the indexes
 //	keyspaces  the keyspaces with their promises and limits, and the families
 //	figures    each node's disk, memory, processor and connections, and the calls of each command
 //	slowlog    the slow logs of all nodes

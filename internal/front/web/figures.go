@@ -22,8 +22,9 @@ type Machine struct {
 	StoreBytes uint64 `json:"store_bytes"`
 	DiskFree   uint64 `json:"disk_free"`
 	DiskBytes  uint64 `json:"disk_bytes"`
-	// MemoryBudget is the value of --memory.
+	// MemoryBudget is the value of --memory, and SearchBytes what the indexes take besides.
 	MemoryBudget uint64 `json:"memory_budget"`
+	SearchBytes  uint64 `json:"search_bytes"`
 	// Busy is the number of processors that the process has kept busy in the last seconds, of Processors that it may use.
 	Busy         float64 `json:"busy"`
 	Processors   int     `json:"processors"`

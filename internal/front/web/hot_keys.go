@@ -16,10 +16,11 @@ type hotKey struct {
 	Copies int64   `json:"copies"`
 }
 
-// notableKeys are the keys that the status names.
+// notableKeys are the keys and the indexes that the status names.
 type notableKeys struct {
 	Hot     []hotKey          `json:"hot"`
 	Largest *admin.Collection `json:"largest"`
+	Indexes []admin.Index     `json:"indexes"`
 }
 
 // readNotableKeys asks for the status as the visitor, so that it has only keys that the visitor may read.
@@ -28,7 +29,7 @@ func readNotableKeys(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := notableKeys{Hot: []hotKey{}}
+	keys := notableKeys{Hot: []hotKey{}, Indexes: indexesOf(status)}
 	for _, k := range field(status, "hot_keys").Elems {
 		name := string(field(k, "key").Text)
 		keys.Hot = append(keys.Hot, hotKey{

@@ -193,6 +193,9 @@ func resolve(k *koanf.Koanf, from map[string]string, token string, errs []error,
 	if !k.Exists("memory") {
 		s.Memory = quarterOf(s.Machine)
 	}
+	if !k.Exists("search-memory") {
+		s.SearchMemory = min(s.Memory/2, s.RoomForSearch())
+	}
 	if err := errors.Join(s.complete(k.Exists), s.Validate()); err != nil {
 		return Serve{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -45,11 +46,33 @@ func TestDefaults(t *testing.T) {
 	want := Serve{
 		Dir: "./quord-data", Addr: "127.0.0.1:6379", ClusterAddr: "127.0.0.1:8379", PeerAddr: "127.0.0.1:16379", HTTPAddr: "127.0.0.1:7379",
 		Weight: 1, Tokens: 64, Replicas: 3, Tablets: 1, ReplaceAfter: 5 * time.Minute,
-		RequestTimeout: 4 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
+		RequestTimeout: 4 * time.Second, MaxValue: 32 * MiB, MaxClients: 10000, Memory: 2 * GiB, SearchMemory: GiB, Machine: 8 * GiB, LogLevel: slog.LevelInfo,
 		SentinelNames: []string{"mymaster"},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("defaults (-want +got):\n%s", d)
+	}
+}
+
+// By default the indexes get half of --memory, but never so much that the system kills a node in a small container.
+func TestTheDefaultOfSearchMemory(t *testing.T) {
+	for _, c := range []struct {
+		machine Size
+		flags   []string
+		want    Size
+	}{
+		{2 * GiB, nil, 256 * MiB},
+		{256 * MiB, nil, 32 * MiB},
+		{192 * MiB, nil, 16 * MiB},
+		{128 * MiB, nil, 8 * MiB},
+		{GiB, []string{"--memory=512MiB"}, 107 * MiB},
+		{GiB, []string{"--memory=8000000TiB"}, 8 * MiB},
+		{GiB, []string{"--search-memory=2GiB"}, 2 * GiB},
+	} {
+		got, err := newTestLoad(t, machine{"/proc/meminfo": "MemTotal: " + strconv.Itoa(int(c.machine/KiB)) + " kB\n"}, nil, c.flags...)
+		if err != nil || got.SearchMemory != c.want {
+			t.Errorf("%v with %q: %v, want %v; %v", c.machine, c.flags, got.SearchMemory, c.want, err)
+		}
 	}
 }
 
@@ -74,7 +97,7 @@ max-value: 1048576
 	want := Serve{
 		Dir: "./quord-data", Addr: "[::1]:3000", ClusterAddr: "[::1]:5000", PeerAddr: "[::1]:13000", HTTPAddr: "", Advertise: "::1",
 		Zone: "env", Weight: 1.5, Tokens: 100, Replicas: 3, Tablets: 16, ReplaceAfter: 90 * time.Second,
-		RequestTimeout: 4 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory,
+		RequestTimeout: 4 * time.Second, MaxValue: MiB, MaxClients: 10000, Memory: fallbackMemory, SearchMemory: fallbackMemory / 2,
 		Join: []string{"10.0.0.1:1", "10.0.0.2:2"}, Password: "007", Insecure: true, Config: "q.yaml",
 		SentinelNames: []string{"mymaster"},
 	}
@@ -131,6 +154,7 @@ func TestErrors(t *testing.T) {
 		{name: "size", args: []string{"--max-value=32X"}, want: []string{`max-value "32X" (flag): want a size such as`}},
 		{name: "size out of range", args: []string{"--max-value=1GiB"}, want: []string{`max-value "1GiB" (flag): want a size from 1KiB to 48MiB`}},
 		{name: "memory", args: []string{"--memory=1MB"}, want: []string{`memory "1MB" (flag): want a size of at least 64MiB`}},
+		{name: "search-memory", args: []string{"--search-memory=0"}, want: []string{`search-memory "0" (flag): want a size of at least 1MiB`}},
 		{name: "maxmemory", args: []string{"--maxmemory=1x"}, want: []string{`maxmemory "1x" (flag): want bytes with the units of Redis`}},
 		{name: "maxmemory-policy", args: []string{"--maxmemory-policy=lru"}, want: []string{`want one of volatile-lru, volatile-lfu`}},
 		{name: "max-clients", args: []string{"--max-clients=0"}, want: []string{`max-clients "0" (flag): want a whole number from 1`}},
@@ -221,7 +245,7 @@ func TestEverySettingEverywhere(t *testing.T) {
 	sample := map[string]string{
 		"dir": "/d", "addr": "127.0.0.1:1", "peer-addr": "127.0.0.1:2", "http-addr": "127.0.0.1:3", "cluster-addr": "127.0.0.1:4", "advertise": "h", "init": "true",
 		"join": "h:1", "zone": "z", "weight": "2", "tokens": "17", "replicas": "7", "tablets": "2", "replace-after": "1s",
-		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "stay-down": "true", "audit": "-", "audit-writes": "a,b",
+		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "search-memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "stay-down": "true", "audit": "-", "audit-writes": "a,b",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",

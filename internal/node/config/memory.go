@@ -3,6 +3,7 @@ package config
 import (
 	"bufio"
 	"bytes"
+	"math"
 	"os"
 	"strconv"
 	"strings"
@@ -19,6 +20,17 @@ func quarterOf(machine Size) Size {
 		return fallbackMemory
 	}
 	return max(machine/4, MinMemory)
+}
+
+// RoomForSearch returns the largest --search-memory that is safe on this machine: a third of what the process leaves free by its bound for
+// --memory. The indexes may take twice their size, and large commands need the rest. Even the smallest machine has room for a few.
+func (s Serve) RoomForSearch() Size {
+	const least, fixed = 8 * MiB, 64e6
+	if s.Machine == 0 {
+		return math.MaxInt64
+	}
+	free := s.Machine - min(s.Memory, s.Machine)/4*5 - fixed
+	return max(free/3/MiB*MiB, least)
 }
 
 // machineMemory returns the memory that this process may use: that of the machine, or the limit of its control group if

@@ -81,6 +81,8 @@ type Serve struct {
 	// Memory determines the sizes of caches and buffers, and the limit of the heap. Package node divides it (memory.go). An eighth each
 	// bounds the messages of other nodes that wait for the worker, the incoming commands of clients, and the replies.
 	Memory Size
+	// SearchMemory bounds the indexes of search. They take it besides Memory, and only as they grow.
+	SearchMemory Size
 	// Machine is the memory that this process may use, by the size of the machine and the limits of its control groups;
 	// 0 means unknown. Load determines it.
 	Machine Size

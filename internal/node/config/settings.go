@@ -23,6 +23,7 @@ const (
 	maxZone                  = 64
 	maxWeight                = 100
 	minMaxValue, maxMaxValue = KiB, 48 * MiB // a command with one value must fit into a frame between nodes, 64 MiB
+	minSearchMemory          = MiB
 	maxMaxClients            = 1_000_000
 	maxBackupKeep            = 1_000_000
 	minReplaceAfter          = time.Second
@@ -169,6 +170,11 @@ var settings = []setting{
 	{
 		key: "memory", kind: "SIZE", unset: "a quarter of the machine, or of the container", usage: "memory for caches and buffers; the process takes up to 1.25 times as much, plus 64 MB",
 		set: func(s *Serve, v string) error { return setSize(&s.Memory, v, MinMemory, 0) },
+	},
+	{
+		key: "search-memory", kind: "SIZE", unset: "half of --memory, or less if the machine has no room for that",
+		usage: "memory for the indexes of FT.CREATE, besides --memory; the process takes up to twice what they use",
+		set:   func(s *Serve, v string) error { return setSize(&s.SearchMemory, v, minSearchMemory, 0) },
 	},
 	{
 		key: "token-file", kind: "FILE", unset: "none",

@@ -19,13 +19,43 @@ type IndexReport struct {
 	// Documents counts those in the tablets that the node leads, and Failures the keys there that could not be indexed. Both may be a
 	// moment old, and include expired keys.
 	Documents, Failures int64
-	Bytes               int64
+	// CountedSlots is the number of slots whose keys are all in these counts.
+	CountedSlots int
+	Bytes        int64
 	// Replicas counts the shards. Building counts those that lack slots, and Built is the sum of the shares that all have.
 	Replicas, Building int
 	Built              float64
 	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory, and Needs is about what they would take.
 	UnfitLeaders, UnfitFollowers int
 	Needs                        int64
+}
+
+// Plus returns the sum of two reports, with the name of x.
+func (x IndexReport) Plus(o IndexReport) IndexReport {
+	return IndexReport{
+		Name: x.Name, Documents: x.Documents + o.Documents, Failures: x.Failures + o.Failures, CountedSlots: x.CountedSlots + o.CountedSlots,
+		Bytes: x.Bytes + o.Bytes, Replicas: x.Replicas + o.Replicas, Building: x.Building + o.Building, Built: x.Built + o.Built,
+		UnfitLeaders: x.UnfitLeaders + o.UnfitLeaders, UnfitFollowers: x.UnfitFollowers + o.UnfitFollowers, Needs: x.Needs + o.Needs,
+	}
+}
+
+// Sum returns the sum of some reports, without a name.
+func Sum(indexes []IndexReport) (sum IndexReport) {
+	for _, x := range indexes {
+		sum = sum.Plus(x)
+	}
+	return sum
+}
+
+// Fitting returns the number of the shards that fit into memory.
+func (x IndexReport) Fitting() int { return x.Replicas - x.UnfitLeaders - x.UnfitFollowers }
+
+// Progress returns which share of the fitting shards is built, from 0 to 1.
+func (x IndexReport) Progress() float64 {
+	if x.Building == 0 {
+		return 1
+	}
+	return x.Built / float64(max(x.Fitting(), 1))
 }
 
 // Report describes the shards.
@@ -61,9 +91,14 @@ func (r *Replica) describe(x *index, to *IndexReport) {
 	case r.lacksSlots(x):
 		to.Building++
 	}
-	if leading && x.view != nil {
-		to.Documents += int64(x.view.Documents())
-		to.Failures += int64(x.view.Failures())
+	// A leader that has lost its majority may have a successor already, which counts the same documents.
+	if !leading || x.view == nil || !r.service.node.HasMajority(r.group) {
+		return
+	}
+	to.Documents += int64(x.view.Documents())
+	to.Failures += int64(x.view.Failures())
+	if !r.lacksSlots(x) {
+		to.CountedSlots += int(r.slots.End - r.slots.First)
 	}
 }
 

@@ -50,14 +50,14 @@ export function table(headings, rows) {
 }
 
 /**
- * Returns a figure with a remark, and a bar unless the limit is 0. The bar warns from 90 % on.
+ * Returns a figure with a remark, and a bar unless the limit is 0. The bar warns from 90 % on, unless it is told not to.
  * @param {number} value
  * @param {number} limit
  * @param {string} text
  * @param {Child} remark
  */
-export const meter = (value, limit, text, remark) => html("div", { class: "meter" }, text,
-  limit > 0 && html("progress", { value, max: limit, class: value >= 0.9 * limit ? "warn" : "" }), html("small", { class: "quiet" }, remark));
+export const meter = (value, limit, text, remark, warns = true) => html("div", { class: "meter" }, text,
+  limit > 0 && html("progress", { value, max: limit, class: warns && value >= 0.9 * limit ? "warn" : "" }), html("small", { class: "quiet" }, remark));
 
 /** @param {string} text */
 export const code = (text) => html("code", {}, text);

@@ -51,6 +51,8 @@ function work({ status, repair }) {
       `Copying replicas: ${count(repair.done)} of ${plural(repair.total, "tablet")} done` +
       (repair.left_s ? `, about ${duration(repair.left_s * 1000)} left` : "") + (sending ? ` (${bytes(sending.bytes_per_s)}/s at this node)` : "")),
     ...splitting(),
+    status.search && status.search.building_shards > 0 &&
+      progress(status.search.built_percent, 100, `Building indexes: ${status.search.built_percent} % done, ${plural(status.search.building_shards, "shard")} left`),
     ...(status.move ? moving(status.move) : []),
   ];
 }

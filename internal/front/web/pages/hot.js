@@ -1,8 +1,9 @@
-// Shows the keys that the status names: the hot ones, and the largest collection.
+// Shows the keys that the status names: the hot ones, and the largest collection. The same answer has the indexes.
 
 import { get } from "./api.js";
 import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
 import { bytes, rounded, typeName } from "./format.js";
+import { showIndexes } from "./indexes.js";
 import { state } from "./stream.js";
 import { keyButton, showValue } from "./value.js";
 
@@ -19,7 +20,8 @@ let shown = [];
 const withDatabase = (key) => ({ ...key, id: key.id === null ? null : `${key.db}:${key.id}` });
 
 /** @param {NotableKeys} keys */
-function show({ hot, largest: c }) {
+function show({ hot, largest: c, indexes }) {
+  showIndexes(indexes);
   shown = hot;
   fill(byId("hot"), hot.length === 0 ? note("No key that you may read is used often.") :
     table(["Key", "#Reads", "#Writes", "#Copies"], hot.map((key) => [

@@ -22,7 +22,8 @@ let drawn = [];
  */
 const cells = (n) => [
   meter(n.disk_bytes - n.disk_free, n.disk_bytes, `${bytes(n.store_bytes)} stored`, n.disk_bytes > 0 && `${bytes(n.disk_free)} free of ${bytes(n.disk_bytes)}`),
-  meter(n.resident, 1.25 * n.memory_budget + 64e6, bytes(n.resident), `with --memory ${bytes(n.memory_budget)}`), // the bound of the process
+  meter(n.resident, 1.25 * n.memory_budget + 2 * (n.search_bytes ?? 0) + 64e6, bytes(n.resident), // the bound of the process
+    `with --memory ${bytes(n.memory_budget)}` + (n.search_bytes ? ` and ${bytes(n.search_bytes)} of indexes` : "")),
   meter(n.busy, n.processors, `${Math.round(100 * n.busy)} %`, `of ${100 * n.processors} %`),
   meter(n.connections, n.max_connections, count(n.connections), `of ${count(n.max_connections)}`),
   duration(Math.max(n.uptime_ms, 1000)),

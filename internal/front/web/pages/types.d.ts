@@ -12,9 +12,14 @@ interface Tablet {
 }
 interface Backup { name: string; time_ms: number; keys: number; bytes: number }
 interface Move { keys: number; moved: number; cancelled: string; problem: string }
+interface Search { fullest_node: { id: string; bytes: number; limit_bytes: number }; building_shards: number; built_percent: number }
+interface Index {
+  name: string; documents: number; failures: number; counted_percent: number; bytes: number; shards: number; building_shards: number;
+  built_percent: number; unfit_leaders: number; unfit_followers: number; needed_bytes: number;
+}
 interface Status {
   healthy: boolean; why: string[]; warnings?: string[]; empty_nodes?: { nodes: string[]; why: string };
-  families?: { learned: number; advice: string }; move?: Move;
+  families?: { learned: number; advice: string }; move?: Move; search?: Search;
   nodes: { up: number; suspect: number; down: number };
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
@@ -33,7 +38,7 @@ interface Lookup {
 }
 interface Named { name: string; id: string | null }
 interface HotKey extends Named { db: number; reads: number; writes: number; copies: number }
-interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null }
+interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null; indexes: Index[] }
 interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
 interface Value { type: string; length: number; columns: string[]; rows: string[][]; nodes?: JSONNode[] }
@@ -45,7 +50,7 @@ interface Keyspace { prefix: string; db: number; promise: string; learned: boole
 interface MissingNode { id: string; addr: string; why: string }
 interface NodeFigures {
   node: string; store_bytes: number; disk_free: number; disk_bytes: number; resident: number; memory_budget: number; busy: number;
-  processors: number; connections: number; max_connections: number; uptime_ms: number;
+  search_bytes?: number; processors: number; connections: number; max_connections: number; uptime_ms: number;
 }
 interface Calls { name: string; calls: number; rejected: number; failed: number; us: number }
 interface Figures { time_ms: number; nodes: NodeFigures[]; commands: Calls[]; missing_nodes: MissingNode[] }

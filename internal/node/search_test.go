@@ -1,0 +1,80 @@
+package node
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/front/httpd"
+	"github.com/quorddb/quord/internal/serving/indexing"
+)
+
+func scrape(cfg httpd.Config) string {
+	page := httptest.NewRecorder()
+	httpd.Handler(cfg).ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	return page.Body.String()
+}
+
+// lacks returns an error unless a text has all of some parts.
+func lacks(text string, parts ...string) error {
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			return fmt.Errorf("%q is missing in:\n%s", part, text)
+		}
+	}
+	return nil
+}
+
+// Many indexes do not flood Prometheus, the sums stay right, and no name spoils the page.
+func TestMetricsOfManyIndexes(t *testing.T) {
+	r := indexing.Report{Bytes: 5, Limit: 9, Indexes: []indexing.IndexReport{
+		{Name: "\"ä\xff", Documents: 7, Failures: 2, Bytes: 5, Replicas: 5, Building: 1, Built: 1.5, UnfitLeaders: 1, UnfitFollowers: 2},
+	}}
+	for i := range 1023 {
+		r.Indexes = append(r.Indexes, indexing.IndexReport{Name: fmt.Sprintf("i%04d", i), Documents: 1, Replicas: 1, Built: 1})
+	}
+	page := scrape(httpd.Config{Sources: []httpd.Source{func(e httpd.Emitter) { shardMetrics(e, r) }}})
+	const odd = `{index="\\\"ä\\xff"} `
+	if err := lacks(page, "quord_search_memory_bytes 5\n", "quord_search_memory_limit_bytes 9\n", "quord_search_indexes 1024\n",
+		"quord_search_shards_building 1\n", `quord_search_shards_unfit{role="leader"} 1`, `quord_search_shards_unfit{role="follower"} 2`,
+		"quord_index_documents"+odd+"7\n", "quord_index_failures"+odd+"2\n", "quord_index_memory_bytes"+odd+"5\n",
+		"quord_index_built_ratio"+odd+"0.75\n", "quord_index_shards_unfit"+odd+"3\n", `quord_index_documents{index=""} 924`); err != nil {
+		t.Error(err)
+	}
+	if n := strings.Count(page, "\nquord_index_documents{"); n != namedIndexes+1 {
+		t.Errorf("%d series", n)
+	}
+}
+
+// --search-memory reaches the shards, and their figures reach INFO, the metrics, the console and the collector.
+func TestOperatorsSeeAnIndex(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t, "--search-memory", "20MiB")
+	c := m.client()
+	c.must("+OK", "FT.CREATE", "<i>\n", "SCHEMA", "n", "NUMERIC", "v", "TAG")
+	for i := range 40 { // two megabytes of different tags
+		var tags []string
+		for j := range 50 {
+			tags = append(tags, fmt.Sprintf("%01000d", 50*i+j))
+		}
+		c.must(":2", "HSET", fmt.Sprint("k", i), "n", "1", "v", strings.Join(tags, ","))
+	}
+	c.must(":1", "HSET", "bad", "n", "no number")
+	if _, err := m.client().do("FT.AGGREGATE", "<i>\n", "*", "LOAD", "1", "@n", "WITHCURSOR", "COUNT", "1"); err != nil {
+		t.Fatal(err)
+	}
+	info, _ := c.do("INFO", "modules")
+	for _, err := range []error{
+		lacks(info, "search_number_of_indexes:1\r", "search_total_num_docs_in_indexes:40\r", "search_memory_limit:20971520\r", "search_cursors_user_active:1\r"),
+		lacks(scrape(m.node.consoleConfig()), `quord_index_documents{index="<i>\\n"} 40`, "quord_search_cursors 1\n"),
+	} {
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	v.get("/console/notable", 200, `"name":"\u003ci\u003e\\n","documents":40,"failures":1,"counted_percent":100`)
+	if used, told := (&backend{m.node}).Shards().Bytes, m.node.SearchBytes(); told == 0 || max(used-told, told-used) > 1<<20 {
+		t.Errorf("the shards take %d bytes, and the collector allows for %d", used, told)
+	}
+}
