@@ -10,8 +10,8 @@ import (
 )
 
 // The shards of a node share Config.Bytes. Beyond that some are dropped: first those of followers, then those on trial, then the largest.
-// Such an index is unfit. It is built again when the memory that it needed is free. It may also have become smaller, which only a trial
-// shows: a search begins one, with growing pauses.
+// Such an index is unfit. It is built again when the memory that it needs is free. That need shrinks with its tablet. The index may have
+// shrunk more than that, which only a trial shows: a search begins one, with growing pauses.
 
 const (
 	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
@@ -31,6 +31,7 @@ type memory struct {
 // unfit describes why an index was dropped. It is zero for one that never was.
 type unfit struct {
 	needs   int64 // about how many bytes
+	data    int64 // the size of the tablet for which needs holds
 	pause   time.Duration
 	trialAt time.Duration
 }
@@ -104,7 +105,7 @@ func (r *Replica) drop(x *index) {
 	s := r.service
 	const leastDone = 0.05 // the first slots tell little
 	u := unfit{needs: int64(float64(x.bytes) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}
-	u.trialAt = s.node.Now + u.pause
+	u.trialAt, u.data = s.node.Now+u.pause, r.group.Sizes().Bytes.Total()
 	if x.unfit.needs == 0 {
 		s.node.Log.Warn("an index does not fit into --search-memory", "index", x.definition.Name, "tablet", r.group.Tablet(), "leads", r.group.Leading(),
 			"needs_bytes", u.needs, "search_memory", s.cfg.Bytes)
@@ -147,6 +148,9 @@ func (s *Service) reviveSome() {
 		return
 	}
 	s.memory.checkedAt = s.node.Now
+	for _, r := range s.indexed {
+		r.lowerNeeds()
+	}
 	for _, leading := range []bool{true, false} {
 		free := s.free(leading)
 		for _, r := range s.indexed {
@@ -156,6 +160,16 @@ func (s *Service) reviveSome() {
 					return
 				}
 			}
+		}
+	}
+}
+
+// lowerNeeds scales the needs of the unfit indexes to the tablet, if deletions or a split have made it smaller.
+func (r *Replica) lowerNeeds() {
+	data := r.group.Sizes().Bytes.Total()
+	for _, x := range r.indexes {
+		if u := &x.unfit; x.content == nil && data < u.data {
+			u.needs, u.data = max(int64(float64(u.needs)*float64(data)/float64(u.data)), 1), data
 		}
 	}
 }
