@@ -7,14 +7,10 @@ import (
 	"strconv"
 )
 
-func isDigit(c byte) bool { return c-'0' < 10 }
-
 // digits skips digits and returns them.
 func (p *parser) digits() []byte {
-	rest, n := p.src[p.at:], 0
-	for n < len(rest) && isDigit(rest[n]) {
-		n++
-	}
+	rest := p.src[p.at:]
+	n := countDigits(rest)
 	p.at += n
 	return rest[:n]
 }
@@ -47,10 +43,19 @@ func (p *parser) number() error {
 		return nil
 	case exponent != nil && isShortestScientific(text, whole, fraction, exponent):
 		return nil
-	case !p.meter.Spend(2 * NumberWork(text)):
+	}
+	// The counted work is part of the format. It includes the conversion, even if isLongShortest spares it.
+	plain, work := exponent == nil && len(text) <= maxShort, plainWork(text)
+	if !plain {
+		work = NumberWork(text)
+	}
+	switch {
+	case !p.meter.Spend(2 * work):
 		return ErrWork
 	case p.position() > MaxSize: // only numbers grow
 		return ErrTooLarge
+	case plain && fraction != nil && isLongShortest(whole, fraction):
+		return nil
 	}
 	f, err := parseFloat(text)
 	if err != nil {
@@ -73,15 +78,16 @@ func isInteger(text []byte) bool {
 	return len(text) == len(highest) && string(text) <= highest
 }
 
-// isShortest reports whether a decimal is certain to be canonical. A float64 tells all decimals of 15 digits apart.
+// isShortest reports whether a decimal is certain to be canonical. Such a number counts no work, so the answers are part
+// of the format.
 func isShortest(whole, fraction []byte) bool {
-	return len(whole)+len(fraction) <= 15 && (len(fraction) == 1 || fraction[len(fraction)-1] != '0') &&
+	return len(whole)+len(fraction) <= exactDigits && (len(fraction) == 1 || fraction[len(fraction)-1] != '0') &&
 		(whole[0] != '0' || !bytes.HasPrefix(fraction, []byte("00000")))
 }
 
 // isShortestScientific is like isShortest for a number with an exponent. exponent lacks its sign.
 func isShortestScientific(text, whole, fraction, exponent []byte) bool {
-	if len(whole) > 1 || whole[0] == '0' || len(fraction) >= 15 || bytes.HasSuffix(fraction, []byte("0")) ||
+	if len(whole) > 1 || whole[0] == '0' || len(fraction) >= exactDigits || bytes.HasSuffix(fraction, []byte("0")) ||
 		len(exponent) > 3 || exponent[0] == '0' {
 		return false
 	}
@@ -105,8 +111,11 @@ func NumberWork(text []byte) int {
 			return slowWork
 		}
 	}
-	return 32 + 4*len(text)
+	return plainWork(text)
 }
+
+// plainWork is NumberWork for a number that needs no long arithmetic.
+func plainWork(text []byte) int { return 32 + 4*len(text) }
 
 // AppendFloat appends the canonical text of a finite number.
 func AppendFloat(dst []byte, f float64) []byte {

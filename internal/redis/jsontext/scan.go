@@ -61,12 +61,15 @@ func End(b []byte) int {
 		end, _ := containerEnd(b)
 		return end
 	}
-	for i, c := range b {
-		if c == ',' || c == ']' || c == '}' {
-			return i
-		}
+	// Only closing brackets stand between any other value and the next comma.
+	end := bytes.IndexByte(b, ',')
+	if end < 0 {
+		end = len(b)
 	}
-	return len(b)
+	for end > 0 && (b[end-1] == ']' || b[end-1] == '}') {
+		end--
+	}
+	return end
 }
 
 // Depth returns how deep the arrays and objects of a text are nested: 0 for a scalar.
