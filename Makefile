@@ -323,7 +323,7 @@ mutants: ## breaks the product on purpose, one place at a time, and requires tha
 .PHONY: bench
 bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server \
-		strace=strace node=nodejs npm=npm
+		strace=strace node=nodejs npm=npm /usr/lib/redis/modules/redisearch.so=redis-redisearch
 	@tools/conda.sh kvrocks 2.14 kvrocks
 	QUORD_BINARY="$${QUORD_BINARY:-$(CURDIR)/bin/quord}" go -C test run ./peers $(ARGS)
 

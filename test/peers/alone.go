@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/test/delay"
 	"github.com/quorddb/quord/test/idle"
 	"github.com/quorddb/quord/test/many"
+	"github.com/quorddb/quord/test/search"
 	"github.com/quorddb/quord/test/steady"
 	"github.com/quorddb/quord/test/writable"
 )
@@ -42,6 +43,7 @@ var soloGroups = []soloGroup{
 	{"many", "scale.md", many.Bind},
 	{"misses", "benchmarks.md", misses.bind},
 	{"scale", "scale.md", bindScale},
+	{"search", "performance-search.md", search.Bind},
 	{"steady", "benchmarks.md", steady.Bind},
 	{"walk", "", breadth.BindWalk},
 	{"workloads", "performance-collections.md", breadth.BindWorkloads},
