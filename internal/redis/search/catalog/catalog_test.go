@@ -52,9 +52,27 @@ func TestChanges(t *testing.T) {
 			c = next
 		}
 	}
-	const want = "[[FT.CREATE a SCHEMA t TAG SCHEMA ADD n NUMERIC] [FT.ALIASADD old a]]"
+	const want = "[[FT.CREATE a SCHEMA t TAG] [FT.ALTER a SCHEMA ADD n NUMERIC] [FT.ALIASADD old a]]"
 	if got := fmt.Sprint(Empty.Commands(c)); got != want || c.Version != 7 {
 		t.Errorf("version %d is %s, want 7 and %s", c.Version, got, want)
+	}
+}
+
+// Redis refuses SCHEMA ADD in FT.CREATE, and a standby must not lose an index for a moment because it has got a field.
+func TestAddedFieldsGetAlter(t *testing.T) {
+	c := Empty
+	for _, line := range []string{
+		"FT.CREATE a STOPWORDS 2 schema add SCHEMA ADD TEXT", "FT.ALIASADD live a", "FT.ALTER a schema add SCHEMA TAG n NUMERIC",
+		"FT.ALTER a SCHEMA ADD ADD AS other TAG",
+	} {
+		next, err := change(c, line)
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		if got := fmt.Sprint(c.Commands(next)); got != "[["+line+"]]" {
+			t.Errorf("%s becomes %s", line, got)
+		}
+		c = next
 	}
 }
 

@@ -131,30 +131,50 @@ func (c *Catalog) Then(next *Catalog) *Catalog {
 	return build(max(c.Version, next.Version)+1, slices.Clone(next.Indexes), slices.Clone(next.Aliases))
 }
 
-// Commands returns the commands that turn c into another catalog. An altered index is dropped and created again.
+// Commands returns the commands that turn c into another catalog. Redis takes them too, so the fields that FT.ALTER has added get
+// FT.ALTER again. An index that differs in another way is dropped and created again.
 func (c *Catalog) Commands(to *Catalog) (commands [][]string) {
-	stays := func(index string) bool { return c.Find(index) != nil && c.Find(index).Equal(to.Find(index)) }
-	for _, a := range c.Aliases {
-		if stays(a.Index) && !to.has(a) {
-			commands = append(commands, []string{"FT.ALIASDEL", a.Name})
+	var drops, definitions [][]string
+	stays := map[string]bool{}
+	for _, d := range to.Indexes {
+		steps := schema.Steps(d.Words)
+		done := c.Find(d.Name).stepsAmong(steps)
+		if stays[d.Name] = done > 0; done == 0 {
+			definitions, done = append(definitions, append([]string{"FT.CREATE", d.Name}, steps[0]...)), 1
+		}
+		for _, words := range steps[done:] {
+			definitions = append(definitions, append([]string{"FT.ALTER", d.Name}, words...))
 		}
 	}
 	for _, d := range c.Indexes {
-		if !stays(d.Name) {
-			commands = append(commands, []string{"FT.DROPINDEX", d.Name})
+		if !stays[d.Name] {
+			drops = append(drops, []string{"FT.DROPINDEX", d.Name})
 		}
 	}
-	for _, d := range to.Indexes {
-		if !stays(d.Name) {
-			commands = append(commands, append([]string{"FT.CREATE", d.Name}, d.Words...))
+	for _, a := range c.Aliases {
+		if stays[a.Index] && !to.has(a) {
+			commands = append(commands, []string{"FT.ALIASDEL", a.Name})
 		}
 	}
+	commands = slices.Concat(commands, drops, definitions)
 	for _, a := range to.Aliases {
-		if !stays(a.Index) || !c.has(a) {
+		if !stays[a.Index] || !c.has(a) {
 			commands = append(commands, []string{"FT.ALIASADD", a.Name, a.Index})
 		}
 	}
 	return commands
+}
+
+// stepsAmong returns the number of the definition's steps if they are the first ones of another definition, and otherwise 0. d may be nil.
+func (d *Definition) stepsAmong(steps [][]string) int {
+	if d == nil {
+		return 0
+	}
+	own := schema.Steps(d.Words)
+	if !slices.EqualFunc(own, steps[:min(len(own), len(steps))], slices.Equal) {
+		return 0
+	}
+	return len(own)
 }
 
 func (c *Catalog) has(a Alias) bool {

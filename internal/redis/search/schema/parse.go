@@ -43,6 +43,20 @@ func Alter(name string, words, alter []string) ([]string, error) {
 	return altered, nil
 }
 
+// Steps undoes Alter. It divides a definition into the words of its FT.CREATE, and those of each FT.ALTER. They alias the input.
+func Steps(words []string) (steps [][]string) {
+	r := reader{words: words}
+	r.indexOptions(new(Index))
+	start := 0
+	// No type or option follows a name SCHEMA as the word ADD, so these two words always stand between fields.
+	for at := len(words) - len(r.words) + 1; at+1 < len(words); at++ {
+		if equalFold(words[at], "SCHEMA") && equalFold(words[at+1], "ADD") {
+			steps, start = append(steps, words[start:at:at]), at
+		}
+	}
+	return append(steps, words[start:])
+}
+
 // checkSizes bounds the input, and with it the work of all later steps.
 func (r *reader) checkSizes(name string) {
 	if name == "" || len(name) > MaxName {
