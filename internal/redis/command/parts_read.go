@@ -5,13 +5,14 @@ import (
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	indexes "github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // pageWeight is the weight (see parts.Size) from which a page of a backup takes no further part. A key that is skipped counts, too.
 const pageWeight = 1 << 20
 
 // evalParts implements _parts cursor pattern. It returns the next cursor, and a page of items for a backup: keys that match the
-// pattern, or the libraries. The empty pattern matches all keys.
+// pattern, or the libraries and indexes. The empty pattern matches all keys.
 func evalParts(v eval.View, args [][]byte, out []byte) []byte {
 	at, err := parts.DecodeCursor(args[1])
 	switch {
@@ -24,6 +25,9 @@ func evalParts(v eval.View, args [][]byte, out []byte) []byte {
 	if at.Section == parts.Libraries {
 		for _, text := range (catalog{v}).texts() {
 			p.items = parts.Item{Kind: parts.LibraryItem, Body: text}.Append(p.items)
+		}
+		if commands := indexes.Empty.Commands(Indexes(v)); len(commands) > 0 {
+			p.items = parts.Indexes(commands).Append(p.items)
 		}
 		p.at = parts.Cursor{Section: parts.End}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// The sections of a tablet after those of the databases.
+// The sections of a tablet after those of the databases. Libraries also has the definitions of the indexes.
 const (
 	Scripts = record.Databases + iota
 	Ledgers

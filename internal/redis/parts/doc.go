@@ -19,6 +19,8 @@
 //	6 Users     all users, as a file users.acl
 //	7 Leaf      the id of a ledger (16 bytes), its prefix (text), a leaf (text; package ledger), its value. The first item of a ledger has
 //	            an empty leaf
+//	8 Indexes   the commands that define all indexes and their aliases: FT.CREATE, FT.ALTER and FT.ALIASADD. Each is the number of its
+//	            words, and each word (text). Content without an index lacks this item
 //
 // The parts of a key are numbered from 0, and follow each other in this order. A part:
 //

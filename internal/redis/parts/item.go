@@ -21,6 +21,7 @@ const (
 	KeyspaceItem
 	UsersItem
 	LeafItem
+	IndexesItem
 	endOfKinds
 )
 
@@ -88,6 +89,33 @@ func (i Item) Time() (millis int64, err error) {
 		return 0, fmt.Errorf("a time is %w", ErrDamaged)
 	}
 	return millis, nil
+}
+
+// Indexes returns the IndexesItem with some commands.
+func Indexes(commands [][]string) Item {
+	var body []byte
+	for _, words := range commands {
+		body = binary.AppendUvarint(body, uint64(len(words)))
+		for _, word := range words {
+			body = codec.AppendBlob(body, []byte(word))
+		}
+	}
+	return Item{IndexesItem, body}
+}
+
+// Indexes decodes the body of an IndexesItem. Each command has a name.
+func (i Item) Indexes() (commands [][]string, err error) {
+	for r := codec.NewReader(i.Body); len(r.Rest()) > 0; {
+		words := make([]string, r.Count(1))
+		for j := range words {
+			words[j] = string(r.Blob())
+		}
+		if r.Failed() || len(words) == 0 {
+			return nil, fmt.Errorf("the definitions of the indexes are %w", ErrDamaged)
+		}
+		commands = append(commands, words)
+	}
+	return commands, nil
 }
 
 func decodeTime(r *codec.Reader) int64 {

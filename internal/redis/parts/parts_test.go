@@ -3,6 +3,7 @@ package parts
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 )
 
@@ -67,6 +68,21 @@ func TestLaterContentIsNamed(t *testing.T) {
 	}
 }
 
+// Backups keep these bytes.
+func TestIndexes(t *testing.T) {
+	const body = "\x03\x09FT.CREATE\x01a\x00\x01\x01\xff"
+	commands := [][]string{{"FT.CREATE", "a", ""}, {"\xff"}}
+	got, err := Item{IndexesItem, []byte(body)}.Indexes()
+	if encoded := Indexes(commands).Append(nil); string(encoded) != "\x08\x11"+body || err != nil || !slices.EqualFunc(got, commands, slices.Equal) {
+		t.Errorf("the item is %q, and its commands are %q, %v", encoded, got, err)
+	}
+	for _, damaged := range []string{body[:len(body)-1], body + "\x00"} {
+		if _, err := (Item{IndexesItem, []byte(damaged)}).Indexes(); !errors.Is(err, ErrDamaged) {
+			t.Errorf("%q: %v", damaged, err)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	for text := range written {
 		f.Add(Key{Database: 3, Name: []byte("k"), Part: []byte(text)}.AppendItem(nil))
@@ -83,6 +99,9 @@ func FuzzDecode(f *testing.F) {
 		}
 		if at, err := item.Time(); err == nil && at < 0 {
 			t.Errorf("the time %d", at)
+		}
+		if commands, err := item.Indexes(); err == nil && len(Indexes(commands).Body) > len(item.Body) {
+			t.Errorf("the commands %q in %q", commands, item.Body)
 		}
 		k, err := item.Key()
 		if err != nil {

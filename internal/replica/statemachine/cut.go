@@ -61,7 +61,7 @@ func (f *Frozen) Page(store kv.Reader, at parts.Cursor, pattern []byte) (items [
 	if err != nil || at.Section != parts.Libraries {
 		return items, at, err
 	}
-	if f.first != 0 { // the tablet with slot 0 decides about the libraries
+	if f.first != 0 { // the tablet with slot 0 decides about the libraries and indexes
 		return items, parts.Cursor{Section: parts.End}, nil
 	}
 	libraries, at, err := f.evaluate(store, at, nil)

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -74,6 +75,9 @@ func (t *Tablet) Replay(tx *history.Transaction) error {
 		if internal, ok := own[name]; ok {
 			args[0] = []byte(internal)
 		}
+		if strings.HasPrefix(name, "FT.") {
+			args = slices.Insert(args, 0, []byte("_index"))
+		}
 		if name == "XCLAIM" { // it takes no TIME that lies ahead
 			time, _ = resp.ParseInt(args[len(args)-5])
 		}
@@ -87,7 +91,7 @@ func (t *Tablet) Replay(tx *history.Transaction) error {
 	return nil
 }
 
-// Load stores the keys and libraries among the items of a backup. It calls visit for each short string.
+// Load stores the keys, libraries and indexes among the items of a backup. It calls visit for each short string.
 func (t *Tablet) Load(items []byte, visit func(key, value []byte)) (err error) {
 	var tx history.Transaction
 	for len(items) > 0 {
@@ -98,6 +102,18 @@ func (t *Tablet) Load(items []byte, visit func(key, value []byte)) (err error) {
 		switch item.Kind { //nolint:exhaustive // history has no scripts
 		case parts.LibraryItem:
 			tx.Commands = append(tx.Commands, history.Command{Args: [][]byte{[]byte("FUNCTION"), []byte("LOAD"), item.Body}})
+		case parts.IndexesItem:
+			commands, err := item.Indexes()
+			if err != nil {
+				return err
+			}
+			for _, words := range commands {
+				var c history.Command
+				for _, word := range words {
+					c.Args = append(c.Args, []byte(word))
+				}
+				tx.Commands = append(tx.Commands, c)
+			}
 		case parts.KeyItem:
 			k, err := item.Key()
 			p, err2 := parts.Parse(k.Part)
@@ -128,7 +144,7 @@ func (t *Tablet) Compare(other *Tablet) error {
 
 var errReplay = errors.New("the command cannot be replayed")
 
-// Keys describes the values of stored keys by their databases and names, and the libraries of functions.
+// Keys describes the values of stored keys by their databases and names, the libraries of functions, and the indexes.
 type Keys map[string]string
 
 // Keys describes the keys of the tablet.
@@ -175,6 +191,8 @@ func (k Keys) AddItems(items []byte) (err error) {
 		switch item.Kind { //nolint:exhaustive // history has no scripts
 		case parts.LibraryItem, parts.LeafItem:
 			k[fmt.Sprintf("%q", item.Body)] = "exists"
+		case parts.IndexesItem:
+			k["of the indexes"] = fmt.Sprintf("%q", item.Body)
 		case parts.KeyItem:
 			key, err := item.Key()
 			p, err2 := parts.Parse(key.Part)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -119,6 +120,29 @@ func TestCommandsTurnOneCatalogIntoAnother(t *testing.T) {
 		}
 		if next := from.Then(to); next.Digest != to.Digest || next.Version <= max(from.Version, to.Version) {
 			t.Fatalf("version %d follows %d and %d", next.Version, from.Version, to.Version)
+		}
+	})
+}
+
+// A restore into a cluster with indexes must bring all of its own, and leave those alone whose names it does not use.
+func TestMerge(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		own, other := drawCatalog(t), drawCatalog(t)
+		got, err := own.After(own.Commands(own.Merge(other)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{"a", "b", "c", "d"} {
+			want := other.Resolve(name)
+			if d := own.Resolve(name); want == nil && d != nil && other.alias(d.Name) < 0 {
+				want = cmp.Or(other.Find(d.Name), d)
+			}
+			if d := got.Resolve(name); d != want && (want == nil || !want.Equal(d)) {
+				t.Fatalf("%s is %+v, want %+v", name, d, want)
+			}
+		}
+		if rest := got.Without(func(index string) bool { return index == "a" }); rest.Find("a") != nil || rest.AliasesOf("a") != nil {
+			t.Fatalf("the index a is among %q", Empty.Commands(rest))
 		}
 	})
 }
