@@ -85,6 +85,8 @@ type Record struct {
 	ExpireAt int64  // in milliseconds since 1970; 0 means never
 	// Module is the name of the type of a module's data. File skips the data, unless it has a Kind.
 	Module string
+	// Indexes has the names of the search indexes that were found in a module's data without a key.
+	Indexes []string
 	// Array is set for a key with an array of Redis 8.8, which File skips.
 	Array bool
 	// ModuleData is set if modules have attached data to the key, which File skips.
@@ -185,7 +187,7 @@ func (f *File) Next() (Record, error) {
 			return Record{Library: r.name()}, f.failure()
 		case recordModule:
 			next = Record{Module: moduleName(r.number())}
-			r.skipModuleData()
+			next.Indexes = r.indexNames(next.Module)
 			return next, f.failure()
 		default:
 			return f.key(b[0], next)

@@ -134,14 +134,10 @@ func (m *ModuleReader) Failed() bool { return m.r.err != nil }
 // Done reports whether all items were read, and none failed.
 func (m *ModuleReader) Done() bool { return !m.Failed() && len(m.r.b) == 1 }
 
-// moduleItem decodes the next item. Unless w is nil, it appends the item there. It returns false at the end of the items.
-func (r *reader) moduleItem(w *ModuleWriter) bool {
-	item := r.number()
-	var number uint64
-	var content []byte
-	switch item {
+// nextItem decodes the next item. An integer has a number, and the other kinds have content.
+func (r *reader) nextItem() (item, number uint64, content []byte) {
+	switch item = r.number(); item {
 	case itemEnd:
-		return false
 	case itemSigned, itemUnsigned:
 		number = r.number()
 	case itemFloat:
@@ -153,7 +149,14 @@ func (r *reader) moduleItem(w *ModuleWriter) bool {
 	default:
 		r.fail(ErrFormat)
 	}
-	switch {
+	return item, number, content
+}
+
+// moduleItem decodes the next item. Unless w is nil, it appends the item there. It returns false at the end of the items.
+func (r *reader) moduleItem(w *ModuleWriter) bool {
+	switch item, number, content := r.nextItem(); {
+	case item == itemEnd:
+		return false
 	case w == nil:
 	case item == itemText:
 		w.Text(content)
