@@ -59,7 +59,7 @@ func (a *app) backup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup DEST",
 		Short: "Copy one moment of the running cluster to a directory or to S3 storage",
-		Long: "Copy the cluster as it is at one moment: its keys, scripts, functions, keyspaces and users. Clients go on meanwhile.\n" +
+		Long: "Copy the cluster as it is at one moment: its keys, scripts, functions, indexes, keyspaces and users. Clients go on meanwhile.\n" +
 			"The backup has every write that was acknowledged before, and no half transaction. It is a new folder in DEST.\n\n" +
 			"With --follow it goes on: it writes all changes to DEST, about once a second, and takes a backup each day.\n" +
 			"Then `quord restore --at` brings back any moment. That needs `quord set history 1h`.\n\n" + aboutS3,
@@ -192,7 +192,7 @@ func (a *app) verifyBackup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify-backup SRC",
 		Short: "Read all of a backup, and say whether it is intact",
-		Long: "Read all files of a backup, compare their checksums, and decode every key. It needs no cluster.\n" +
+		Long: "Read all files of a backup, compare their checksums, and decode every key and index. It needs no cluster.\n" +
 			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there, and its archive of changes.\n" +
 			"The changes are replayed from the earliest backup on, as a restore would do it.\n\n" + aboutS3,
 		Example: "  quord verify-backup /var/backups/quord",
@@ -213,7 +213,8 @@ func (a *app) verifyBackup() *cobra.Command {
 		status := newProgress(a.err)
 		progress := backup.Progress{Log: status, Show: status.show}
 		var moments []archive.Range
-		if _, err = b.Verify(cmd.Context(), progress); err == nil {
+		content, err := b.Verify(cmd.Context(), progress)
+		if err == nil {
 			moments, err = from.verifyArchives(cmd.Context(), !noReplay, progress)
 		}
 		status.show("")
@@ -224,10 +225,14 @@ func (a *app) verifyBackup() *cobra.Command {
 			return printJSON(a.out, struct {
 				backupJSON
 				Decoded bool            `json:"decoded"`
+				Indexes int64           `json:"indexes,omitempty"`
 				Moments []archive.Range `json:"moments,omitempty"`
-			}{describeBackup(b), !b.Locked(), moments})
+			}{describeBackup(b), !b.Locked(), content.Indexes, moments})
 		}
 		fmt.Fprintf(a.out, "%s is intact: %s\n", b.Path(), backupText(b))
+		if content.Indexes > 0 {
+			fmt.Fprintf(a.out, "it defines %s\n", indexesText(content.Indexes))
+		}
 		for _, r := range moments {
 			fmt.Fprintf(a.out, "the changes are intact from %v\n", r)
 		}

@@ -24,7 +24,7 @@ func (a *app) export() *cobra.Command {
 		Use:   "export FILE",
 		Short: "Write keys to a file as JSON Lines or RDB; - is standard output",
 		Long: "Write all keys with their values to a file, one JSON object per line; - is standard output. `quord import` reads them.\n" +
-			"The libraries of functions follow the keys, except with --match.\n" +
+			"The libraries of functions and the definitions of indexes follow the keys, except with --match. An RDB file gets no indexes.\n" +
 			"Clients may go on writing: each value is one that the key had meanwhile, but large collections are read in parts.\n" +
 			"With --addr of a Redis server, a Redis Cluster or a Sentinel, its keys are written.",
 		Example: "  quord export keys.jsonl\n  quord export - --db 3 --match 'user:*'\n  quord export dump.rdb --format rdb",
@@ -37,6 +37,7 @@ func (a *app) export() *cobra.Command {
 	cmd.Flags().StringVar(&fieldTTL, "field-ttl", "", "with --format rdb, write the expiries of hash fields for this `server`: "+
 		"redis (7.4 and later) or valkey (9 and later); drop leaves them out without an error")
 	noFunctionsFlag(cmd, &from.NoFunctions)
+	noIndexesFlag(cmd, &from.NoIndexes)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		export := migrate.Export
 		file, known := migrate.ParseRDB(fieldTTL)
@@ -76,6 +77,13 @@ func noFunctionsFlag(cmd *cobra.Command, into *bool) {
 	cmd.Flags().BoolVar(into, "no-functions", false, "leave out the libraries of functions")
 }
 
+func noIndexesFlag(cmd *cobra.Command, into *bool) {
+	cmd.Flags().BoolVar(into, "no-indexes", false, "leave out the definitions of the search indexes")
+}
+
+// indexesText returns "1 index" or "2 indexes".
+func indexesText(n int64) string { return strings.Replace(plural(n, "index"), "xs", "xes", 1) }
+
 // writeFile creates a file, or replaces it once write has succeeded. Only its owner may read it, because it holds data.
 func writeFile(path string, write func(io.Writer) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part*")
@@ -96,17 +104,19 @@ func writeFile(path string, write func(io.Writer) error) error {
 
 // copied prints the result of export and import. It returns an error if keys are missing.
 func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) error {
-	copied := p.Copied()
+	copied, omitted := p.Copied(), p.OmittedIndexes()
 	if t.asJSON {
 		err := printJSON(a.out, struct {
-			Keys      int64 `json:"keys"`
-			Same      int64 `json:"same"`
-			Deleted   int64 `json:"deleted"`
-			Refused   int64 `json:"refused"`
-			Expired   int64 `json:"expired,omitempty"`
-			Libraries int64 `json:"libraries,omitempty"`
-			DryRun    bool  `json:"dry_run"`
-		}{copied, p.Same, p.Deleted, p.Refused, p.Expired, p.Libraries, dryRun})
+			Keys      int64    `json:"keys"`
+			Same      int64    `json:"same"`
+			Deleted   int64    `json:"deleted"`
+			Refused   int64    `json:"refused"`
+			Expired   int64    `json:"expired,omitempty"`
+			Libraries int64    `json:"libraries,omitempty"`
+			Indexes   int64    `json:"indexes,omitempty"`
+			Omitted   []string `json:"omitted_indexes,omitempty"`
+			DryRun    bool     `json:"dry_run"`
+		}{copied, p.Same, p.Deleted, p.Refused, p.Expired, p.Libraries, p.Indexes, omitted, dryRun})
 		return errors.Join(err, p.Missing())
 	}
 	would := ""
@@ -116,6 +126,12 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 	line := would + what + " " + plural(copied, "key")
 	if p.Libraries > 0 {
 		line += " and " + strings.Replace(plural(p.Libraries, "library"), "ys", "ies", 1) + " of functions"
+	}
+	if p.Indexes > 0 {
+		line += " and " + indexesText(p.Indexes)
+	}
+	if len(omitted) > 0 {
+		line += fmt.Sprintf("; %somitted %s", would, indexesText(int64(len(omitted))))
 	}
 	if p.Expired > 0 {
 		line += fmt.Sprintf("; %s had expired", plural(p.Expired, "key"))
@@ -133,11 +149,11 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 func (a *app) importKeys() *cobra.Command {
 	var from string
 	var skip int
-	var dryRun, follow, noFunctions bool
+	var dryRun, follow, noFunctions, noIndexes bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Store keys from a file of `quord export` or of Redis, or from a running Redis server",
-		Long: "Store the keys and functions from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
+		Long: "Store the keys, functions and indexes from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
 			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out. The objects\n" +
 			"may also stand in one JSON array.\n\n" +
 			"FILE may also be an RDB file, an append-only file or its directory, of Redis or Valkey. Nothing is stored if it is\n" +
@@ -145,6 +161,8 @@ func (a *app) importKeys() *cobra.Command {
 			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +
 			"Sentinel for its master. A second copy writes only the keys that differ, and deletes those that an earlier one has\n" +
 			"copied and the server does not have any more.\n\n" +
+			"Redis and Valkey do not tell the definitions of their search indexes, except in the commands of an append-only file.\n" +
+			"The import names the indexes that it omits. Create them again with FT.CREATE.\n\n" +
 			"The URL takes these options after a ?, with & between them:\n" +
 			"  master_name=NAME            the master, if a Sentinel has several\n" +
 			"  sentinel_password=PASSWORD  if it differs from the master's\n" +
@@ -168,6 +186,7 @@ func (a *app) importKeys() *cobra.Command {
 	cmd.Flags().BoolVar(&follow, "follow", false, "with --from: go on copying what changes there, until Ctrl-C or SIGTERM")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only compare and count the keys")
 	noFunctionsFlag(cmd, &noFunctions)
+	noIndexesFlag(cmd, &noIndexes)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
 		case (from == "") == (len(args) == 0):
@@ -188,14 +207,14 @@ func (a *app) importKeys() *cobra.Command {
 			to.Database = migrate.AllDatabases
 		}
 		if from == "" {
-			err = migrate.Import(cmd.Context(), migrate.File{Path: args[0], Stdin: a.in, Skip: skip, NoFunctions: noFunctions}, to, p)
+			err = migrate.Import(cmd.Context(), migrate.File{Path: args[0], Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}, to, p)
 		} else {
 			var source *migrate.Source
 			if source, err = sourceAt(from, to.Database); err != nil {
 				return err
 			}
 			defer source.Close()
-			source.Waits, source.NoFunctions = status, noFunctions
+			source.Waits, source.NoFunctions, source.NoIndexes = status, noFunctions, noIndexes
 			err = importServer(cmd.Context(), source, to, follow, p)
 		}
 		status.show("")

@@ -268,6 +268,22 @@ func TestRedisSnapshotIsImported(t *testing.T) {
 	}
 }
 
+// The indexes of Redis do not stop the start. Those that an append-only file defines arrive, and the log names the others.
+func TestRedisIndexesAreImportedOrNamed(t *testing.T) {
+	f := newFixture(t)
+	var file []byte
+	for _, line := range []string{"_FT._CREATEIFNX names SCHEMA name TAG", "_FT._CREATEIFNX shapes SCHEMA s GEOSHAPE", "HSET shapes name ada"} {
+		file = resp.AppendCommand(file, strings.Fields(line)...)
+	}
+	f.must(os.WriteFile(filepath.Join(f.dir, "appendonly.aof"), file, 0o600))
+	f.start(redisServer + "--appendonly yes --loadmodule /opt/redisearch.so")
+	f.want("[names]", "FT._LIST")
+	f.want("[1 shapes]", "FT.SEARCH names @name:{ada} NOCONTENT")
+	if log := f.read(f.log); !strings.Contains(log, "shapes") || !strings.Contains(log, "GEOSHAPE is not supported") {
+		t.Errorf("the log does not name the omitted index:\n%s", log)
+	}
+}
+
 // A file that is put there later, or that a running Redis still writes, must not get lost.
 func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
 	f := newFixture(t)

@@ -79,7 +79,7 @@ type restoring struct {
 func (a *app) restore() *cobra.Command {
 	r := &restoring{app: a}
 	var at string
-	var abandon, follow bool
+	var abandon, follow, noIndexes bool
 	cmd := &cobra.Command{
 		Use:   "restore SRC",
 		Short: "Store a backup, or any moment since, in a running cluster of any size",
@@ -96,7 +96,8 @@ func (a *app) restore() *cobra.Command {
 	cmd.Flags().StringVar(&at, "at", "", "restore this `TIME`, the moment before a position of \"quord changes\", or the latest one")
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep a standby, Quord or Redis, at the latest moment until Ctrl-C or SIGTERM")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; only check the files and the cluster, and count the keys")
-	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite those that the backup has")
+	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite the keys and indexes that the backup has")
+	noIndexesFlag(cmd, &noIndexes)
 	cmd.Flags().BoolVar(&r.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
 	cmd.Flags().BoolVar(&r.Users, "users", false, "store the users of the backup in the place of those with the same names")
 	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "with --follow: copy the keyspaces too, as other restores always do")
@@ -104,7 +105,8 @@ func (a *app) restore() *cobra.Command {
 	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore or standby; its keys stay")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		timed := cmd.Flags().Changed("at")
-		switch r.Only, err = selection(); {
+		r.Only, err = selection()
+		switch r.Only.NoIndexes = noIndexes; {
 		case err != nil:
 			return err
 		case abandon == (len(args) == 1):
@@ -219,6 +221,7 @@ type restoredJSON struct {
 	Expired   int64            `json:"expired"`
 	Scripts   int64            `json:"scripts"`
 	Libraries int64            `json:"libraries"`
+	Indexes   int64            `json:"indexes,omitempty"`
 	DryRun    bool             `json:"dry_run"`
 	AtMillis  int64            `json:"at_ms,omitempty"`
 	Changes   int64            `json:"changes,omitempty"`
@@ -246,6 +249,7 @@ func (r *restoring) store(ctx context.Context, b *backup.Backup, result restored
 		r.remind(b, done.Differing)
 	}
 	result.Stored, result.Expired, result.Scripts, result.Libraries = done.Stored, done.Expired, done.Scripts, done.Libraries
+	result.Indexes = done.Indexes
 	if r.DryRun && !r.to.asJSON {
 		for _, k := range done.Examples {
 			fmt.Fprintf(r.out, "  %s in database %d\n", shownWord(k.Name), k.Database)
@@ -300,6 +304,9 @@ func (r *restoring) print(result restoredJSON) error {
 	}
 	if result.Libraries > 0 {
 		what = append(what, strings.Replace(plural(result.Libraries, "library"), "ys", "ies", 1)+" of functions")
+	}
+	if result.Indexes > 0 {
+		what = append(what, indexesText(result.Indexes))
 	}
 	line := fmt.Sprintf("restored %s from %s", strings.Join(what, ", "), result.Path)
 	if r.DryRun {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +99,7 @@ func (b *builder) close() error {
 	return b.store.Close()
 }
 
-// run makes both passes. Then the store has the touched keys and the libraries, and the result all else.
+// run makes both passes. Then the store has the touched keys, the libraries and the indexes, and the result all else.
 func (b *builder) run(ctx context.Context) (err error) {
 	if err := b.eachFor(ctx, b.only, b.Log, b.look); err != nil {
 		return err
@@ -153,6 +154,9 @@ func is(c *history.Command, name string) bool {
 }
 
 func isOfLedger(c *history.Command) bool { return is(c, "QUORD.LEAF") || is(c, "QUORD.LEDGER") }
+
+// isOfIndexes reports whether a change is one of the definitions of the indexes. It has no keys.
+func isOfIndexes(c *history.Command) bool { return bytes.HasPrefix(c.Args[0], []byte("FT.")) }
 
 // look is the first pass over a file.
 func (b *builder) look(l *loaded) error {
@@ -234,7 +238,7 @@ func (b *builder) divide(ctx context.Context, item parts.Item) error {
 			return nil
 		}
 		item.Body[0] = byte(b.place[k.Database])
-	case parts.LibraryItem:
+	case parts.LibraryItem, parts.IndexesItem:
 		return load(b.store, item)
 	case parts.KeyspaceItem, parts.UsersItem:
 		if b.policies != nil {
@@ -250,7 +254,7 @@ func (b *builder) divide(ctx context.Context, item parts.Item) error {
 	return b.add(ctx, item)
 }
 
-// load stores a key or a library of a backup. It ignores other items.
+// load stores a key, a library or the indexes of a backup. It ignores other items.
 func load(store *scratch.Server, item parts.Item) error {
 	switch item.Kind {
 	case parts.KeyItem:
@@ -261,6 +265,16 @@ func load(store *scratch.Server, item parts.Item) error {
 		return store.Replay(k.Database, [][]byte{[]byte("QUORD.STORE"), k.Name, []byte("0"), k.Part})
 	case parts.LibraryItem:
 		return store.Replay(0, [][]byte{[]byte("FUNCTION"), []byte("LOAD"), item.Body})
+	case parts.IndexesItem:
+		commands, err := item.Indexes()
+		for i := 0; i < len(commands) && err == nil; i++ {
+			var args [][]byte
+			for _, word := range commands[i] {
+				args = append(args, []byte(word))
+			}
+			err = store.Replay(0, args)
+		}
+		return err
 	}
 	return nil
 }
@@ -272,7 +286,8 @@ func (b *builder) add(ctx context.Context, item parts.Item) error {
 			return err
 		}
 	}
-	if item.Kind == parts.LibraryItem && b.store.IsSpoiled(scratch.Functions, "") {
+	if item.Kind == parts.LibraryItem && b.store.IsSpoiled(scratch.Functions, "") ||
+		item.Kind == parts.IndexesItem && (!b.only.HasIndexes() || b.store.IsSpoiled(scratch.Indexes, "")) {
 		return nil
 	}
 	return b.keep(ctx, item)

@@ -49,6 +49,7 @@ type fakeCluster struct {
 	keys    map[string]fakeKey
 	cut     map[string]fakeKey
 	users   string
+	indexes [][]string // of its backups
 	format  int
 	record  admin.Archive
 	stalled bool // QUORD.CHANGES gets no reply
@@ -177,6 +178,9 @@ func (c *fakeCluster) changes(text string) []byte {
 
 func (c *fakeCluster) page(tablet string) []byte {
 	var items []byte
+	if tablet == "0" && c.indexes != nil {
+		items = parts.Indexes(c.indexes).Append(items)
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.cut)) {
 		var b parts.Builder
 		if b.Begin(parts.String, 0, c.cut[name].expireAt); tablet == "0" {
@@ -285,6 +289,11 @@ func restore(ctx context.Context, a *Archive, m Moment, only backup.Selection) (
 	defer built.Remove()
 	var all []string
 	err = built.Each(ctx, quiet, func(item parts.Item) error {
+		if item.Kind == parts.IndexesItem {
+			commands, err := item.Indexes()
+			all = append(all, fmt.Sprint(commands))
+			return err
+		}
 		if item.Kind != parts.KeyItem {
 			if item.Kind != parts.TimeItem {
 				all = append(all, string(item.Body))

@@ -113,7 +113,7 @@ func dependedOn(window []history.Transaction, limit int64) (n int) {
 		for _, c := range t.Commands {
 			keys := keysOf(&c)
 			if len(keys) == 0 {
-				keys = [][]byte{nil} // functions and ledgers count as one key
+				keys = [][]byte{nil} // functions, indexes and ledgers count as one key
 			}
 			for _, key := range keys {
 				switch {

@@ -50,6 +50,8 @@ func (q *Query) has(c *history.Command) bool {
 		return false
 	case q.Only.All(), is(c, "FLUSHALL"):
 		return true
+	case isOfIndexes(c):
+		return q.Only.HasIndexes()
 	case is(c, "FLUSHDB"):
 		return q.Only.HasDatabase(c.Database)
 	case is(c, "SWAPDB"):

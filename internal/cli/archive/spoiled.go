@@ -13,6 +13,9 @@ const maxNamed = 1000
 
 // isChosen reports whether a selection has a spoiled key.
 func isChosen(only backup.Selection, s scratch.Spoiled) bool {
+	if s.Database == scratch.Indexes {
+		return only.HasIndexes()
+	}
 	return only.All() || s.Database != scratch.Functions && only.HasDatabase(uint8(s.Database)) && only.Match.Choose([]byte(s.Key))
 }
 

@@ -33,7 +33,7 @@ type Mirror interface {
 // State is one moment of the source. It is valid during a call of a Mirror.
 type State struct {
 	Time time.Time
-	// Keys has the keys and libraries. Omitted tells that it omits some keys.
+	// Keys has the keys, libraries and indexes. Omitted tells that it omits some keys.
 	Keys    keycopy.Private
 	Omitted bool
 	// Policies holds the keyspaces and users as items of package parts.
@@ -41,6 +41,8 @@ type State struct {
 	// Changed has the keys that have changed since the last successful Copy, by database. With All, any other may differ too.
 	Changed [record.Databases][]string
 	All     bool
+	// NewIndexes tells that the definitions of the indexes have changed since then.
+	NewIndexes bool
 }
 
 const (
@@ -76,6 +78,7 @@ type standby struct {
 	changed [record.Databases]map[string]struct{}
 	count   int
 	all     bool
+	indexes bool // see State.NewIndexes
 	// broken is why the store cannot go on, or nil. partial tells that it has half of a transaction.
 	broken  error
 	partial bool
@@ -222,7 +225,11 @@ func (s *standby) replay(l *loaded) error {
 			if err := s.store.Replay(c.Database, c.Args); err != nil {
 				return err
 			}
-			s.note(c.Database, keysOf(c))
+			if isOfIndexes(c) {
+				s.indexes = true
+			} else {
+				s.note(c.Database, keysOf(c))
+			}
 		}
 	}
 	s.last, s.partial, s.heard = &loaded{file: l.file, header: l.header, to: l.to}, l.more, time.Now()
@@ -419,19 +426,19 @@ func (s *standby) copy(ctx context.Context) error {
 	if err := s.to.Copy(ctx, s.state()); err != nil {
 		return err
 	}
-	s.all, s.count, s.changed = false, 0, [record.Databases]map[string]struct{}{}
+	s.all, s.indexes, s.count, s.changed = false, false, 0, [record.Databases]map[string]struct{}{}
 	return nil
 }
 
 // state describes the store for the mirror.
 func (s *standby) state() *State {
-	state := &State{Time: time.UnixMilli(s.time), Policies: s.policies, All: s.all, Omitted: s.omitted() != nil}
+	state := &State{Time: time.UnixMilli(s.time), Policies: s.policies, All: s.all, NewIndexes: s.indexes, Omitted: s.omitted() != nil}
 	state.Keys.In = func(database int) keycopy.Ask {
 		return func(ctx context.Context, commands [][]any) ([]any, error) {
 			return s.store.Ask(ctx, database, commands)
 		}
 	}
-	state.Keys.Omits = s.store.IsSpoiled
+	state.Keys.Omits, state.Keys.Indexes = s.store.IsSpoiled, s.store.Indexes
 	for database, names := range s.changed {
 		state.Changed[database] = slices.Collect(maps.Keys(names))
 	}

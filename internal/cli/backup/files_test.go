@@ -133,8 +133,10 @@ func TestWrongContentIsRefused(t *testing.T) {
 	for want, items := range map[string][]parts.Item{
 		`key "a" in database 0: its last part is missing`: {listPart("a", 0, false, "x"), listPart("b", 0, true, "x")},
 		`key "a" in database 0: a part is missing`:        {listPart("a", 0, false, "x"), listPart("a", 2, true, "x")},
-		"is incomplete":                      {listPart("a", 0, false, "x")},
-		"a newer version of Quord is needed": {{Kind: 200}},
+		"is incomplete":                              {listPart("a", 0, false, "x")},
+		"a newer version of Quord is needed":         {{Kind: 200}},
+		"the definition of an index is refused":      {parts.Indexes(commandsOf("FT.CREATE a SCHEMA s GEOSHAPE"))},
+		"the definitions of the indexes are damaged": {{Kind: parts.IndexesItem, Body: []byte{9}}},
 	} {
 		dir := t.TempDir()
 		must(t, writeFiles(newBackup(bucket.Dir(dir), 0, ownCluster), nil, items...))

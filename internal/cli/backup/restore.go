@@ -18,7 +18,7 @@ import (
 
 // RestoreOptions describe a restore.
 type RestoreOptions struct {
-	// Replace allows a cluster that has keys. Those that the backup has are overwritten, and the others stay.
+	// Replace allows a cluster that has keys. Those that the backup has are overwritten, and the others stay. So it is with indexes.
 	Replace bool
 	// ShiftTTL gives keys the time that they had left at the cut.
 	ShiftTTL bool
@@ -70,6 +70,9 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil {
 		err = r.checkLedgers(ctx, content)
 	}
+	if err == nil {
+		_, err = r.planIndexes(ctx, content)
+	}
 	var settings map[string]string
 	if err == nil {
 		settings, err = c.settings(ctx)
@@ -105,6 +108,7 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 	if r.Only.All() {
 		restored.Others = max(keys-r.done.Stored, 0)
 	}
+	err = errors.Join(err, r.createIndexes(ctx, restored.Content))
 	err = errors.Join(err, r.setPolicies(ctx, restored.keyspaces)) // after the keys, because W may need nodes that have not joined yet
 	err = errors.Join(err, r.checkLimits(ctx, restored.Content, restored.Others))
 	if err == nil {
@@ -186,6 +190,7 @@ type restoring struct {
 	cluster  *cluster
 	began    time.Time
 	keys     int64         // of the cluster, before this run
+	format   format.Number // of the cluster
 	evicts   bool          // the cluster has a maxmemory and a policy of eviction
 	maxValue int           // of the cluster
 	memory   int           // see admin.Status.CommandMemory
@@ -209,7 +214,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.keys, r.memory = keys, s.CommandMemory
+	r.keys, r.memory, r.format = keys, s.CommandMemory, format.Number(s.Upgrade.Format)
 	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
 	refusal := r.Only.checkBeside(s.Backups.Restore)

@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // target stands for a cluster into which the keys a1, a2, b1 and b2 of a backup are restored.
@@ -30,12 +31,16 @@ type target struct {
 	attempt    int
 	refused    string            // a key that cannot be stored
 	before     map[string]func() // each runs once, before the first command with that beginning
+	format     format.Number
+	indexes    *catalog.Catalog
+	uncertain  string // a change of the indexes that is executed, but gets an error
 }
 
 func newTarget(t *testing.T) *target {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	c := &target{t: t, addr: l.Addr().String(), place: t.TempDir(), keys: map[string]bool{}, before: map[string]func(){}}
+	c.format, c.indexes = format.Attempts.Since, catalog.Empty
 	must(t, writeFiles(newBackup(bucket.Dir(c.place), 0, ownCluster), nil,
 		listPart("a1", 0, true, "x"), listPart("a2", 0, true, "x"), listPart("b1", 0, true, "x"), listPart("b2", 0, true, "x")))
 	var server sync.WaitGroup
@@ -98,7 +103,7 @@ func (c *target) answer(s *session, words []string) string {
 		return "%0\r\n"
 	case "QUORD.STATUS":
 		var status admin.Status
-		status.Upgrade.Format, status.Backups.Restore = int(format.Attempts.Since), c.unfinished
+		status.Upgrade.Format, status.Backups.Restore = int(c.format), c.unfinished
 		return mapReply(status)
 	case "CONFIG":
 		return mapReply(map[string]string{"proto-max-bulk-len": "1048576", "maxmemory": "0"})
@@ -121,6 +126,8 @@ func (c *target) answer(s *session, words []string) string {
 		}
 		c.keys[words[1]] = true
 		return ":1\r\n"
+	case "QUORD.INDEXES", "FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASDEL":
+		return c.answerIndexes(s, words)
 	case "QUORD.BACKUP":
 		if s.attempt != c.attempt {
 			return "-SUPERSEDED another attempt has begun\r\n"

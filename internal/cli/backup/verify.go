@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // Content is the result of a look at all items of a backup.
 type Content struct {
-	// Keys, Scripts and Libraries count the chosen ones, and Examples holds the first keys, without their parts.
-	Keys, Scripts, Libraries int64
-	Examples                 []parts.Key
+	// Keys, Scripts, Libraries and Indexes count the chosen ones, and Examples holds the first keys, without their parts.
+	Keys, Scripts, Libraries, Indexes int64
+	Examples                          []parts.Key
 
 	only      Selection
 	now       int64
@@ -28,6 +29,7 @@ type Content struct {
 	keyspaces []Keyspace
 	users     string
 	ledgers   []backedLedger
+	indexes   *catalog.Catalog
 	// maxValue is the lowest --max-value with which a node takes all commands of a restore. largest names the cause.
 	maxValue int
 	largest  string
@@ -58,7 +60,7 @@ func (b *Backup) Verify(ctx context.Context, p Progress) (*Content, error) {
 
 // read is Verify for some keys. It calls visit, unless that is nil, for the items of each chunk that it has checked.
 func (b *Backup) read(ctx context.Context, only Selection, m *meter, visit func(parts.Item) error) (*Content, error) {
-	c := &Content{only: only, now: time.Now().UnixMilli()}
+	c := &Content{only: only, indexes: catalog.Empty, now: time.Now().UnixMilli()}
 	for i, chunk := range b.chunksFrom(ctx, 0) {
 		if chunk.err != nil {
 			return nil, chunk.err
@@ -115,6 +117,8 @@ func (c *Content) add(item parts.Item) (err error) {
 	case parts.LibraryItem:
 		c.Libraries++
 		c.needs(len(item.Body), "a library of functions")
+	case parts.IndexesItem:
+		return c.addIndexes(item)
 	case parts.LeafItem:
 		return c.addLeaf(item)
 	case parts.UsersItem:

@@ -31,6 +31,7 @@ const (
 	Marks         = -2
 	UserNames     = -3
 	KeyspaceNames = -4
+	IndexNames    = -5
 )
 
 // keepCopied is the time from the end of a copy until the set expires, in milliseconds.

@@ -14,10 +14,12 @@
 //	{"key":"events","type":"stream","dump":"FQMQ..."}
 //	{"key_base64":"/w==","value_base64":"/v8="}
 //	{"library":"locks","code":"#!lua name=locks\n..."}
+//	{"index":"users","definition":["PREFIX","1","user:","SCHEMA","name","TEXT"],"aliases":["people"]}
 //
 // expires_at_ms is a Unix time in milliseconds. ttl has the seconds that were left when the line was written. In a line
 // without expires_at_ms, they count from the import. field_expires_at_ms and field_ttl are the same for the fields of a
-// hash. In all four, -1 means never. A line with "library" has the code of a library of functions.
+// hash. In all four, -1 means never. A line with "library" has the code of a library of functions. One with "index" has the
+// words of FT.CREATE after the name, and then those of each FT.ALTER; with "base64":true, all its strings are encoded.
 //
 // A number in the place of a text stands for its digits as they are written. Numbers of seconds have up to three decimals.
 // Text that is not valid UTF-8 is encoded in base64, in fields with the suffix

@@ -3,6 +3,8 @@ package keycopy
 import (
 	"context"
 	"slices"
+
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // Private is a server that has no other clients, and whose keys never expire.
@@ -11,6 +13,8 @@ type Private struct {
 	In func(database int) Ask
 	// Omits reports whether the value of a key is unknown. Such a key is neither copied nor deleted.
 	Omits func(database int, name string) bool
+	// Indexes returns the definitions of the indexes.
+	Indexes func(context.Context) (*catalog.Catalog, error)
 }
 
 // Surplus returns those of some keys of To that From lacks, and that were not copied from there.

@@ -12,8 +12,8 @@ import (
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
-// Programs cannot write during the last comparison. So it covers only what the source does not announce: the unsure keys, the libraries
-// and the number of keys. It covers all keys if a notification may have been lost.
+// Programs cannot write during the last comparison. So it covers only what the source does not announce: the unsure keys, the libraries,
+// the indexes and the number of keys. It covers all keys if a notification may have been lost.
 
 // quietFor is the shortest time at the end in which no program may write to the source.
 const quietFor = time.Second
@@ -60,7 +60,7 @@ func (f *follower) finish(ctx context.Context) error {
 		return err
 	}
 	// Keys go on expiring. A reliable feed tells these deletions from those of a program.
-	differs := f.p.Copied() > f.p.expiring || f.p.Libraries > 0 || f.p.Deleted > 0 && !f.feed.reliable()
+	differs := f.p.Copied() > f.p.expiring || f.p.Libraries+f.p.Indexes > 0 || f.p.Deleted > 0 && !f.feed.reliable()
 	f.feed.catchUp()
 	complete, err := f.complete(ctx)
 	switch {
@@ -73,7 +73,7 @@ func (f *follower) finish(ctx context.Context) error {
 	case doubt == "":
 		f.p.Keys = keys
 	}
-	f.p.Same, f.p.Deleted, f.p.Libraries = 0, f.deleted, int64(len(f.libraries))
+	f.p.Same, f.p.Deleted, f.p.Libraries, f.p.Indexes = 0, f.deleted, int64(len(f.libraries)), int64(max(f.indexes, 0))
 	return f.release(ctx)
 }
 
@@ -142,7 +142,7 @@ func (f *follower) countCopies(ctx context.Context) (int64, error) {
 
 var errTooUnsure = fmt.Errorf("more than %d keys may change without a notification", maxChanged)
 
-// compareUnsure copies the unsure keys and the libraries that differ.
+// compareUnsure copies the unsure keys, the libraries and the indexes that differ.
 func (f *follower) compareUnsure(ctx context.Context) error {
 	c, err := f.from.count(ctx)
 	if err == nil {
@@ -178,5 +178,5 @@ func (f *follower) compareUnsure(ctx context.Context) error {
 			return err
 		}
 	}
-	return f.copyLibraries(ctx)
+	return f.copyDefinitions(ctx)
 }

@@ -1,4 +1,4 @@
-// Package migrate moves keys and libraries of functions between Redis servers and files.
+// Package migrate moves keys, libraries of functions and the definitions of search indexes between Redis servers and files.
 //
 // Export and ExportRDB write those of a deployment to a file. Import stores those of a file in a Target.
 // A Migration copies them
@@ -7,7 +7,7 @@
 // only what these do not announce. Package keycopy
 // reads, compares and writes the keys. A Mirror does the like for a private server. A Progress counts the keys.
 //
-// If these functions return nil and Progress.Missing does, too, everything is copied.
+// If these functions return nil and Progress.Missing does, too, everything is copied, but for Progress.OmittedIndexes.
 //
 // Concurrency: one goroutine uses a Migration. Follow starts one for each master that receives its notifications, and
 // waits for their end.

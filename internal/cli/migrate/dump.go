@@ -40,13 +40,21 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	}
 	p.reset()
 	p.total = d.Keys
-	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions}
+	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
+	if !from.NoIndexes {
+		for _, name := range slices.Sorted(maps.Keys(d.Indexes.Omitted)) {
+			p.omitIndexes(d.Indexes.Omitted[name], name)
+		}
+	}
 	err = d.Each(ctx, redisfile.Visitor{
 		Key:     func(k *keycopy.Key) error { return im.store(ctx, item{key: k}) },
 		Library: func(l keycopy.Library) error { return im.store(ctx, item{library: l}) },
 	})
 	if err == nil {
-		err = w.Flush(ctx)
+		err = im.store(ctx, item{index: d.Indexes.Defined})
+	}
+	if err == nil {
+		err = im.finish(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nsome keys may be imported: repeat the import", err)

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,10 @@ import (
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
-// Export writes the keys of a source as JSON Lines, and then its libraries.
+// Export writes the keys of a source as JSON Lines, and then its libraries and indexes.
 func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) error {
 	w := bufio.NewWriter(out)
 	var line []byte
@@ -23,10 +25,15 @@ func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) error
 		}
 		return err
 	}
-	err := from.visit(ctx, p, redisfile.Visitor{
+	indexes, err := from.visit(ctx, p, redisfile.Visitor{
 		Key:     func(k *keycopy.Key) error { return write(keycopy.AppendLine(line[:0], k, now())) },
 		Library: func(l keycopy.Library) error { return write(keycopy.AppendLibrary(line[:0], l)) },
 	})
+	for i := 0; err == nil && i < len(indexes.Indexes); i++ {
+		d := indexes.Indexes[i]
+		err = write(keycopy.AppendIndex(line[:0], d, indexes.AliasesOf(d.Name)))
+		p.Indexes++
+	}
 	return errors.Join(err, w.Flush())
 }
 
@@ -64,9 +71,11 @@ func (r RDB) Export(ctx context.Context, from *Source, out io.Writer, p *Progres
 		}
 		return add(k)
 	}
-	if err := from.visit(ctx, p, v); err != nil {
+	indexes, err := from.visit(ctx, p, v)
+	if err != nil {
 		return err
 	}
+	p.omitIndexes(errPlainFile, indexes.Names()...)
 	p.show("writing " + plural(p.Keys, "key"))
 	err = w.Finish(ctx, out, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
 	if lost.hashes > 0 {
@@ -105,8 +114,8 @@ func (l *lostExpiries) Error() string {
 		plural(l.fields, "field"), strings.Join(l.names, ""), more)
 }
 
-// visit passes the keys and libraries that can be copied to v, and the others to p.
-func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) error {
+// visit passes the keys and libraries that can be copied to v, and the others to p. It returns the indexes that can be copied.
+func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) (*catalog.Catalog, error) {
 	err := s.each(ctx, p, func(k *keycopy.Key) error {
 		if k.Refused != nil {
 			return p.refuse(ctx, k.Database, k.Name, k.Refused)
@@ -117,15 +126,19 @@ func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) er
 		return v.Key(k)
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s.Match.Warn(p.log)
 	libraries, _, err := s.libraries(ctx, p)
+	if err != nil {
+		return nil, err
+	}
 	for _, l := range libraries {
 		if err := v.Library(l); err != nil {
-			return err
+			return nil, err
 		}
 		p.Libraries++
 	}
-	return err
+	indexes, err := s.indexes(ctx, p)
+	return cmp.Or(indexes, catalog.Empty), err
 }

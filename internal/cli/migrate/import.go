@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // File is a file from which keys are copied: JSON Lines, or a file of Redis. It may be compressed.
@@ -18,9 +20,10 @@ type File struct {
 	Stdin       io.Reader
 	Skip        int // the number of lines that an earlier import has stored
 	NoFunctions bool
+	NoIndexes   bool
 }
 
-// Import stores the keys and libraries of a file. It leaves out keys that have expired since they were written.
+// Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	defer to.watchEvictions(ctx)(ctx, p)
 	in, again := from.Stdin, false // again: the file can be read another time
@@ -77,7 +80,7 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	if err != nil {
 		return err
 	}
-	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions}
+	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
 		if done == 0 {
@@ -88,13 +91,13 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	for {
 		it, err := lines.next()
 		if errors.Is(err, io.EOF) {
-			if err := w.Flush(ctx); err != nil {
+			if err := im.finish(ctx); err != nil {
 				return failed(err)
 			}
 			return nil
 		}
 		if err != nil {
-			if w.Flush(ctx) == nil {
+			if im.finish(ctx) == nil {
 				done = first
 			}
 			return failed(err)
@@ -105,7 +108,7 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 		if err := im.store(ctx, it); err != nil {
 			return failed(err)
 		}
-		if !w.Pending() {
+		if !w.Pending() && im.indexes == nil {
 			done = first // the key may go on in the next line
 		}
 	}
@@ -159,15 +162,32 @@ type importer struct {
 	w           *keycopy.Writer
 	p           *Progress
 	noFunctions bool
+	noIndexes   bool
 
 	one     oneDatabase
 	expired bool // the first part of the present key had expired
 	latest  *keycopy.Key
+	indexes *catalog.Catalog // those that finish stores, or nil
+}
+
+// finish stores the last keys, and then the indexes.
+func (im *importer) finish(ctx context.Context) error {
+	if err := im.w.Flush(ctx); err != nil || im.indexes == nil {
+		return err
+	}
+	refusals, err := im.to.storeIndexes(ctx, im.indexes, im.p, func([]string) ([]string, error) { return nil, nil })
+	im.p.lack(refusals...)
+	return err
 }
 
 func (im *importer) store(ctx context.Context, it item) error {
 	k := it.key
 	switch {
+	case it.index != nil:
+		if !im.noIndexes && len(it.index.Indexes) > 0 {
+			im.indexes = cmp.Or(im.indexes, catalog.Empty).Merge(it.index)
+		}
+		return nil
 	case k == nil && im.noFunctions:
 		return nil
 	case k == nil:

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // maxLine is the maximum length of a line. A value has at most 512 MiB, and takes a third more in base64.
@@ -19,9 +20,10 @@ const maxLine = 1 << 30
 // byteOrderMark begins the files of some editors.
 var byteOrderMark = []byte("\ufeff")
 
-// item is a part of a file: a key, a part of a large one, or a library.
+// item is a part of a file: a key, a part of a large one, an index, or a library.
 type item struct {
-	key     *keycopy.Key // nil for a library
+	key     *keycopy.Key     // nil for the others
+	index   *catalog.Catalog // nil for the others
 	library keycopy.Library
 }
 
@@ -114,6 +116,9 @@ func (l *lineReader) next() (item, error) {
 		k, keyErr := keycopy.ParseLine(b, now())
 		if keyErr == nil {
 			return item{key: k}, checkMilliseconds(k)
+		}
+		if index, err := keycopy.ParseIndex(b); !errors.Is(err, keycopy.ErrNoIndex) {
+			return item{index: index}, err
 		}
 		library, err := keycopy.ParseLibrary(b)
 		if errors.Is(err, keycopy.ErrNoLibrary) {

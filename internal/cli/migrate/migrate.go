@@ -14,7 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
-// Migration copies the keys and libraries of a running deployment to another one.
+// Migration copies the keys, libraries and indexes of a running deployment to another one.
 type Migration struct {
 	from    *Source
 	to      *Target
@@ -31,6 +31,7 @@ type Migration struct {
 
 	unsure      unsure
 	libraries   []string // the names of those of the source, at the latest comparison
+	indexes     int      // the number of those that the target had of the source then
 	otherCopies int64    // the copied keys of databases that are not chosen
 }
 
@@ -211,7 +212,7 @@ func isTemporary(err error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// run copies the keys and libraries that differ, and deletes the copied ones that the source does not have any more.
+// run copies the keys, libraries and indexes that differ, and deletes the copied ones that the source does not have any more.
 func (m *Migration) run(ctx context.Context) error {
 	m.p.reset()
 	m.unsure.take()
@@ -236,7 +237,7 @@ func (m *Migration) run(ctx context.Context) error {
 		return err
 	}
 	err = m.copied.Each(ctx, func(database int, names []string) error {
-		if database == libraryDatabase {
+		if database < 0 { // the names of libraries or indexes
 			return nil
 		}
 		if m.from.Database != AllDatabases && database != m.from.Database {
@@ -253,7 +254,15 @@ func (m *Migration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.copyLibraries(ctx)
+	return m.copyDefinitions(ctx)
+}
+
+// copyDefinitions copies the libraries and indexes that differ. No notification tells of them.
+func (m *Migration) copyDefinitions(ctx context.Context) error {
+	if err := m.copyLibraries(ctx); err != nil {
+		return err
+	}
+	return m.copyIndexes(ctx)
 }
 
 // add passes a key to the comparison of its database, unless the target lacks that.

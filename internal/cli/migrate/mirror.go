@@ -15,13 +15,14 @@ import (
 	"github.com/quorddb/quord/internal/cli/scratch"
 )
 
-// Mirror copies the keys and libraries of a private server to a target. The caller knows what changes there, and changes nothing during a call.
+// Mirror copies the keys, libraries and indexes of a private server to a target. The caller knows what changes there, and changes nothing
+// during a call.
 type Mirror struct {
-	// Databases and Match choose the keys. With NoFunctions the libraries are left out.
-	Databases   []int
-	Match       *pattern.Set
-	NoFunctions bool
-	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys and libraries that only the target has.
+	// Databases and Match choose the keys. With NoFunctions the libraries are left out, and with NoIndexes the indexes.
+	Databases              []int
+	Match                  *pattern.Set
+	NoFunctions, NoIndexes bool
+	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
 
 	m       *Migration // without a source
@@ -153,7 +154,9 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	clear(r.refused)
 	maps.Copy(r.evictions, m.to.evicted(ctx))
 	r.tooMany, r.hasEvicted, r.surplus = false, false, 0
-	for _, step := range []func(context.Context, keycopy.Private) error{r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries} {
+	for _, step := range []func(context.Context, keycopy.Private) error{
+		r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries, r.compareIndexes,
+	} {
 		if err := step(ctx, from); err != nil {
 			return err
 		}

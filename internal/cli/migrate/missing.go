@@ -19,6 +19,8 @@ type missing struct {
 	// named holds the refused keys that the log has named, so that a key which changes every second is named once.
 	named map[changedKey]bool
 
+	refusedIndexes error // at their latest copy
+
 	evictions  map[string]int64 // by server, at the latest look
 	hasEvicted bool             // since the latest comparison began
 }
@@ -63,7 +65,7 @@ func (r *Mirror) forgetMended() {
 	}
 }
 
-// Retry sends the refused keys again, because the user may have raised a limit of the target.
+// Retry sends the refused keys and indexes again, because the user may have raised a limit of the target.
 func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 	names := map[int][]string{}
 	for k := range r.refused {
@@ -74,7 +76,10 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 			return err
 		}
 	}
-	return nil
+	if r.refusedIndexes == nil {
+		return nil
+	}
+	return r.RenewIndexes(ctx, from)
 }
 
 // LookForEvictions warns if the target has begun to evict keys.
@@ -103,10 +108,13 @@ func (r *Mirror) Problems() (all []string) {
 	if len(r.m.p.lacking) > 0 {
 		all = append(all, "a library cannot be copied")
 	}
+	if r.refusedIndexes != nil {
+		all = append(all, "an index cannot be copied")
+	}
 	return all
 }
 
-// Finish ends the copy. It returns an error that names the keys and libraries that the target lacks.
+// Finish ends the copy. It returns an error that names the keys, libraries and indexes that the target lacks.
 func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	again := r.Retry
 	if r.tooMany {
@@ -116,7 +124,10 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 		return err
 	}
 	r.sumUpSurplus()
-	var err error
+	if omitted := r.m.p.OmittedIndexes(); len(omitted) > 0 {
+		r.logf("warning: the target lacks these indexes: %.*q", maxShownName, omitted[:min(len(omitted), maxRefusals)])
+	}
+	err := r.refusedIndexes
 	byName := func(a, b changedKey) int { return cmp.Or(a.database-b.database, cmp.Compare(a.name, b.name)) }
 	for _, k := range slices.SortedFunc(maps.Keys(r.refused), byName) {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))

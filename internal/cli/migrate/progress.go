@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,17 +27,20 @@ type Progress struct {
 	refusals      []string // the first of them, with the reasons
 	Expired       int64    // keys of a file that have expired since it was written; Keys does not include them
 	Libraries     int64    // libraries of functions that were written
+	Indexes       int64    // definitions of indexes that were written
 	expiring      int64    // keys that were written shortly before their expiry
 	rounded       int64    // documents whose numbers have lost digits
-	lacking       []error  // the reasons why libraries or expiries of fields are not copied
+	lacking       []error  // the reasons why libraries, indexes or expiries of fields are not copied
 	start, shown  time.Time
 	// forgetful holds the first streams that were copied without messages of their producers. It outlasts reset.
 	forgetful map[changedKey]bool
+	// omitted holds the names of the omitted indexes. warned holds the first warnings about them, and outlasts reset.
+	omitted, warned map[string]bool
 }
 
 // NewProgress returns a Progress that writes messages to log, and calls show with the status line.
 func NewProgress(log io.Writer, show func(line string)) *Progress {
-	p := &Progress{log: log, show: show, forgetful: map[changedKey]bool{}}
+	p := &Progress{log: log, show: show, forgetful: map[changedKey]bool{}, warned: map[string]bool{}}
 	p.reset()
 	return p
 }
@@ -43,7 +48,7 @@ func NewProgress(log io.Writer, show func(line string)) *Progress {
 // reset begins to count again.
 func (p *Progress) reset() {
 	now := time.Now()
-	*p = Progress{log: p.log, show: p.show, forgetful: p.forgetful, start: now, shown: now}
+	*p = Progress{log: p.log, show: p.show, forgetful: p.forgetful, omitted: map[string]bool{}, warned: p.warned, start: now, shown: now}
 }
 
 const (
@@ -78,6 +83,27 @@ func (p *Progress) loseMessages(database int, name string, reason error) {
 		maxShownName, name, database, reason)
 }
 
+// omitIndexes notes indexes that are left out without a failure, and names each at once.
+func (p *Progress) omitIndexes(reason error, names ...string) {
+	for _, name := range names {
+		p.omitted[name] = true
+		p.warnOnce(fmt.Sprintf("the index %.*q is omitted: %v", maxShownName, name, reason))
+	}
+}
+
+func (p *Progress) warnOnce(text string) {
+	if p.warned[text] || len(p.warned) > maxRefusals {
+		return
+	}
+	if p.warned[text] = true; len(p.warned) > maxRefusals {
+		text = "further indexes are omitted, and are not named"
+	}
+	fmt.Fprintln(p.log, text)
+}
+
+// OmittedIndexes returns the names of the indexes that are left out although Missing does not list them, in order.
+func (p *Progress) OmittedIndexes() []string { return slices.Sorted(maps.Keys(p.omitted)) }
+
 // expiresSoon is the time before its expiry in which a key may be gone at one server and not yet at the other.
 const expiresSoon = 2 * time.Second
 
@@ -89,12 +115,12 @@ func (p *Progress) noteWritten(expiresAt int64) {
 }
 
 // lack records why something other than a key is not copied.
-func (p *Progress) lack(reason error) { p.lacking = append(p.lacking, reason) }
+func (p *Progress) lack(reasons ...error) { p.lacking = append(p.lacking, reasons...) }
 
 // Copied returns the number of keys that were written.
 func (p *Progress) Copied() int64 { return p.Keys - p.Same - p.Refused }
 
-// Missing returns an error that lists the keys and libraries that could not be copied, or nil if there are none.
+// Missing returns an error that lists the keys, libraries and indexes that could not be copied, or nil if there are none.
 func (p *Progress) Missing() error { return errors.Join(p.missingKeys(), errors.Join(p.lacking...)) }
 
 func (p *Progress) missingKeys() error {

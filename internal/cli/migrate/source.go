@@ -27,6 +27,7 @@ type Source struct {
 	Database    int          // or AllDatabases
 	Match       *pattern.Set // nil means all keys
 	NoFunctions bool
+	NoIndexes   bool
 }
 
 // reader returns the reader of a database, through a function that sends commands there.

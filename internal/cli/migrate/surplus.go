@@ -10,8 +10,8 @@ import (
 	"github.com/quorddb/quord/internal/cli/pattern"
 )
 
-// A surplus key or library is one that the target has, that the source lacks, and that was not copied from there. It may belong to another
-// program. But if the target is the former source, it is a job or a lock that programs have deleted since they left it.
+// A surplus key, library or index is one that the target has, that the source lacks, and that was not copied from there. It may belong to
+// another program. But if the target is the former source, it is a job or a lock that programs have deleted since they left it.
 
 // findSurplus names the chosen surplus keys, and deletes them if the user has asked for that.
 func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
@@ -86,8 +86,8 @@ func (r *Mirror) sumUpSurplus() {
 	switch {
 	case r.surplus == 0:
 	case !r.DeleteSurplus:
-		r.logf("warning: surplus keys and libraries that stay at the target: %d. --dry-run names all, and --delete-surplus deletes them", r.surplus)
+		r.logf("warning: surplus keys, libraries and indexes that stay at the target: %d. --dry-run names all, and --delete-surplus deletes them", r.surplus)
 	case !r.m.to.DryRun:
-		r.logf("surplus keys and libraries that were deleted: %d", r.surplus)
+		r.logf("surplus keys, libraries and indexes that were deleted: %d", r.surplus)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // Target is a deployment to which keys are copied.
@@ -19,7 +20,8 @@ type Target struct {
 	// DryRun drops all writes.
 	DryRun bool
 
-	lacking map[int]error // by database of the target; nil if the database exists
+	lacking map[int]error               // by database of the target; nil if the database exists
+	sent    map[string]*catalog.Catalog // see changeIndexes
 }
 
 // place returns the database that gets the keys of a database of the source.

@@ -19,6 +19,11 @@ var aliases = map[string]string{
 const wantTLS = "the ordinary port serves TLS too. QUORD_TLS_CERT and QUORD_TLS_KEY name your certificate, and QUORD_REQUIRE_TLS=true " +
 	"refuses plain text from other machines. Clients log in with passwords, not with certificates"
 
+// searchModule matches the search module of Redis or Valkey, with those arguments that only tune it. Others, such as DEFAULT_DIALECT, change
+// the meaning of queries.
+const searchModule = `(\S*/)?(lib)?(redi|valkey[_-]?)?search\.(so|dylib)` +
+	`( (max(search|aggregate)results|timeout|workers|--(reader|writer)-threads) \d+)*`
+
 // refusals are the settings that stop the start, unless their value matches the regular expression harmless. So do all others that
 // begin with tls-.
 var refusals = map[string]struct{ harmless, advice string }{
@@ -35,8 +40,8 @@ var refusals = map[string]struct{ harmless, advice string }{
 	"sentinel":              {"", "use `quord serve --sentinel-addr`, with which each node answers as a Sentinel"},
 	"databases":             {"[1-9]|1[0-6]", "Quord has 16 databases: want 1 to 16"},
 	"loadmodule": {
-		`(\S*/)?(lib)?(re|redis|valkey[_-]?)?(json|bloom)\.(so|dylib)`,
-		"Quord loads no modules. The commands of JSON and of Bloom filters are built in",
+		`(\S*/)?(lib)?(re|redis|valkey[_-]?)?(json|bloom)\.(so|dylib)|` + searchModule,
+		"Quord loads no modules. The commands of JSON, Bloom filters and search are built in, without the arguments of their modules",
 	},
 }
 

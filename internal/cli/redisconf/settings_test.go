@@ -51,6 +51,7 @@ func TestMeaning(t *testing.T) {
 		{"--slowlog-max-len|100000", "", "slowlog-max-len is lowered to 10000,"},
 		{"--slowlog-max-len|100000", "", " slowlog-max-len:10000 "},
 		{"-|--tls-port|0|--slaveof|NO|ONE|--loadmodule|/lib/rejson.so", "tls-port 1", "Ignored:[tls-port replicaof loadmodule]"},
+		{"-|--loadmodule|/lib/libsearch.so", "loadmodule /opt/redisearch.so MAXSEARCHRESULTS 10000", "Ignored:[loadmodule"},
 	} {
 		s, err := Load(strings.Split(c.args, "|"), c.stdin, image)
 		if got := fmt.Sprintf("%+v", s); err != nil || !strings.Contains(got, c.want) {
@@ -83,7 +84,8 @@ func TestMistakes(t *testing.T) {
 		{"-", "user app on hunter2", "Syntax error"},
 		{"-", "user app\nuser app", "declared twice"},
 		{"-", "user app\naclfile bad.acl", "not in both"},
-		{"-", "loadmodule redisearch.so\nloadmodule rejson.so", "loads no modules"},
+		{"-", "loadmodule redistimeseries.so\nloadmodule rejson.so", "loads no modules"},
+		{"-", "loadmodule redisearch.so TIMEOUT 5 DEFAULT_DIALECT 2", "without the arguments"},
 		{"--aclfile|bad.acl", "", "bad.acl: line 1"},
 		{"--aclfile|missing", "", "no such file"},
 		{"missing.conf", "", "no such file"},

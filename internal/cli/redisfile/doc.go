@@ -1,4 +1,5 @@
-// Package redisfile reads and writes the files of Redis as keys and libraries of package keycopy.
+// Package redisfile reads and writes the files of Redis as keys and libraries of package keycopy. Of search indexes it reads
+// those that an append-only file has as commands, and names the others.
 //
 // Open takes an RDB file, an append-only file, or the manifest or the directory of one in several parts. Each file may be
 // compressed with gzip. Open reads everything once, so a damaged file is refused before any of its keys is stored.

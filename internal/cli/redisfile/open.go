@@ -32,11 +32,17 @@ type Dump struct {
 	Keys int64
 	// Modules has the names of the types of modules' data that belongs to no key, such as indexes. It is left out.
 	Modules map[string]bool
+	// Indexes has the search indexes.
+	Indexes Indexes
 
 	origin   origin
 	arriving arrivingSlots
 	rdb      string  // the path of the only file with content, if that is an RDB file
 	replay   *replay // otherwise
+}
+
+func newDump() *Dump {
+	return &Dump{Databases: map[int]bool{}, Modules: map[string]bool{}, Indexes: newIndexes()}
 }
 
 // Uncompressed returns a reader of the content of a file that may be compressed with gzip.
@@ -66,7 +72,8 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dump{Databases: map[int]bool{}, Modules: map[string]bool{}, rdb: paths[0]}
+	d := newDump()
+	d.rdb = paths[0]
 	count := func(k *keycopy.Key) error {
 		if d.Databases[k.Database] = true; !k.More {
 			d.Keys++
@@ -85,7 +92,7 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	if d.replay, err = newReplay(); err != nil {
 		return nil, err
 	}
-	d.replay.origin, d.replay.arriving = d.origin, &d.arriving
+	d.replay.origin, d.replay.arriving, d.replay.dump = d.origin, &d.arriving, d
 	err = d.read(paths, d.replay.visitor(ctx), func(commands io.Reader) error { return d.replay.execute(ctx, commands) })
 	if err == nil {
 		d.Databases, d.Keys, err = d.replay.count(ctx)
@@ -96,7 +103,7 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	return d, nil
 }
 
-// IsEmpty reports whether the files at a path are whole, and have no key, library or command. It reads only up to the first of these.
+// IsEmpty reports whether the files at a path are whole, and have no key, library, index or command. It reads only up to the first key.
 func IsEmpty(path string) bool {
 	paths, err := parts(path)
 	if err != nil {
@@ -104,8 +111,8 @@ func IsEmpty(path string) bool {
 	}
 	found := errors.New("the file has data")
 	v := Visitor{Key: func(*keycopy.Key) error { return found }, Library: func(keycopy.Library) error { return found }}
-	d := &Dump{Modules: map[string]bool{}}
-	return d.read(paths, v, func(io.Reader) error { return found }) == nil
+	d := newDump()
+	return d.read(paths, v, func(io.Reader) error { return found }) == nil && len(d.Indexes.Omitted) == 0
 }
 
 // Each passes the content to a visitor.

@@ -55,6 +55,9 @@ func (d *Dump) readRDB(in io.Reader, v Visitor) (rest io.Reader, err error) {
 			err = v.Key(&key)
 		case r.Module != "":
 			d.Modules[r.Module] = true
+			for _, index := range r.Indexes {
+				d.Indexes.omit(index, errEncoded)
+			}
 		default:
 			err = v.Library(library(string(r.Library)))
 		}

@@ -34,6 +34,7 @@ type replay struct {
 
 	origin   origin
 	arriving *arrivingSlots
+	dump     *Dump // gets the indexes; nil for a Writer
 	now      int64 // the time of loading, in milliseconds since 1970
 	scripted bool  // a script has run
 }
@@ -154,6 +155,9 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 // write executes a command on keys, so that it has the effect that it had in its server.
 func (r *replay) write(ctx context.Context, database int, args [][]byte) (err error) {
 	verb := strings.ToLower(string(args[0]))
+	if done, err := r.followIndexes(ctx, database, verb, args); done {
+		return err
+	}
 	switch verb {
 	case "del", "unlink": // also after an expiry
 		err = r.apply(ctx, database, args)

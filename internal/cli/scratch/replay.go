@@ -76,7 +76,7 @@ func (s *Server) replay(commands []request.Command, now int64) error {
 	return nil
 }
 
-// Page returns the keys and libraries from a cursor on, about a MiB, as items of a backup.
+// Page returns the keys, libraries and indexes from a cursor on, about a MiB, as items of a backup.
 func (s *Server) Page(at parts.Cursor) (items []byte, next parts.Cursor, err error) {
 	if err := s.EndReplay(); err != nil {
 		return nil, at, err

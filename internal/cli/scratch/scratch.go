@@ -24,6 +24,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -100,6 +101,16 @@ func (s *Server) Ask(ctx context.Context, database int, commands [][]any) ([]any
 	return replies, nil
 }
 
+// Indexes returns the definitions of the indexes.
+func (s *Server) Indexes(ctx context.Context) (*catalog.Catalog, error) {
+	replies, err := s.Ask(ctx, 0, [][]any{{"_indexes"}})
+	if err != nil {
+		return nil, err
+	}
+	encoded, _ := replies[0].(string) // Decode refuses ""
+	return catalog.Decode([]byte(encoded))
+}
+
 func (s *Server) explain(err error) error {
 	return fmt.Errorf("the temporary store in %s (TMPDIR chooses its place): %w", s.dir.Path, err)
 }
@@ -133,6 +144,8 @@ func translate(args [][]byte) [][]byte {
 		args[0] = []byte("_functionread")
 	case name == "function":
 		args[0] = []byte("_function")
+	case strings.HasPrefix(name, "ft."): // those that change the definitions; no index has content here
+		return append([][]byte{[]byte("_index")}, args...)
 	case name == "flushall" || name == "flushdb":
 		return [][]byte{[]byte(own[name])}
 	case own[name] != "":

@@ -15,19 +15,25 @@ import (
 // maxSpoiled bounds the spoiled keys. Beyond it, the replay fails.
 const maxSpoiled = 100_000
 
-// Functions stands for the libraries of functions, in the place of the database of a spoiled key.
-const Functions = -1
+// These stand for the libraries of functions and for the definitions of the indexes, in the place of the database of a spoiled key.
+const (
+	Functions = -1
+	Indexes   = -2
+)
 
 // Spoiled is a key whose value is unknown, because the server has refused one of its changes.
 type Spoiled struct {
-	Database int // or Functions
+	Database int // or Functions, or Indexes
 	Key      string
 	Reason   string
 }
 
 func (s Spoiled) String() string {
-	if s.Database == Functions {
+	switch s.Database {
+	case Functions:
 		return "the functions: " + s.Reason
+	case Indexes:
+		return "the indexes: " + s.Reason
 	}
 	return fmt.Sprintf("key %.100q in database %d: %s", s.Key, s.Database, s.Reason)
 }
@@ -46,7 +52,7 @@ type place struct {
 // Tolerate makes a refused write of Replay spoil its keys, instead of ending the replay. found gets each key when it becomes spoiled.
 func (s *spoilage) Tolerate(found func(Spoiled)) { s.reasons, s.found = map[place]string{}, found }
 
-// IsSpoiled reports whether a key is spoiled after EndReplay. The key of Functions is empty.
+// IsSpoiled reports whether a key is spoiled after EndReplay. The key of Functions and Indexes is empty.
 func (s *spoilage) IsSpoiled(database int, key string) bool {
 	return s.reasons[place{database, key}] != ""
 }
@@ -67,8 +73,11 @@ func (s *spoilage) noteRefused(c *request.Command, refusal []byte) error {
 	for _, key := range c.Spec.Keys(c.Args) {
 		places = append(places, place{int(c.Database), string(key)})
 	}
-	if c.Spec.Name == "_function" {
+	switch c.Spec.Name {
+	case "_function":
 		name, places = []byte("FUNCTION"), []place{{database: Functions}}
+	case "_index":
+		name, places = c.Args[1], []place{{database: Indexes}}
 	}
 	if len(places) == 0 || s.found == nil || len(s.reasons) >= maxSpoiled {
 		return fmt.Errorf("replay %.64q: %s", c.Args[:min(len(c.Args), 2)], refusal)
@@ -106,7 +115,7 @@ func (s *spoilage) noteDone(c *request.Command) {
 			s.spoil(to, reason)
 		}
 	case "_clear":
-		maps.DeleteFunc(s.reasons, func(p place, _ string) bool { return p.database == database })
+		maps.DeleteFunc(s.reasons, func(p place, _ string) bool { return p.database == database || p.database == Indexes && database == 0 })
 	case "_clearall":
 		maps.DeleteFunc(s.reasons, func(p place, _ string) bool { return p.database != Functions })
 	case "_swap":

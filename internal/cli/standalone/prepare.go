@@ -66,8 +66,12 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 		return fmt.Errorf("import %s: %w\nthe node does not serve a part of the data. Change these keys in Redis, or leave them out: "+
 			"start with another --dir, and run `quord import %[1]s`", d.source, err)
 	}
+	if omitted := p.OmittedIndexes(); len(omitted) > 0 { // the keys are whole, and libraries create a missing index themselves
+		log.Warn("searches in the omitted indexes fail until FT.CREATE defines them again", "count", len(omitted))
+	}
 	log.Info("imported the data of Redis; its files stay as they are, and get no further writes",
-		"keys", p.Copied(), "expired", p.Expired, "libraries", p.Libraries, "took", time.Since(began).Round(time.Millisecond))
+		"keys", p.Copied(), "expired", p.Expired, "libraries", p.Libraries, "indexes", p.Indexes,
+		"took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 

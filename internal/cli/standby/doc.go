@@ -1,13 +1,13 @@
 // Package standby keeps a server ready to take the place of a cluster: the target of `quord restore --follow`.
 //
-// Package archive replays the source's changes in a private store, and passes each new state to a Target. The Target copies the keys
-// and libraries with a migrate.Mirror, to Quord or Redis. A cluster of Quord also gets the keyspaces and users, if the user asks for
-// them, and a record for its status (admin.Standby).
+// Package archive replays the source's changes in a private store, and passes each new state to a Target. The Target copies the keys,
+// libraries and indexes with a migrate.Mirror, to Quord or Redis. A cluster of Quord also gets the keyspaces and users, if the user asks
+// for them, and a record for its status (admin.Standby).
 //
 // # Invariants
 //
 //   - Whatever the server refuses is logged at once, tried again, and returned by Finish if it is still missing then.
-//   - Only keys, libraries, keyspaces and users that were copied from this source are deleted, unless Options.DeleteSurplus is set.
+//   - Only keys, libraries, indexes, keyspaces and users that were copied from this source are deleted, unless Options.DeleteSurplus is set.
 //   - A server that programs may have used is never written without Options.Replace.
 //
 // # Concurrency

@@ -60,7 +60,9 @@ type Target struct {
 func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t := &Target{o: o, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
 	t.server = &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases, DryRun: o.DryRun}
-	t.keys = &migrate.Mirror{Match: o.Only.Match, NoFunctions: !o.Only.All(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus}
+	t.keys = &migrate.Mirror{
+		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
+	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {
 			t.keys.Databases = append(t.keys.Databases, int(database))
@@ -166,6 +168,11 @@ func (t *Target) copyKeys(ctx context.Context, s *archive.State, restarted, retr
 	}
 	for database, names := range s.Changed {
 		if err := t.keys.Renew(ctx, s.Keys, database, names); err != nil {
+			return err
+		}
+	}
+	if s.NewIndexes {
+		if err := t.keys.RenewIndexes(ctx, s.Keys); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/search/catalog"
+)
+
+// A restore creates the indexes after the keys, so that the nodes read each document once. It compares the definitions before the first
+// write, and again then. So it continues after any failure, and sends nothing for an index that the cluster has already.
+
+// addIndexes checks that this version takes the definitions.
+func (c *Content) addIndexes(item parts.Item) error {
+	commands, err := item.Indexes()
+	if err != nil {
+		return err
+	}
+	if c.indexes, err = c.indexes.After(commands); err != nil {
+		return fmt.Errorf("the definition of an index is refused; is a newer version of Quord needed? %w", err)
+	}
+	c.Indexes = int64(len(c.indexes.Indexes))
+	for _, word := range slices.Concat(commands...) {
+		c.needs(len(word), "the definition of an index")
+	}
+	return nil
+}
+
+// planIndexes returns the commands that give the cluster the indexes and aliases of the content, or why it cannot get them.
+func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]string, err error) {
+	if c.Indexes == 0 {
+		return nil, nil
+	}
+	const advice = "--no-indexes restores the rest"
+	if err := r.format.Require(format.Search, "a backup with indexes"); err != nil {
+		return nil, fmt.Errorf("%w; or %s", err, advice)
+	}
+	var present *catalog.Catalog
+	reply, err := r.cluster.do(ctx, "QUORD.INDEXES")
+	if err == nil {
+		present, err = keycopy.ParseIndexes(reply)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the indexes of the cluster (%s): %w", advice, err)
+	}
+	commands = present.Commands(present.Merge(c.indexes))
+	for _, words := range commands {
+		if kind := lostBy[words[0]]; kind != "" && !r.Replace {
+			return nil, fmt.Errorf("the cluster has the %s %.64q, and the backup defines this name in another way: want --replace to overwrite it; or %s",
+				kind, words[1], advice)
+		}
+	}
+	if _, err := present.After(commands); err != nil {
+		return nil, fmt.Errorf("the indexes of the backup do not fit beside those of the cluster (%s): %w", advice, err)
+	}
+	return commands, nil
+}
+
+// lostBy has the commands that take something from the cluster. FT.ALTER only adds fields, and continues an interrupted restore.
+var lostBy = map[string]string{"FT.DROPINDEX": "index", "FT.ALIASDEL": "alias"}
+
+// createIndexes gives the cluster the indexes and aliases of the content.
+func (r *restoring) createIndexes(ctx context.Context, c *Content) error {
+	var failed []string
+	for until := time.Now().Add(r.cluster.patience); ; {
+		commands, err := r.planIndexes(ctx, c)
+		for err == nil && len(commands) > 0 {
+			if err = r.changeIndexes(ctx, commands[0]); err == nil {
+				commands, until = commands[1:], time.Now().Add(r.cluster.patience)
+			}
+		}
+		switch code := client.Code(err); {
+		case err == nil:
+			return nil
+		case len(commands) > 0 && code != "" && !slices.Equal(commands[0], failed):
+			failed = commands[0] // it may have been sent twice, because its node has failed
+			continue
+		case (code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
+			if pause(ctx, retryPause) == nil {
+				continue
+			}
+			return errors.Join(err, errInterrupted)
+		case len(commands) > 0:
+			return fmt.Errorf("%s %.64q: %w", commands[0][0], commands[0][1], err)
+		}
+		return err
+	}
+}
+
+// changeIndexes executes a command in database 0. The connection may have selected another one for the keys.
+func (r *restoring) changeIndexes(ctx context.Context, words []string) error {
+	return r.cluster.try(ctx, func(node *client.Client) (err error) {
+		if _, err = node.Do(ctx, "SELECT", 0); err == nil {
+			_, err = node.Do(ctx, keycopy.Command(words)...)
+		}
+		return err
+	})
+}
