@@ -19,6 +19,7 @@ var (
 	LargeTablets        = define(four, "A tablet is split at 8 GiB instead of 1 GiB, and keeps up to eight times as much history and rejected hints.")
 	EvenLeaders         = define(four, "The leaders of the tablets are spread evenly over the nodes.")
 	Search              = define(four, "The commands FT.* keep indexes of hashes and JSON documents. A flush of database 0 drops them.")
+	ScansOfModuleTypes  = define(four, "`SCAN ... TYPE` finds JSON documents and Bloom filters.")
 	BatchMoments        = define(four, "The history gives a transaction across tablets the time at which it locked its keys, even if an outage has held up all its tablets.")
 )
 

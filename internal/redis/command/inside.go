@@ -75,7 +75,7 @@ func scanKeys(v eval.View, pattern, out []byte, live func(key []byte)) []byte {
 		if !r.Expired(now) {
 			live(key)
 		}
-		accepted, work := accept(&o, key, &r, now)
+		accepted, work := accept(v, &o, key, &r, now)
 		reply.add(key, accepted, work)
 		return !reply.stopped
 	})

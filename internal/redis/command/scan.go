@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -53,9 +54,9 @@ func eachKey(v eval.View, needsKind bool, slot uint16, hash uint64, fn func(slot
 }
 
 // accept reports whether the scan returns the key, and the work of checking it.
-func accept(o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accepted bool, work int) {
+func accept(v eval.View, o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accepted bool, work int) {
 	work = len(r.Value) / 4 // the store has read the value and verified its checksum
-	if r.Expired(now) || o.Type != nil && !eval.EqualFold(o.Type, typeOf[r.Kind].Name) {
+	if r.Expired(now) || o.Type != nil && !namesType(v, o.Type, r.Kind) {
 		return false, work
 	}
 	if o.Match == nil {
@@ -63,6 +64,15 @@ func accept(o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accep
 	}
 	accepted, compared := eval.MatchWithWork(o.Match, key, false)
 	return accepted, work + compared
+}
+
+// namesType reports whether a word is the name of a type, in any case. The names of the types of modules have capitals.
+func namesType(v eval.View, word []byte, kind record.Kind) bool {
+	name := typeOf[kind].Name
+	if len(word) == len(name) && v.Format().Has(format.ScansOfModuleTypes) {
+		name = strings.ToLower(name)
+	}
+	return eval.EqualFold(word, name)
 }
 
 // evalScan replies as SCAN does: with the next cursor, which is 0 if the tablet has no more keys, and an array of keys.
@@ -103,7 +113,7 @@ func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 		}
 		last = here
 		seen++
-		accepted, n := accept(&o, key, r, now)
+		accepted, n := accept(v, &o, key, r, now)
 		work += n
 		if accepted {
 			if returned == 0 && o.Match == nil { // the others are probably as long
