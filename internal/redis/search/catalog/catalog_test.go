@@ -77,6 +77,17 @@ func TestAddedFieldsGetAlter(t *testing.T) {
 	}
 }
 
+// The migrations of Redis OM drop an index through redis-py 5, and ignore an error. The old index would stay.
+func TestDropWithAnEmptyOption(t *testing.T) {
+	c, err := change(Empty, "FT.CREATE a SCHEMA t TAG")
+	if err == nil {
+		c, err = c.Change("ft.dropindex", []string{"a", ""})
+	}
+	if err != nil || len(c.Indexes) > 0 {
+		t.Errorf("the index is not dropped: %v", err)
+	}
+}
+
 // A split copies the catalog, and every change sends it to all tablets.
 func TestBounds(t *testing.T) {
 	for _, bound := range []struct {

@@ -43,7 +43,7 @@ func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
 		err = next.create(words[0], words[1:])
 	case name == "ft.alter" && len(words) > 1:
 		err = next.alter(words[0], words[1:])
-	case name == "ft.dropindex" && len(words) == 1:
+	case name == "ft.dropindex" && (len(words) == 1 || len(words) == 2 && words[1] == ""): // redis-py 5 sends "" in place of DD
 		err = next.drop(words[0])
 	case name == "ft.aliasadd" && len(words) == 2:
 		err = next.addAlias(words[0], words[1])
