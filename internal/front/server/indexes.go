@@ -25,6 +25,21 @@ func changeIndexes(c *session, args [][]byte, out []byte) []byte {
 	return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 }
 
+// createIndex implements FT.CREATE. LangGraph sends it for three indexes before each of its writes, so a read answers if the index exists.
+// A change would lock all tablets.
+func createIndex(c *session, args [][]byte, out []byte) []byte {
+	if c.database.Load() == 0 {
+		indexes, err := readIndexes(c.srv)
+		if err == nil && indexes.Resolve(string(args[1])) != nil {
+			err = catalog.ErrExists
+		}
+		if err != nil {
+			return resp.AppendError(out, err.Error())
+		}
+	}
+	return changeIndexes(c, args, out)
+}
+
 // readIndexes returns the definitions in the tablet that decides about them.
 func readIndexes(s *Server) (*catalog.Catalog, error) {
 	reply, problem := fanout.Answer(s.askSlot(0, request.NewCommand([]byte("_indexes"))))

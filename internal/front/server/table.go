@@ -90,7 +90,7 @@ var handlers = map[string]handler{
 	"dbsize": (*session).dbSize, "scan": (*session).scan, "randomkey": (*session).randomKey, "keys": (*session).matchingKeys,
 	"flushall": (*session).flushAll, "flushdb": (*session).flushDB, "swapdb": (*session).swapDB,
 
-	"ft.create": changeIndexes, "ft.alter": changeIndexes, "ft.dropindex": dropIndex,
+	"ft.create": createIndex, "ft.alter": changeIndexes, "ft.dropindex": dropIndex,
 	"ft.aliasadd": changeIndexes, "ft.aliasupdate": changeIndexes, "ft.aliasdel": changeIndexes,
 	"ft._list": describeIndexes(command.AppendIndexNames), "quord.indexes": describeIndexes(command.AppendIndexCommands),
 	"ft.search": search, "ft.aggregate": search, "ft.info": search, "ft.cursor|read": useCursor, "ft.cursor|del": useCursor,

@@ -24,8 +24,9 @@ func (r refusal) Error() string { return string(r) }
 const (
 	// ErrNothingToDrop is the error of FT.DROPINDEX for an unknown name.
 	ErrNothingToDrop refusal = "Unknown Index name"
+	// ErrExists is the error of FT.CREATE for the name of an index or an alias.
+	ErrExists refusal = "Index already exists"
 
-	errExists      refusal = "Index already exists"
 	errUnknown     refusal = "Unknown index name"
 	errNoTarget    refusal = "Unknown index name (or name is an alias itself)"
 	errAliasExists refusal = "Alias already exists"
@@ -67,7 +68,7 @@ func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
 func (c *Catalog) create(name string, words []string) error {
 	switch {
 	case c.Resolve(name) != nil:
-		return errExists
+		return ErrExists
 	case len(c.Indexes) >= MaxIndexes:
 		return refusal(fmt.Sprintf("ERR a cluster may have %d indexes", MaxIndexes))
 	}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// LangGraph creates its indexes before each write. If that were a change of all tablets, it would hold up all other clients.
+func TestCreatingAnExistingIndexWritesNothing(t *testing.T) {
+	node := newFakeNode(t, 1)
+	c := newTestServer(t, Config{}, node).dial()
+	create := strings.Fields("FT.CREATE i SCHEMA n NUMERIC")
+	c.want(`"OK"`, create...)
+	node.mu.Lock()
+	node.fail = func(r *request.Request) *request.Failure {
+		if r.Write {
+			t.Errorf("the node gets the write %q", r.Commands[0].Args)
+		}
+		return nil
+	}
+	node.mu.Unlock()
+	c.want("(error) Index already exists", create...)
+}
+
+// A user who tries search during an upgrade learns of the step that is left, and the tablets get nothing that an older node lacks.
+func TestSearchNamesTheRaise(t *testing.T) {
+	node := newFakeNode(t, 1)
+	node.format, node.record = format.Search.Since-1, true
+	c := newTestServer(t, Config{}, node).dial()
+	for _, line := range []string{
+		"FT.CREATE i SCHEMA n NUMERIC", "FT.ALTER i SCHEMA ADD t TAG", "FT.DROPINDEX i DD", "FT.ALIASADD a i", "FT.ALIASUPDATE a i", "FT.ALIASDEL a",
+		"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT._LIST", "FT.CURSOR READ i 1", "FT.CURSOR DEL i 1", "QUORD.INDEXES",
+	} {
+		alone := c.do(strings.Fields(line)...)
+		c.want(`"OK"`, "MULTI")
+		c.want(alone, strings.Fields(line)...)
+		c.wantPrefix("(error) EXECABORT", "EXEC")
+		if !strings.Contains(alone, "needs format 4, and the cluster uses format 3: when all nodes have this version, run `quord set format") {
+			t.Errorf("%s: %s", line, alone)
+		}
+	}
+	if modules := c.do("MODULE", "LIST"); strings.Contains(modules, "search") {
+		t.Errorf("libraries find the module: %s", modules)
+	}
+	node.mu.Lock()
+	defer node.mu.Unlock()
+	if len(node.seen) > 0 {
+		t.Errorf("the tablets have executed %s", node.seen)
+	}
+}
