@@ -181,7 +181,7 @@ var layout = map[string]struct {
 	"internal/core/driver": {pure, "core ident kv membership pubsub request"},
 
 	"internal/front/auth":      {shell, ""},
-	"internal/front/cursors":   {shell, "search/ft"},
+	"internal/front/cursors":   {shell, ""},
 	"internal/front/budget":    {shell, ""},
 	"internal/front/socket":    {shell, "loop"},
 	"internal/front/input":     {shell, "budget loop socket"},

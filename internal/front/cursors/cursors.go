@@ -12,8 +12,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/quorddb/quord/internal/redis/search/ft"
 )
 
 const (
@@ -24,6 +22,12 @@ const (
 	// idBits keeps an id exact as a number of JavaScript. Ids are random, so those of different nodes differ.
 	idBits = 52
 )
+
+// Result is the rows of a cursor. It is an *ft.Result.
+type Result interface {
+	AppendNext(out []byte, resp3 bool, count, maxBytes int, id uint64) (reply []byte, more bool)
+	Bytes() int
+}
 
 // Table holds the cursors of a node.
 type Table struct {
@@ -41,7 +45,7 @@ type cursor struct {
 	timer *time.Timer
 
 	mu     sync.Mutex // taken before that of the Table
-	result *ft.Result
+	result Result
 	count  int
 }
 
@@ -49,7 +53,7 @@ type cursor struct {
 func New(limit int) *Table { return &Table{limit: limit, open: map[uint64]*cursor{}} }
 
 // Open appends the first count rows of a result, and keeps the others for a user until they have been idle for a time.
-func (t *Table) Open(out []byte, resp3 bool, user string, result *ft.Result, count int, idle time.Duration) ([]byte, error) {
+func (t *Table) Open(out []byte, resp3 bool, user string, result Result, count int, idle time.Duration) ([]byte, error) {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // it never fails
 	id := binary.BigEndian.Uint64(random[:])>>(64-idBits) | 1
