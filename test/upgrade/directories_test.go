@@ -74,7 +74,9 @@ func TestDirectoriesOfReleasesServeAllData(t *testing.T) {
 		awaitMergesAndMoves(t, c)
 		wantLines(t, "after the start", r.everything(t, c, c.Nodes[0]), want)
 
+		wantNoSearch(t, c.Nodes[0])
 		must(t, c.Raise(step(t, "raising the format"), c.Nodes[1], newest))
+		wantSearch(t, c.Nodes[1])
 		wantLines(t, "after the raise", r.everything(t, c, c.Nodes[1]), want)
 
 		rewrite(t, c.Nodes[1])

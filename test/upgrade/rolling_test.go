@@ -65,6 +65,7 @@ func rollOut(t *testing.T, from release) {
 	r.generate(true)
 	r.join(r.today) // its directory is written by today's code alone
 	r.operate(c.Nodes[3], "upgraded:")
+	wantNoSearch(t, c.Nodes[0])
 	r.awaitNextStep("quord set format " + strconv.Itoa(newest))
 	quord(t, c, c.Nodes[0], "set", "format", strconv.Itoa(newest), "--dry-run")
 
@@ -90,6 +91,7 @@ func rollOut(t *testing.T, from release) {
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
 	quord(t, c, c.Nodes[1], "keyspace", "set", "ledger:", "--together") // moves keys of both releases, which the load still writes
 	quord(t, c, c.Nodes[1], "keyspace", "set", "count:", "--together")
+	wantSearch(t, c.Nodes[2])
 	r.awaitNextStep("")
 	if ca := quord(t, c, c.Nodes[2], "ca"); !strings.Contains(ca, "BEGIN CERTIFICATE") {
 		t.Errorf("the upgraded cluster has no certificate authority: %s", ca)
