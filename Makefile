@@ -116,6 +116,12 @@ valkey:
 	@tools/conda.sh valkey 9.1 valkey-server
 	@tools/conda.sh redis 8.8 redis-server
 
+# Debian lacks the Python libraries that use search. This Redis OM does not start with the newest Python and pydantic.
+.PHONY: search-libraries
+search-libraries:
+	@tools/conda.sh redisvl 0.16 redisvl redis-py=7.1
+	@tools/conda.sh redis-om 0.3.5 redis-om redis-py=5.3 python=3.11 pydantic=2.11
+
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
 CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
@@ -172,7 +178,7 @@ differential: packages valkey ## the same commands for Quord, Redis and Valkey
 E2E_PARALLEL ?= 3
 
 .PHONY: e2e
-e2e: packages ## end to end: real processes, real clients, kill -9
+e2e: packages search-libraries ## end to end: real processes, real clients, kill -9
 	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable|policy)$$')
 
 # A test in real time may fail only on a fast machine, or only on a busy one. The race detector would hide the first kind.
@@ -181,7 +187,7 @@ REPEATED_E2E ?= ./e2e ./embedded ./readme
 REPEAT = $(GOTEST) -count $(REPEATS) -shuffle $(SEED) -timeout $(SOAK_TIMEOUT) -p 1 -parallel $(E2E_PARALLEL)
 
 .PHONY: repeat
-repeat: packages ## the tests in real time, REPEATS times idle and as often beside other load (some: ARGS='-run Sentinel')
+repeat: packages search-libraries ## the tests in real time, REPEATS times idle and as often beside other load (some: ARGS='-run Sentinel')
 	@failed=0; for load in '' '$(CURDIR)/tools/under-load.sh'; do \
 		echo "repeat: $${load:-idle}"; \
 		$$load $(REPEAT) $(REPEATED_UNIT) $(ARGS) || failed=1; \
@@ -230,8 +236,8 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run FailoverTimes ./e2e
 
 .PHONY: story
-story: packages ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run JobQueues ./e2e
+story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows' ./e2e
 	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run ALargeBacklogMoves ./internal/core
 
 .PHONY: watched

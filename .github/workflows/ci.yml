@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 20
-      - name: Install micromamba, for Valkey and Redis 8
+      - name: Install micromamba, for Valkey, Redis 8 and the libraries of search
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -122,19 +122,25 @@ var installing sync.Mutex
 // installPrograms installs the npm packages that the programs in the directory programs need, unless they are there.
 func installPrograms(ctx context.Context, t *testing.T) {
 	t.Helper()
+	installPackages(ctx, t, "programs")
+}
+
+// installPackages installs the npm packages of a directory, unless they are there.
+func installPackages(ctx context.Context, t *testing.T, dir string) {
+	t.Helper()
 	short.Skip(t, short.Program)
 	installing.Lock()
 	defer installing.Unlock()
-	lock, err := os.ReadFile("programs/package-lock.json")
+	lock, err := os.ReadFile(dir + "/package-lock.json")
 	must(t, err)
-	const installed = "programs/node_modules/installed.json"
+	installed := dir + "/node_modules/installed.json"
 	if old, err := os.ReadFile(installed); err == nil && slices.Equal(old, lock) {
 		return
 	}
 	cmd := exec.CommandContext(ctx, "npm", "ci", "--no-audit", "--no-fund")
-	cmd.Dir = "programs"
+	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("install the npm packages of test/e2e/programs: %v\n%s", err, out)
+		t.Fatalf("install the npm packages of test/e2e/%s: %v\n%s", dir, err, out)
 	}
 	must(t, os.WriteFile(installed, lock, 0o644))
 }
