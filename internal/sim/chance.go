@@ -25,20 +25,21 @@ func (w *World) faultChance(f Fault) *rand.Rand {
 
 // machineChance holds the generators of a machine. They outlive its processes.
 type machineChance struct {
-	starts   *rand.Rand // the boot number and the seed of each process
-	dials    *rand.Rand // the intervals at which a process looks for missing connections
-	messages *rand.Rand // the time until subscribers get a published message
-	syncs    *rand.Rand // the duration of each sync
-	pace     *rand.Rand // the turns before and during a sync
-	power    *rand.Rand // the writes that survive a power cut
-	damage   *rand.Rand // the bits that flip on the disk
+	starts     *rand.Rand // the boot number and the seed of each process
+	dials      *rand.Rand // the intervals at which a process looks for missing connections
+	messages   *rand.Rand // the time until subscribers get a published message
+	syncs      *rand.Rand // the duration of each sync
+	pace       *rand.Rand // the turns before and during a sync
+	power      *rand.Rand // the writes that survive a power cut
+	damage     *rand.Rand // the bits that flip on the disk
+	background *rand.Rand // the time that other goroutines take
 }
 
 func (w *World) newMachineChance(index int) machineChance {
 	of := func(purpose string) *rand.Rand { return w.generator("%s of machine %d", purpose, index) }
 	return machineChance{
 		starts: of("starts"), dials: of("dials"), messages: of("messages"),
-		syncs: of("syncs"), pace: of("pace"), power: of("power"), damage: of("damage"),
+		syncs: of("syncs"), pace: of("pace"), power: of("power"), damage: of("damage"), background: of("background"),
 	}
 }
 

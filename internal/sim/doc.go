@@ -40,6 +40,7 @@
 //   - collection, lists, sorted_sets, streams, modules, blocked: clients of collections, and those that wait for an element
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
+//   - search: FT.SEARCH and the like, as in the server's sessions
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
 //   - watchers: clients that know whether their watched key has changed
 //   - carts: clients of an always-writable keyspace, checked by package carts
@@ -60,5 +61,5 @@
 // spaces (IEEE TSE 2017), for the ring's invariant; Glendenning et al., Scalable consistency in Scatter (SOSP 2011,
 // figures 13 and 14), for the churn.
 //
-// Concurrency: none, except that porcupine, which checks histories, starts goroutines of its own and ends them.
+// Concurrency: none, except that porcupine, which checks histories, starts goroutines of its own and ends them. Each Search has a coroutine.
 package sim

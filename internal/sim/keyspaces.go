@@ -8,9 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/core"
 )
 
-// gather keeps the keys of a few clients together in one slot, or ends that. Most of these keys do not exist yet, but clients
+// keepTogether keeps the keys of a few clients together in one slot, or ends that. Most of these keys do not exist yet, but clients
 // may begin to use them at any moment. If some exist, the cluster must withdraw the change.
-func gather(r *run, f Fault) {
+func keepTogether(r *run, f Fault) {
 	p := r.w.serving(r.w.faultChance(f))
 	if p == nil || r.load == nil {
 		return

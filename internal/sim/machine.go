@@ -179,6 +179,7 @@ func (m *Machine) config(boot uint64) core.Config {
 		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
 		Lanes: core.Lanes{Count: 4, Commands: 1, Run: backwards}, Background: m.background, BulkBytes: m.w.cfg.BulkBytes,
 	}
+	cfg.Indexing.Pending = m.w.cfg.PendingKeys
 	if cfg.Tokens == 0 {
 		cfg.Tokens = placement.MinTokens
 	}
@@ -197,10 +198,21 @@ func (m *Machine) config(boot uint64) core.Config {
 	return cfg
 }
 
-// background evaluates a read soon, between two events.
+// background evaluates a read between two events. With Config.Background, that is at any moment before done is due.
 func (m *Machine) background(read func(now time.Duration), done func()) {
-	p := m.proc
-	m.w.after(time.Microsecond, func() { p.post(func() { read(m.now().Mono); done() }) })
+	p, w, r := m.proc, m.w, m.chance.background
+	if w.cfg.Background == 0 {
+		w.after(time.Microsecond, func() { p.post(func() { read(m.now().Mono); done() }) })
+		return
+	}
+	lasts := time.Microsecond + between(r, 0, w.cfg.Background>>r.IntN(8))
+	early := between(r, 0, lasts)
+	w.after(early, func() {
+		if m.proc == p {
+			read(m.now().Mono)
+			w.after(lasts-early, func() { p.post(done) })
+		}
+	})
 }
 
 // backwards runs the parts of a turn one after the other, the last one first. If they depended on each other, they would fail.

@@ -14,7 +14,7 @@ import (
 var operatorFaults = []kind{
 	{name: "discard", what: "most replicas of a tablet go down, with intact disks, and an operator tries to remove their nodes", calm: true, named: true, least: 4 * sec, most: 20 * sec, weight: 3, do: discard},
 	{name: "divide", what: "an operator splits a tablet, or several at once", named: true, weight: 3, do: divide},
-	{name: "gather", what: "an operator keeps the keys with a prefix together in one slot, or ends that", named: true, weight: 3, do: gather},
+	{name: "gather", what: "an operator keeps the keys with a prefix together in one slot, or ends that", named: true, weight: 3, do: keepTogether},
 	{name: "ration", what: "an operator sets, changes and ends limits of keyspaces, which a client overflows beside the keys of all others", named: true, weight: 3, do: ration},
 	{name: "relocate", what: "keys move to another slot while clients use and scan them, and some moves are cancelled", named: true, weight: 3, do: relocate},
 	{name: "renew", what: "an operator replaces nodes one by one, each as soon as the last new one is ready and the next is expendable", calm: true, named: true, least: 2 * sec, most: 10 * sec, weight: 3, do: renew},

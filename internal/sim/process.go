@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/gather"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -25,6 +26,8 @@ type Process struct {
 	scripts  pipeline.Uses
 	floors   pipeline.Floors
 	verdicts pipeline.Verdicts
+	indexes  gather.Known
+	searches []*Search // those that have not ended
 
 	keepalives keepalives
 	busy       bool // has had an event since its last tick
@@ -301,6 +304,7 @@ func (p *Process) end() {
 	for _, c := range calls {
 		c.broken()
 	}
+	p.endSearches()
 }
 
 // send passes a frame to the network.

@@ -81,11 +81,7 @@ func (m *Machine) sendCommands(c *Call, commands []request.Command) *Call {
 
 // Command returns a command on a key, in the database that the clients use for it.
 func Command(args ...string) request.Command {
-	words := make([][]byte, len(args))
-	for i, a := range args {
-		words[i] = []byte(a)
-	}
-	c := request.NewCommand(words...)
+	c := request.NewCommand(toBytes(args)...)
 	c.Database = DatabaseOf(string(firstKey(c)))
 	return c
 }

@@ -38,6 +38,11 @@ type Config struct {
 	Zones int
 	// Bandwidth limits each direction between two machines, in bytes a second. Default 0: unlimited.
 	Bandwidth int64
+	// Background bounds the time that the work of a node's other goroutines takes, such as a round of indexing or a long read. Most takes a
+	// small part of it. Default 0: all takes a microsecond.
+	Background time.Duration
+	// PendingKeys is indexing.Config.Pending.
+	PendingKeys int
 	// Adjust changes the configuration of each process before it starts. It may be nil.
 	Adjust func(*Machine, *core.Config)
 	// NewDisk creates the disk of a new machine. Default: a store in memory.
@@ -80,6 +85,7 @@ type World struct {
 	queue     eventQueue
 	steps     uint64
 	ticks     uint64 // of all cores
+	tickets   uint64 // of all searches
 	machines  []*Machine
 	byID      map[ident.NodeID]*Machine // the machine with a node's directory
 	copies    []*Machine                // machines with a copy of another machine's directory

@@ -213,8 +213,8 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin carts collection command core cut driver eval eventlog eviction feed format history hot ident kv membership mirror mover parts pipeline placement
-		policy pubsub record recovery registry request resp ring script serial slot statemachine store/memstore tablet wire`,
+		`admin carts collection command core cut driver eval eventlog eviction feed format gather history hot ident kv membership mirror mover parts pipeline placement
+		policy pubsub record recovery registry request resp ring search/schema script serial slot statemachine store/memstore tablet wire`,
 	},
 
 	"internal/cli/bucket/mocks3": {support, ""},
