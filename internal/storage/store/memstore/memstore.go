@@ -48,6 +48,7 @@ type Store struct {
 	// bulks is the number of open Bulks, and bulkBytes their size.
 	bulks     int
 	bulkBytes int64
+	snapshots int // those that are open
 }
 
 var _ kv.Store = (*Store)(nil)
@@ -98,6 +99,7 @@ func (s *Store) scan(read func(r kv.Reader, lower, upper []byte, fn func(key, va
 	if err != nil {
 		return err
 	}
+	defer snap.Close() //nolint:errcheck // it never fails
 	return read(snap, lower, upper, fn)
 }
 
@@ -150,7 +152,15 @@ func (s *Store) Snapshot() (kv.Snapshot, error) {
 	if s.now.bad != nil {
 		snap.bad = s.now.bad.IsoCopy()
 	}
+	s.snapshots++
 	return snap, nil
+}
+
+// Snapshots returns the number of snapshots that are open.
+func (s *Store) Snapshots() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.snapshots
 }
 
 // Apply implements kv.Store.
@@ -330,6 +340,11 @@ func (r *snapshot) Descend(lower, upper []byte, fn func(key, value []byte) bool)
 func (r *snapshot) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.closed {
+		r.store.mu.Lock()
+		r.store.snapshots--
+		r.store.mu.Unlock()
+	}
 	r.closed = true
 	return nil
 }
