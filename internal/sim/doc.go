@@ -24,6 +24,7 @@
 //   - at the end: within --replace-after and 100 s, all nodes are in one ring, all tablets in their places, and all requests
 //     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
 //   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
+//   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster
 //   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
@@ -40,7 +41,8 @@
 //   - collection, lists, sorted_sets, streams, modules, blocked: clients of collections, and those that wait for an element
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
-//   - search: FT.SEARCH and the like, as in the server's sessions
+//   - search: FT.SEARCH and the like, as in the server's sessions; searchers, articles, questions: the clients that search, the keys
+//     that they write, and the naive evaluation of their searches
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
 //   - watchers: clients that know whether their watched key has changed
 //   - carts: clients of an always-writable keyspace, checked by package carts

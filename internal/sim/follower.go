@@ -194,7 +194,7 @@ func (f *follower) bank(chance *rand.Rand) {
 
 func (f *follower) send(m *Machine, command []string, then func()) {
 	f.busy++
-	(&Transactions{w: f.r.w}).send(m, [][]string{command}, func([]string) {
+	f.r.w.sendPipeline(m, [][]string{command}, func([]string) {
 		f.busy--
 		then()
 	})

@@ -35,6 +35,9 @@ func relocate(r *run, f Fault) {
 	if t := r.transactions; t != nil {
 		prefixes = append(prefixes, "t", fmt.Sprint("t", max(t.History.Groups()-1-chance.IntN(2), 0), ":"))
 	}
+	if r.searchers != nil && chance.IntN(4) > 0 {
+		prefixes = []string{articlePrefix, articlePrefix, articlePrefix + "1"}
+	}
 	prefix := prefixes[chance.IntN(len(prefixes))]
 	turnAfter := between(chance, 0, between(chance, 0, 2*sec))
 	p.Do(func(c *core.Core) {

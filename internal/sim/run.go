@@ -46,6 +46,9 @@ type Options struct {
 	Transactors int
 	// Shoppers is the number of clients of an always-writable keyspace. It needs format 2 from the start. Default 0.
 	Shoppers int
+	// Searchers is the number of clients that write indexed keys and search them, at most 15. It needs format 4 from the start. With them
+	// Config.Background and Config.PendingKeys have defaults of their own. Default 0.
+	Searchers int
 	// Feed switches history on, and adds a reader that replays all changes, also after backups. It needs format 3 from the start.
 	Feed bool
 	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
@@ -104,6 +107,7 @@ type Result struct {
 	Followed, Restored int
 	// Hints counts the writes of the Shoppers that became hints.
 	Hints      int
+	Searches   Searches
 	Faults     map[string]int
 	Violations []Violation
 	Plan       []Fault
@@ -128,6 +132,7 @@ type run struct {
 	load         *Load
 	transactions *Transactions // nil without Transactors
 	carts        *Carts        // nil without Shoppers
+	searchers    *Searchers    // nil without Searchers
 	hoard        *hoard        // nil until a limit is set
 	follower     *follower     // nil without Feed
 	began        time.Duration // start of the faults
@@ -157,6 +162,10 @@ func prepare(opts Options) *run {
 	if opts.Meanwhile == nil && opts.Nodes == 1 {
 		opts.Meanwhile = []driver.Meanwhile{driver.Evaluation, driver.Evaluation, driver.Evaluation, driver.Reads, driver.Turns, driver.Messages}
 	}
+	if opts.Searchers > 0 {
+		set(&opts.Background, 40*ms)
+		set(&opts.PendingKeys, 2<<(opts.Seed%3))
+	}
 	r := &run{w: New(opts.Config), opts: opts, faults: map[string]int{}}
 	if opts.Log != nil {
 		r.w.log.sink = func(at time.Duration, text string) { opts.Log(clock(at) + "  " + text) }
@@ -168,6 +177,7 @@ func prepare(opts Options) *run {
 func Run(ctx context.Context, opts Options) (*Result, error) {
 	opts = opts.withDefaults()
 	r := prepare(opts)
+	defer r.w.Close()
 	plan := opts.Plan
 	if !opts.Planned {
 		plan = Draw(opts)
@@ -193,6 +203,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	}
 	if r.carts != nil {
 		res.Hints = r.carts.Hinted
+	}
+	if r.searchers != nil {
+		res.Searches = r.searchers.Searches
 	}
 	if r.follower != nil {
 		res.Followed, res.Restored = r.follower.transactions, r.follower.seams.restored
@@ -238,6 +251,10 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	r.load.pipeline(r.opts.Pipeliners)
 	if r.opts.Transactors > 0 {
 		r.transactions = w.Transactions(r.opts.Transactors, r.opts.Think)
+	}
+	if r.opts.Searchers > 0 {
+		r.searchers = w.Searchers(r.opts.Searchers, r.opts.Think/2)
+		r.searchers.clockBehind = func() bool { return r.load.clockBehind }
 	}
 	w.ReadLevels()
 	r.phase = "filling"
@@ -482,6 +499,9 @@ func (r *run) judge(ctx context.Context) error {
 	if r.transactions != nil {
 		r.transactions.Settled()
 	}
+	if r.searchers != nil {
+		r.searchers.Settled()
+	}
 	if err := r.pass(ctx, 5*sec); err != nil || r.broken() {
 		return err
 	}
@@ -493,6 +513,10 @@ func (r *run) judge(ctx context.Context) error {
 	if r.carts != nil {
 		r.carts.Check()
 		l.unjudged += len(r.carts.History.Audits())
+	}
+	if r.searchers != nil {
+		r.searchers.Check()
+		l.unjudged += len(r.searchers.articles)
 	}
 	if r.follower != nil {
 		r.follower.check()
@@ -519,6 +543,9 @@ func (r *run) judge(ctx context.Context) error {
 		why := r.unsettled()
 		if why == "" {
 			why = w.leftovers()
+		}
+		if why == "" && r.searchers != nil && r.follower == nil { // a backup keeps its snapshots for longer
+			why = w.openSnapshots()
 		}
 		if why == "" {
 			why = w.Disagreement()

@@ -64,7 +64,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		then()
 	}
 	if o.Watch == nil {
-		t.send(m, [][]string{asOneCommand(o.Commands, nil)}, end)
+		t.w.sendPipeline(m, [][]string{asOneCommand(o.Commands, nil)}, end)
 		return
 	}
 	var commands [][]string
@@ -75,7 +75,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 	for _, key := range o.Watch {
 		commands = append(commands, []string{ask, key}, []string{"GET", key})
 	}
-	t.send(m, commands, func(replies []string) {
+	t.w.sendPipeline(m, commands, func(replies []string) {
 		var watched []eval.WatchedKey
 		var values []string
 		for i, reply := range replies {
@@ -101,7 +101,7 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 			watched[i].Mark = layout.Mark(0, watched[i].Key)
 		}
 		o.Watched(values)
-		t.send(m, [][]string{asOneCommand(o.Commands, watched)}, end)
+		t.w.sendPipeline(m, [][]string{asOneCommand(o.Commands, watched)}, end)
 	})
 }
 
@@ -121,8 +121,8 @@ func asOneCommand(commands [][]string, watched []eval.WatchedKey) (args []string
 	return args
 }
 
-// send executes a pipeline, and calls then with its replies, or with nil if the process has ended.
-func (t *Transactions) send(m *Machine, commands [][]string, then func(replies []string)) {
+// sendPipeline executes a pipeline, and calls then with its replies, or with nil if the process has ended.
+func (w *World) sendPipeline(m *Machine, commands [][]string, then func(replies []string)) {
 	q := m.Plan(commands)
 	q.Send()
 	var await func()
@@ -135,13 +135,13 @@ func (t *Transactions) send(m *Machine, commands [][]string, then func(replies [
 				}
 			}
 			then(q.Replies)
-		case !p.paused && t.w.now-max(q.stepped, p.woke) > replyTimeout:
-			t.w.violate("a command has no end after %v: %.200q at %s", replyTimeout, commands[0], p.m.Name())
+		case !p.paused && w.now-max(q.stepped, p.woke) > replyTimeout:
+			w.violate("a command has no end after %v: %.200q at %s", replyTimeout, commands[0], p.m.Name())
 		default:
-			t.w.after(min(max((t.w.now-q.stepped)/4, ms/4), 20*ms), await) // the history needs the time of the reply
+			w.after(min(max((w.now-q.stepped)/4, ms/4), 20*ms), await) // the history needs the time of the reply
 		}
 	}
-	t.w.after(0, await)
+	w.after(0, await)
 }
 
 // judge records the last of the replies, and reports whether it is a result.

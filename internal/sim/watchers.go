@@ -105,7 +105,7 @@ func (c *watcher) step(r *watchRound, commands [][]string, then func(reply strin
 			return
 		}
 		c.t.busy++
-		c.t.send(m, commands, func(replies []string) {
+		c.t.w.sendPipeline(m, commands, func(replies []string) {
 			c.t.busy--
 			if replies != nil && !slices.ContainsFunc(replies, func(reply string) bool { return reply[0] == '-' }) {
 				then(replies[len(replies)-1])
