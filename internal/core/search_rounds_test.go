@@ -1,0 +1,211 @@
+package core_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/sim"
+)
+
+// With millions of documents, a walk would keep searches waiting for minutes.
+func TestAFailoverAndASplitNeedNoWalk(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 1, Tablets: 1, Background: 30 * time.Millisecond}, 3)
+	keys := numbered("k", 100)
+	w.storeHashes(w.nodes[0], keys, "n", "1")
+	w.mustRest()
+	if w.indexed != 3*len(keys) {
+		t.Fatalf("three replicas have read %d keys", w.indexed)
+	}
+	w.indexed = 0
+	for range 2 {
+		w.split(w.nodes[0], 0)
+		w.mustFind("after a split", searchKeys(w.nodes[1], "*"), keys...)
+	}
+	leader, others := w.nodesOf(slot.Count / 2)
+	leader.Kill()
+	w.mustFind("after the failover", searchKeys(others[0], "*"), keys...)
+	if w.mustRest(); w.indexed > 0 {
+		t.Errorf("%d keys were read again", w.indexed)
+	}
+}
+
+// A tablet is split twice, and so is its new half, while keys wait for a round. Each of them has to reach the replica that has it now.
+func TestSplitsLoseNoPendingKey(t *testing.T) {
+	for _, pending := range []int{0, 10} { // with 10, slots are missing instead
+		w := newIndexed(t, sim.Config{Seed: 2, Tablets: 1, PendingKeys: pending}, 1)
+		n, keys := w.nodes[0], numbered("k", 60)
+		w.storeHashes(n, keys[:20], "n", "0")
+		release := w.holdRound(n, keys[0])
+		w.storeHashes(n, keys[:40], "n", "1")
+		waiting := searchKeys(n, "@n:[0 0]")
+		for _, tab := range []uint32{0, slot.Count / 2, 0} {
+			w.split(n, tab)
+		}
+		w.storeHashes(n, keys[40:], "n", "1")
+		release()
+		w.mustFind("a search from before the splits", waiting)
+		w.mustFind("after the splits", searchKeys(n, "@n:[1 1]"), keys...)
+		w.mustRest()
+	}
+}
+
+// A bulk load changes more keys than may be pending. A walk through their slots finds them, also the deleted ones.
+func TestTooManyPendingKeysAreNotLost(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 3, Tablets: 1, PendingKeys: 8}, 1)
+	n, keys := w.nodes[0], numbered("k", 100)
+	w.storeHashes(n, keys, "n", "1")
+	w.mustFind("after the load", searchKeys(n, "@n:[1 1]"), keys...)
+	w.mustRest()
+	w.indexed = 0
+	w.client(n, "EVAL", "for i = 0, 9 do redis.call('del', 'k' .. i) redis.call('hset', 'k1' .. i, 'n', 2) end", "0")
+	w.mustFind("after the script", searchKeys(n, "@n:[1 1]"), keys[20:]...)
+	w.mustCount(n, 90)
+	if w.indexed > 30 {
+		t.Errorf("%d keys were read for 20 changes", w.indexed)
+	}
+}
+
+// A new index takes long to build. Its own searches wait for it, and those of the others do not.
+func TestANewIndexHoldsUpNoOther(t *testing.T) {
+	const slow = 200 * time.Millisecond
+	w := newSearchWorld(t, sim.Config{Seed: 4, Tablets: 1, PendingKeys: 16, Background: slow}, 1)
+	n := w.nodes[0]
+	w.define(n, "FT.CREATE all PREFIX 1 small SCHEMA n NUMERIC")
+	w.storeHashes(n, numbered("large", 1200), "n", "1")
+	w.storeHashes(n, []string{"small"}, "n", "1")
+	w.mustRest()
+	w.define(n, "FT.CREATE second PREFIX 1 large SCHEMA n NUMERIC")
+	second, beside := n.Search("FT.SEARCH", "second", "*", "LIMIT", "0", "0"), 0
+	for ; !second.Over(); beside++ {
+		w.storeHashes(n, []string{"small"}, "n", fmt.Sprint(beside))
+		s := searchKeys(n, fmt.Sprintf("@n:[%d %[1]d]", beside))
+		if w.mustFind("beside the walk", s, "small"); s.Took > 4*slow {
+			t.Fatalf("a search of the first index has taken %v", s.Took)
+		}
+	}
+	if w.want("the new index", second.Reply, "*1\r\n:1200\r\n"); beside < 5 || second.Steps < 3 {
+		t.Errorf("%d searches ran beside the walk, for which another one has asked %d times", beside, second.Steps)
+	}
+	w.mustRest()
+}
+
+// A replica is taken out of service during a round, while searches wait for it.
+func TestSearchesOutliveTheirReplica(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 5, Tablets: 1, Replicas: 1}, 2)
+	leader, other := w.Leader(0), w.nodes[0]
+	if other == leader {
+		other = w.nodes[1]
+	}
+	release := w.holdRound(leader, "k")
+	s := searchKeys(other, "*")
+	leader.Leave(func(error) {})
+	w.mustFind("after the move of the replica", s, "k")
+	release()
+	w.mustRest()
+}
+
+// A round that never ends makes searches fail. They are neither partial, nor do they wait for ever.
+func TestASearchWithoutProgressFails(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 6, Tablets: 2}, 1)
+	n := w.nodes[0]
+	release := w.holdRound(n, "k")
+	w.mustFail("during the round", searchKeys(n, "*"), "TRYAGAIN the search has no complete result")
+	w.mustFail("with a timeout", n.Search("FT.SEARCH", "all", "*", "TIMEOUT", "50"), "Timeout limit was reached")
+	release()
+	w.mustFind("after the round", searchKeys(n, "*"), "k")
+	w.mustRest()
+}
+
+func storedIn0(key string) []byte { return record.AppendKey(nil, 0, slot.Of([]byte(key)), []byte(key)) }
+
+// A search must not leave out a document that cannot be read.
+func TestDamageFailsSearchesOfAnOnlyReplica(t *testing.T) {
+	w := newSearchWorld(t, sim.Config{Seed: 7, Tablets: 1}, 1)
+	n, keys := w.nodes[0], numbered("k", 10)
+	w.storeHashes(n, keys, "n", "1")
+	w.run(time.Second)
+	w.flip(n, storedIn0(keys[0]), 77)
+	w.define(n, createAll)
+	w.mustFail("with damage", searchKeys(n, "*"), "SET replaces")
+	w.run(11 * time.Second)
+	w.mustFail("with damage, later", n.Search("FT.INFO", "all"), "SET replaces")
+	w.want("SET", w.client(n, "SET", keys[0], "v"), "+OK\r\n")
+	w.mustRest()
+	w.mustFind("after SET", searchKeys(n, "*"), keys[1:]...)
+}
+
+// With other replicas, clients notice nothing of the damage, whether a round finds it or a search.
+func TestDamageThatSearchFindsIsRepaired(t *testing.T) {
+	w := newSearchWorld(t, sim.Config{Seed: 8, Tablets: 1}, 3)
+	keys := numbered("k", 10)
+	w.storeHashes(w.nodes[0], keys, "n", "1")
+	w.run(time.Second)
+	w.flip(w.Leader(0), storedIn0(keys[0]), 77)
+	w.define(w.nodes[0], createAll)
+	w.mustFind("with damage in the walk", searchKeys(w.nodes[0], "*"), keys...)
+	w.repaired(30 * time.Second)
+	w.settled(time.Minute)
+	w.mustRest()
+	w.flip(w.Leader(0), storedIn0(keys[1]), 77)
+	if reply := w.result(w.nodes[0].Search("FT.SEARCH", "all", "*")); strings.Count(reply, bulk("n")+bulk("1")) != len(keys) {
+		t.Errorf("with damage in a row, the search answers %.300q", reply)
+	}
+	w.repaired(30 * time.Second)
+	w.mustRest()
+}
+
+// A recovery sets a tablet back to before the index was defined, and before its keys moved.
+func TestASearchSettlesARecovery(t *testing.T) {
+	d := newTwoDisks(t)
+	t.Cleanup(d.Close)
+	d.client(d.apart, append([]string{"DEL"}, d.keys...)...)
+	d.storeHashes(d.apart, d.keys, "n", "1")
+	before := d.copyDisk(d.apart)
+	d.define(d.apart, createAll)
+	d.move(jobsTogether)
+	d.client(d.apart, append([]string{"DEL"}, d.keys[1:]...)...)
+	d.recoverFrom(before)
+	d.run(5 * time.Second)
+	d.want("a stranded key", d.client(d.apart, "EXISTS", d.keys[1]), ":0\r\n")
+	d.mustFind("with stranded keys", searchKeys(d.apart, "*"), d.keys[0])
+	d.mustCount(d.together, 1)
+	d.endOfSearch()
+	d.mustFind("after the rescue", searchKeys(d.together, "*"), d.keys...)
+	d.mustCount(d.apart, len(d.keys))
+	d.mustRest()
+}
+
+// The same for a tablet of a running cluster, whose remaining replica has missed FT.ALTER.
+func TestASearchSettlesARestartedTablet(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 9, Tablets: 8, ReplaceAfter: time.Hour}, 5)
+	keys := numbered("k", 40)
+	w.storeHashes(w.nodes[0], keys, "n", "1", "m", "2")
+	w.run(time.Second)
+	tab := w.nodes[0].Core().Slots().At(1).Tablet()
+	holders := slices.DeleteFunc(w.Running(), func(n *sim.Machine) bool { return !n.Core().HasReplica(tab) })
+	late, lost := holders[0], holders[1:]
+	late.Kill()
+	w.define(lost[0], "FT.ALTER all SCHEMA ADD m NUMERIC")
+	w.run(time.Second)
+	for _, n := range lost {
+		n.Kill()
+	}
+	late.Join(w.Running()...)
+	w.run(8 * time.Second)
+	w.mustFail("without a tablet", searchKeys(late, "*"), "CLUSTERDOWN")
+	w.Forget()
+	for other := range late.Core().Slots().Tablets() {
+		if holders := slices.DeleteFunc(w.Running(), func(n *sim.Machine) bool { return !n.Core().HasReplica(other) }); len(holders) == 1 {
+			holders[0].Do(func(c *core.Core) { c.Remedies().RestartTablet(other, false, func(admin.Restart, error) {}) })
+		}
+	}
+	w.until(20*time.Second, "the restart", func() bool { return w.Leader(tab) == late })
+	w.mustFind("after the restart", searchKeys(late, "@m:[2 2]"), keys...)
+}
