@@ -209,3 +209,24 @@ func TestASearchSettlesARestartedTablet(t *testing.T) {
 	w.until(20*time.Second, "the restart", func() bool { return w.Leader(tab) == late })
 	w.mustFind("after the restart", searchKeys(late, "@m:[2 2]"), keys...)
 }
+
+// A round has no room for all the large documents that a step of a walk has found. The searches of other indexes do not wait for the rest.
+func TestLargeDocumentsOfAWalkHoldUpNoOtherIndex(t *testing.T) {
+	w := newSearchWorld(t, sim.Config{Seed: 1, Tablets: 1, Adjust: func(_ *sim.Machine, c *core.Config) { c.Indexing.Bytes = 1 << 20 }}, 1)
+	n, keys := w.nodes[0], numbered("large", 12)
+	w.define(n, "FT.CREATE all PREFIX 1 small SCHEMA n NUMERIC")
+	for _, key := range keys {
+		w.client(n, "HSET", key, "text", strings.Join(numbered(key+"word", 700), " "))
+	}
+	release := w.holdRound(n, "small")
+	w.define(n, "FT.CREATE second PREFIX 1 large SCHEMA text TEXT")
+	first, second := searchKeys(n, "*"), n.Search("FT.SEARCH", "second", "*", "LIMIT", "0", "0")
+	w.run(100 * time.Millisecond)
+	w.indexed = 0
+	release()
+	if w.mustFind("beside the walk", first, "small"); w.indexed > len(keys) {
+		t.Errorf("the search has waited until the walk had read all its documents")
+	}
+	w.want("the new index", w.result(second), "*1\r\n:12\r\n")
+	w.mustRest()
+}

@@ -34,7 +34,7 @@ type round struct {
 
 	// The results.
 	position position      // of the walk
-	left     []shard.Place // the keys for which there was no room
+	left     []shard.Place // the pending keys for which there was no room
 	err      error
 }
 
@@ -89,7 +89,7 @@ func (r *Replica) beginRound() {
 	}
 	r.bequeath(d)
 	if r.walk == nil {
-		r.walk = newWalk(filled)
+		r.walk = newWalk(filled, min(stepDocuments, s.cfg.Pending))
 	}
 	if d.walk = r.walk; d.walk != nil {
 		d.position = d.walk.position
@@ -110,7 +110,7 @@ func (r *Replica) beginRound() {
 func (d *round) run() {
 	d.divide()
 	d.err = d.inspector.Inspect(d.snapshot, func(v eval.Placed) {
-		d.index(v, d.keys, d.parts)
+		d.left = d.index(v, d.keys, d.parts)
 		if d.walk != nil && len(d.left) == 0 {
 			d.stepWalk(v)
 		}
@@ -119,7 +119,7 @@ func (d *round) run() {
 		if d.narrowed {
 			d.narrow(p)
 		}
-		if p.shard.Wasteful() && (!p.walks || d.position.ended) { // a compaction forgets the doubts of the walk
+		if p.shard.Wasteful() && (!p.walks || d.position.ended()) { // a compaction forgets the doubts of the walk
 			p.shard = p.shard.Compact(d.slots.Contains)
 		}
 		p.view = p.shard.View()
@@ -137,7 +137,7 @@ func (d *round) narrow(p *part) {
 
 // completes reports whether the shard of a part shows the snapshot, after the round.
 func (d *round) completes(p *part) bool {
-	return d.err == nil && len(d.left) == 0 && !p.lacks && (!p.walks || d.position.ended)
+	return d.err == nil && len(d.left) == 0 && !p.lacks && (!p.walks || d.position.ended())
 }
 
 // strands reports whether no command finds a key in its slot.
@@ -145,12 +145,11 @@ func (d *round) strands(at shard.Place) bool {
 	return d.layout.MovesBegun() > 0 && d.layout.Strands(0, []byte(at.Key), at.Slot)
 }
 
-// index brings keys up to date in some shards, as long as there is room.
-func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) {
+// index brings keys up to date in some shards. It returns those for which there was no room.
+func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []shard.Place) {
 	for i, at := range keys {
 		if d.room <= 0 {
-			d.left = keys[i:]
-			return
+			return keys[i:]
 		}
 		if !d.slots.Contains(at.Slot) {
 			continue
@@ -171,6 +170,7 @@ func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) {
 			d.room -= p.shard.Bytes() - before
 		}
 	}
+	return nil
 }
 
 // stepWalk takes one step of the walk.
@@ -181,10 +181,11 @@ func (d *round) stepWalk(v eval.Placed) {
 			p.shard.Doubt(d.walk.slots.has)
 		}
 	}
-	var keys []shard.Place
-	keys, d.position = d.walk.step(v, d.position, d.slots.End)
-	d.index(v, keys, parts)
-	if d.position.ended {
+	if len(d.position.found) == 0 {
+		d.position = d.walk.step(v, d.position, d.slots.End)
+	}
+	d.position.found = d.index(v, d.position.found, parts)
+	if d.position.ended() {
 		for _, p := range parts {
 			p.shard.DropDoubted()
 		}
@@ -220,7 +221,7 @@ func (r *Replica) takeResults(d *round) {
 		r.addPending(d.left)
 	}
 	if w := r.walk; w != nil && w == d.walk {
-		if w.position = d.position; w.position.ended {
+		if w.position = d.position; w.position.ended() {
 			r.walk = nil
 		}
 	}

@@ -29,7 +29,7 @@ type Config struct {
 	Bytes int64
 	// Uses is told the memory of all shards when it has changed. It may be nil.
 	Uses func(bytes int64)
-	// Pending bounds the pending keys of a replica; 0 means defaultPending. Tests lower it.
+	// Pending bounds the pending keys of a replica, and the documents in a step of a walk; 0 means defaultPending. Tests lower it.
 	Pending int
 }
 

@@ -17,28 +17,33 @@ const stepKeys, stepDocuments = 8192, 512
 // walk goes through the keys of the slots that some indexes lack, in the order of the store. It begins by doubting the documents of these
 // slots. Those that it has not met at its end are deleted.
 type walk struct {
-	indexes  []*index
-	prefixes prefixes
-	slots    slotSet
-	position position // after the last round
+	indexes   []*index
+	prefixes  prefixes
+	slots     slotSet
+	documents int      // that one step finds at most
+	position  position // after the last round
 }
 
 // position is where a walk goes on.
 type position struct {
-	begun, ended bool
+	begun, atEnd bool
 	slot         uint16
 	hash         uint64
+	// found holds the keys before the position that are still to be indexed. As pending keys they would hold up the searches of all indexes.
+	found []shard.Place
 }
 
+func (p *position) ended() bool { return p.atEnd && len(p.found) == 0 }
+
 // newWalk returns the walk for the missing slots of indexes, or nil if they lack none.
-func newWalk(indexes []*index) *walk {
+func newWalk(indexes []*index, documents int) *walk {
 	var w *walk
 	for _, x := range indexes {
 		if x.missing == nil {
 			continue
 		}
 		if w == nil {
-			w = &walk{}
+			w = &walk{documents: documents}
 		}
 		w.indexes = append(w.indexes, x)
 		w.slots, x.missing = w.slots.with(x.missing), nil
@@ -49,20 +54,21 @@ func newWalk(indexes []*index) *walk {
 	return w
 }
 
-// step returns the next keys with an indexed prefix from a position on, and the position after them. It ends at the slot end.
-func (w *walk) step(v eval.Placed, from position, end uint16) (keys []shard.Place, next position) {
-	next = position{begun: true, slot: from.slot, hash: from.hash}
-	for looked := 0; looked < stepKeys && len(keys) < stepDocuments; looked++ {
+// step finds the next keys with an indexed prefix from a position on, and returns the position after them. It ends at the slot end.
+func (w *walk) step(v eval.Placed, from position, end uint16) position {
+	var keys []shard.Place
+	next := position{begun: true, slot: from.slot, hash: from.hash}
+	for looked := 0; looked < stepKeys && len(keys) < w.documents; looked++ {
 		first, ok := w.slots.next(next.slot)
 		if !ok || first >= end {
-			return keys, position{begun: true, ended: true}
+			return position{begun: true, atEnd: true, found: keys}
 		}
 		if first != next.slot {
 			next.slot, next.hash = first, 0
 		}
 		last, paused := next, false
 		v.ScanKeys(next.slot, next.hash, func(s uint16, hash uint64, key []byte, _ *record.Record) bool {
-			full := looked >= stepKeys || len(keys) >= stepDocuments
+			full := looked >= stepKeys || len(keys) >= w.documents
 			if paused = !w.slots.has(s) || full && (s != last.slot || hash != last.hash); paused { // keys with one hash stay together
 				next.slot, next.hash = s, hash
 				return false
@@ -74,15 +80,20 @@ func (w *walk) step(v eval.Placed, from position, end uint16) (keys []shard.Plac
 			return true
 		})
 		if !paused {
-			return keys, position{begun: true, ended: true}
+			return position{begun: true, atEnd: true, found: keys}
 		}
 	}
-	return keys, next
+	next.found = keys
+	return next
 }
 
 // done returns about which share of a tablet's slots the walk has behind it.
 func (w *walk) done(of slot.Range) float64 {
-	return float64(max(w.position.slot, of.First)-of.First) / float64(of.End-of.First)
+	at := w.position.slot
+	if found := w.position.found; len(found) > 0 {
+		at = found[0].Slot
+	}
+	return float64(max(at, of.First)-of.First) / float64(of.End-of.First)
 }
 
 // slotSet is a set of slots. The empty one is nil.
