@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -229,4 +231,26 @@ func TestLargeDocumentsOfAWalkHoldUpNoOtherIndex(t *testing.T) {
 	}
 	w.want("the new index", w.result(second), "*1\r\n:12\r\n")
 	w.mustRest()
+}
+
+// The definitions turn out to be damaged while a round runs. The end of that round must not let the replica forget it.
+func TestDamagedDefinitionsFailSearches(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 1, Tablets: 1}, 1)
+	n := w.nodes[0]
+	release := w.holdRound(n, "k")
+	var stored []byte
+	if err := n.Disk().Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
+		if statemachine.IsLibraryKey(key) && bytes.Contains(value, []byte("SCHEMA")) {
+			stored = bytes.Clone(key)
+		}
+		return true
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.flip(n, stored, 77)
+	const library = "#!lua name=lib\nredis.register_function('f', function() end)"
+	w.want("a library, which lies beside the definitions", w.reply(n.ChangeTogether(line("_function", "load", library))), bulk("lib"))
+	release()
+	w.run(time.Millisecond)
+	w.mustFail("with damaged definitions", searchKeys(n, "*"), "cannot be indexed")
 }

@@ -234,7 +234,7 @@ func (r *Replica) takeResults(d *round) {
 	if d.layout.Number() != r.layout {
 		r.rebuild(func(x *index) bool { return x.strands })
 	}
-	if d.err == nil && !slices.ContainsFunc(r.indexes, r.lacksSlots) {
+	if d.err == nil && r.catalog != nil && !slices.ContainsFunc(r.indexes, r.lacksSlots) {
 		r.problem = nil
 	}
 }
