@@ -102,7 +102,7 @@ func (s *Service) Next() time.Duration {
 		if len(r.waiting) > 0 {
 			next = min(next, r.waiting[0].since+patience)
 		}
-		if s.idleRounds < maxIdleRounds && r.mayBegin() {
+		if s.rounds < maxRounds && s.idleRounds < maxIdleRounds && r.mayBegin() { // otherwise the end of a round comes first
 			next = min(next, r.dueAt())
 		}
 	}
