@@ -254,3 +254,19 @@ func TestDamagedDefinitionsFailSearches(t *testing.T) {
 	w.run(time.Millisecond)
 	w.mustFail("with damaged definitions", searchKeys(n, "*"), "cannot be indexed")
 }
+
+// A batch that is prepared while a search waits for its round may lengthen the life of a key. Then the key has never expired.
+func TestALockedKeyDoesNotExpireForASearch(t *testing.T) {
+	w := newIndexed(t, sim.Config{Seed: 2}, 1)
+	n, k := w.nodes[0], key(tabletSlots)
+	w.holding[n] = true
+	w.storeHashes(n, []string{k}, "n", "1")
+	w.until(time.Second, "a round", func() bool { return w.held[n] != nil })
+	w.client(n, "PEXPIRE", k, "50")
+	search := searchKeys(n, "*")
+	w.run(5 * time.Millisecond)
+	w.fetchByHand(n, tabletSlots).mustPrepare()
+	w.run(60 * time.Millisecond)
+	w.held[n]()
+	w.mustFind("during the batch", search, k)
+}

@@ -41,7 +41,7 @@ func inModule(s *eval.Spec, name []byte) bool {
 	if eval.EqualFold(name, searchModule.Name) {
 		return s.Group == searchGroup
 	}
-	t := findType(func(t *eval.Type) bool { return t.Module != nil && eval.EqualFold(name, t.Module.Name) })
+	t := findType(func(t *eval.Type) bool { return t.Module != nil && bytes.EqualFold(name, []byte(t.Module.Name)) })
 	return t != nil && s.Group == t.Sections[0].Group
 }
 

@@ -184,7 +184,7 @@ func (u uncached) Get(key []byte) ([]byte, error) {
 }
 
 // namesALimit matches the errors of valid inputs. An input with another error has not reached the costly part of its command.
-var namesALimit = regexp.MustCompile(`command-memory-limit|--max-value|counted work|at most \d+|LFU maxmemory policy|only a read of a tablet`)
+var namesALimit = regexp.MustCompile(`command-memory-limit|--max-value|counted work|at most \d+|LFU maxmemory policy|only a read of a tablet|(take more than|may take|may have) \d+ bytes`)
 
 func (c *costlyTablet) try(line string) {
 	check := func(how string, counted int, run func() (reply []byte)) {

@@ -119,6 +119,9 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
+	if locks := g.Locks(); locks != g.locking.latest {
+		g.locking.latest, g.locking.since = locks, g.head.state.Time
+	}
 	g.corruptCount += r.Corrupt
 	g.events = append(g.events, r.Events...)
 	if r.Failure != nil {

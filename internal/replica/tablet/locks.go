@@ -16,6 +16,9 @@ type locking struct {
 	by    *txn.Locks
 	// overdue are locks for which reads have waited long enough.
 	overdue *txn.Locks
+	// latest are the locks after the last entry, and since is the tablet time of the entry that has brought them.
+	latest *txn.Locks
+	since  int64
 }
 
 // Locks returns the keys that a prepared batch of transactions has locked as of the last applied entry, or nil.

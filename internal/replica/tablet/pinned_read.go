@@ -38,6 +38,9 @@ func (r *LongRead) Pin(now time.Duration, snapshot kv.Reader) bool {
 	}
 	r.pinned, r.machine, r.sizes, r.evaluation = true, g.cfg.Machine, g.head.state.Sizes, g.newEvaluation(now, &r.read)
 	r.context.State, r.context.Sizes, r.context.Locks, r.context.Shared = snapshot, &r.sizes, nil, statemachine.Sharing{}
+	if locks := g.Locks(); locks != nil && locks == g.locking.latest { // the batch may keep a key from expiring, and began after the read
+		r.context.Time = min(r.context.Time, g.locking.since)
+	}
 	return true
 }
 
