@@ -311,9 +311,10 @@ power: ## POWER_CUTS power failures of nodes on the real store, with a fresh see
 # Replicas evaluate commands themselves, so the results must be equal on every processor.
 EVALUATION := ./internal/redis/... ./internal/replica/statemachine ./internal/cluster/placement ./internal/cluster/registry
 
+# The test of memory starts its own binary again, which an emulator cannot follow.
 .PHONY: arm64 amd64v3
 arm64: ## the evaluation of commands on arm64, under qemu on other processors
-	@tools/other-processor.sh arm64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
+	@tools/other-processor.sh arm64 $(GOTEST) -timeout $(SOAK_TIMEOUT) -skip TestCommandsCountTheirMemory $(EVALUATION)
 
 amd64v3: ## the evaluation of commands with GOAMD64=v3, which has fused multiply-add
 	@GOAMD64=v3 tools/other-processor.sh amd64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
