@@ -45,6 +45,7 @@ func (s *Splitter) IsStopWord(word string) bool { return s.stopWords.has([]byte(
 // has INDEXEMPTY.
 func (s *Splitter) Words(f *schema.Field, value []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
+		defer s.dropLongBuffers()
 		if len(value) == 0 && f.IndexEmpty {
 			yield(0, value)
 			return
@@ -59,6 +60,13 @@ func (s *Splitter) Words(f *schema.Field, value []byte) iter.Seq2[int, []byte] {
 			}
 			position++
 		}
+	}
+}
+
+// dropLongBuffers frees the memory of a huge word, which nobody counts.
+func (s *Splitter) dropLongBuffers() {
+	if max(cap(s.word), cap(s.spare)) > MaxWord {
+		s.word, s.spare = nil, nil
 	}
 }
 
@@ -87,6 +95,7 @@ func (s *Splitter) nextWord(text []byte) (rest []byte) {
 // white space around each tag is dropped. Backslashes have no meaning. An empty tag counts only if the field has INDEXEMPTY.
 func (s *Splitter) Tags(f *schema.Field, value []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		defer s.dropLongBuffers()
 		for rest, more := value, true; more; {
 			tag := rest
 			more = false

@@ -216,3 +216,19 @@ func BenchmarkWords(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(bytes.Fields(passage))), "ns/word")
 }
+
+// Each shard keeps a Splitter, and counts only a few KiB for a huge word. Its buffers would take megabytes beyond --search-memory.
+func TestASplitterKeepsNoHugeWord(t *testing.T) {
+	s, huge := NewSplitter(&schema.Index{}), strings.Repeat("é", 1<<16)
+	check := func(what string, n int) {
+		if kept := cap(s.word) + cap(s.spare); n != 1 || kept > 2*MaxWord {
+			t.Errorf("%d %s, and %d bytes are kept", n, what, kept)
+		}
+	}
+	check("words", len(wordsOf(t, s, schema.Field{}, huge)))
+	tags := 0
+	for range s.Tags(&schema.Field{}, []byte(huge)) {
+		tags++
+	}
+	check("tags", tags)
+}
