@@ -18,7 +18,7 @@ const (
 	// dimension.
 	MaxIndexed = 16 << 20
 	valueBytes = 24
-	// maxKept is the size of a document after which a Reader does not reuse its memory.
+	// maxKept is the size of the largest document that a Reader keeps, to reuse its memory.
 	maxKept = 64 << 10
 	// maxPoint is the length of the longest place on the earth, as in Redis.
 	maxPoint = 128
@@ -48,7 +48,7 @@ func (r *Reader) Read(v eval.Placed, at shard.Place) (d *shard.Document, found b
 	if !r.source.open(v, r.index.On, at) {
 		return nil, false
 	}
-	if r.fields == nil || r.size > maxKept {
+	if r.fields == nil {
 		r.fields = make([]shard.Values, len(r.index.Fields))
 	}
 	stored := &r.source.store.record
@@ -61,6 +61,11 @@ func (r *Reader) Read(v eval.Placed, at shard.Place) (d *shard.Document, found b
 			r.document.Failure, r.fields = fmt.Sprintf("Field `%.64s`: %v", f.Name, err), nil
 			break
 		}
+	}
+	if r.size > maxKept {
+		large := r.document
+		large.Fields, r.fields = r.fields, nil
+		return &large, true
 	}
 	r.document.Fields = r.fields
 	return &r.document, true

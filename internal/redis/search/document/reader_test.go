@@ -181,3 +181,15 @@ func TestLargeDocuments(t *testing.T) {
 		}
 	}
 }
+
+// Each index of each replica has a Reader. Idle ones would keep their last documents, beyond --search-memory.
+func TestAReaderKeepsNoLargeDocument(t *testing.T) {
+	r := NewReader(newIndex(t, "SCHEMA a TAG"))
+	d, _ := r.Read(withHash(t, "a", strings.Repeat("x", maxKept)), testPlace)
+	if len(d.Fields[0].Texts[0]) != maxKept || r.fields != nil || r.document.Fields != nil {
+		t.Errorf("the document has %d bytes, and the reader keeps its fields", len(d.Fields[0].Texts[0]))
+	}
+	if got := describe(r, withHash(t, "a", "y")); got != `["y"]` {
+		t.Errorf("the next document is %s", got)
+	}
+}
