@@ -270,3 +270,30 @@ func TestALockedKeyDoesNotExpireForASearch(t *testing.T) {
 	w.held[n]()
 	w.mustFind("during the batch", search, k)
 }
+
+// Memory is checked between rounds. One large document that many indexes hold would take a node far beyond it within a single round.
+func TestOneDocumentInManyIndexesStaysNearTheMemory(t *testing.T) {
+	const memory = 1 << 20
+	var peak int64
+	w := newSearchWorld(t, sim.Config{Seed: 1, Tablets: 1, Adjust: func(_ *sim.Machine, c *core.Config) {
+		c.Indexing.Bytes, c.Indexing.Uses = memory, func(bytes int64) { peak = max(peak, bytes) }
+	}}, 1)
+	n, names := w.nodes[0], numbered("index", 32)
+	for _, name := range names {
+		w.define(n, "FT.CREATE "+name+" SCHEMA text TEXT")
+	}
+	w.mustRest()
+	w.client(n, "HSET", "large", "text", strings.Join(numbered("word", 5000), " "))
+	found := 0
+	for _, name := range names {
+		switch reply := w.result(n.Search("FT.SEARCH", name, "word7", "LIMIT", "0", "0")); {
+		case reply == "*1\r\n:1\r\n":
+			found++
+		case !strings.HasPrefix(reply, "-OOM"):
+			t.Fatalf("%s answers %q", name, reply)
+		}
+	}
+	if found == 0 || peak > 2*memory {
+		t.Errorf("%d indexes have the document, and all have taken up to %d bytes", found, peak)
+	}
+}

@@ -145,12 +145,10 @@ func (d *round) strands(at shard.Place) bool {
 	return d.layout.MovesBegun() > 0 && d.layout.Strands(0, []byte(at.Key), at.Slot)
 }
 
-// index brings keys up to date in some shards. It returns those for which there was no room.
+// index brings keys up to date in some shards. It returns those for which there was no room. Some shards may have the first of them already,
+// so it takes no room there in the next round.
 func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []shard.Place) {
 	for i, at := range keys {
-		if d.room <= 0 {
-			return keys[i:]
-		}
 		if !d.slots.Contains(at.Slot) {
 			continue
 		}
@@ -158,6 +156,9 @@ func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []
 		for _, p := range parts {
 			if !p.index.schema.Holds(key) {
 				continue
+			}
+			if d.room <= 0 {
+				return keys[i:]
 			}
 			before := p.shard.Bytes()
 			v.NextCommand()
