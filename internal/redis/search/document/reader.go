@@ -15,8 +15,8 @@ import (
 
 const (
 	// MaxIndexed bounds the bytes of the indexed values of one document. Each value counts valueBytes more, and a vector 8 bytes for each
-	// dimension.
-	MaxIndexed = 16 << 20
+	// dimension. Distinct words take seven times their size in a shard, before a node can check its memory.
+	MaxIndexed = 4 << 20
 	valueBytes = 24
 	// maxKept is the size of the largest document that a Reader keeps, to reuse its memory.
 	maxKept = 64 << 10

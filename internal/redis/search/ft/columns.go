@@ -1,7 +1,6 @@
 package ft
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/search/document"
@@ -76,17 +75,20 @@ func (p *parser) completeSearch() (usesScores bool) {
 
 // returnNamed adds the columns of RETURN. As in Redis, the distances come first, and then the field of SORTBY.
 func (p *parser) returnNamed() {
-	rank := func(f namedField) int {
-		switch i := slices.Index(p.query.Distances, f.name); {
-		case i >= 0:
-			return i
-		case p.sorted && f.name == p.sortBy:
-			return len(p.query.Distances)
-		}
-		return len(p.query.Distances) + 1
-	}
-	slices.SortStableFunc(p.named, func(a, b namedField) int { return cmp.Compare(rank(a), rank(b)) })
+	distances := p.query.Distances
+	ranks := make([][]namedField, len(distances)+2)
 	for _, f := range p.named {
+		rank := slices.Index(distances, f.name)
+		switch {
+		case rank >= 0:
+		case p.sorted && f.name == p.sortBy:
+			rank = len(distances)
+		default:
+			rank = len(distances) + 1
+		}
+		ranks[rank] = append(ranks[rank], f)
+	}
+	for _, f := range slices.Concat(ranks...) {
 		p.addColumn(p.shown(f))
 	}
 }
