@@ -229,6 +229,7 @@ func (n *Node) spawn(fn func()) {
 // readInBackground implements core.Config.Background.
 func (n *Node) readInBackground(read func(now time.Duration), done func()) {
 	n.spawn(func() {
+		growStack()
 		read(monotonic())
 		n.worker.inbox.call(func(c *core.Core) {
 			if c != nil { // otherwise the worker has ended
@@ -236,6 +237,15 @@ func (n *Node) readInBackground(read func(now time.Duration), done func()) {
 			}
 		})
 	})
+}
+
+// growStack gives a new goroutine the stack that a read needs. While the stack is empty, that costs far less than to double it several
+// times within the read.
+//
+//go:noinline
+func growStack() {
+	var room [24 << 10]byte
+	runtime.KeepAlive(&room)
 }
 
 func (n *Node) storeConfig() store.Config {

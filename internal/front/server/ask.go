@@ -19,15 +19,20 @@ func (c *session) ask(reqs []*request.Request) {
 			submit = append(submit, r)
 		}
 	}
-	if len(submit) == 0 {
+	askLeaders(c, submit)
+}
+
+// askLeaders is like fanout.Fanout.AskLeaders, but the session stays on its loop.
+func askLeaders(c *session, reqs []*request.Request) {
+	if len(reqs) == 0 {
 		return
 	}
 	w := &waitingTask{task: c.task}
-	w.pending.Store(int32(len(submit)))
-	for _, r := range submit {
+	w.pending.Store(int32(len(reqs)))
+	for _, r := range reqs {
 		r.Owner = w
 	}
-	c.srv.backend.Submit(submit)
+	c.srv.backend.Submit(reqs)
 	for w.pending.Load() > 0 {
 		c.task.Park()
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/quorddb/quord/internal/serving/gather"
 )
 
+// shortSearch is the size of a command and its answers up to which FT.SEARCH stays on its loop, in bytes.
+const shortSearch = 64 << 10
+
 // search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. It carries out the steps of package gather.
 func search(c *session, args [][]byte, out []byte) []byte {
 	reserved := int64(0)
@@ -29,23 +32,37 @@ func search(c *session, args [][]byte, out []byte) []byte {
 			return err
 		},
 	}
-	first := true
+	size, first := 0, true
+	count := func(texts [][]byte) {
+		for _, text := range texts {
+			size += len(text)
+		}
+		if size > shortSearch {
+			c.task.Leave()
+		}
+	}
+	count(args)
 	for step := range s.Steps() {
 		if !first && c.abandoned() {
 			return resp.AppendError(out, c.giveUp())
 		}
-		first = false
-		time.Sleep(step.Pause)
-		c.srv.fanout.AskLeaders(step.Requests)
+		if first = false; step.Pause > 0 {
+			c.task.Leave()
+			time.Sleep(step.Pause)
+		}
+		askLeaders(c, step.Requests)
+		for _, r := range step.Requests {
+			count(r.Replies)
+		}
 	}
 	if s.Err != nil {
 		return appendSearchError(c, args, s.Err, out)
 	}
-	count, idle, inPieces := s.Call.Cursor()
+	rows, idle, inPieces := s.Call.Cursor()
 	if !inPieces {
 		return s.Result.Append(out, c.proto == 3)
 	}
-	out, err := c.srv.cursors.Open(out, c.proto == 3, c.rights.name(), s.Result, count, idle)
+	out, err := c.srv.cursors.Open(out, c.proto == 3, c.rights.name(), s.Result, rows, idle)
 	if err != nil {
 		return resp.AppendError(out, err.Error())
 	}
@@ -67,6 +84,7 @@ func reserveRows(c *session, n int64) (granted int64, err error) {
 	if replies.Take(&c.sending, n) {
 		return n, nil
 	}
+	c.task.Leave()
 	granted, ok := replies.Wait(&c.sending, n, budget.Wanted{}, c.srv.stopping.Done())
 	if !ok {
 		return 0, fmt.Errorf("TRYAGAIN no memory for rows of %d bytes: others take up the %d bytes that there are for replies", n, replies.Limit())

@@ -133,12 +133,22 @@ func (c *scorer) addChildren(st *step, set bitset, weight float64) {
 func (c *scorer) addTerm(t *term, set bitset, weight float64) {
 	fields := c.view.textFields
 	c.tallied = c.tallied[:0]
+	n, known := c.counts.Terms[t.name]
+	var having bitset // the live documents with the term, unless their number is known
+	if !known {
+		having = c.newSet()
+		defer c.release(having)
+	}
 	for batch := range c.occurrences(t) {
 		for _, o := range batch {
+			ordinal := fields.ordinalOf(o.spot)
+			if !known && t.weights[ordinal] > 0 {
+				having[o.document/64] |= c.live[o.document/64] & (1 << (o.document % 64))
+			}
 			if !set.has(o.document) {
 				continue
 			}
-			ordinal, tally := fields.ordinalOf(o.spot), &c.tallies[c.rank(o.document)]
+			tally := &c.tallies[c.rank(o.document)]
 			if *tally == 0 && t.weights[ordinal] > 0 {
 				c.tallied = append(c.tallied, o.document)
 			}
@@ -150,7 +160,11 @@ func (c *scorer) addTerm(t *term, set bitset, weight float64) {
 	if len(c.tallied) == 0 {
 		return
 	}
-	weight *= c.idf(t)
+	if !known {
+		c.spendOnSet()
+		n = uint64(having.count())
+	}
+	weight *= c.idf(n)
 	for _, document := range c.tallied {
 		tally := &c.tallies[c.rank(document)]
 		if *tally&matched != 0 {
@@ -160,11 +174,8 @@ func (c *scorer) addTerm(t *term, set bitset, weight float64) {
 	}
 }
 
-func (c *scorer) idf(t *term) float64 {
-	n, known := c.counts.Terms[t.name]
-	if !known {
-		n = c.documentsWith(t)
-	}
+// idf returns the idf of a term that n documents have.
+func (c *scorer) idf(n uint64) float64 {
 	c.spend(logTime)
 	without := max(c.counts.Documents, n) - n
 	return elementary.Log(1 + (float64(without)+0.5)/(float64(n)+0.5))
