@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/short"
 )
@@ -42,6 +43,7 @@ func TestSearchAmongOtherCommands(t *testing.T) {
 			}{
 				{"definitions", searchDefinitions},
 				{"transactions", searchInTransactions},
+				{"pause", searchDuringAPause},
 				{"scripts", searchInScripts},
 				{"users", searchOfUsers},
 				{"cursors", searchWithCursors},
@@ -123,6 +125,26 @@ func searchInTransactions(t *testing.T, s searchCluster) {
 		PING => QUEUED
 		EXEC => [1 [3 k:b k:c k:a] OK PONG]
 		DBSIZE => 0`)
+}
+
+// An operator pauses the writes before a switch to a standby. DD is a write that the session executes, also in a transaction.
+func searchDuringAPause(t *testing.T, s searchCluster) {
+	c := s.at(t, 0)
+	c.story(`
+		FT.CREATE i SCHEMA n NUMERIC => OK
+		HSET k n 1 => 1
+		ACL SETUSER careful on >secret +@all -@dangerous ~* => OK
+		ACL DRYRUN careful FT.DROPINDEX i DD => ...no permissions...
+		ACL DELUSER careful => 1
+		MULTI => OK
+		FT.DROPINDEX i DD => QUEUED`)
+	const pause = 200 * time.Millisecond
+	begun := time.Now()
+	s.at(t, 0).story(fmt.Sprintf("CLIENT PAUSE %d WRITE => OK", pause.Milliseconds()))
+	c.story(`EXEC => [OK]`)
+	if time.Since(begun) < pause {
+		t.Error("the documents were deleted during the pause")
+	}
 }
 
 // Replicas evaluate scripts, and their indexes may differ.

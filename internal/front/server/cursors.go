@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -28,16 +29,19 @@ func useCursor(c *session, args [][]byte, out []byte) []byte {
 	if _, ok := resp.ParseInt(args[3]); !ok {
 		return resp.AppendError(out, "Bad cursor ID")
 	}
-	question := resp.AppendCommand(nil, "quord.status", cursorQuestion, strconv.FormatBool(reads), c.rights.name(), string(args[3]), count, strconv.Itoa(int(c.proto)))
-	if reply := c.srv.Answer(question); !bytes.Equal(reply, noCursor) {
+	question := func(reads bool) []byte {
+		return resp.AppendCommand(nil, "quord.status", cursorQuestion, strconv.FormatBool(reads), c.rights.name(), string(args[3]), count, strconv.Itoa(int(c.proto)))
+	}
+	if reply := c.srv.Answer(question(reads)); !bytes.Equal(reply, noCursor) {
 		return append(out, reply...)
 	}
-	for _, reply := range c.srv.backend.AskAll(question, 0) {
+	for _, reply := range c.srv.backend.AskAll(question(reads), 0) {
 		if len(reply) > 0 && !isError(reply) && !bytes.Equal(reply, noCursor) {
 			return append(out, reply...)
 		}
 	}
 	if reads {
+		c.srv.backend.AskAll(question(false), time.Second) // if the rows were lost on their way, the cursor must not go on without them
 		return resp.AppendError(out, "Cursor not found, id: "+string(args[3]))
 	}
 	return resp.AppendError(out, "Cursor does not exist")

@@ -94,6 +94,9 @@ func (c *session) planExec(b *batch, k *call) {
 	if slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.entry.publishes }) && b.refuses(k, slot.Range{}, true) {
 		return
 	}
+	if t.searches.searches && b.refuses(k, slot.All, t.searches.deletes) {
+		return
+	}
 	var reply []byte
 	if len(cmd.Args) > emptyTransaction {
 		reply = b.answer(b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o), nil)

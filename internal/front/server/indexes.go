@@ -88,14 +88,21 @@ func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	if !command.DropsDocuments(command.Lookup(args[0]), args) {
 		return changeIndexes(c, args, out)
 	}
-	x, err := findIndex(c.srv, string(args[1]))
+	if c.transaction.executing && c.srv.holds(c.srv.pause.Load(), command.Lookup(args[0]), args) && !c.waitForPause(command.Lookup(args[0]), args) {
+		return resp.AppendError(out, c.giveUp()) // EXEC has only waited if the tablets had a write
+	}
+	d, err := findIndex(c.srv, string(args[1]))
+	var x *schema.Index
+	if err == nil {
+		x, err = d.Index()
+	}
 	if err == nil {
 		err = checkPrefixes(c, args, x, acl.Write)
 	}
 	if err != nil {
 		return appendSearchError(c, args, err, out)
 	}
-	deleted, problem := deleteDocuments(c, x)
+	deleted, problem := deleteDocuments(c, d, x)
 	if problem == "" {
 		reply := changeIndexes(c, [][]byte{args[0], []byte(x.Name)}, nil)
 		if !isError(reply) {
@@ -109,7 +116,7 @@ func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	return resp.AppendError(out, problem)
 }
 
-func findIndex(s *Server, name string) (*schema.Index, error) {
+func findIndex(s *Server, name string) (*catalog.Definition, error) {
 	indexes, err := readIndexes(s)
 	if err != nil {
 		return nil, err
@@ -118,7 +125,7 @@ func findIndex(s *Server, name string) (*schema.Index, error) {
 	if d == nil {
 		return nil, catalog.ErrNothingToDrop
 	}
-	return d.Index()
+	return d, nil
 }
 
 // deletedAtOnce is about the number of documents that one command deletes.
@@ -126,8 +133,9 @@ const deletedAtOnce = 256
 
 var globEscapes = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// deleteDocuments deletes the keys of database 0 that have a prefix and the type of an index. problem is the text of an error.
-func deleteDocuments(c *session, x *schema.Index) (deleted int64, problem string) {
+// deleteDocuments deletes the keys of database 0 that have a prefix and the type of an index, as long as its definition stays. problem is
+// the text of an error.
+func deleteDocuments(c *session, d *catalog.Definition, x *schema.Index) (deleted int64, problem string) {
 	o := eval.ScanOptions{Count: deletedAtOnce, Type: []byte(record.Hash.String())}
 	if x.On == schema.JSON {
 		o.Type = []byte(record.JSON.String())
@@ -140,6 +148,11 @@ func deleteDocuments(c *session, x *schema.Index) (deleted int64, problem string
 		next, _, bulks, err := command.CutScanReply(reply)
 		if err != nil {
 			return deleted, string(reply[1 : len(reply)-2])
+		}
+		if now, err := findIndex(c.srv, d.Name); err != nil {
+			return deleted, err.Error()
+		} else if !d.Equal(now) {
+			return deleted, "ERR the definition of the index has changed meanwhile"
 		}
 		n, problem := unlinkDocuments(c, x, bulks)
 		deleted += n

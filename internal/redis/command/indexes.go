@@ -91,17 +91,17 @@ func evalDropIndexes(v eval.View, _ [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-// evalAdoptIndexes implements _adoptindexes digest catalog. It gives a catalog to all tablets, unless that of tablet 0 no longer has the
-// digest: then another change has made all tablets agree.
+// evalAdoptIndexes implements _adoptindexes version digest catalog. It gives a catalog to all tablets, unless that of tablet 0 no longer
+// has the version and the digest: then another change has made all tablets agree.
 func evalAdoptIndexes(v eval.View, args [][]byte, out []byte) []byte {
-	if len(args[2]) > 2*indexes.MaxBytes {
+	if len(args[3]) > 2*indexes.MaxBytes {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
-	newest, err := indexes.Decode(args[2])
+	newest, err := indexes.Decode(args[3])
 	if err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
-	if own := Indexes(v); strconv.FormatUint(own.Digest, 10) == string(args[1]) {
+	if own := Indexes(v); strconv.FormatUint(own.Version, 10) == string(args[1]) && strconv.FormatUint(own.Digest, 10) == string(args[2]) {
 		setIndexes(v, own.Then(newest))
 	}
 	return resp.AppendOK(out)

@@ -28,7 +28,12 @@ var searchCommands = []eval.Spec{
 	indexChange("ft.create", "Defines an index on the hashes or JSON documents with some prefixes.", -5, eval.DenyOOM,
 		indexArg, optionsArg, eval.After("SCHEMA", fieldsArg)),
 	indexChange("ft.alter", "Adds fields to an index.", -6, eval.DenyOOM, indexArg, eval.Word("SCHEMA"), eval.After("ADD", fieldsArg)),
-	indexChange("ft.dropindex", "Removes an index, and with DD its documents.", -2, 0, indexArg, eval.Optional(eval.Word("DD"))),
+	{
+		Name: "ft.dropindex", Summary: "Removes an index, and with DD its documents.", Since: "2.0.0", Format: format.Search.Since,
+		Complexity: "O(N) where N is the number of tablets, or with DD that of the keys in database 0.",
+		Arity:      -2, Flags: eval.Write | eval.NoScript, Where: eval.Cluster, Inside: changeIndexes("ft.dropindex"), Databases: firstDatabase,
+		Categories: eval.DangerousCategory, Arguments: []eval.Argument{indexArg, eval.Optional(eval.Word("DD"))},
+	},
 	indexChange("ft.aliasadd", "Gives an index another name.", 3, eval.DenyOOM, aliasArg, indexArg),
 	indexChange("ft.aliasupdate", "Lets an alias name an index, whether it has existed or not.", 3, eval.DenyOOM, aliasArg, indexArg),
 	indexChange("ft.aliasdel", "Removes an alias.", 2, 0, aliasArg),
@@ -79,7 +84,7 @@ var internalSearchCommands = []eval.Spec{
 	},
 	{
 		Name: "_adoptindexes", Summary: "Gives all tablets the same definitions again.", Since: "0.1.0", Complexity: perTablet, Format: format.Search.Since,
-		Arity: 3, Flags: eval.Write | eval.Internal, Scope: eval.OneRecord, Eval: evalAdoptIndexes,
+		Arity: 4, Flags: eval.Write | eval.Internal, Scope: eval.OneRecord, Eval: evalAdoptIndexes,
 	},
 	{
 		Name: "_indexes", Summary: "Returns the definitions of the indexes.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Search.Since,

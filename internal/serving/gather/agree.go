@@ -15,7 +15,7 @@ const lastingDispute = 3
 
 // disputes counts the attempts in a row in which the tablets had the same different catalogs.
 type disputes struct {
-	oldest, newest uint64 // digests
+	oldest, newest uint64 // versions
 	count          int
 }
 
@@ -28,7 +28,7 @@ func (a *attempt) agree(all []*asked) error {
 	switch newest := slices.MaxFunc(all, byVersion); {
 	case differs(newest.answer.Catalog):
 		return a.settle(all[0], slices.MinFunc(all, byVersion), newest)
-	case differs(a.catalog.Digest):
+	case differs(a.catalog.Digest) || newest.answer.Version != a.catalog.Version: // a user can make two digests equal, and rights depend on this
 		encoded, err := a.catalogOf(newest)
 		if err != nil {
 			return err
@@ -49,15 +49,15 @@ func (a *attempt) agree(all []*asked) error {
 func (a *attempt) settle(first, oldest, newest *asked) error {
 	const why = again("the tablets have different definitions of the indexes")
 	d := &a.disputes
-	if d.oldest != oldest.answer.Catalog || d.newest != newest.answer.Catalog {
-		*d = disputes{oldest: oldest.answer.Catalog, newest: newest.answer.Catalog}
+	if d.oldest != oldest.answer.Version || d.newest != newest.answer.Version {
+		*d = disputes{oldest: oldest.answer.Version, newest: newest.answer.Version}
 	}
 	if d.count++; d.count < lastingDispute {
 		return why
 	}
 	encoded, err := a.catalogOf(newest)
 	if err == nil {
-		_, err = a.askTablet(0, true, "_adoptindexes", strconv.FormatUint(first.answer.Catalog, 10), string(encoded))
+		_, err = a.askTablet(0, true, "_adoptindexes", strconv.FormatUint(first.answer.Version, 10), strconv.FormatUint(first.answer.Catalog, 10), string(encoded))
 	}
 	if err != nil {
 		return err
