@@ -78,7 +78,7 @@ func (c *tightCluster) growUntil(what string, holds func(admin.Status) bool) adm
 	return admin.Status{}
 }
 
-// census returns what a node learns from the others.
+// census returns the result of a census taken by a node.
 func (c *tightCluster) census(n *sim.Machine) census.Result {
 	c.t.Helper()
 	var result *census.Result

@@ -67,7 +67,7 @@ func (c *Core) Layouts() *layouts.Changes { return c.layouts }
 // Shards describes the node's part of the search indexes.
 func (c *Core) Shards() indexing.Report { return c.indexes.Report() }
 
-// Census returns what describes the search indexes of the whole cluster.
+// Census returns the service that describes the search indexes of the whole cluster.
 func (c *Core) Census() *census.Census { return c.census }
 
 // Locator returns what finds the nodes of keys.

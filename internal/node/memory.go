@@ -31,7 +31,7 @@ const (
 	maxMemTableBytes = 1 << 20
 	// runtimeBytes is the part of the heap's limit that does not grow with --memory.
 	runtimeBytes = 24 << 20
-	// shardFactor is what the heap may take for a byte of the indexes. A compaction copies up to half of a shard, and as much is left for
+	// shardFactor is the heap allowed for each byte of the indexes. A compaction copies up to half of a shard, and as much is left for
 	// garbage. A split copies a whole shard.
 	shardFactor = 2
 )

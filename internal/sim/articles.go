@@ -37,7 +37,7 @@ const (
 	jsonArticle
 )
 
-// content is what an article holds. No index has its serial number, so a search has to read that from the store.
+// content holds the fields of an article. No index has its serial number, so a search has to read that from the store.
 type content struct {
 	source source
 	serial int

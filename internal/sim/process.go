@@ -27,7 +27,7 @@ type Process struct {
 	floors   pipeline.Floors
 	verdicts pipeline.Verdicts
 	indexes  gather.Known
-	searches []*Search // those that have not ended
+	searches []*Search // the running searches
 
 	keepalives keepalives
 	busy       bool // has had an event since its last tick

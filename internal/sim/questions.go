@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// questionKind says what a search returns of the articles that match.
+// questionKind selects the result that a search returns for the matching articles.
 type questionKind int
 
 const (
@@ -96,7 +96,7 @@ func drawFilter(chance *rand.Rand) (query string, passes func(*content) bool) {
 	return "*", func(*content) bool { return true }
 }
 
-// sight is what one search may have seen of an article.
+// sight holds the versions of an article that one search may have seen.
 type sight struct {
 	*article
 	possible []int      // indexes of versions
@@ -124,7 +124,7 @@ func newSight(a *article, possible []int, q *question, moved bool) sight {
 	return s
 }
 
-// judge describes what is wrong with a result that has arrived now, or returns "".
+// judge returns the fault of a result that has arrived now, or "".
 func (q *question) judge(reply string, sights []sight, now time.Duration) string {
 	v, _, err := resp.Parse([]byte(reply))
 	if err != nil || len(v.Elems) == 0 {
@@ -185,7 +185,7 @@ func (q *question) judgeRows(rows []resp.Value, sights []sight, now time.Duratio
 		case s.least > 0:
 			return fmt.Sprintf("%s is missing, but %s", s.key, s.describe())
 		case len(s.possible) == 2 && len(s.matching) == 1 && s.versions[s.possible[1]].expired:
-			if before := &s.versions[s.possible[0]]; q.matches(&before.content) { // what has expired once stays so
+			if before := &s.versions[s.possible[0]]; q.matches(&before.content) { // an expired article stays expired
 				before.until = min(before.until, now)
 			}
 		}

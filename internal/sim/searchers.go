@@ -143,7 +143,7 @@ func (s *Searchers) ask(m *Machine, q *question, then func()) {
 	}, q.args)
 }
 
-// sights returns what a search that ends now may have seen of each article.
+// sights returns the versions of each article that a search ending now may have seen.
 func (s *Searchers) sights(q *question, begun time.Duration) []sight {
 	moved := slices.ContainsFunc(s.w.Running(), func(m *Machine) bool {
 		known := m.proc.core.Slots()
@@ -159,8 +159,7 @@ func (s *Searchers) sights(q *question, begun time.Duration) []sight {
 // Settled makes it a violation if a search fails that begins from now on.
 func (s *Searchers) Settled() { s.settled = s.w.now }
 
-// Check stops the clients, and finds out what each article holds. Then all kinds of searches must be exact at every node. The cluster has
-// to be settled.
+// Check stops the clients, and reads each article. Then all kinds of searches must be exact at every node. The cluster has to be settled.
 func (s *Searchers) Check() {
 	w, chance := s.w, s.w.generator("audit of the articles")
 	s.stopped = true

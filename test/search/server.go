@@ -106,7 +106,7 @@ func (s *server) reconnect() error {
 	return old.Close()
 }
 
-// do executes a command whose reply does not matter.
+// do executes a command, and discards its reply.
 func (s *server) do(ctx context.Context, args ...any) error {
 	if err := s.client.Do(ctx, args...).Err(); err != nil {
 		return fmt.Errorf("%s: %w", args[0], err)

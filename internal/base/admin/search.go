@@ -24,11 +24,11 @@ type SearchMemory struct {
 // Index describes one index in the whole cluster.
 type Index struct {
 	Name string `json:"name"`
-	// Documents counts the indexed keys, and Failures those that could not be indexed. Both may include expired keys.
+	// Documents counts the indexed keys, and Failures the keys that could not be indexed. Both may include expired keys.
 	Documents int64 `json:"documents"`
 	Failures  int64 `json:"failures"`
-	// Counted is the part of the slots whose keys are all in these numbers, in percent. It is below 100 while a tablet has no leader, or
-	// the leader's shard is being built or does not fit into memory.
+	// Counted is the percentage of slots that these numbers cover completely. It is below 100 while a tablet has no leader, or the leader's
+	// shard is being built or does not fit into memory.
 	Counted int `json:"counted_percent"`
 	// Bytes is the memory of the shards of all replicas.
 	Bytes  int64 `json:"bytes"`
@@ -36,8 +36,8 @@ type Index struct {
 	// Building and BuiltPercent are like those of Search.
 	Building     int `json:"building_shards"`
 	BuiltPercent int `json:"built_percent"`
-	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory. Searches fail while a leader has one. NeededBytes is
-	// about what they would take.
+	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory. Searches fail while a leader has one. NeededBytes
+	// estimates their size.
 	UnfitLeaders   int   `json:"unfit_leaders"`
 	UnfitFollowers int   `json:"unfit_followers"`
 	NeededBytes    int64 `json:"needed_bytes"`

@@ -18,7 +18,7 @@ import (
 
 // RestoreOptions describe a restore.
 type RestoreOptions struct {
-	// Replace allows a cluster that has keys. Those that the backup has are overwritten, and the others stay. So it is with indexes.
+	// Replace allows a cluster that has keys or indexes. The backup overwrites the ones that it contains, and the others stay.
 	Replace bool
 	// ShiftTTL gives keys the time that they had left at the cut.
 	ShiftTTL bool

@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
-// Indexes is what a server tells about its search indexes.
+// Indexes describes the search indexes of a server.
 type Indexes struct {
 	// Defined is nil unless the server is Quord. Others do not keep the words of a definition.
 	Defined *catalog.Catalog

@@ -167,7 +167,7 @@ type importer struct {
 	one     oneDatabase
 	expired bool // the first part of the present key had expired
 	latest  *keycopy.Key
-	indexes *catalog.Catalog // those that finish stores, or nil
+	indexes *catalog.Catalog // the definitions that finish stores, or nil
 }
 
 // finish stores the last keys, and then the indexes.

@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// searchServer is a server whose keys are in a scratch server. It is like Redis, and with tells like Quord.
+// searchServer keeps its keys in a scratch server. It behaves like Redis, or like Quord if tells is set.
 type searchServer struct {
 	mu      sync.Mutex
 	keys    *scratch.Server

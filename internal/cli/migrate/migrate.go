@@ -31,7 +31,7 @@ type Migration struct {
 
 	unsure      unsure
 	libraries   []string // the names of those of the source, at the latest comparison
-	indexes     int      // the number of those that the target had of the source then
+	indexes     int      // how many of the source's indexes the target had then
 	otherCopies int64    // the copied keys of databases that are not chosen
 }
 

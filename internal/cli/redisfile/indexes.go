@@ -15,7 +15,7 @@ import (
 
 // Indexes has the search indexes at the end of the files.
 type Indexes struct {
-	// Defined has those that an append-only file defines by commands, with their aliases.
+	// Defined holds the indexes and aliases that an append-only file defines by commands.
 	Defined *catalog.Catalog
 	// Omitted has the reasons why the others are left out, by their names. It holds at most maxOmitted.
 	Omitted map[string]error
@@ -76,7 +76,7 @@ func (r *replay) followIndexes(ctx context.Context, database int, verb string, a
 	for i := range words {
 		words[i] = string(args[1+i])
 	}
-	if database != 0 { // only Valkey has indexes there, whose names may be those of others
+	if database != 0 { // only Valkey has indexes there, and their names may repeat
 		words[0] = fmt.Sprintf("%s (database %d)", words[0], database)
 	}
 	switch name := words[0]; own {

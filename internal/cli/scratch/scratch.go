@@ -144,7 +144,7 @@ func translate(args [][]byte) [][]byte {
 		args[0] = []byte("_functionread")
 	case name == "function":
 		args[0] = []byte("_function")
-	case strings.HasPrefix(name, "ft."): // those that change the definitions; no index has content here
+	case strings.HasPrefix(name, "ft."): // the commands that change definitions; no index has content here
 		return append([][]byte{[]byte("_index")}, args...)
 	case name == "flushall" || name == "flushdb":
 		return [][]byte{[]byte(own[name])}

@@ -17,7 +17,7 @@ import (
 const (
 	// MaxCursors bounds the cursors of a node.
 	MaxCursors = 4096
-	// pieceBytes is the size from which on a reply takes no further row, whatever its COUNT.
+	// A reply takes no further row once it has pieceBytes, even below its COUNT.
 	pieceBytes = 4 << 20
 	// idBits keeps an id exact as a number of JavaScript. Ids are random, so those of different nodes differ.
 	idBits = 52

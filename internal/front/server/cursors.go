@@ -10,8 +10,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// cursorQuestion asks the other nodes for a cursor that this one lacks. Its words say whether the client reads or deletes it, and give the
-// user, the id, the count and the protocol.
+// cursorQuestion asks the other nodes for a cursor that this node lacks. Its arguments are true for READ or false for DEL, the user, the
+// id, the count and the RESP version.
 const cursorQuestion = "cursor"
 
 // useCursor implements FT.CURSOR READ index id [COUNT n] and FT.CURSOR DEL index id.
@@ -41,7 +41,7 @@ func useCursor(c *session, args [][]byte, out []byte) []byte {
 		}
 	}
 	if reads {
-		c.srv.backend.AskAll(question(false), time.Second) // if the rows were lost on their way, the cursor must not go on without them
+		c.srv.backend.AskAll(question(false), time.Second) // the rows may have been lost on the way, so delete the cursor
 		return resp.AppendError(out, "Cursor not found, id: "+string(args[3]))
 	}
 	return resp.AppendError(out, "Cursor does not exist")
@@ -50,7 +50,7 @@ func useCursor(c *session, args [][]byte, out []byte) []byte {
 // noCursor is the answer of a node that lacks the cursor.
 var noCursor = resp.AppendNull(nil)
 
-// answerCursor answers the words of a cursorQuestion.
+// answerCursor reads or deletes a cursor of this node. words are the arguments of a cursorQuestion.
 func answerCursor(s *Server, words []resp.Value) []byte {
 	reads, user := string(words[0].Text) == "true", string(words[1].Text)
 	id, _ := resp.ParseInt(words[2].Text)

@@ -18,15 +18,15 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
-// changeIndexes executes a command that changes the definitions of the indexes, in all tablets together.
+// changeIndexes executes a command that changes the index definitions, atomically in all tablets.
 func changeIndexes(c *session, args [][]byte, out []byte) []byte {
 	cmd := c.command(append([][]byte{[]byte("_index")}, ownArgs(args)...)...)
 	cmd.Attempt = c.pipeline.Attempt
 	return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
 }
 
-// createIndex implements FT.CREATE. LangGraph sends it for three indexes before each of its writes, so a read answers if the index exists.
-// A change would lock all tablets.
+// createIndex implements FT.CREATE. It first checks with a read whether the index exists, because a change locks all tablets, and LangGraph
+// sends FT.CREATE for three indexes before each of its writes.
 func createIndex(c *session, args [][]byte, out []byte) []byte {
 	if c.database.Load() == 0 {
 		indexes, err := readIndexes(c.srv)
@@ -40,7 +40,7 @@ func createIndex(c *session, args [][]byte, out []byte) []byte {
 	return changeIndexes(c, args, out)
 }
 
-// readIndexes returns the definitions in the tablet that decides about them.
+// readIndexes returns the index definitions of tablet 0, which are authoritative.
 func readIndexes(s *Server) (*catalog.Catalog, error) {
 	reply, problem := fanout.Answer(s.askSlot(0, request.NewCommand([]byte("_indexes"))))
 	if problem != "" {
@@ -65,7 +65,7 @@ func describeIndexes(reply func(out []byte, c *catalog.Catalog) []byte) handler 
 	}
 }
 
-// dropIndexesAfterFlush drops the indexes after a flush of database 0 that has gone tablet by tablet. It returns the text of an error, or "".
+// dropIndexesAfterFlush drops the indexes after database 0 was flushed tablet by tablet. It returns the text of an error, or "".
 func dropIndexesAfterFlush(c *session) (problem string) {
 	if !c.srv.backend.Format().Has(format.Search) {
 		return ""
@@ -83,13 +83,13 @@ func dropIndexesAfterFlush(c *session) (problem string) {
 	return ""
 }
 
-// dropIndex implements FT.DROPINDEX index [DD]. The definition goes last, so the same command continues after a failure.
+// dropIndex implements FT.DROPINDEX index [DD]. It drops the definition last, so a client can repeat the command after a failure.
 func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	if !command.DropsDocuments(command.Lookup(args[0]), args) {
 		return changeIndexes(c, args, out)
 	}
 	if c.transaction.executing && c.srv.holds(c.srv.pause.Load(), command.Lookup(args[0]), args) && !c.waitForPause(command.Lookup(args[0]), args) {
-		return resp.AppendError(out, c.giveUp()) // EXEC has only waited if the tablets had a write
+		return resp.AppendError(out, c.giveUp()) // EXEC waits for a pause only if it sends a write to the tablets
 	}
 	d, err := findIndex(c.srv, string(args[1]))
 	var x *schema.Index
@@ -133,7 +133,7 @@ const deletedAtOnce = 256
 
 var globEscapes = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// deleteDocuments deletes the keys of database 0 that have a prefix and the type of an index, as long as its definition stays. problem is
+// deleteDocuments deletes the keys of database 0 that match the index's prefixes and type. It stops if the definition changes. problem is
 // the text of an error.
 func deleteDocuments(c *session, d *catalog.Definition, x *schema.Index) (deleted int64, problem string) {
 	o := eval.ScanOptions{Count: deletedAtOnce, Type: []byte(record.Hash.String())}
@@ -166,12 +166,13 @@ func deleteDocuments(c *session, d *catalog.Definition, x *schema.Index) (delete
 	}
 }
 
-// unlinkDocuments deletes those among some keys that have a prefix of an index. The coordinator does that, because they may be moving.
+// unlinkDocuments deletes the keys in bulks that have a prefix of the index. It goes through the coordinator, because the keys may be
+// moving.
 func unlinkDocuments(c *session, x *schema.Index, bulks []byte) (deleted int64, problem string) {
 	args := [][]byte{[]byte("unlink")}
 	for len(bulks) > 0 {
 		var key []byte
-		if key, bulks, _ = resp.BulkAt(bulks); x.Holds(key) { // a tablet has built them
+		if key, bulks, _ = resp.BulkAt(bulks); x.Holds(key) { // a tablet has encoded them, so they are well-formed
 			args = append(args, key)
 		}
 	}

@@ -42,7 +42,7 @@ func (c *session) scan(args [][]byte, out []byte) []byte {
 	return scanDatabase(c, uint8(c.database.Load()), c.clusterAware, o, out)
 }
 
-// scanDatabase is SCAN in a database, of all tablets or only of those that this node leads.
+// scanDatabase is SCAN in a database. With ledHere it covers only the tablets that this node leads.
 func scanDatabase(c *session, database uint8, ledHere bool, o eval.ScanOptions, out []byte) []byte {
 	want, cursor := o.Count, o.Cursor
 	var rounds command.Rounds

@@ -16,7 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/gather"
 )
 
-// shortSearch is the size of a command and its answers up to which FT.SEARCH stays on its loop, in bytes.
+// A search leaves its event loop once the command and the tablets' answers exceed shortSearch bytes.
 const shortSearch = 64 << 10
 
 // search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. It carries out the steps of package gather.
@@ -78,7 +78,7 @@ func ownArgs(args [][]byte) [][]byte {
 	return own
 }
 
-// reserveRows takes memory for the rows of a search from that for replies.
+// reserveRows reserves n bytes of the reply budget for the rows of a search. It may wait for them.
 func reserveRows(c *session, n int64) (granted int64, err error) {
 	replies := c.srv.replies
 	if replies.Take(&c.sending, n) {
@@ -97,7 +97,7 @@ type lacksPrefix struct{ eval.Refusal }
 
 func (l lacksPrefix) Error() string { return l.Explain("") }
 
-// checkPrefixes returns a lacksPrefix unless the user has a right to all keys that an index may hold.
+// checkPrefixes returns a lacksPrefix unless the user has the given access to all keys that the index may hold.
 func checkPrefixes(c *session, args [][]byte, x *schema.Index, access acl.Access) error {
 	v := c.rights.now()
 	if v.All() {
@@ -109,7 +109,7 @@ func checkPrefixes(c *session, args [][]byte, x *schema.Index, access acl.Access
 	return nil
 }
 
-// appendSearchError appends the reply for an error. A lack of rights also goes to ACL LOG.
+// appendSearchError appends the reply for an error. It also records a denied access in ACL LOG.
 func appendSearchError(c *session, args [][]byte, err error, out []byte) []byte {
 	var lacks lacksPrefix
 	if !errors.As(err, &lacks) {
@@ -124,10 +124,10 @@ func isSearch(spec *eval.Spec, args [][]byte) bool {
 	return spec.Categories&eval.SearchCategory != 0 && spec.Container == nil && (spec.Inside == nil || command.DropsDocuments(spec, args))
 }
 
-// searchOrder follows the searches in the queue of a transaction.
+// searchOrder records whether a transaction has queued a search, or an FT.DROPINDEX with DD. Both run after the commit.
 type searchOrder struct{ searches, deletes bool }
 
-// add returns the text of an error if a command would take effect before a search that precedes it, and could tell.
+// add notes a queued command. It returns the text of an error if the command would visibly overtake an earlier search or DD.
 func (o *searchOrder) add(spec *eval.Spec, args [][]byte) (problem string) {
 	switch {
 	case isSearch(spec, args):

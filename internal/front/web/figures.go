@@ -22,7 +22,7 @@ type Machine struct {
 	StoreBytes uint64 `json:"store_bytes"`
 	DiskFree   uint64 `json:"disk_free"`
 	DiskBytes  uint64 `json:"disk_bytes"`
-	// MemoryBudget is the value of --memory, and SearchBytes what the indexes take besides.
+	// MemoryBudget is the value of --memory, and SearchBytes the additional memory of the indexes.
 	MemoryBudget uint64 `json:"memory_budget"`
 	SearchBytes  uint64 `json:"search_bytes"`
 	// Busy is the number of processors that the process has kept busy in the last seconds, of Processors that it may use.

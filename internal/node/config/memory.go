@@ -22,8 +22,8 @@ func quarterOf(machine Size) Size {
 	return max(machine/4, MinMemory)
 }
 
-// RoomForSearch returns the largest --search-memory that is safe on this machine: a third of what the process leaves free by its bound for
-// --memory. The indexes may take twice their size, and large commands need the rest. Even the smallest machine has room for a few.
+// RoomForSearch returns the largest --search-memory that is safe on this machine: a third of the memory above the process's bound for
+// --memory, but at least 8 MiB. The indexes may take twice their size, and large commands need the rest.
 func (s Serve) RoomForSearch() Size {
 	const least, fixed = 8 * MiB, 64e6
 	if s.Machine == 0 {

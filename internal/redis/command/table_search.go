@@ -63,7 +63,7 @@ var searchCommands = []eval.Spec{
 	},
 }
 
-// ownSearchCommands are those that Redis lacks.
+// ownSearchCommands are the search commands that Redis lacks.
 var ownSearchCommands = []eval.Spec{
 	{
 		Name: "quord.indexes", Summary: "Returns the commands that define all indexes and their aliases.", Since: "0.1.0",

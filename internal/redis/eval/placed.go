@@ -2,7 +2,7 @@ package eval
 
 import "github.com/quorddb/quord/internal/redis/record"
 
-// Placed is the View of a read that finds keys where they are stored, whatever the layout says. Search needs it: while a key moves, Get
+// Placed is a View that finds keys in the slot where they are stored, regardless of the layout. Search needs it: while a key moves, Get
 // would only look in its old place.
 type Placed interface {
 	View

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// The search modules store their indexes as data without a key, whose layout changes with their versions. This file only finds the names,
+// The search modules store their indexes as data without a key, in a layout that changes between versions. This file only finds the names,
 // by the items around them. So a name may be missing, but no file is refused.
 
 const (

@@ -11,13 +11,13 @@ import (
 // A search is a LongRead that must see the same state as the indexes of its replica. So package indexing pins it to the snapshot with
 // which it brings them up to date, and Begin takes no newer one.
 
-// Inspector returns what reads the present state of the tablet outside of commands.
+// Inspector returns a reader of the tablet's present state, for use outside of commands.
 func (g *Group) Inspector() statemachine.Inspector { return g.applier.Inspector() }
 
 // Commands returns those of the read.
 func (r *LongRead) Commands() []request.Command { return r.read.commands }
 
-// AwaitBatch lets the read wait if a batch of transactions is prepared, whose clients may have their replies already. It then returns
+// AwaitBatch makes the read wait if a batch of transactions is prepared, since its clients may have their replies already. It then returns
 // true, and Due is called again. A read waits for one batch only: the later ones began after it, and would starve it.
 func (r *LongRead) AwaitBatch() bool {
 	locks, waited := r.group.Locks(), r.read.awaitedBatch

@@ -16,11 +16,11 @@ import (
 const (
 	// Patience is how long a census waits for a node. An operator needs the status most when a node hangs.
 	Patience = 500 * time.Millisecond
-	// maxCallers bounds the callers that wait for a census. Further ones get what it has so far.
+	// maxCallers bounds the callers that wait for a census. Further callers get the partial result at once.
 	maxCallers = 1024
 )
 
-// Result is what the nodes have reported. Its lists are those of admin.Search. Callers share them, and must not modify them.
+// Result is the sum of the nodes' reports; see admin.Search for its lists. Callers share the lists, and must not modify them.
 type Result struct {
 	Indexes []admin.Index
 	Missing []string
@@ -32,7 +32,7 @@ type Census struct {
 	report func() indexing.Report
 	ticket uint64 // of the latest census
 
-	// These describe the census under way. There is none without callers.
+	// These fields describe the running census. One runs only while callers wait.
 	callers []func(Result)
 	until   time.Duration
 	waiting map[ident.NodeID]bool

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// whole is the share of a complete shard, in an encoding.
+	// whole is the encoded progress of one complete shard.
 	whole = 1000
 	// leastIndexBytes is the least size of an index in a report: a byte for the length of its name, and one for each number.
 	leastIndexBytes = 11
@@ -50,7 +50,7 @@ func size(r *codec.Reader) int64    { return int64(min(r.Uvarint(), math.MaxInt6
 func count(r *codec.Reader) int     { return int(r.Uvarint32()) }
 func share(r *codec.Reader) float64 { return float64(size(r)) / whole }
 
-// sums adds up the reports of nodes, by the names of the indexes.
+// sums adds up the reports of nodes, by index name.
 type sums map[string]indexing.IndexReport
 
 func (s sums) add(indexes []indexing.IndexReport) {

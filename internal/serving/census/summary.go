@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	// warnPercent is the use of --search-memory from which on the status warns.
+	// warnPercent is the percentage of --search-memory in use at which the status warns.
 	warnPercent = 80
-	// A summary names maxNames unfit indexes of each role, with their first maxNameBytes.
+	// A summary names at most maxNames unfit indexes for leaders, and as many for followers. It cuts each name to maxNameBytes.
 	maxNames, maxNameBytes = 3, 64
 )
 
 // summary describes all shards of a node.
 type summary struct {
 	bytes, limit int64
-	// fitting has only Replicas, Building and Built, of the shards that fit into memory.
+	// fitting describes the shards that fit into memory. Only Replicas, Building and Built are set.
 	fitting            indexing.IndexReport
 	leaders, followers unfit
 }
 
-// unfit describes the indexes that have shards of one role for which a node has no memory.
+// unfit describes the indexes for which a node lacks memory, either as a leader or as a follower.
 type unfit struct {
 	indexes int
 	needs   int64
@@ -52,7 +52,7 @@ func summarize(report indexing.Report) []byte {
 	}
 	var leaders, followers unfit
 	for _, x := range report.Indexes {
-		switch { // a node that has memory for neither is told all that the index needs
+		switch { // an index that is unfit in both roles counts under leaders, with its whole need
 		case x.UnfitLeaders > 0:
 			leaders.add(x.Name, x.Needs)
 		case x.UnfitFollowers > 0:
@@ -83,14 +83,14 @@ func decodeSummary(b []byte) (s summary, ok bool) {
 	return s, !r.Failed() && s.limit > 0
 }
 
-// Summaries collects those of the members for a status. The zero value has none.
+// Summaries collects the members' summaries for a status. The zero value is empty.
 type Summaries struct {
 	search        *admin.Search
 	fitting       indexing.IndexReport
 	why, warnings []string
 }
 
-// Add takes the summary of a node. describe names a node for people.
+// Add adds the summary of a node. describe returns a node's name for messages.
 func (all *Summaries) Add(id ident.NodeID, encoded []byte, describe func(ident.NodeID) string) {
 	s, ok := decodeSummary(encoded)
 	if !ok {
@@ -126,7 +126,7 @@ func (all *Summaries) Explain(out *admin.Status) {
 	out.Search, out.Why, out.Warnings = all.search, append(out.Why, all.why...), append(out.Warnings, all.warnings...)
 }
 
-// lack returns the sentence about a node's unfit indexes. role continues "tablets that it".
+// lack returns the message about a node's unfit indexes. role completes the phrase "in tablets that it".
 func (s *summary) lack(node string, u unfit, role string) string {
 	var quoted []string
 	for _, name := range u.names {

@@ -10,10 +10,11 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/exchange"
 )
 
-// lastingDispute is the number of attempts after which different catalogs are no longer taken for a change that is under way.
+// lastingDispute is the number of attempts that must see the same disagreement before a search repairs the catalogs. Until then, a change
+// may simply be under way.
 const lastingDispute = 3
 
-// disputes counts the attempts in a row in which the tablets had the same different catalogs.
+// disputes counts the consecutive attempts in which the tablets' catalogs disagreed with the same oldest and newest version.
 type disputes struct {
 	oldest, newest uint64 // versions
 	count          int
@@ -28,7 +29,7 @@ func (a *attempt) agree(all []*asked) error {
 	switch newest := slices.MaxFunc(all, byVersion); {
 	case differs(newest.answer.Catalog):
 		return a.settle(all[0], slices.MinFunc(all, byVersion), newest)
-	case differs(a.catalog.Digest) || newest.answer.Version != a.catalog.Version: // a user can make two digests equal, and rights depend on this
+	case differs(a.catalog.Digest) || newest.answer.Version != a.catalog.Version: // compare versions too: a user can forge a digest, and access rights depend on the catalog
 		encoded, err := a.catalogOf(newest)
 		if err != nil {
 			return err
@@ -45,7 +46,8 @@ func (a *attempt) agree(all []*asked) error {
 	return nil
 }
 
-// settle handles tablets with different catalogs. first is tablet 0.
+// settle handles tablets with different catalogs. If the disagreement lasts, it has the coordinator give the newest catalog to all. It
+// always returns an error. first is tablet 0.
 func (a *attempt) settle(first, oldest, newest *asked) error {
 	const why = again("the tablets have different definitions of the indexes")
 	d := &a.disputes

@@ -14,11 +14,11 @@ import (
 const (
 	// inFlight is the number of tablets that are asked at the same time.
 	inFlight = 64
-	// The tablets share firstRoom bytes when they are first asked, but each has at least leastRoom if the search has so much.
+	// At first the tablets' answers share firstRoom bytes. Each gets at least leastRoom, if Search.Room allows it.
 	firstRoom, leastRoom = 4 << 20, 256 << 10
 )
 
-// asked is a tablet in one round of questions.
+// asked is the state of one tablet during askAll.
 type asked struct {
 	position int // among the tablets
 	room     int
@@ -91,7 +91,7 @@ func (a *attempt) askSome(tablets []*asked, q exchange.Question) error {
 	return nil
 }
 
-// reserve takes the memory for the answers so far, and for those that are known to be large.
+// reserve reserves memory for the answers received so far, and for the sizes that NeedsRoom answers have announced.
 func (a *attempt) reserve(all []*asked) error {
 	total := uint64(0)
 	for _, t := range all {
@@ -122,7 +122,7 @@ func (a *attempt) request(position int, args [][]byte) *request.Request {
 	return r
 }
 
-// askTablet returns the reply of the tablet at a position to a command, or that of the coordinator.
+// askTablet sends a command to the tablet at a position, or to the coordinator if coordinated is set. It returns the reply.
 func (a *attempt) askTablet(position int, coordinated bool, words ...string) ([]byte, error) {
 	args := make([][]byte, len(words))
 	for i, word := range words {
@@ -138,7 +138,7 @@ func (a *attempt) askTablet(position int, coordinated bool, words ...string) ([]
 	return a.replyOf(r)
 }
 
-// replyOf returns the reply of an ended request, unless that is an error.
+// replyOf returns the reply of a finished request. A failure or an error reply becomes an error.
 func (a *attempt) replyOf(r *request.Request) ([]byte, error) {
 	switch f := pipeline.OfRead(r.Failure); {
 	case f != nil && f.Outcome == request.Moved:

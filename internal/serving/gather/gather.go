@@ -1,19 +1,19 @@
 // Package gather executes FT.SEARCH, FT.AGGREGATE and FT.INFO at the client's node: it asks the leaders of all tablets, and merges their
-// parts. The result is complete, or there is an error.
+// partial results (parts). A search returns a complete result or an error.
 //
 // # An attempt
 //
-//	hold      only while indexed keys move: the coordinator holds the moves
-//	counts    only for ranked text in several tablets: each leader counts the words of the query, so that a split changes no score
-//	rows      each leader returns its best rows, within its share of the memory. One that needs more is asked again
-//	release   the coordinator confirms that no key has moved
+//	hold      only during a move that may affect indexed keys: the coordinator pauses the moves
+//	counts    only for scored queries in several tablets: each leader counts the query's words, so that a split changes no score
+//	rows      each leader returns its best rows within its share of the memory; a leader that needs more is asked again
+//	release   only after a hold: the coordinator confirms that no key has moved
 //
-// The answers must cover each slot once, and come from one layout and one catalog. Otherwise the search begins another attempt. A leader
-// whose index is being built is asked again for as long as it makes progress.
+// The answers must cover each slot once, and come from one layout and one catalog (the set of index definitions). Otherwise the search
+// begins another attempt. A leader that is still building the index is asked again for as long as its node makes progress.
 //
-// A node remembers the catalog, so a search mostly takes one round trip. Even a refusal, such as that of an unknown index, holds only after
-// all leaders have confirmed the catalog. If they keep having different ones, a recovery has set some back: the search then has the
-// coordinator give the newest one to all.
+// A node caches the catalog, so a search usually takes one round trip. The cache may be stale, so even an error such as "no such index" is
+// returned only after all leaders have confirmed the catalog. If their catalogs keep differing, a recovery has set some tablets back. The
+// search then has the coordinator give the newest catalog to all.
 //
 // Concurrency: A Search is a sequence of steps, which its caller carries out. Searches may share a Known. The package is pure.
 package gather
@@ -37,7 +37,7 @@ import (
 const (
 	// patience is how long a search goes on without progress.
 	patience = 10 * time.Second
-	// firstPause and lastPause bound the pause between two attempts. The first one is repeated at once.
+	// firstPause and lastPause bound the pause between two attempts. The first retry has no pause.
 	firstPause, lastPause = 2 * time.Millisecond, 100 * time.Millisecond
 )
 
@@ -47,7 +47,7 @@ type Node interface {
 	Slots() *slot.Map
 }
 
-// Known holds the catalog that a node has learned last. The zero value has the empty one.
+// Known caches the catalog that a node has learned last. The zero value holds the empty catalog.
 type Known struct {
 	catalog atomic.Pointer[catalog.Catalog]
 }
@@ -63,18 +63,18 @@ func (k *Known) load() *catalog.Catalog {
 type Search struct {
 	Node  Node
 	Known *Known
-	// Args are the command. Requests refer to them, also after the search has failed.
+	// Args is the command. Requests may refer to it even after the search has failed.
 	Args [][]byte
-	// Ticket tells this search from all others in the cluster.
+	// Ticket identifies this search in the cluster.
 	Ticket string
-	// Room bounds the bytes of all parts together, and those of the result.
+	// Room bounds the bytes of all parts together, and separately the bytes of the result.
 	Room int
-	// Reserve is asked for the memory of the parts, which the caller frees after the search. Allow is asked whether the client may read an
-	// index. Their errors end the search.
+	// Reserve reserves memory for the parts; the caller frees it after the search. Allow checks that the client may read an index. An error
+	// from either ends the search.
 	Reserve func(bytes int) error
 	Allow   func(*schema.Index) error
 
-	// Call and Result are set by the last step, or else Err. Its text is that of the reply.
+	// The last step sets either Call and Result, or Err. The text of Err is the whole error reply.
 	Call   *ft.Call
 	Result *ft.Result
 	Err    error
@@ -82,18 +82,19 @@ type Search struct {
 	yield      func(Step) bool
 	begun      time.Duration
 	progressAt time.Duration
-	timeout    time.Duration // that the client has given, or 0
+	timeout    time.Duration // the client's TIMEOUT, or 0
 	reserved   int
 	disputes   disputes
 }
 
-// Step is what a Search waits for: a pause, or the end of requests. The caller sets their Owner, and submits them to its node's worker.
+// Step is one wait of a Search: a pause, or requests that must finish. The caller sets the Owner of each request, and submits it to the
+// node's worker.
 type Step struct {
 	Pause    time.Duration
 	Requests []*request.Request
 }
 
-// again is the error of an attempt after which another one may succeed. It says why.
+// again is the error of an attempt that may be retried. Its text is the reason.
 type again string
 
 func (a again) Error() string { return string(a) }
@@ -104,7 +105,7 @@ var ErrAbandoned = errors.New("TRYAGAIN the search was abandoned")
 // errTimeout has the text of Redis.
 const errTimeout = problem("Timeout limit was reached")
 
-// problem is an error that is the whole text of its reply.
+// problem is an error with the whole text of an error reply.
 type problem string
 
 func (p problem) Error() string { return string(p) }
@@ -152,7 +153,7 @@ func (s *Search) checkTime(why again) error {
 	return nil
 }
 
-// attempt is one attempt with the tablets, the layout and the catalog that the node knows.
+// attempt tries the search once, with the tablets, the layout and the catalog that the node knows.
 func (s *Search) attempt() error {
 	a := attempt{Search: s, slots: s.Node.Slots(), catalog: s.Known.load()}
 	x, refusal := a.prepare()
@@ -219,7 +220,7 @@ func (a *attempt) collect(x *schema.Index) ([][]byte, error) {
 	return a.askAll(q)
 }
 
-// collectBetweenMoves is like collect while the coordinator holds the moves.
+// collectBetweenMoves is like collect, but has the coordinator pause the moves meanwhile. It asks for a retry if a key may have moved.
 func (a *attempt) collectBetweenMoves(x *schema.Index) ([][]byte, error) {
 	before, err := a.askTablet(0, false, "_holdmoves", a.Ticket, "BEGIN")
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
-// index is one index in one replica. To begin again, the worker replaces it, so that a running round need not be stopped.
+// index is one index in one replica. To rebuild it, the worker replaces the whole value, so a running round need not be stopped.
 type index struct {
 	definition *catalog.Definition
 	schema     *schema.Index
@@ -27,13 +27,13 @@ type index struct {
 	// As of the last round. view is nil before the first one.
 	view  *shard.View
 	bytes int64
-	// complete is set once the index has had all slots. strands is set if it has left out a key because the layout strands it.
+	// complete is set once the index has covered all slots. strands is set if it has left out a stranded key; see round.strands.
 	complete, strands bool
 
 	unfit unfit
 }
 
-// content is a shard, with what fills it.
+// content is a shard and the reader of its documents.
 type content struct {
 	shard  *shard.Shard
 	reader *document.Reader
@@ -89,7 +89,7 @@ func (r *Replica) find(name string) *index {
 // has reports whether an index is still one of the replica's.
 func (r *Replica) has(x *index) bool { return r.find(x.definition.Name) == x }
 
-// rebuild empties the chosen indexes.
+// rebuild replaces the chosen indexes with empty ones, which a walk then fills.
 func (r *Replica) rebuild(chosen func(*index) bool) {
 	if !slices.ContainsFunc(r.indexes, chosen) {
 		return
@@ -110,7 +110,7 @@ func (r *Replica) replace(old, next *index) {
 	r.setIndexes(indexes)
 }
 
-// setIndexes replaces the indexes, and updates all that follows from them.
+// setIndexes replaces the indexes, and updates the memory account, the prefixes, the walk and the service's lists.
 func (r *Replica) setIndexes(indexes []*index) {
 	s := r.service
 	switch had := len(r.indexes) > 0; {

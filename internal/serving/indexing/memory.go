@@ -9,9 +9,10 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// The shards of a node share Config.Bytes. Beyond that some are dropped: first those of followers, then those on trial, then the largest.
-// Such an index is unfit. It is built again when the memory that it needs is free. That need shrinks with its tablet. The index may have
-// shrunk more than that, which only a trial shows: a search begins one, with growing pauses.
+// The shards of a node share Config.Bytes. Beyond that limit the node drops shards: first those of followers, then those that it is
+// building again after a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need fits into
+// the free memory. The estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build regardless of
+// the estimate, with growing pauses between trials.
 
 const (
 	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
@@ -23,15 +24,15 @@ const (
 // memory is the account of a node's shards.
 type memory struct {
 	bytes     int64
-	told      int64 // to Config.Uses
+	told      int64 // the last value given to Config.Uses
 	unfit     int   // indexes
 	checkedAt time.Duration
 }
 
-// unfit describes why an index was dropped. It is zero for one that never was.
+// unfit holds the estimated need and the next trial of a dropped index. It is zero for an index that was never dropped.
 type unfit struct {
-	needs   int64 // about how many bytes
-	data    int64 // the size of the tablet for which needs holds
+	needs   int64 // estimated bytes
+	data    int64 // the size of the tablet at that estimate
 	pause   time.Duration
 	trialAt time.Duration
 }
@@ -43,7 +44,7 @@ func (m *memory) reviveAt() time.Duration {
 	return m.checkedAt + reviveEvery
 }
 
-// count notes that some indexes replace others.
+// count updates the memory account when the indexes after replace the indexes before.
 func (s *Service) count(before, after []*index) {
 	add := func(indexes []*index, sign int) {
 		for _, x := range indexes {
@@ -89,7 +90,7 @@ func (s *Service) makeRoom() {
 	}
 }
 
-// rank is higher for an index that goes sooner.
+// rank orders indexes for makeRoom, which drops the highest rank first.
 func (r *Replica) rank(x *index) int {
 	switch {
 	case !r.group.Leading():
@@ -103,7 +104,7 @@ func (r *Replica) rank(x *index) int {
 // drop makes an index unfit.
 func (r *Replica) drop(x *index) {
 	s := r.service
-	const leastDone = 0.05 // the first slots tell little
+	const leastDone = 0.05 // an estimate from the first few slots is unreliable
 	u := unfit{needs: int64(float64(x.bytes) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}
 	u.trialAt, u.data = s.node.Now+u.pause, r.group.Sizes().Bytes.Total()
 	if x.unfit.needs == 0 {
@@ -121,8 +122,8 @@ func (r *Replica) revive(x *index) *index {
 	return next
 }
 
-// free returns the memory that an unfit index of a leader or a follower could have. Indexes that are being built again count with their
-// whole need.
+// free returns the memory available to an unfit index. For a leader, the shards of followers count as free. An index that is being built
+// again counts with its whole need.
 func (s *Service) free(leading bool) int64 {
 	free := s.cfg.Bytes
 	for _, r := range s.indexed {
@@ -142,7 +143,7 @@ func (s *Service) free(leading bool) int64 {
 // fits reports whether an unfit index fits into free memory, with a tenth to spare.
 func (x *index) fits(free int64) bool { return x.unfit.needs+x.unfit.needs/10 <= free }
 
-// reviveSome builds one unfit index again if it fits now, preferably that of a leader.
+// reviveSome begins to build one unfit index again if it fits now. Leaders come first.
 func (s *Service) reviveSome() {
 	if s.node.Now < s.memory.reviveAt() {
 		return
@@ -174,7 +175,7 @@ func (r *Replica) lowerNeeds() {
 	}
 }
 
-// reviveFor returns the index that a search gets in place of an unfit one.
+// reviveFor begins to build an unfit index for a search, if the index fits or a trial is due. It returns the new index, or else x.
 func (r *Replica) reviveFor(x *index) *index {
 	if s := r.service; s.node.Now >= x.unfit.trialAt || x.fits(s.free(r.group.Leading())) {
 		return r.revive(x)

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// defaultPending bounds the pending keys of a replica, and maxPendingBytes those of a node. Beyond them, the indexes lack the slots of
-	// these keys instead.
+	// defaultPending is the default bound on a replica's pending keys, and maxPendingBytes bounds their memory on a node. Beyond either,
+	// the replica forgets its pending keys and marks their slots as missing.
 	defaultPending  = 1 << 15
 	maxPendingBytes = 16 << 20
 	// placeBytes is the memory of a pending key besides its name.
 	placeBytes = 64
 )
 
-// Replica holds the shards of one replica. Its methods do nothing for nil, which stands for the system group.
+// Replica holds the shards of one replica. The system group has a nil Replica, on which the exported methods do nothing.
 type Replica struct {
 	service *Service
 	group   *tablet.Group
@@ -53,11 +53,12 @@ type Replica struct {
 	running *round // or nil
 	walk    *walk  // or nil
 	waiting []*search
-	// problem is why a round has failed, until all indexes are complete again. The next round begins at retryAt.
+	// problem is the error of a failed round. It stays set until no index lacks slots. The next round begins at retryAt.
 	problem error
 	retryAt time.Duration
 
-	// heirs were split off, and get their documents from the next round. Until then this replica is their parent.
+	// heirs are the replicas that were split off this one, and wait for their documents from its next round. parent is set in a waiting
+	// heir.
 	heirs  []*Replica
 	parent *Replica
 	// inherited are the slots that the replica had when it was split off.
@@ -100,7 +101,7 @@ func (r *Replica) Stop() {
 	}
 }
 
-// Note is tablet.Config.Flushed.
+// Note implements tablet.Config.Flushed. It records changes of the catalog and of indexed keys for Applied.
 func (r *Replica) Note(changes []kv.Op) {
 	if r == nil {
 		return
@@ -121,7 +122,7 @@ func (r *Replica) Note(changes []kv.Op) {
 	}
 }
 
-// Applied takes the changes that were noted, now that the store has them.
+// Applied processes the changes that Note has recorded. The store must have them by now.
 func (r *Replica) Applied() {
 	if r == nil || r.applied == r.group.Applied() {
 		return
@@ -153,7 +154,7 @@ func (r *Replica) Applied() {
 	}
 }
 
-// behind reports whether the group has applied entries of which Applied has yet to hear.
+// behind reports whether the group has applied entries since the last call of Applied.
 func (r *Replica) behind() bool { return r.applied != r.group.Applied() }
 
 // addPending makes keys pending, or their slots missing if there are too many.
@@ -188,7 +189,7 @@ func (r *Replica) takePending() []shard.Place {
 	return keys
 }
 
-// miss notes that the indexes lack the slots of keys.
+// miss marks the slots of keys as missing, in each index that covers the key.
 func (r *Replica) miss(keys []shard.Place) {
 	for _, x := range r.filled() {
 		for _, at := range keys {
@@ -233,7 +234,7 @@ func (r *Replica) hasWork() bool {
 		slices.ContainsFunc(r.indexes, func(x *index) bool { return x.missing != nil }))
 }
 
-// mayBegin reports whether the replica needs a round, and nothing but time is in its way.
+// mayBegin reports whether the replica needs a round and could begin one. It ignores dueAt and the node's limits on rounds.
 func (r *Replica) mayBegin() bool {
 	return r.running == nil && r.parent == nil && !r.behind() && r.hasWork()
 }
@@ -249,7 +250,7 @@ func (r *Replica) dueAt() time.Duration {
 	return 0
 }
 
-// isAwaited reports whether a search waits for the next round.
+// isAwaited reports whether a search or an heir waits for the next round. It is false after a failed round, so that retryAt applies.
 func (r *Replica) isAwaited() bool {
 	return r.problem == nil && (len(r.waiting) > 0 || len(r.heirs) > 0)
 }

@@ -16,16 +16,16 @@ type Report struct {
 // IndexReport describes the shards of one index on a node.
 type IndexReport struct {
 	Name string
-	// Documents counts those in the tablets that the node leads, and Failures the keys there that could not be indexed. Both may be a
-	// moment old, and include expired keys.
+	// Documents counts the indexed keys in the tablets that the node leads, and Failures the keys there that could not be indexed. Both may
+	// be slightly stale, and include expired keys.
 	Documents, Failures int64
-	// CountedSlots is the number of slots whose keys are all in these counts.
+	// CountedSlots is the number of slots that these counts cover completely.
 	CountedSlots int
 	Bytes        int64
-	// Replicas counts the shards. Building counts those that lack slots, and Built is the sum of the shares that all have.
+	// Replicas counts the shards, and Building the shards that lack slots. Built is the sum of the built fractions of all shards.
 	Replicas, Building int
 	Built              float64
-	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory, and Needs is about what they would take.
+	// UnfitLeaders and UnfitFollowers count the shards that do not fit into memory. Needs estimates their size in bytes.
 	UnfitLeaders, UnfitFollowers int
 	Needs                        int64
 }
@@ -50,7 +50,7 @@ func Sum(indexes []IndexReport) (sum IndexReport) {
 // Fitting returns the number of the shards that fit into memory.
 func (x IndexReport) Fitting() int { return x.Replicas - x.UnfitLeaders - x.UnfitFollowers }
 
-// Progress returns which share of the fitting shards is built, from 0 to 1.
+// Progress returns the built fraction of the shards that fit into memory, from 0 to 1.
 func (x IndexReport) Progress() float64 {
 	if x.Building == 0 {
 		return 1
@@ -102,7 +102,7 @@ func (r *Replica) describe(x *index, to *IndexReport) {
 	}
 }
 
-// built returns about which share of the tablet an index has. One that has been complete counts as whole.
+// built estimates the fraction of the tablet that an index covers. It is 1 for an index that was once complete.
 func (r *Replica) built(x *index) float64 {
 	switch {
 	case x.complete:

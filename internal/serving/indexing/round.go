@@ -10,8 +10,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// maxGrowth bounds what a round adds to the shards, in bytes, because their memory is checked between rounds. So does an eighth of
-// Config.Bytes.
+// A round stops indexing once it has added maxGrowth bytes to the shards, or an eighth of Config.Bytes if that is less. The memory limit is
+// checked only between rounds.
 const maxGrowth = 16 << 20
 
 // round brings the shards of a replica to the state of one snapshot. The worker fills it, another goroutine runs it, and the worker takes
@@ -26,7 +26,7 @@ type round struct {
 	parts    []*part
 	keys     []shard.Place
 	narrowed bool
-	idle     bool // no search waited for it
+	idle     bool // neither a search nor an heir waited for it
 	heirs    []*Replica
 	bequests []*bequest
 	walk     *walk // or nil
@@ -43,7 +43,7 @@ type part struct {
 	index *index
 	*content
 	walks bool // the walk is for this index, too
-	lacks bool // it lacks slots that the walk does not have
+	lacks bool // the index lacks slots that this walk does not cover
 	// The results.
 	strands bool
 	view    *shard.View
@@ -62,7 +62,7 @@ func (s *Service) newSnapshot() (*snapshot, error) {
 
 func (s *snapshot) release() {
 	if s.users--; s.users == 0 {
-		_ = s.Close() // what was read is valid nevertheless
+		_ = s.Close() // an error does not invalidate the reads
 	}
 }
 
@@ -119,7 +119,7 @@ func (d *round) run() {
 		if d.narrowed {
 			d.narrow(p)
 		}
-		if p.shard.Wasteful() && (!p.walks || d.position.ended()) { // a compaction forgets the doubts of the walk
+		if p.shard.Wasteful() && (!p.walks || d.position.ended()) { // a compaction would forget which documents the walk has yet to find
 			p.shard = p.shard.Compact(d.slots.Contains)
 		}
 		p.view = p.shard.View()
@@ -135,18 +135,18 @@ func (d *round) narrow(p *part) {
 	})
 }
 
-// completes reports whether the shard of a part shows the snapshot, after the round.
+// completes reports whether the part's shard matches the snapshot, after the round has run.
 func (d *round) completes(p *part) bool {
 	return d.err == nil && len(d.left) == 0 && !p.lacks && (!p.walks || d.position.ended())
 }
 
-// strands reports whether no command finds a key in its slot.
+// strands reports whether a key is stranded: stored in a slot where no command looks for it. A recovery can leave such keys.
 func (d *round) strands(at shard.Place) bool {
 	return d.layout.MovesBegun() > 0 && d.layout.Strands(0, []byte(at.Key), at.Slot)
 }
 
-// index brings keys up to date in some shards. It returns those for which there was no room. Some shards may have the first of them already,
-// so it takes no room there in the next round.
+// index brings keys up to date in the shards of parts. It returns the keys that remain when the round's room is used up. Some shards may
+// have the first of these already; indexing it again takes no room there.
 func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []shard.Place) {
 	for i, at := range keys {
 		if !d.slots.Contains(at.Slot) {

@@ -14,21 +14,21 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// patience is how long a search waits for its index before its node is told of the progress. That node asks again.
+// patience is how long a search waits for its index. Then the replica answers exchange.Building, and the client's node asks again.
 const patience = 500 * time.Millisecond
 
-// search is a question that waits for its index. Package longread bounds their number.
+// search is a question that waits for its index. Package longread bounds the number of such searches.
 type search struct {
 	exchange.Question
 	read  *tablet.LongRead
 	ready func()
 	since time.Duration
-	// While it is pinned: its index, and the fields of the answer that describe the tablet at that state.
+	// Set by pin: the index, and the layout and catalog of the tablet at the pinned state.
 	index  *index
 	header exchange.Answer
 }
 
-// Search is longread.Config.Search.
+// Search implements longread.Config.Search. It pins the read to a snapshot that the index matches and calls ready, or it ends the read.
 func (r *Replica) Search(read *tablet.LongRead, ready func()) {
 	if r == nil {
 		read.Refuse(request.Unknown)
@@ -115,7 +115,7 @@ func (r *Replica) evaluateNow(q *search, x *index) {
 	taken.release()
 }
 
-// pin fixes the state of a search. It returns false if the search has ended instead.
+// pin ties a search to a snapshot. It returns false if the search has ended instead.
 func (r *Replica) pin(q *search, x *index, taken *snapshot) bool {
 	q.index, q.header = x, r.header()
 	return q.read.Pin(r.service.node.Now, taken.Snapshot)
@@ -136,7 +136,7 @@ func (r *Replica) pinWaiting(d *round) {
 	}
 }
 
-// endSearches lets the searches of a round be evaluated if it has completed their indexes. The others wait for the next one.
+// endSearches starts the evaluation of each search for which the round has completed the index. The others wait for the next round.
 func (r *Replica) endSearches(d *round) {
 	var again []*search
 	for _, q := range d.searches {

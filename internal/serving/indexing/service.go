@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// maxRounds bounds the rounds of a node at the same time, and maxIdleRounds those for which no search waits.
+	// maxRounds bounds the concurrent rounds of a node. maxIdleRounds bounds the idle ones, for which no search or heir waits.
 	maxRounds, maxIdleRounds = 4, 1
 	// gatherFor is how long a few pending keys wait for others, unless a search needs them.
 	gatherFor = 20 * time.Millisecond
-	// enoughKeys are the pending keys that begin a round at once.
+	// enoughKeys is the number of pending keys at which a round is due at once.
 	enoughKeys = 512
 	// retryAfter is the pause after a round that could not read the store.
 	retryAfter = 5 * time.Second
@@ -27,7 +27,7 @@ type Config struct {
 	Store kv.Store
 	// Bytes bounds the memory of all shards; 0 means DefaultBytes.
 	Bytes int64
-	// Uses is told the memory of all shards when it has changed. It may be nil.
+	// Uses is called with the memory of all shards whenever that has changed by more than a MiB. It may be nil.
 	Uses func(bytes int64)
 	// Pending bounds the pending keys of a replica, and the documents in a step of a walk; 0 means defaultPending. Tests lower it.
 	Pending int
@@ -42,13 +42,13 @@ type Service struct {
 	cfg  Config
 	node *serving.Host
 
-	indexed []*Replica // those with at least one index
-	queue   []*Replica // those with work, in the order in which they got it
-	// rounds counts the running ones, and idleRounds those of them for which no search waited.
+	indexed []*Replica // the replicas with at least one index
+	queue   []*Replica // the replicas with work, first in, first out
+	// rounds counts the running rounds, and idleRounds the idle ones among them.
 	rounds, idleRounds int
 	// progress counts the rounds that have succeeded.
 	progress uint64
-	// stepping is set during Step, and again if Step has to look at the queue once more.
+	// stepping is set during Step. again is set if Step has to go through the queue once more.
 	stepping, again bool
 
 	pendingBytes int // of all replicas
@@ -70,7 +70,7 @@ func New(cfg Config, node *serving.Host) *Service {
 	return &Service{cfg: cfg, node: node}
 }
 
-// decode returns the catalog with an encoding.
+// decode decodes a catalog. It caches the last result.
 func (s *Service) decode(encoded []byte) (*catalog.Catalog, error) {
 	if !bytes.Equal(encoded, s.encoded) {
 		c, err := catalog.Decode(encoded)
@@ -109,7 +109,7 @@ func (s *Service) Next() time.Duration {
 	return next
 }
 
-// Step serves the searches that can be, and begins the rounds that are due. The node calls it after it has applied entries.
+// Step serves the searches that need no round, and begins the rounds that are due. The node calls it after it has applied entries.
 func (s *Service) Step() {
 	if s.stepping { // a round or a search has ended within the call that began it
 		s.again = true
@@ -142,7 +142,7 @@ func (s *Service) stepQueue() {
 	})
 }
 
-// Footprint returns the size and the limit of what the service holds.
+// Footprint returns the size and the limit of the pending keys and of the shards.
 func (s *Service) Footprint() []tablet.Usage {
 	return []tablet.Usage{
 		{Name: "bytes of keys that wait for indexing", Size: s.pendingBytes, Limit: maxPendingBytes},

@@ -13,14 +13,13 @@ type bequest struct {
 	slots   slot.Range
 	from    *part
 	to      *index
-	missing slotSet // that of the parent's index
+	missing slotSet // the slots that the parent's index lacks
 	// The results of the round.
 	shard *shard.Shard
 	view  *shard.View
 }
 
-// Inherit lets a replica that a split has just created take its documents from the replica that had its slots. It begins no round until
-// it has them.
+// Inherit makes r, which a split has just created, an heir of parent. r begins no round until the parent has handed over its documents.
 func (r *Replica) Inherit(parent *Replica) {
 	if r == nil || parent == nil || len(r.indexes) == 0 {
 		return
@@ -31,7 +30,7 @@ func (r *Replica) Inherit(parent *Replica) {
 	}
 }
 
-// leaveParent ends the wait for the parent. The indexes that have got nothing lack all slots.
+// leaveParent ends the wait for the parent. An index that has received no shard then lacks all slots.
 func (r *Replica) leaveParent() {
 	p := r.parent
 	if p == nil {
@@ -59,7 +58,8 @@ func (r *Replica) bequeath(d *round) {
 	}
 }
 
-// divide copies the documents of the heirs, and keeps those of the tablet. The split has ended the walk, so no doubt is needed.
+// divide copies each heir's documents into new shards, and removes them from the parent's. Compact forgets the marks of Shard.Doubt, which
+// is safe because the split has cancelled the walk.
 func (d *round) divide() {
 	for _, b := range d.bequests {
 		b.shard = b.from.shard.Compact(b.slots.Contains)

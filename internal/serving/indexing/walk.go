@@ -11,16 +11,16 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
-// One step of a walk looks at stepKeys keys, or finds stepDocuments with an indexed prefix. Each takes about 20 ms.
+// One step of a walk ends after stepKeys keys, or after stepDocuments keys with an indexed prefix. Either takes about 20 ms.
 const stepKeys, stepDocuments = 8192, 512
 
-// walk goes through the keys of the slots that some indexes lack, in the order of the store. It begins by doubting the documents of these
-// slots. Those that it has not met at its end are deleted.
+// walk scans the slots that some indexes lack, in the order of the store. It first marks the shards' documents in these slots
+// (Shard.Doubt). At its end it deletes the marked documents that it has not found.
 type walk struct {
 	indexes   []*index
 	prefixes  prefixes
 	slots     slotSet
-	documents int      // that one step finds at most
+	documents int      // the most that one step finds
 	position  position // after the last round
 }
 
@@ -29,7 +29,8 @@ type position struct {
 	begun, atEnd bool
 	slot         uint16
 	hash         uint64
-	// found holds the keys before the position that are still to be indexed. As pending keys they would hold up the searches of all indexes.
+	// found holds the keys before the position that are not indexed yet. They are not made pending, because pending keys delay the searches
+	// of all indexes.
 	found []shard.Place
 }
 
@@ -54,7 +55,7 @@ func newWalk(indexes []*index, documents int) *walk {
 	return w
 }
 
-// step finds the next keys with an indexed prefix from a position on, and returns the position after them. It ends at the slot end.
+// step scans on from a position, and returns the next position with the keys that have an indexed prefix. It stops before slot end.
 func (w *walk) step(v eval.Placed, from position, end uint16) position {
 	var keys []shard.Place
 	next := position{begun: true, slot: from.slot, hash: from.hash}
@@ -87,7 +88,7 @@ func (w *walk) step(v eval.Placed, from position, end uint16) position {
 	return next
 }
 
-// done returns about which share of a tablet's slots the walk has behind it.
+// done estimates the fraction of a tablet's slots that the walk has passed.
 func (w *walk) done(of slot.Range) float64 {
 	at := w.position.slot
 	if found := w.position.found; len(found) > 0 {
@@ -127,7 +128,7 @@ func (s slotSet) with(o slotSet) slotSet {
 	return both
 }
 
-// next returns the first slot of the set from one on.
+// next returns the lowest slot of the set that is at least from.
 func (s slotSet) next(from uint16) (at uint16, ok bool) {
 	mask := ^uint64(0) << (from % 64)
 	for i := int(from / 64); i < len(s); i, mask = i+1, ^uint64(0) {
@@ -155,7 +156,7 @@ func prefixesOf(indexes []*index) (list prefixes) {
 	return list
 }
 
-// holds reports whether a key begins with one of the prefixes. That can only be the last one that is not above the key.
+// holds reports whether a key begins with one of the prefixes. Only the greatest prefix that is not above the key can match.
 func (l prefixes) holds(key []byte) bool {
 	low, high := 0, len(l)
 	for low < high {

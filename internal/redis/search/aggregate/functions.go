@@ -104,8 +104,8 @@ func contains(b *budget, args arguments) Value {
 	return Number(float64(count))
 }
 
-// split cuts a string at each of the bytes of the second argument, by default a comma. It strips the bytes of the third argument, by
-// default a space, from both ends of the pieces, and returns the list of those that are not empty.
+// split cuts a string at each byte of the second argument, by default a comma. It strips the bytes of the third argument, by default a
+// space, from both ends of the pieces, and returns the non-empty pieces.
 func split(b *budget, args arguments) Value {
 	s, separators, stripped := args[0].text, byteSet(args[1], ','), byteSet(args[2], ' ')
 	// A piece has a separator of one byte, and as an element a header of about two. The list is built, and then copied.

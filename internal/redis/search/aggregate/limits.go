@@ -26,7 +26,7 @@ const (
 	bytesPerWork = 16
 	// lookupWork is the work of finding an entry in a large map.
 	lookupWork = 8
-	// maxRows replaces larger numbers of LIMIT and MAX, so that their sum cannot overflow. No run has the work for so many rows.
+	// maxRows replaces larger numbers of LIMIT and MAX, so that their sum cannot overflow. A run reaches maxWork before so many rows.
 	maxRows = 2 * maxWork
 )
 
@@ -47,7 +47,7 @@ func errorf(format string, args ...any) error { return replyError(fmt.Sprintf(fo
 // budget counts the memory and the work of a run, and holds its first error. Once it has an error, every request fails, which ends all
 // loops.
 type budget struct {
-	room, work int // what is left
+	room, work int // the remaining bytes and units of work
 	borrowed   int // the bytes of the strings and lists that were made for the current row
 	err        error
 }

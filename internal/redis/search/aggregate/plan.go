@@ -81,13 +81,13 @@ func (p *Plan) Inputs() []string {
 	return inputs.list
 }
 
-// Grouped reports whether the plan has a GROUPBY so far. Then its result has no column besides those that the steps make, and Redis
-// refuses a further LOAD.
+// Grouped reports whether the plan has a GROUPBY so far. Then all columns of its result come from the steps, and Redis refuses a further
+// LOAD.
 func (p *Plan) Grouped() bool { return p.grouped }
 
 // Head describes the only rows that a plan needs.
 type Head struct {
-	// Rows is the number of rows, including those that LIMIT skips. It may be 0, or far more than there are.
+	// Rows is the number of rows, including the rows that LIMIT skips. It may be 0, or far more than there are.
 	Rows int
 	// SortBy selects them: they are the first by these keys and Compare. Without keys, and among equal rows, the earlier row is first.
 	SortBy []SortKey

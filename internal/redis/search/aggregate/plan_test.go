@@ -147,7 +147,7 @@ func TestAddTakesOneStep(t *testing.T) {
 	}
 }
 
-// The leaders send what Inputs and Head ask for. Too little makes the result wrong, and too much makes it slow.
+// The leaders send the columns of Inputs and the rows of Head. Too little makes the result wrong, and too much makes it slow.
 func TestWhatAPlanNeeds(t *testing.T) {
 	for _, c := range []struct {
 		steps, inputs string

@@ -19,13 +19,13 @@ type run struct {
 
 // stage is a step with its state in one run. It reports errors to the run's budget.
 type stage interface {
-	// push takes a row. The stage may change the row and append to it, but must copy what it keeps.
+	// push takes a row. The stage may change the row and append to it, but must copy any value that it keeps.
 	push(row []Value)
 	// flush follows the last row. The stage passes on the rows that it has kept.
 	flush()
 }
 
-// output is the way from a stage to the next one.
+// output connects a stage to the next one.
 type output struct {
 	run   *run
 	stage int

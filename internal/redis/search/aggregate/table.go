@@ -4,12 +4,12 @@ import "github.com/quorddb/quord/internal/redis/resp"
 
 // Table is the result of a run. It shares no memory with the rows that were given to Run, so a cursor can keep it.
 type Table struct {
-	// Columns are those given to Run, or the keys and reducers of the last GROUPBY, and then those that APPLY has added.
+	// Columns lists the columns given to Run, or the keys and reducers of the last GROUPBY. The columns added by APPLY follow.
 	Columns []string
 	// Rows have one value for each column.
 	Rows [][]Value
-	// Total is the number that a reply begins with: that of the input rows, or of the groups of the last GROUPBY, without those that a
-	// later FILTER has dropped. LIMIT and MAX do not lower it.
+	// Total is the first number of a reply. It counts the input rows, or the groups of the last GROUPBY. A later FILTER lowers it; LIMIT
+	// and MAX do not.
 	Total int
 	// Size is the number of bytes that the table has taken of the room. It covers the table's memory, and also all bytes of AppendRow for
 	// all rows.

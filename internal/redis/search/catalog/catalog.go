@@ -29,9 +29,9 @@ import (
 
 // Catalog is a set of indexes and aliases.
 type Catalog struct {
-	// Version counts the changes. It tells the newest catalog if a recovery has left tablets with different ones.
+	// Version counts the changes. It identifies the newest catalog if a recovery has left tablets with different ones.
 	Version uint64
-	// Digest stands for the indexes and aliases, whatever the Version.
+	// Digest is a hash of the indexes and aliases. It does not cover Version.
 	Digest  uint64
 	Indexes []*Definition
 	Aliases []Alias
@@ -61,7 +61,7 @@ func (d *Definition) Equal(o *Definition) bool {
 	return o != nil && d.Name == o.Name && slices.Equal(d.Words, o.Words)
 }
 
-// build returns a catalog of lists that nobody else changes.
+// build returns a catalog that keeps the given slices. The caller must not change them afterwards.
 func build(version uint64, indexes []*Definition, aliases []Alias) *Catalog {
 	slices.SortFunc(indexes, func(a, b *Definition) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(aliases, func(a, b Alias) int { return strings.Compare(a.Name, b.Name) })
@@ -70,7 +70,7 @@ func build(version uint64, indexes []*Definition, aliases []Alias) *Catalog {
 	return c
 }
 
-// Find returns the index with a name that is no alias, or nil.
+// Find returns the index with the given name, or nil. It ignores aliases.
 func (c *Catalog) Find(name string) *Definition {
 	i, found := slices.BinarySearchFunc(c.Indexes, name, func(d *Definition, name string) int { return strings.Compare(d.Name, name) })
 	if !found {

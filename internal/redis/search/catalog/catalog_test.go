@@ -135,7 +135,7 @@ func TestCommandsTurnOneCatalogIntoAnother(t *testing.T) {
 	})
 }
 
-// A restore into a cluster with indexes must bring all of its own, and leave those alone whose names it does not use.
+// A restore must bring all indexes of the backup, and leave the cluster's indexes with other names alone.
 func TestMerge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		own, other := drawCatalog(t), drawCatalog(t)

@@ -166,7 +166,7 @@ func (c *Catalog) Commands(to *Catalog) (commands [][]string) {
 	return commands
 }
 
-// stepsAmong returns the number of the definition's steps if they are the first ones of another definition, and otherwise 0. d may be nil.
+// stepsAmong returns the number of d's steps (see schema.Steps) if they are a prefix of steps, and otherwise 0. d may be nil.
 func (d *Definition) stepsAmong(steps [][]string) int {
 	if d == nil {
 		return 0

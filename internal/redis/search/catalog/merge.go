@@ -21,7 +21,7 @@ func (c *Catalog) AliasesOf(index string) (names []string) {
 	return names
 }
 
-// Without returns the catalog without the indexes that gone chooses, and without their aliases.
+// Without returns the catalog without the indexes for which gone is true, and without their aliases.
 func (c *Catalog) Without(gone func(index string) bool) *Catalog {
 	return build(c.Version,
 		slices.DeleteFunc(slices.Clone(c.Indexes), func(d *Definition) bool { return gone(d.Name) }),

@@ -1,7 +1,7 @@
-// Package document reads the hashes and JSON documents of an index from the store. A Reader turns one into what a shard takes, and a
-// Loader returns the values that a search shows, sorts by or compares.
+// Package document reads the hashes and JSON documents of an index from the store. A Reader turns one into a shard.Document, and a Loader
+// returns the values that a search shows, sorts by or compares.
 //
-// # What is indexed
+// # Indexed values
 //
 // A field of a hash has one value. A NUMERIC one must be a number, a GEO one a longitude and a latitude with a comma or a space between
 // them, and a VECTOR one a blob of the field's size with finite numbers.
@@ -9,8 +9,8 @@
 // A JSON path may match one value, one array of values, or several values. TEXT and GEO take strings, TAG takes strings and booleans, and
 // NUMERIC takes numbers. A null is like no value. VECTOR takes one array of numbers that the field's type can hold.
 //
-// Any other value makes the whole document a failure, as in Redis. So do values of more than MaxIndexed bytes, and paths that take more than
-// maxWork. A field with NOINDEX is not read, unless a shard keeps it for sorting.
+// With any other value the whole document fails to be indexed, as in Redis. It also fails if its values exceed MaxIndexed bytes, or its
+// paths take more than maxWork. A field with NOINDEX is not read, unless a shard keeps it for sorting.
 //
 // The package is pure. A Reader and a Loader each belong to one goroutine at a time.
 package document

@@ -12,7 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
-// Form tells what a JSON path gives.
+// Form selects how the matches of a JSON path become one value.
 type Form uint8
 
 // The forms.

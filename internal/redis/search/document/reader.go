@@ -20,7 +20,7 @@ const (
 	valueBytes = 24
 	// maxKept is the size of the largest document that a Reader keeps, to reuse its memory.
 	maxKept = 64 << 10
-	// maxPoint is the length of the longest place on the earth, as in Redis.
+	// maxPoint is the length of the longest GEO value, as in Redis.
 	maxPoint = 128
 )
 

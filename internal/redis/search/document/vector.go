@@ -81,7 +81,7 @@ func (s *source) appendArray(dst []float64, f *schema.Field) (_ []float64, err e
 	return dst, err
 }
 
-// component returns what an element of a JSON array becomes in a type. The result is not finite if the type cannot hold the element.
+// component converts an element of a JSON array to the type t. The result is not finite if the type cannot hold the element.
 func (s *source) component(v jsondoc.Value, t schema.NumberType) float64 {
 	if n, exact, ok := shortDecimal(v); ok && (exact || t == schema.Float32 && !nearTie(n)) {
 		return t.Round(n)
@@ -92,7 +92,7 @@ func (s *source) component(v jsondoc.Value, t schema.NumberType) float64 {
 	return t.Round(s.number(v))
 }
 
-// powersOfTen holds those that a float64 holds exactly.
+// powersOfTen lists the powers of ten that are exact in a float64.
 var powersOfTen = [...]float64{
 	1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22,
 }

@@ -3,8 +3,8 @@
 //
 // # Formats
 //
-// A question is the command _search with the name of the index, a header, and the client's command. That travels as text, because the
-// versions of two nodes may stem a word differently. The header, with numbers as uvarints:
+// A question is the command _search with the name of the index, a header, and the client's command. The command travels unparsed, because
+// nodes of different versions may stem a word differently. The header, with numbers as uvarints:
 //
 //	kind (1 byte)  digest of the catalog (8 bytes)  room  counts (the rest)
 //
@@ -24,14 +24,14 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// Kind is what a question asks for. The numbers are on the wire.
+// Kind is the type of a question. The numbers are on the wire.
 type Kind uint8
 
 // The kinds of questions.
 const (
 	// Probe only asks which catalog the tablet has.
 	Probe Kind = iota
-	// Counts asks for the counts of words from which scores follow.
+	// Counts asks for the word statistics that scoring needs.
 	Counts
 	// Rows asks for the tablet's part of the result.
 	Rows
@@ -42,13 +42,13 @@ const (
 // Question is a question to one tablet.
 type Question struct {
 	Kind Kind
-	// Index is a name that is no alias.
+	// Index is the name of the index, never an alias.
 	Index string
 	// Catalog is the digest of the catalog that the asking node knows.
 	Catalog uint64
 	// Room bounds the body of the answer, in bytes.
 	Room int
-	// Counts holds the counts of words in all tablets. It is empty if the tablet's own ones do.
+	// Counts holds the word statistics of all tablets. If it is empty, the tablet uses its own.
 	Counts []byte
 	// Args are the client's command.
 	Args [][]byte
@@ -61,7 +61,7 @@ func (q *Question) Command() [][]byte {
 	return append([][]byte{[]byte("_search"), []byte(q.Index), header}, q.Args...)
 }
 
-// ErrDamaged is returned for a question or an answer that no node sends.
+// ErrDamaged is returned for a malformed question or answer.
 var ErrDamaged = errors.New("ERR internal error: a message of a search is damaged")
 
 // ParseQuestion parses the result of Command. The question aliases args.
@@ -77,14 +77,14 @@ func ParseQuestion(args [][]byte) (Question, error) {
 	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), Counts: r.Rest(), Args: args[3:]}, nil
 }
 
-// Status says what an answer holds. The numbers are on the wire.
+// Status is the type of an answer. The numbers are on the wire.
 type Status uint8
 
 // The statuses.
 const (
-	// Done: the body is what was asked for. It is empty for a Probe, and if the tablet has another catalog than the question.
+	// Done: the body is the requested result. It is empty for a Probe, and if the tablet's catalog differs from the question's.
 	Done Status = iota
-	// Building: the index lacks keys of the tablet. The number changes as long as the replica makes progress.
+	// Building: the index lacks keys of the tablet. The number changes whenever the node makes progress with any of its indexes.
 	Building
 	// NeedsRoom: the body would take this number of bytes.
 	NeedsRoom

@@ -47,10 +47,10 @@ type Call struct {
 	keys    map[string]bool // of INKEYS, or nil
 	timeout time.Duration
 
-	// columns are what a leader sends of each row. With allFields, the other fields of a hash follow them.
+	// columns lists the values that a leader sends for each row. With allFields, the other fields of a hash follow them.
 	columns   []column
 	allFields bool
-	// The command needs only the first rows in an order. The keys decide last.
+	// The command needs only this many rows, the first in its order. Keys break ties.
 	rows        int
 	order       []sortColumn
 	keysDescend bool
@@ -73,8 +73,8 @@ func (r refusal) Error() string { return string(r) }
 
 func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
 
-// UnknownIndex returns the error for a command whose index does not exist. Libraries compare that of FT.INFO as a whole. In the others they
-// look for the words of different versions of Redis, which differ in their case.
+// UnknownIndex returns the error for a missing index. For FT.INFO, client libraries compare the whole text. For other commands they look
+// for "No such index" or "no such index", depending on the version of Redis, so the text has both.
 func UnknownIndex(args [][]byte) error {
 	if len(args) < 2 || eval.EqualFold(args[0], "ft.info") {
 		return refusal("Unknown index name")
@@ -106,7 +106,7 @@ func Parse(x *schema.Index, args [][]byte) (*Call, error) {
 // IsInfo reports whether the command is FT.INFO.
 func (c *Call) IsInfo() bool { return c.command == infoCommand }
 
-// NeedsCounts reports whether the result depends on scores. Then several tablets must each get the counts of all.
+// NeedsCounts reports whether the result depends on scores. Each tablet then needs the counts of all tablets.
 func (c *Call) NeedsCounts() bool { return c.scored }
 
 // Timeout returns the value of TIMEOUT, or 0 for none.

@@ -117,7 +117,7 @@ func (p *parser) addDocument() {
 	}
 }
 
-// completeAggregate is like completeSearch for FT.AGGREGATE. The columns are those that its reply shows or its steps read.
+// completeAggregate is like completeSearch for FT.AGGREGATE. It adds the columns that the reply shows or the steps read.
 func (p *parser) completeAggregate() (usesScores bool) {
 	p.abort(p.plan.Bind(p.options.Params))
 	inputs := p.plan.Inputs()
@@ -193,8 +193,8 @@ func (p *parser) operand(name string) column {
 	return p.column(namedField{name, name}, document.Element)
 }
 
-// loaded returns the column of a field after LOAD, which steps may read. It spares the store if the shard has the same value. For steps,
-// the first number of a JSON array counts as that.
+// loaded returns the column of a field after LOAD, which steps may read. It takes the value from the shard if that equals the stored one.
+// For steps, the first number of a JSON array stands for the array.
 func (p *parser) loaded(f namedField, isInput bool) column {
 	if i, indexed := p.index.Field(f.field); indexed && shard.HasValues(&p.index.Fields[i]) {
 		numeric, inHash := p.index.Fields[i].Type == schema.Numeric, p.index.On == schema.Hash

@@ -9,11 +9,11 @@
 //
 // # Invariants
 //
-//   - The reply is the same however the documents are divided into tablets, unless the sieve of HNSW misses a vector. For that, equal
-//     rows are in the order of their keys, and scores follow from the counts of all tablets.
+//   - The reply does not depend on how the documents are divided into tablets, unless the approximate scan for HNSW misses a vector.
+//     To that end, keys break ties between rows, and scores use the word counts of all tablets.
 //   - A reply is complete, or there is an error. The text of every error is the whole error reply.
-//   - A leader keeps no state between calls, and holds no lock. So its view may end a call by a panic at any time.
-//   - Documents that are due at the time of the view are absent. A hash with a due field is read from the store, and matched by itself.
+//   - A leader keeps no state between calls, and holds no lock. So its view of the store may end a call by a panic at any time.
+//   - Expired documents are absent. A hash that may have an expired field is read from the store, and matched separately.
 //   - Replies are encoded in RESP3. Their structure differs between the protocols, and the caller chooses it.
 //
 // # Formats

@@ -20,7 +20,7 @@ import (
 // testRoom is the room of parts and results, unless a test sets another.
 const testRoom = 16 << 20
 
-// tablet is an eval.Placed with the shard of its keys. It notes what a search tells it.
+// tablet is an eval.Placed with the shard of its keys. It records the calls of a search.
 type tablet struct {
 	memview.View
 	shard *shard.Shard

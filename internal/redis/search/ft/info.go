@@ -13,11 +13,11 @@ import (
 const (
 	// walkKeys is the number of the documents that a walk finds before it reads them.
 	walkKeys = 256
-	// walkWork is the time of passing a key, in nanoseconds, besides what the view counts.
+	// walkWork is the time to pass one key, in nanoseconds, in addition to the work that the view counts.
 	walkWork = 200
 )
 
-// figures is what FT.INFO tells of the documents of some tablets.
+// figures holds the statistics of FT.INFO for some tablets.
 type figures struct {
 	documents, failures int
 	// failedKey is the lowest key of a failure.

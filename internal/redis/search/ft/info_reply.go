@@ -11,7 +11,7 @@ type members struct {
 	count   int
 }
 
-// add adds a member whose value is encoded.
+// add adds a member. value is already encoded.
 func (m *members) add(name string, value []byte) {
 	m.encoded = append(resp.AppendSimple(m.encoded, name), value...)
 	m.count++

@@ -15,7 +15,7 @@ const (
 // indexWork is the time of indexing a byte of a document, in nanoseconds.
 const indexWork = 40
 
-// Counts returns the counts of words in one tablet, from which scores follow. v must show the state of s.
+// Counts returns one tablet's word statistics, which scoring needs. v must show the state of s.
 func (c *Call) Counts(v eval.Placed, s *shard.View) (counts []byte, err error) {
 	if c.IsInfo() {
 		return nil, errDamaged
@@ -24,8 +24,8 @@ func (c *Call) Counts(v eval.Placed, s *shard.View) (counts []byte, err error) {
 	return counts, err
 }
 
-// Part returns what one tablet contributes to the result. v must show the state of s. counts is a result of SumCounts, or empty if this is
-// the only tablet. s may be nil for FT.INFO, which then reads all documents.
+// Part returns one tablet's part of the result. v must show the state of s. counts is a result of SumCounts, or empty if this is the only
+// tablet. s may be nil for FT.INFO, which then reads all documents.
 //
 // If the rows need more than room bytes, Part returns only that size. Otherwise needs is 0.
 func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, room int) (part []byte, needs int, err error) {
@@ -39,7 +39,7 @@ func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, room int) (part
 	return part, needs, err
 }
 
-// evaluation is the work of a leader on one call. As the view of its documents, it bounds the work and collects the expiries.
+// evaluation is the work of a leader on one call. It wraps the view of the store, to bound the work and to collect the expiries.
 type evaluation struct {
 	eval.Placed
 	call   *Call

@@ -35,7 +35,7 @@ func TestExpiry(t *testing.T) {
 	}
 }
 
-// Searches would keep documents from being evicted that nobody gets, or read many documents that they do not return.
+// Searches would protect documents from eviction, or read many documents, without returning them.
 func TestOnlyReturnedRowsAreTouched(t *testing.T) {
 	for _, c := range []struct {
 		command, touched string

@@ -10,12 +10,12 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
-// formatNumber begins what a leader sends. A change of the formats that older nodes cannot read needs the next one.
+// formatNumber is the first byte of every body that a leader sends. Raise it when older nodes cannot read a changed format.
 const formatNumber = 1
 
 const errDamaged refusal = "ERR internal error: a part of the result is damaged, or comes from a version that this node cannot read"
 
-// openPart returns a reader of what follows the formatNumber.
+// openPart returns a reader of the bytes after the formatNumber.
 func openPart(part []byte) codec.Reader {
 	r := codec.NewReader(part)
 	if r.Byte() != formatNumber {
@@ -139,7 +139,7 @@ type row struct{ key, body []byte }
 // rowHead holds the values with which every row begins. Each is missing unless the command needs it.
 type rowHead struct{ distance, sortValue, score shard.Value }
 
-// readRows calls fn for each row of a part whose columns must be the given ones. It returns the number of the matches.
+// readRows calls fn for each row of a part, which must have the given columns. It returns the number of matches.
 func readRows(part []byte, columns []column, fn func(row)) (total int, err error) {
 	r := openPart(part)
 	total = readCount(&r)

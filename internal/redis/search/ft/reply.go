@@ -64,7 +64,7 @@ func (r *Result) appendRows(out []byte, resp3 bool, first, count, maxBytes int) 
 	return out, n
 }
 
-// appendBeginning appends what precedes some rows, each of which has so many elements in RESP2.
+// appendBeginning appends the start of a reply, up to its rows. elements is the number of elements of each row in RESP2.
 func appendBeginning(out []byte, resp3 bool, total, rows, elements int) []byte {
 	if !resp3 {
 		return resp.AppendInt(resp.AppendArray(out, 1+rows*elements), int64(total))
@@ -74,7 +74,7 @@ func appendBeginning(out []byte, resp3 bool, total, rows, elements int) []byte {
 	return resp.AppendArray(resp.AppendSimple(out, "results"), rows)
 }
 
-// appendEnd appends what follows the rows.
+// appendEnd appends the rest of a reply after its rows.
 func appendEnd(out []byte, resp3 bool, total int) []byte {
 	if !resp3 {
 		return out

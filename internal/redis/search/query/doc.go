@@ -24,10 +24,10 @@
 //	                     brackets, the clause is dropped
 //	a field's wrong type matches nothing                        is an error
 //
-// Departs from Redis, mostly where it has an error or finds nothing:
+// Departs from Redis, mostly where Redis returns an error or finds nothing:
 //
 //   - Phrases may have stop words and punctuation, tags may have stop words, and one letter is enough before or after a star.
-//   - What LangChain sends is accepted: a field's name with a bare . or -, @field:({a}|{b}), and several clauses before =>[KNN.
+//   - LangChain's syntax is accepted: a field's name with a bare . or -, @field:({a}|{b}), and several clauses before =>[KNN.
 //   - A range whose minimum is above its maximum matches nothing. A parameter whose value begins with ( excludes its bound.
 //   - The patterns w'...', shapes and $phonetic are refused.
 //

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A place is what stands before an expression. It decides how far the expression reaches.
+// A place is the context of an expression: the operator or bracket before it. It decides how far the expression reaches.
 type place uint8
 
 const (

@@ -43,13 +43,13 @@ const (
 	// And and Or have at least two Children. And also has Slop and InOrder.
 	And
 	Or
-	// Not matches all documents that its only child does not match, also those that lack the child's field.
+	// Not matches all documents that its only child does not match, including documents without the child's field.
 	Not
-	// Optional matches all documents. Those that match its only child have the child's score.
+	// Optional matches all documents. A document that matches its only child gets the child's score.
 	Optional
 
-	// Word matches documents that have the word or tag Text in one of the Fields. Unless Stem is empty, it also matches in fields without
-	// NOSTEM the word Stem, and all words of which that is the text.Stemmer's DocumentStem. Text is empty only to find empty values.
+	// Word matches documents that have the word or tag Text in one of the Fields. If Stem is set, then in fields without NOSTEM it also
+	// matches the word Stem, and every word with that text.Stemmer.DocumentStem. Text is empty only to find empty values.
 	Word
 	// Prefix, Suffix and Infix match documents with a word or tag that begins with, ends with or contains Text, which is not empty.
 	Prefix

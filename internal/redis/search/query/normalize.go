@@ -2,7 +2,7 @@ package query
 
 import "github.com/quorddb/quord/internal/redis/search/schema"
 
-// normalize merges the nested groups below a node, and establishes what Node.Positional promises. It reports whether the node's matches
+// normalize merges the nested groups below a node, and establishes the invariant of Node.Positional. It reports whether the node's matches
 // have positions in texts. weight is the product of the weights above the node that exceed 1.
 func (p *parser) normalize(n *Node, weight float64) (hasPositions bool) {
 	if weight *= max(n.Weight, 1); weight > MaxWeight {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
-// slowNumberLength is what a number with many digits or a long exponent adds to the length of a query. It may take 20 µs to convert.
+// A number with many digits or a long exponent adds slowNumberLength to the length of a query, since it may take 20 µs to convert.
 const slowNumberLength = 256
 
 // metres holds the length of each unit, as Redis has it.
@@ -46,7 +46,7 @@ func (n *Node) setRange(low, high bound) {
 	}
 }
 
-// setCircle makes the node a Circle. It returns what is wrong, or "".
+// setCircle makes the node a Circle. It returns the text of an error, or "".
 func (n *Node) setCircle(longitude, latitude, radius bound, unit string) (problem string) {
 	n.Kind, n.Centre = Circle, geo.Point{Longitude: longitude.value, Latitude: latitude.value}
 	factor, ok := metres[strings.ToLower(unit)]

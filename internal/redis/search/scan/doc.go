@@ -14,13 +14,13 @@
 // # Searches
 //
 // The product of a code with the query's gives a lower and an upper bound of the distance (query.go). Nearest reads true vectors,
-// lowest bound first, until no other can be as near. Within reads those that can lie within the radius.
+// lowest bound first, until no other can be as near. Within reads the vectors that can lie within the radius.
 //
 // Invariant: the bounds enclose Distance, and also Distance rounded to float32. So the results are those of comparing the query with
 // every true vector. A vector or query that is too long for a code has infinite bounds: it costs time, but changes no result.
 //
-// A search with the sieve gives up that promise for speed. It skips vectors whose signs make them very unlikely to be near, and
-// assumes that rounding errors have random directions. It finds more than 99% of the nearest vectors. Which ones it misses
+// A search with the sieve, a fast filter for HNSW fields, gives up that promise. It skips vectors if their signs make them very unlikely to
+// be near, and assumes that rounding errors have random directions. It finds more than 99% of the nearest vectors. Which ones it misses
 // depends on the order in which the vectors were added.
 //
 // The two inner loops are in assembly for amd64 and arm64 (loops.go). The build tag purego selects plain Go, with the same results.

@@ -16,7 +16,7 @@ type Set struct {
 	held int64 // the memory of the means and the closed chunks
 }
 
-// A View is a Set at one moment. It is immutable, and stays valid whatever happens to the Set.
+// A View is a Set at one moment. It is immutable, and stays valid when the Set changes.
 type View struct {
 	dimensions int
 	metric     Metric

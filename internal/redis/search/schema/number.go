@@ -76,8 +76,8 @@ func fromFloat16(bits uint16) float64 {
 	return math.Float64frombits(sign | (exponent-15+1023)<<52 | fraction<<42)
 }
 
-// Round returns what a number of a JSON document becomes in the type: the nearest number, or of two the even one. The result is not finite
-// if the type cannot hold the number, which for Int8 and Uint8 includes every fraction.
+// Round rounds a number of a JSON document to the nearest value of the type, with ties to even. The result is not finite if the type cannot
+// hold the number, which for Int8 and Uint8 includes every fraction.
 func (t NumberType) Round(f float64) float64 {
 	switch t {
 	case Float32:

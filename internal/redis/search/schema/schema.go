@@ -12,8 +12,8 @@
 // The options of a field may come in any order, which Redis does not allow. An index is stored as these words, in which Alter puts
 // SCHEMA ADD before the fields that it adds.
 //
-// Every replica parses a definition when it evaluates the log. So what Parse accepts, its errors and its bounds are part of the format,
-// and must not depend on the processor or the version of Go: keywords are compared in ASCII, and no Unicode table is read.
+// Every replica parses a definition when it evaluates the log. So the grammar, errors and bounds of Parse are part of the format, and must
+// not depend on the processor or the version of Go: keywords are compared in ASCII, and no Unicode table is read.
 //
 // The package is pure. An Index is never modified after Parse, so goroutines may share it.
 package schema
@@ -135,8 +135,8 @@ func (x *Index) Field(name string) (position int, ok bool) {
 	return position, ok
 }
 
-// languages lists the languages for which package text has a stemmer. It stands here, because a new stemmer must not change what the
-// replicas of an older format accept.
+// languages lists the languages for which package text has a stemmer. The list is kept here, because a new stemmer must not make replicas
+// of an older format accept a new language.
 var languages = []string{
 	"arabic", "danish", "dutch", "english", "finnish", "french", "german", "hungarian", "irish", "italian", "norwegian", "portuguese",
 	"romanian", "russian", "spanish", "swedish", "tamil", "turkish",

@@ -35,7 +35,7 @@ func (c *column) addText(document uint32, text []byte) {
 
 func (c *column) bytes() int64 { return bytesOf(c.documents) + bytesOf(c.numbers) + c.texts.bytes() }
 
-// seek returns the first row whose document is at least the given one. It is fast if that is close to the row near.
+// seek returns the first row with a document number of at least document. It is fast if that row is close to the row near.
 func seek(documents []uint32, near int, document uint32) (row int) {
 	low, high := near, near
 	for step := 1; low > 0 && documents[low-1] >= document; step *= 2 {
@@ -48,7 +48,7 @@ func seek(documents []uint32, near int, document uint32) (row int) {
 	return low + row
 }
 
-// field holds what a shard has of one field, besides the words of a TEXT field.
+// field holds a shard's data for one field, except the words of a TEXT field.
 type field struct {
 	// values has the numbers of a NUMERIC field, the cells of a GEO field (see geo.Encode), or the sort values of a TEXT or TAG field.
 	// For a VECTOR field it has only the documents.

@@ -1,6 +1,6 @@
 package shard
 
-// leastWaste is the size of the dead documents from which on a compaction is worth its fixed costs.
+// leastWaste is the least size of the dead documents for which a compaction is worth its fixed costs.
 const leastWaste = 16 << 10
 
 // Wasteful reports whether Compact is worth its time. Half of the shard must be dead, by the sizes of the documents, so that the
@@ -14,7 +14,7 @@ type renumbering []uint32
 
 func (r renumbering) of(old uint32) (document uint32, kept bool) { return r[old] - 1, r[old] != 0 }
 
-// Compact returns a new shard with the present documents of some slots, and without doubts. s does not change.
+// Compact returns a new shard with the present documents of the chosen slots, and without the marks of Doubt. s does not change.
 func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 	next, numbers := New(s.index), make(renumbering, s.places.len())
 	for old := range s.present {

@@ -66,16 +66,16 @@ func (s *Search) documentsWith(t *term) (n uint64) {
 	return n
 }
 
-// Scoring tells what the scores of a query's matches say.
+// Scoring classifies how informative the scores of a query are.
 type Scoring uint8
 
-// The scorings, each of which says more than the one before.
+// The scorings, from the least to the most informative.
 const (
-	// Zero is that of a query whose matches all have the score 0.
+	// Zero means that all matches have the score 0.
 	Zero Scoring = iota
-	// Incidental is that of * and of tags that every match must have. Their scores tell little more than which documents are short.
+	// Incidental applies to * and to tags that every match must have. Their scores show little more than which documents are short.
 	Incidental
-	// Relevant is that of words, and of tags that a match may lack.
+	// Relevant applies to words, and to tags that a match may lack.
 	Relevant
 )
 

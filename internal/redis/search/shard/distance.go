@@ -66,7 +66,7 @@ func (s *Search) scanVectors(d *distance, within bitset, fn func(*scan.Search)) 
 	s.hold(before - s.held)
 }
 
-// nearest returns the n nearest documents and those that tie with the last, by ascending distance.
+// nearest returns the n nearest documents and any that tie with the last, by ascending distance.
 func (m *Matches) nearest(d *distance, n int, sieve bool) (hits []scan.Hit) {
 	s := m.search
 	s.scanVectors(d, m.set, func(search *scan.Search) { hits = s.view.fields[d.field].vectors.Nearest(search, n, sieve) })

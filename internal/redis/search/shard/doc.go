@@ -1,5 +1,5 @@
-// Package shard holds the part of one index that one replica has, in memory, and evaluates queries on it. It knows nothing of tablets,
-// stores or replies.
+// Package shard holds one replica's part of one index in memory, and evaluates queries on it. It knows nothing of tablets, stores or
+// replies.
 //
 // # Structure
 //
@@ -7,10 +7,10 @@
 // Compact copies the live ones into a new shard.
 //
 //   - All TEXT fields share one dictionary, and each TAG field has its own. A word has a list of its occurrences (dictionary.go).
-//   - Numbers, places on the earth, sort values and expiries are columns with a row for each value, which filters scan (column.go).
-//   - Vectors are in sets of package scan. A search has its Host read the few true vectors that decide.
+//   - Numbers, GEO points, sort values and expiries are columns with a row for each value, which filters scan (column.go).
+//   - Vectors are held as short codes, in sets of package scan. A search has its Host read the few full vectors that it needs.
 //
-// Data of single documents has no pointers, so the garbage collector does not look at it.
+// The data of a document has no pointers, so the garbage collector does not scan it.
 //
 // # Searches
 //
@@ -19,14 +19,14 @@
 //
 // # Invariants
 //
-//   - A result is complete: all words that begin with, end with, contain or resemble that of a query take part.
-//   - Matches, scores and their order follow from the live documents and the Counts. Neither the order of the changes nor the division
-//     of the documents into shards changes a bit of them. Only the sieve of HNSW may miss other vectors.
-//   - A shard ignores the time. A Search leaves out the documents that are due at its time.
+//   - A result is complete: a prefix, suffix, infix or fuzzy word expands to all words that fit it.
+//   - Matches, scores and their order depend only on the live documents and the Counts, not on the order of the changes or on the
+//     division into shards. The exception is the approximate scan for HNSW, which may miss different vectors.
+//   - A shard ignores the time. A Search leaves out the documents that are due: their key or one of their fields may have expired.
 //
 // # Concurrency
 //
 // One goroutine at a time may call the methods of a Shard. Meanwhile any number may search its Views, each with a Search of its own.
-// A View has copies of the bit sets, and shares all that is only appended to. The lock of a dictionary is a leaf, and is held for one
-// word at a time. The package is pure.
+// A View has copies of the bit sets, and shares the append-only data. The lock of a dictionary is held for one word at a time, and no other
+// lock is taken under it. The package is pure.
 package shard

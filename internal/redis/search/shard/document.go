@@ -29,7 +29,7 @@ func slotOf(place []byte) uint16 { return binary.BigEndian.Uint16(place[len(plac
 
 func placeOf(place []byte) Place { return Place{string(keyOf(place)), slotOf(place)} }
 
-// Document is what an index takes from one key.
+// Document holds the indexed values of one key.
 type Document struct {
 	Place
 	// ExpireAt is the expiry of the key. No field of a hash expires before FieldsExpireAt. Both are 0 for never.

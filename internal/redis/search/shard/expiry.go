@@ -7,7 +7,7 @@ import (
 
 const (
 	never = math.MaxInt64
-	// blockRows is the number of expiries of which the earliest is known.
+	// blockRows is the number of rows in a block. A shard keeps the earliest expiry of each block.
 	blockRows = 256
 )
 
@@ -106,7 +106,7 @@ func (s *Search) leaveOutDue(now int64) {
 	}
 }
 
-// LatestDue returns the key that has become due last, among those that the search leaves out. at is 0 if there is none.
+// LatestDue returns the key that became due last, among the documents that the search leaves out. at is 0 if there is none.
 func (s *Search) LatestDue() (key []byte, at int64) {
 	if s.latestDue == 0 {
 		return nil, 0

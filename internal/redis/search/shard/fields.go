@@ -100,7 +100,7 @@ func (s *Shard) addFields(document uint32, fields []Values) uint32 {
 	return uint32(min(length, math.MaxUint32))
 }
 
-// addWords adds the texts of a TEXT field, and returns what they add to the length of the document.
+// addWords adds the texts of a TEXT field, and returns their contribution to the length of the document.
 func (s *Shard) addWords(document uint32, field int, values [][]byte) (length uint64) {
 	ordinal := s.textFields.ordinals[field]
 	var first, position uint64

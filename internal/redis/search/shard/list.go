@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // occurrence is one occurrence of a word or a tag in a document.
 type occurrence struct {
-	// spot holds the position of a word in its field, and in its lowest bits that field: see textFields. It is 0 for a tag.
+	// spot holds the position of a word in its field, and the field's ordinal in its lowest bits: see textFields. It is 0 for a tag.
 	spot     uint64
 	document uint32
 }

@@ -51,7 +51,7 @@ func newOracle(x *schema.Index, documents []*Document) *oracle {
 	return o
 }
 
-// oracleTerm tells what a token counts for a term, or 0. A token that counts matches if its field is wanted.
+// oracleTerm gives the weight of a token for a term, or 0. A token with a weight matches if its field is wanted.
 type oracleTerm struct {
 	weight  func(token) float64
 	stemmed bool // only fields without NOSTEM match

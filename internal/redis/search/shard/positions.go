@@ -34,7 +34,7 @@ func (s *Search) keepInPosition(st *step, set bitset) {
 	if s.spendOnSet(); set.isEmpty() {
 		return
 	}
-	s.eachTerm(st, func(*term) {}) // the terms outlast the locators, whose memory is given back
+	s.eachTerm(st, func(*term) {}) // load the terms first: they outlive the locators' memory
 	before := s.held
 	l := s.newLocator(st)
 	for document := range set.ascending {

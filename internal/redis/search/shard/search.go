@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// Host gives a Search what it needs from outside. Each method may panic to end the search, which then holds no lock.
+// Host reads vectors for a Search, and limits its time and memory. Each method may panic to end the search, which then holds no lock.
 type Host interface {
 	// Spend is told the estimated time of the work, about every 10 µs. The search ignores the result.
 	Spend(nanoseconds int) (sum int)
@@ -53,7 +53,7 @@ type Search struct {
 	room             [onlyBytes]byte
 }
 
-// Search begins a search at a time, in milliseconds since 1970. It leaves out the documents whose key or one of whose fields is due.
+// Search begins a search at the time now, in milliseconds since 1970. It leaves out the documents that are due by then.
 func (v *View) Search(host Host, now int64) *Search {
 	s := &Search{view: v, host: host, documents: v.documents}
 	if v.earliestDue <= now {

@@ -64,7 +64,7 @@ type Shard struct {
 	fingerprints []xxh3.Uint128
 	sizes        []uint32 // see Document.Size
 	doubted      bitset
-	// The sums of the sizes of all documents, and of those that are gone.
+	// The total size of all documents, and of the dead ones.
 	totalSize, deadSize int64
 
 	// These are nil before the first document.
@@ -83,7 +83,8 @@ const emptyBytes = int64(unsafe.Sizeof(Shard{}) + unsafe.Sizeof(View{}))
 // New returns an empty shard of an index.
 func New(x *schema.Index) *Shard { return &Shard{index: x, bytes: emptyBytes} }
 
-// Put adds a document, or replaces the one in its place. It keeps no reference to d. If nothing has changed, it only ends the doubt.
+// Put adds a document, or replaces the one in its place. It keeps no reference to d. If nothing has changed, it only clears the mark of
+// Doubt.
 func (s *Shard) Put(d *Document) {
 	var room [128]byte
 	e := entry{place: appendPlace(room[:0], d.Place), fingerprint: d.fingerprint(), expiry: expiryOf(d), reason: []byte(d.Failure)}
@@ -104,7 +105,7 @@ func (s *Shard) Put(d *Document) {
 	s.measure()
 }
 
-// entry is what a shard has of a document besides its fields.
+// entry holds a document's data other than its fields.
 type entry struct {
 	place        []byte
 	fingerprint  xxh3.Uint128
@@ -164,7 +165,7 @@ func (s *Shard) Retain(keep func(Place) bool) {
 	}
 }
 
-// Doubt doubts the documents of some slots, and no others. Put and Delete end the doubt of a document.
+// Doubt marks the documents of the chosen slots as possibly deleted, and clears all other marks. Put and Delete clear a document's mark.
 func (s *Shard) Doubt(doubts func(slot uint16) bool) {
 	s.doubted = make(bitset, len(s.live))
 	for document := range s.present {
@@ -174,7 +175,7 @@ func (s *Shard) Doubt(doubts func(slot uint16) bool) {
 	}
 }
 
-// DropDoubted removes the documents that are still doubted.
+// DropDoubted removes the documents that still have the mark of Doubt.
 func (s *Shard) DropDoubted() {
 	for document := range s.doubted.ascending {
 		s.remove(document)

@@ -27,7 +27,7 @@ var costs = [...]int{
 	query.VectorRange: 5,
 }
 
-// fewSteps is the size of a subtree whose sets need no care.
+// A subtree of at most fewSteps steps holds so few sets that plan orders it by cost alone.
 const fewSteps = 8
 
 // plan returns the step for a node.

@@ -19,7 +19,7 @@ type term struct {
 	words   []uint32
 	// A document matches if one of the words is in one of these fields, by their ordinals.
 	fields bitset
-	// weights tells what an occurrence counts for a score, by ordinal. As in Redis, those outside of the fields count, too.
+	// weights holds the weight of an occurrence in each field, by ordinal. As in Redis, occurrences outside of fields count, too.
 	weights []uint32
 }
 
@@ -75,7 +75,7 @@ func (s *Search) terms(st *step) []term {
 	return st.terms
 }
 
-// ordinals returns the set of the ordinals of some TEXT fields, without those whose weight is 0.
+// ordinals returns the set of the ordinals of some TEXT fields. It leaves out fields with the weight 0.
 func (s *Search) ordinals(fields []int, weights []uint32) bitset {
 	s.spend(len(fields))
 	set := bitset(makeHeld[uint64](s, len(weights)/64+1))

@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
-// inWord holds what each byte becomes in a word, or 0 if it is a separator or the backslash.
+// inWord maps each byte to its folded form in a word, or to 0 if it is a separator or the backslash.
 var inWord = func() (table [256]byte) {
 	for i := range table {
 		switch c := byte(i); {
@@ -63,7 +63,7 @@ func (s *Splitter) Words(f *schema.Field, value []byte) iter.Seq2[int, []byte] {
 	}
 }
 
-// dropLongBuffers frees the memory of a huge word, which nobody counts.
+// dropLongBuffers frees the buffers after a huge word, because no memory limit covers them.
 func (s *Splitter) dropLongBuffers() {
 	if max(cap(s.word), cap(s.spare)) > MaxWord {
 		s.word, s.spare = nil, nil

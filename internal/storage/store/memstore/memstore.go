@@ -48,7 +48,7 @@ type Store struct {
 	// bulks is the number of open Bulks, and bulkBytes their size.
 	bulks     int
 	bulkBytes int64
-	snapshots int // those that are open
+	snapshots int // the number of open snapshots
 }
 
 var _ kv.Store = (*Store)(nil)
