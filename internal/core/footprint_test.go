@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/hints"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/router"
 )
@@ -22,6 +23,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
 		c.router, c.txn, c.hints = &router.Router{}, transactions{coordinator.New(nil, nil), participant.New(nil, nil)}, &hints.Hints{}
+		c.indexes = indexing.New(indexing.Config{}, nil)
 		var got []string
 		for _, h := range c.Footprint() {
 			if h.Size > h.Limit {

@@ -65,6 +65,7 @@ func TestIdempotentProducersInAnAppendOnlyFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.server.Close()
+	r.dump = new(Dump)
 	var file []byte
 	for _, line := range []string{
 		"xadd s idmp p a 1-0 f v", "xadd s idmp p a * f v", "xadd s maxlen = 0 idmpauto p 2-0 f v", "xadd s 3-0 idmp v", "xidmprecord s p b 1-0",
