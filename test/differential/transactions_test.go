@@ -87,6 +87,11 @@ func (d *duel) transaction() {
 	}
 	d.both(d.client, line("MULTI"))
 	var queued [][][]byte
+	queue := func(args [][]byte) {
+		if string(d.both(d.client, args)) == "+QUEUED\r\n" {
+			queued = append(queued, args)
+		}
+	}
 	for range d.rand.IntN(8) {
 		args := d.commands.Next()
 		if d.rand.IntN(5) == 0 {
@@ -97,9 +102,14 @@ func (d *duel) transaction() {
 		if len(args) > 1 && (bytes.EqualFold(args[0], []byte("eval")) || bytes.EqualFold(args[0], []byte("eval_ro"))) {
 			d.send(d.rival, [][]byte{[]byte("SCRIPT"), []byte("LOAD"), args[1]})
 		}
-		if string(d.both(d.client, args)) == "+QUEUED\r\n" {
-			queued = append(queued, args)
+		if string(args[0]) == "DBSIZE" { // Redis 7.0 stores a key that SET gives a time in the past, and counts it until a command looks for it
+			look := line("EXISTS")
+			for i := range 6 {
+				look = append(look, gen.Key("", i))
+			}
+			queue(look)
 		}
+		queue(args)
 	}
 	if d.rand.IntN(10) == 0 {
 		d.both(d.client, line("DISCARD"))
