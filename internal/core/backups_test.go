@@ -210,19 +210,21 @@ func TestACutUnderLoad(t *testing.T) {
 
 // A replica that has slept through a cut gets it together with later entries. Its snapshot must not have these.
 func TestALateReplicaHasTheMomentOfTheCut(t *testing.T) {
-	w := newCluster(t, sim.Config{Seed: 2903, Tablets: 2}, 3)
-	late := slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n != w.Leader(0) && n != w.Leader(slot.Count/2) })
-	via := w.nodes[(late+1)%3]
-	chains := w.chains(via)
-	w.run(30 * time.Millisecond)
-	resume := w.nodes[late].Pause()
-	c, lacking := w.checkedCut(via, 1, chains, func() {
+	for _, lanes := range []int{1, 4} { // several lanes have another reason to stop after the cut
+		w := newCluster(t, sim.Config{Seed: 2903, Tablets: 2, Lanes: lanes}, 3)
+		late := slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n != w.Leader(0) && n != w.Leader(slot.Count/2) })
+		via := w.nodes[(late+1)%3]
+		chains := w.chains(via)
 		w.run(30 * time.Millisecond)
-		resume()
-		w.run(200 * time.Millisecond)
-	})
-	if c == nil || lacking > 0 {
-		t.Fatalf("%d replicas lack a snapshot of %+v", lacking, c)
+		resume := w.nodes[late].Pause()
+		c, lacking := w.checkedCut(via, 1, chains, func() {
+			w.run(30 * time.Millisecond)
+			resume()
+			w.run(200 * time.Millisecond)
+		})
+		if c == nil || lacking > 0 {
+			t.Fatalf("%d lanes: %d replicas lack a snapshot of %+v", lanes, lacking, c)
+		}
 	}
 }
 

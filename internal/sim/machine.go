@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/binary"
@@ -177,7 +178,7 @@ func (m *Machine) config(boot uint64) core.Config {
 			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0, CommandMemory: m.CommandMemory,
 		},
 		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
-		Lanes: core.Lanes{Count: 4, Commands: 1, Run: backwards}, Background: m.background, BulkBytes: m.w.cfg.BulkBytes,
+		Lanes: core.Lanes{Count: cmp.Or(m.w.cfg.Lanes, 4), Commands: 1, Run: backwards}, Background: m.background, BulkBytes: m.w.cfg.BulkBytes,
 	}
 	cfg.Indexing.Pending = m.w.cfg.PendingKeys
 	if cfg.Tokens == 0 {

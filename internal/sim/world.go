@@ -30,6 +30,8 @@ type Config struct {
 	SplitAt int64
 	// BulkBytes is that of core.Config. In a Run with an odd seed the default is 1, so that all snapshots with keys come in bulk.
 	BulkBytes int64
+	// Lanes is the number of lanes in which a node applies entries. Default 4.
+	Lanes int
 	// ReplaceAfter is the grace period before a silent node's replicas are copied to other nodes. Default 20s.
 	ReplaceAfter time.Duration
 	// Tokens is the number of tokens of a node. Default placement.MinTokens.
