@@ -29,13 +29,14 @@ func valueOf(it *pebble.Iterator, keysOnly bool) ([]byte, error) {
 	return it.ValueAndErr()
 }
 
-// omitting returns a function that calls fn with nil in place of each needless value.
+// omitting returns a function that calls fn with nil in place of each short needless value. A long one that was read nevertheless
+// stays, so that the caller can count its cost.
 func (c *Config) omitting(fn func(key, value []byte) bool) func(key, value []byte) bool {
 	if c.Needless == nil {
 		return fn
 	}
 	return func(key, value []byte) bool {
-		if value != nil && c.Needless(key, value) {
+		if value != nil && len(value) < minSeparatedValue && c.Needless(key, value) {
 			value = nil
 		}
 		return fn(key, value)

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // A scan of keys does not read the blob files for needless values, so SCAN is as fast with long values as with short ones.
@@ -36,5 +38,23 @@ func TestScanKeysReadsNoNeedlessValue(t *testing.T) {
 	}
 	if err := b.Scan(blobKey(0), blobKey(blobKeys), func(_, _ []byte) bool { return true }); err == nil {
 		t.Error("the values are readable, so the test shows nothing")
+	}
+}
+
+// A scan of keys reads the long values that lie in tables. Their caller must see them, or one SCAN could read gigabytes.
+func TestScanKeysPassesTheLongValuesThatItReads(t *testing.T) {
+	b := &blobStore{t: t, cfg: store.Config{Dir: "data", FS: vfs.NewMem(), Needless: func(_, _ []byte) bool { return true }}}
+	b.open()
+	defer func() { b.must(b.Close()) }()
+	b.fill()
+	n := 0
+	b.must(b.ScanKeys(blobKey(0), blobKey(blobKeys), func(_, value []byte) bool {
+		if bytes.Equal(value, blobValue(n)) {
+			n++
+		}
+		return true
+	}))
+	if n != blobKeys {
+		t.Errorf("%d of %d values are passed", n, blobKeys)
 	}
 }
