@@ -105,6 +105,11 @@ func TestARewriteOfAnUnreadableFile(t *testing.T) {
 	if n := b.disk.FailedReads(); n > 10 {
 		t.Errorf("the sector was read %d times", n)
 	}
+	b.must(b.Reclaim(t.Context(), b.size))
+	before := b.disk.FailedReads()
+	if b.must(b.Reclaim(t.Context(), b.size)); b.disk.FailedReads() != before {
+		t.Error("Reclaim does not wait for the repair")
+	}
 	b.deleteBelow(blobKeys/2 + 1)
 	if err := b.CompactAll(t.Context()); !errors.Is(err, kv.ErrCorrupt) {
 		t.Errorf("a compaction that copies the lost values: %v", err)
@@ -121,6 +126,22 @@ func TestARewriteOfAnUnreadableFile(t *testing.T) {
 	if b.wantIntact(); !b.Separates() {
 		t.Error("values are not separated again")
 	}
+}
+
+// The damage is in values that a repair has replaced. No write comes near the others, and the file must go all the same.
+func TestColdTablesDoNotKeepAnUnreadableFile(t *testing.T) {
+	b := newBlobStore(t)
+	b.disk.MarkBad(b.path, b.size/4)
+	b.deleteBelow(blobKeys / 2)
+	b.must(b.CompactAll(t.Context()))
+	b.await("the refusal of the rewrite", func() bool { return !b.Separates() })
+	b.must(b.Reclaim(t.Context(), b.size))
+	b.awaitRemoval()
+	if b.wantIntact(); !b.Separates() {
+		t.Error("values are not separated again")
+	}
+	b.reopen()
+	b.wantIntact()
 }
 
 // A sector fails in the middle of a rewrite. In a table, that only blocks the rewrites; in the verified input, the store fails with the

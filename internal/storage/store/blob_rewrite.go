@@ -15,7 +15,7 @@ import (
 // Pebble 2.1 does not recover from a rewrite that cannot read its input: it never releases that file, and panics when it deletes it. So
 // the store verifies the input when Pebble creates the output, which is the last step that can fail without harm. Pebble would also choose
 // the same file again at once. So damage blocks all rewrites until the damaged file is deleted. Meanwhile no values are separated, and
-// compactions empty the blob files.
+// compactions empty the blob files (blob_evacuation.go).
 
 const (
 	// maxBlobGarbage is the share of garbage in all blob files above which they are rewritten.
@@ -31,9 +31,16 @@ var errRewriteRefused = errors.New("the blob file is damaged")
 
 // blobRewrites is the state of the rewrites.
 type blobRewrites struct {
-	input      dataFile               // of the running rewrite; only its goroutine uses it
-	blockedBy  atomic.Pointer[string] // the path of a damaged file, or nil
-	reclaiming atomic.Bool            // reclaimedBlobGarbage applies
+	input      dataFile                // of the running rewrite; only its goroutine uses it
+	blockedBy  atomic.Pointer[blocker] // or nil
+	reclaiming atomic.Bool             // reclaimedBlobGarbage applies
+}
+
+// blocker is a damaged file that blocks the rewrites.
+type blocker struct {
+	path  string
+	blob  uint64 // the number by which tables refer to it, or 0 if it is a table
+	pause int    // calls of Reclaim until the next evacuation; only Reclaim uses it
 }
 
 // allowedGarbage returns the share of garbage above which Pebble rewrites blob files now. 1 means never.
@@ -78,23 +85,23 @@ func (s *Store) rewriteEnded(info pebble.BlobFileRewriteInfo) {
 	}
 	switch table := pebble.ExtractDataCorruptionInfo(info.Err); {
 	case errors.Is(info.Err, errRewriteRefused):
-		s.blockRewrites(s.separation.rewrites.input.path)
+		s.blockRewrites(&blocker{path: s.separation.rewrites.input.path, blob: uint64(info.Input.BlobFileID)})
 	case table != nil: // the tables tell which values are live, and Pebble reads them before the input
-		s.blockRewrites(table.Path)
+		s.blockRewrites(&blocker{path: table.Path})
 	default:
 		s.wedge()
 		_ = s.fail("rewrite a blob file", info.Err)
 	}
 }
 
-func (s *Store) blockRewrites(damaged string) {
-	s.separation.rewrites.blockedBy.Store(&damaged)
-	s.cfg.Logger.Warn("long values are written more slowly until compactions have replaced a damaged file", "path", damaged)
+func (s *Store) blockRewrites(damaged *blocker) {
+	s.separation.rewrites.blockedBy.Store(damaged)
+	s.cfg.Logger.Warn("long values are written more slowly until compactions have replaced a damaged file", "path", damaged.path)
 }
 
 // removed lets the rewrites go on if the deleted file has blocked them.
 func (r *blobRewrites) removed(path string) {
-	if damaged := r.blockedBy.Load(); damaged != nil && *damaged == path {
+	if damaged := r.blockedBy.Load(); damaged != nil && damaged.path == path {
 		r.blockedBy.CompareAndSwap(damaged, nil)
 	}
 }

@@ -73,11 +73,12 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
-	free, _, unknown := s.DiskSpace()
+	free, total, unknown := s.DiskSpace()
 	if blobGarbage(s.db.Metrics()) <= reclaimedBlobGarbage {
 		s.separation.rewrites.reclaiming.Store(false)
 	}
-	if p.due(data, s.tableBytes(), quiet) && (unknown != nil || roomToCompact(data, free)) {
+	hasRoom := unknown != nil || total == 0 || roomToCompact(data, free)
+	if p.due(data, s.tableBytes(), quiet) && hasRoom {
 		s.separation.rewrites.reclaiming.Store(true)
 		err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
 		p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
@@ -87,6 +88,11 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	}
 	if err := s.compactWasted(ctx); err != nil {
 		return err
+	}
+	if hasRoom {
+		if err := s.evacuate(ctx); err != nil {
+			return err
+		}
 	}
 	s.renewFilter(ctx)
 	if !quiet {
