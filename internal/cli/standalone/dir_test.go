@@ -108,7 +108,7 @@ func TestChangedFilesAreNoticed(t *testing.T) {
 		}
 		warns := func() bool {
 			var log strings.Builder
-			if err := d.checkNewFiles(t.Context(), nil, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+			if err := d.checkNewFiles(func() bool { return false }, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 				t.Fatal(err)
 			}
 			return strings.Contains(log.String(), "are not loaded")
@@ -118,6 +118,39 @@ func TestChangedFilesAreNoticed(t *testing.T) {
 		if after := warns(); d.Close() != nil || before || !after {
 			t.Errorf("%s: a start warns before the change: %v, and after it: %v", change, before, after)
 		}
+	}
+}
+
+// Users of Redis restore a dump by copying it over the old one. A node without keys must not start beside it, whatever it has imported.
+func TestAnEmptyNodeDoesNotStartBesideANewDump(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFiles(t, "snapshot=nokeys")
+	d, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(d.finishImport(), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	start := func() error { return d.checkNewFiles(func() bool { return true }, slog.New(slog.DiscardHandler)) }
+	writeFiles(t, "notes.txt snapshot=nokeys")
+	if err := start(); err != nil {
+		t.Errorf("beside a newer dump without keys: %v", err)
+	}
+	writeFiles(t, "snapshot")
+	if err := start(); err == nil || !strings.Contains(err.Error(), "delete quord-node to import") {
+		t.Errorf("beside a dump with a key: %v", err)
+	}
+}
+
+// A directory of append-only files that cannot be read may have all the data.
+func TestUnreadableAppendOnlyFilesStopTheStart(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Symlink("log", "log"); err != nil { // not even root can read this
+		t.Fatal(err)
+	}
+	if _, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"}); err == nil || !strings.Contains(err.Error(), "log/a.aof") {
+		t.Errorf("the start ends with %v", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +31,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 	if d.source != "" {
 		err = d.importData(ctx, login, log)
 	} else {
-		err = d.checkNewFiles(ctx, c, log)
+		err = d.checkNewFiles(func() bool { return isEmpty(ctx, c) }, log)
 	}
 	if err == nil {
 		err = applySettings(ctx, c, s)
@@ -76,18 +77,17 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 }
 
 // checkNewFiles looks for files of Redis that have arrived or changed since the first start, which is how users of Redis restore a
-// backup. They stop a node that has neither keys nor an import. Any other node only warns.
-func (d *Dir) checkNewFiles(ctx context.Context, c *client.Client, log *slog.Logger) error {
+// backup. If they have data and the node has no keys, the start fails. Otherwise it warns.
+func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	listing, err := os.ReadFile(filepath.Join(d.Path, importedFile))
-	imported := !errors.Is(err, fs.ErrNotExist)
-	if imported && err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	files := d.redis.changedSince(string(listing))
 	if len(files) == 0 {
 		return nil
 	}
-	if !imported && isEmpty(ctx, c) {
+	if slices.ContainsFunc(files, d.redis.hasData) && nodeIsEmpty() {
 		return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
 			"or move the data away", strings.Join(files, ", "), d.Path)
 	}

@@ -23,6 +23,9 @@ func (r redisDir) manifest() string { return filepath.Join(r.AOFDir, r.AOF+".man
 // loaded returns the path of the file that Redis would load, or "" if the directory has no data. It returns an error where Redis would
 // start empty or outdated beside its data, as with appendonly and only an RDB file.
 func (r redisDir) loaded() (string, error) {
+	if _, err := exists(filepath.Join(r.path, r.manifest())); err != nil { // dataFiles would overlook a directory that it cannot read
+		return "", err
+	}
 	names := []string{r.RDB}
 	if r.AppendOnly {
 		names = []string{r.manifest(), r.AOF} // the latter is that of Redis 6
@@ -47,7 +50,7 @@ func (r redisDir) loaded() (string, error) {
 // checkChoice refuses a file that is probably not the one with the data: an empty one beside a full one, or an RDB file that is older
 // than a part of an append-only file. Redis saves the RDB file last when it stops.
 func (r redisDir) checkChoice(chosen string) error {
-	isEmpty := func(name string) bool { return redisfile.IsEmpty(filepath.Join(r.path, name)) }
+	isEmpty := func(name string) bool { return !r.hasData(name) }
 	switch {
 	case isEmpty(chosen):
 		return r.leftOut(slices.DeleteFunc(r.dataFiles(), isEmpty), chosen+", which has no keys")
@@ -64,6 +67,9 @@ func (r redisDir) checkChoice(chosen string) error {
 	})
 	return r.leftOut(newer, chosen+", which is older")
 }
+
+// hasData is false only for a file that is known to have no keys and no commands.
+func (r redisDir) hasData(name string) bool { return !redisfile.IsEmpty(filepath.Join(r.path, name)) }
 
 // isOfAOF reports whether a name from dataFiles is that of an append-only file, or of a part of one.
 func (r redisDir) isOfAOF(name string) bool {
