@@ -128,3 +128,28 @@ func TestTheKeptLogHasABound(t *testing.T) {
 		t.Error("the log has reached beyond a quarter of the tablet")
 	}
 }
+
+// The log is kept for a voter, and no longer once another node has taken its place.
+func TestTheKeptLogEndsWithItsVoter(t *testing.T) {
+	a := newAbsence(t)
+	a.overwrite(6)
+	a.mustKeep(5, 10, a.leader, a.follower)
+	a.join()
+	a.run(10 * time.Second)
+	if _, err := a.remove(a.leader, core.Removal{Node: a.absent.Node().Short()}); err != nil {
+		t.Fatal(err)
+	}
+	a.run(30 * time.Second)
+	a.mustKeep(0, 3, a.leader, a.follower)
+}
+
+// Any node tells how long another one will need to catch up.
+func TestStatusSaysWhenANodeWillHaveCaughtUp(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1}, 3)
+	leader, followers := w.nodesOf(0)
+	w.tell(followers[0], leader.Node(), &wire.Lag{Node: followers[1].Node(), Tablets: 1, Bytes: 95 << 20, Rate: 10 << 20})
+	workers := followers[0].Core().StatusInfo().Workers
+	if !slices.ContainsFunc(workers, func(w admin.Worker) bool { return w.Name == "catch up" && w.BytesPerSec == 10<<20 && w.EtaSec == 10 }) {
+		t.Errorf("the status does not say 10 s at 10 MiB a second: %+v", workers)
+	}
+}
