@@ -26,13 +26,13 @@ var commandsPerLane = 4
 // startLanes starts the goroutines.
 func (n *Node) startLanes() core.Lanes {
 	if laneCount < 2 {
-		return core.Lanes{}
+		return core.Lanes{Clock: elapsed}
 	}
 	l := &lanes{parts: make(chan int, laneCount)}
 	for range laneCount - 1 {
 		n.spawn(func() { l.serve(n.ctx) })
 	}
-	return core.Lanes{Count: laneCount, Commands: commandsPerLane, Run: l.run}
+	return core.Lanes{Count: laneCount, Commands: commandsPerLane, Run: l.run, Clock: elapsed}
 }
 
 // serve runs parts until ctx ends. The worker may continue after that, alone.

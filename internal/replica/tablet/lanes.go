@@ -18,6 +18,8 @@ type Lanes struct {
 	Commands int
 	// Run calls fn(0) to fn(n-1), each perhaps on a goroutine of its own, and returns after all of them.
 	Run func(n int, fn func(lane int))
+	// Clock, if set, tells the lanes the time, so that they stop after maxTurnTime. A simulation has none.
+	Clock func() time.Duration
 }
 
 // lane is the work of one goroutine in Turn.Apply: some groups of the turn, and the results of their entries.
@@ -26,6 +28,10 @@ type lane struct {
 	groups []*Group
 	next   int // groups before this index have no entries left
 	size   int // estimated work
+
+	clock func() time.Duration // see Lanes
+	until time.Duration
+	late  bool // an entry has ended after until
 
 	// See large_writes.go.
 	lanes     int // of the turn
@@ -76,7 +82,7 @@ func (l *lane) reset(now time.Duration, lanes int) {
 	}
 }
 
-// apply applies entries until the changes of the call reach maxState bytes, or those of the turn maxTurn bytes or maxTurnChanges. It
+// apply applies entries until the changes of the call reach maxState bytes, or the turn is full. It
 // stops when a group has entries left, or after a split: the changes must be written before the next entry of the group.
 func (l *lane) apply(maxState, maxTurn int) {
 	l.state.Log, l.state.State, l.splits, l.swapped, l.abandoned = l.state.Log[:0], l.state.State[:0], l.splits[:0], l.swapped[:0], l.abandoned[:0]
@@ -110,9 +116,9 @@ func (l *lane) apply(maxState, maxTurn int) {
 	}
 }
 
-// full reports whether the changes of the turn, with those of a group that are pending, have reached a limit.
+// full reports whether the time of the turn has reached its limit, or its changes have, with those of a group that are pending.
 func (l *lane) full(maxTurn, pending int) bool {
-	return l.bytes > maxTurn || l.changes+pending >= maxTurnChanges
+	return l.late || l.bytes > maxTurn || l.changes+pending >= maxTurnChanges
 }
 
 const (
@@ -194,6 +200,9 @@ func (t *Turn) distribute() {
 	}
 	for _, l := range t.lanes {
 		l.reset(t.Now, n)
+		if l.clock = t.Lanes.Clock; l.clock != nil {
+			l.until = l.clock() + maxTurnTime
+		}
 	}
 	t.large.Store(nil)
 	t.active = t.lanes[:n]

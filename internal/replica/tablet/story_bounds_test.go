@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -132,6 +133,27 @@ func TestShortChangesInOneTurnAreBounded(t *testing.T) {
 	w.until("all are answered", func() bool { return asked[entries-1].done > 0 })
 	if most := slices.Max(n.changes); most < maxTurnChanges || most > maxTurnChanges+2*keys {
 		t.Errorf("one turn has applied %d of %d changes", most, keys*entries)
+	}
+}
+
+// Entries that wait for the disk are applied over several turns, however few changes they make. The node's clients wait for each turn.
+func TestTheTimeOfOneTurnIsBounded(t *testing.T) {
+	w := grown(t, 1, 1, 1)
+	n, now := w.nodes[0], time.Duration(0)
+	n.turn.Lanes.Clock = func() time.Duration { now += maxTurnTime * 2 / 5; return now } // so the third entry ends late
+	asked := [30]countingWaiter{}
+	n.changes = nil
+	n.do(func() {
+		for i := range asked {
+			o := statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(1 + i), Low: 1}
+			if r := n.group.Write(w.now, writeOf(o, []request.Command{words("SET", key(fmt.Sprint(i)), "x")}, &asked[i]), Fullness{}); r != request.Accepted {
+				w.fatalf("refused: %d", r)
+			}
+		}
+	})
+	w.until("all are answered", func() bool { return asked[len(asked)-1].done > 0 })
+	if turns := len(slices.DeleteFunc(n.changes, func(changes int) bool { return changes == 0 })); turns != len(asked)/3 {
+		t.Errorf("%d entries are applied in %d turns", len(asked), turns)
 	}
 }
 

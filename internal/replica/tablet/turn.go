@@ -75,6 +75,9 @@ const (
 	// maxTurnChanges limits the changes of applied entries in one turn, for each lane. Short ones take about 5 us each. A follower that
 	// has fallen behind would otherwise apply everything at once, and its clients would wait for seconds.
 	maxTurnChanges = 4096
+	// maxTurnTime limits the time for applied entries in one turn. A write that has to read the disk takes hundreds of times as long as
+	// others, as most do in a replica that catches up after a copy.
+	maxTurnTime = 10 * time.Millisecond
 )
 
 // Reset prepares the turn for reuse.
