@@ -143,13 +143,16 @@ func TestTheKeptLogEndsWithItsVoter(t *testing.T) {
 	a.mustKeep(0, 3, a.leader, a.follower)
 }
 
-// Any node tells how long another one will need to catch up.
+// Any node tells how long another one will need to catch up, with what it has not received and what it has not applied.
 func TestStatusSaysWhenANodeWillHaveCaughtUp(t *testing.T) {
 	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1}, 3)
 	leader, followers := w.nodesOf(0)
-	w.tell(followers[0], leader.Node(), &wire.Lag{Node: followers[1].Node(), Tablets: 1, Bytes: 95 << 20, Rate: 10 << 20})
+	w.tell(followers[0], leader.Node(), &wire.Lag{Node: followers[1].Node(), Tablets: 1, Bytes: 5 << 20})
+	w.tell(followers[0], followers[1].Node(), &wire.Lag{Node: followers[1].Node(), Tablets: 1, Bytes: 90 << 20, Rate: 10 << 20})
 	workers := followers[0].Core().StatusInfo().Workers
-	if !slices.ContainsFunc(workers, func(w admin.Worker) bool { return w.Name == "catch up" && w.BytesPerSec == 10<<20 && w.EtaSec == 10 }) {
+	if !slices.ContainsFunc(workers, func(w admin.Worker) bool {
+		return strings.HasSuffix(w.Why, "95 MiB of the log of tablet 0") && w.BytesPerSec == 10<<20 && w.EtaSec == 10
+	}) {
 		t.Errorf("the status does not say 10 s at 10 MiB a second: %+v", workers)
 	}
 }

@@ -47,6 +47,17 @@ func (k KeptLog) Wanted() bool { return k.g.tail() > 0 }
 // Bytes returns about the size of the applied entries in the log.
 func (k KeptLog) Bytes() uint64 { return k.bytesAfter(k.g.log.start.Index) }
 
+// Unapplied returns about the size of the committed entries that the replica still has to apply from its disk, as after a repair. Its
+// leader does not know of them.
+func (k KeptLog) Unapplied() uint64 {
+	g := k.g
+	applied := g.head.applied.Index
+	if !AppliesFromDisk(g) || applied <= g.retention.opened {
+		return 0
+	}
+	return (g.log.hard.Commit - applied) * (g.retention.bytes / (applied - g.retention.opened))
+}
+
 // Lag describes what another replica lacks.
 type Lag struct {
 	Node ident.NodeID

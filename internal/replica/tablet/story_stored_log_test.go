@@ -77,6 +77,19 @@ func (n *node) fillWindow(sent uint64) uint64 {
 	return sent
 }
 
+// The leader sees a whole log, so only the replica can tell the status how much of it remains to be applied.
+func TestAReplicaKnowsWhatItHasToApply(t *testing.T) {
+	_, n := longRepair(t)
+	for range 4 {
+		n.oneTurn()
+	}
+	g := n.group
+	want := (g.log.hard.Commit - g.head.applied.Index) * longEntry
+	if got := KeptLogOf(g).Unapplied(); got < want*3/4 || got > want*5/4 || want == 0 {
+		t.Errorf("%d bytes are unapplied, want about %d", got, want)
+	}
+}
+
 // The writes during a long repair must not fill the memory when the replica applies them again. Meanwhile it has to take new entries,
 // because a majority may need it, but not so many that it never catches up.
 func TestALongLogIsAppliedFromDisk(t *testing.T) {

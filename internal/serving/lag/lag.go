@@ -2,6 +2,7 @@
 //
 // The leader of each large tablet tells its followers which entries all voters have, so that they keep the others (tablet.KeptLog). And each
 // node tells all members how far the replicas are behind that it feeds with its log or with a snapshot, so that any node can show that.
+// It also reports on its own replicas that have much of their log still to apply.
 // Both messages are optional: older versions skip them.
 //
 // Concurrency: One goroutine uses a Tracker. The package is pure.
@@ -27,7 +28,7 @@ const (
 	minLag = 2 << 20
 )
 
-// Replica is a replica on another node that lacks so many bytes.
+// Replica is a replica that lacks so many bytes.
 type Replica struct {
 	Node   ident.NodeID
 	Tablet uint32
@@ -92,6 +93,9 @@ func (t *Tracker) Tick() {
 		log := tablet.KeptLogOf(g)
 		if log.Wanted() && log.Leads() {
 			behind = t.survey(&l, g, behind)
+		}
+		if bytes := log.Unapplied(); bytes > 0 {
+			behind = append(behind, Replica{Node: t.node.Self, Tablet: l.id, Bytes: bytes})
 		}
 		if log.Trim() {
 			t.node.Touch(l.id)

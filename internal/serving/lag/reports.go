@@ -120,11 +120,16 @@ func (t *Tracker) CopyLeft(node ident.NodeID, tablet uint32) uint64 {
 
 // Workers returns a row of the status for each node that is behind, in the whole cluster. name returns the name of a node.
 func (t *Tracker) Workers(name func(ident.NodeID) string) (rows []admin.Worker) {
+	valid := func(h heardReport) bool { return t.node.Now < h.until && t.node.Live(h.from) }
 	var lags []wire.Lag
 	for _, h := range t.reports.heard {
-		if t.node.Now < h.until && t.node.Live(h.from) {
-			lags = append(lags, h.Lag)
+		if !valid(h) {
+			continue
 		}
+		if h.from == h.Node && slices.ContainsFunc(t.reports.heard, func(o heardReport) bool { return valid(o) && o.Node == h.Node && o.from != o.Node }) {
+			h.Tablets = 0 // its leaders count the same tablets
+		}
+		lags = append(lags, h.Lag)
 	}
 	for _, l := range sum(lags) {
 		w := admin.Worker{Name: "catch up", State: "running", Why: name(l.Node) + ", which lacks " + describe(l)}
