@@ -364,7 +364,7 @@ steady: ## service levels for each of ten minutes in which a node is killed, one
 	go -C test run ./peers steady $(ARGS)
 
 .PHONY: day short-day
-day: ## 10 GB under load through joins, restarts, a kill, a backup, damage and a split; needs 50 GB (ARGS='-mb 1000 -steps absence')
+day: ## 10 GB under load through joins, restarts, a kill, a backup, damage and a split; needs 53 GB (ARGS='-mb 1000 -steps absence')
 	go -C test run ./peers day $(ARGS)
 
 short-day:

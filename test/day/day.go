@@ -160,14 +160,14 @@ func announce(n *cluster.Node) {
 	fmt.Fprintf(os.Stderr, "%s: --addr %s, http://%s/debug/pprof/profile, %s\n", n.Name, n.Addr, n.HTTPAddr, n.Log)
 }
 
-// checkRoom returns an error unless the disk has room for three replicas and a fourth copy, which is the backup or a repair. A sixth more
-// is for overwritten values, and 3 GB are for the journals and the nodes' reserve.
+// checkRoom returns an error unless the disk has room for three replicas and a fourth copy, which is the backup or a repair. A fifth more
+// is for overwritten values, and 5 GB are for the journals and the nodes' reserve.
 func checkRoom(o options) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(o.dir, &disk); err != nil {
 		return fmt.Errorf("measure the room in %s: %w", o.dir, err)
 	}
-	free, needed := int(disk.Bavail*uint64(disk.Bsize)/mb), 4*o.size*7/6+3000
+	free, needed := int(disk.Bavail*uint64(disk.Bsize)/mb), 4*o.size*6/5+5000
 	if free < needed {
 		return fmt.Errorf("%s has %d MB free, and the day needs %d: choose another -dir, or fewer -mb", o.dir, free, needed)
 	}
