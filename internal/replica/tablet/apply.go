@@ -50,7 +50,7 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 			return 0, fmt.Errorf("tablet %d: entry %d has the unknown type %s", g.cfg.Tablet, e.GetIndex(), e.GetType())
 		}
 		g.noteSum()
-		l.late = l.clock != nil && l.clock() > l.until
+		l.late = !g.leading && l.clock != nil && l.clock() > l.until
 		if g.LastCut(e.GetIndex()) != nil {
 			break // the snapshot must not have the next entry
 		}

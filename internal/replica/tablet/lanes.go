@@ -31,7 +31,7 @@ type lane struct {
 
 	clock func() time.Duration // see Lanes
 	until time.Duration
-	late  bool // an entry has ended after until
+	late  bool // a follower's entry has ended after until
 
 	// See large_writes.go.
 	lanes     int // of the turn

@@ -136,24 +136,30 @@ func TestShortChangesInOneTurnAreBounded(t *testing.T) {
 	}
 }
 
-// Entries that wait for the disk are applied over several turns, however few changes they make. The node's clients wait for each turn.
-func TestTheTimeOfOneTurnIsBounded(t *testing.T) {
-	w := grown(t, 1, 1, 1)
-	n, now := w.nodes[0], time.Duration(0)
-	n.turn.Lanes.Clock = func() time.Duration { now += maxTurnTime * 2 / 5; return now } // so the third entry ends late
+// A follower applies slow entries over several turns, however few changes they make, because its node's clients wait for each turn.
+// A leader must not: between its turns it would be silent without an excuse, and lose its place.
+func TestTheTimeOfAFollowersTurnIsBounded(t *testing.T) {
+	w := grown(t, 1, 2, 2)
+	leader, follower, now := w.nodes[0], w.nodes[1], time.Duration(0)
+	for _, n := range []*node{leader, follower} {
+		n.turn.Lanes.Clock = func() time.Duration { now += 2 * maxTurnTime; return now }
+		n.changes = nil
+	}
 	asked := [30]countingWaiter{}
-	n.changes = nil
-	n.do(func() {
+	leader.do(func() {
 		for i := range asked {
 			o := statemachine.RequestID{Node: nodeID(50), Boot: 1, Number: uint64(1 + i), Low: 1}
-			if r := n.group.Write(w.now, writeOf(o, []request.Command{words("SET", key(fmt.Sprint(i)), "x")}, &asked[i]), Fullness{}); r != request.Accepted {
+			if r := leader.group.Write(w.now, writeOf(o, []request.Command{words("SET", key(fmt.Sprint(i)), "x")}, &asked[i]), Fullness{}); r != request.Accepted {
 				w.fatalf("refused: %d", r)
 			}
 		}
 	})
-	w.until("all are answered", func() bool { return asked[len(asked)-1].done > 0 })
-	if turns := len(slices.DeleteFunc(n.changes, func(changes int) bool { return changes == 0 })); turns != len(asked)/3 {
-		t.Errorf("%d entries are applied in %d turns", len(asked), turns)
+	w.until("both have applied all", func() bool { return asked[len(asked)-1].done > 0 && w.replicasEqual() })
+	turns := func(n *node) int {
+		return len(slices.DeleteFunc(n.changes, func(changes int) bool { return changes == 0 }))
+	}
+	if led, followed := turns(leader), turns(follower); led > len(asked)/3 || followed < len(asked) {
+		t.Errorf("the leader applies %d entries in %d turns, and the follower in %d", len(asked), led, followed)
 	}
 }
 

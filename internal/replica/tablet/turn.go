@@ -75,8 +75,9 @@ const (
 	// maxTurnChanges limits the changes of applied entries in one turn, for each lane. Short ones take about 5 us each. A follower that
 	// has fallen behind would otherwise apply everything at once, and its clients would wait for seconds.
 	maxTurnChanges = 4096
-	// maxTurnTime limits the time for applied entries in one turn. A write that has to read the disk takes hundreds of times as long as
-	// others, as most do in a replica that catches up after a copy.
+	// maxTurnTime limits the time for a follower's entries in one turn. A write that has to read the disk takes hundreds of times as long
+	// as others, as most do in a replica that catches up after a copy. A leader has no such limit: it sends no heartbeat until it has
+	// applied all entries of a Ready, and its node announces only a long turn as a reason for that (NodeBusy).
 	maxTurnTime = 10 * time.Millisecond
 )
 
