@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -13,37 +12,64 @@ import (
 // A damaged blob file blocks all rewrites for as long as a table refers to it. After the repair of a replica, these are often tables of
 // its neighbours, which no write would ever compact. So Reclaim compacts them, which moves their values out of the file.
 
-// evacuationPause is the number of calls of Reclaim that pass after an error, so that a repair can replace damaged values.
-const evacuationPause = 120
+const (
+	// evacuationPause is the number of calls of Reclaim between two attempts. Meanwhile a repair can replace damaged values.
+	evacuationPause = 120
+	// An evacuation leaves this share of the disk free.
+	evacuationReserveShare = 8
+)
 
-// evacuate compacts the tables that refer to the blob file which blocks the rewrites. The caller must have entered s.reads.
+// evacuate compacts the tables that refer to the blob file which blocks the rewrites. These then hold their values from all blob files,
+// and the room in those returns only after the block. So it begins only if it can finish. The caller must have entered s.reads.
 func (s *Store) evacuate(ctx context.Context) error {
 	blocker := s.separation.rewrites.blockedBy.Load()
 	if blocker == nil || blocker.blob == 0 {
 		return nil
 	}
-	if blocker.pause > 0 {
-		blocker.pause--
+	if blocker.pause--; blocker.pause > 0 {
 		return nil
 	}
+	blocker.pause = evacuationPause
 	levels, err := s.db.SSTables()
 	if err != nil {
 		return readError("list the tables", err)
 	}
-	for _, t := range slices.Concat(levels...) {
-		if !refersTo(&t, blocker.blob) {
-			continue
+	tables := slices.DeleteFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool { return !refersTo(&t, blocker.blob) })
+	var needed uint64
+	for _, t := range tables {
+		needed += s.sizeWithValues(&t)
+	}
+	if !s.hasRoomBesidesReserve(needed) {
+		return nil
+	}
+	for _, t := range tables { // Pebble would try a compaction of a damaged value again and again
+		if err := s.readSpan(ctx, t.Smallest.UserKey, keyAfter(t.Largest.UserKey)); errors.Is(err, kv.ErrCorrupt) {
+			return nil
+		} else if err != nil {
+			return err
 		}
-		err := s.rewriteTable(ctx, &t)
-		if err != nil {
-			blocker.pause = evacuationPause
+	}
+	for _, t := range tables {
+		if !s.hasRoomBesidesReserve(s.sizeWithValues(&t)) {
+			break
 		}
-		if err != nil && !errors.Is(err, kv.ErrCorrupt) {
+		if err := s.overlap(t.Smallest.UserKey); err != nil {
+			return err
+		}
+		if err := s.compactSpan(ctx, t.Smallest.UserKey, keyAfter(t.Largest.UserKey)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// hasRoomBesidesReserve is also true on a disk that does not tell its size.
+func (s *Store) hasRoomBesidesReserve(bytes uint64) bool {
+	free, total, err := s.DiskSpace()
+	return err == nil && (total == 0 || free >= bytes+total/evacuationReserveShare)
+}
+
+func keyAfter(key []byte) []byte { return append(slices.Clone(key), 0) }
 
 func refersTo(t *pebble.SSTableInfo, blob uint64) bool {
 	for _, id := range t.GetBlobReferenceFiles() {
@@ -52,20 +78,6 @@ func refersTo(t *pebble.SSTableInfo, blob uint64) bool {
 		}
 	}
 	return false
-}
-
-// rewriteTable compacts a table, even one of the last level. It leaves one with a damaged value alone, because Pebble would try that
-// compaction again and again.
-func (s *Store) rewriteTable(ctx context.Context, t *pebble.SSTableInfo) error {
-	after := func(key []byte) []byte { return append(slices.Clone(key), 0) }
-	first := t.Smallest.UserKey
-	if err := s.readSpan(ctx, first, after(t.Largest.UserKey)); err != nil {
-		return err
-	}
-	if err := s.overlap(first, after(first)); err != nil {
-		return s.fail("checkpoint", err)
-	}
-	return s.compactSpan(ctx, first, after(first))
 }
 
 // readSpan reads all values in a range of Pebble's keys.
@@ -83,15 +95,22 @@ func (s *Store) readSpan(ctx context.Context, lower, upper []byte) error {
 	return ctx.Err()
 }
 
-// overlap writes a table that covers a span and changes nothing, because Pebble rewrites only the tables that a newer one overlaps. It
+// overlap writes a table that covers a key and changes nothing, because Pebble rewrites only the tables that a newer one overlaps. It
 // deletes the range keys there, a feature of Pebble that the store does not use.
-func (s *Store) overlap(lower, upper []byte) error {
+func (s *Store) overlap(key []byte) error {
 	s.checkpointer.running.Lock() // only a checkpoint may flush its own batch
 	defer s.checkpointer.running.Unlock()
-	return guard(func() error {
-		if err := s.db.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {
-			return fmt.Errorf("mark tables for a compaction: %w", err)
+	if err := s.Err(); err != nil {
+		return err
+	}
+	err := guard(func() error {
+		if err := s.db.RangeKeyDelete(key, keyAfter(key), pebble.NoSync); err != nil {
+			return err
 		}
 		return s.flush()
 	})
+	if err != nil {
+		return s.fail("mark a table for a compaction", err)
+	}
+	return nil
 }

@@ -73,12 +73,11 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
-	free, total, unknown := s.DiskSpace()
+	free, _, unknown := s.DiskSpace()
 	if blobGarbage(s.db.Metrics()) <= reclaimedBlobGarbage {
 		s.separation.rewrites.reclaiming.Store(false)
 	}
-	hasRoom := unknown != nil || total == 0 || roomToCompact(data, free)
-	if p.due(data, s.tableBytes(), quiet) && hasRoom {
+	if p.due(data, s.tableBytes(), quiet) && (unknown != nil || roomToCompact(data, free)) {
 		s.separation.rewrites.reclaiming.Store(true)
 		err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
 		p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
@@ -89,10 +88,8 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if err := s.compactWasted(ctx); err != nil {
 		return err
 	}
-	if hasRoom {
-		if err := s.evacuate(ctx); err != nil {
-			return err
-		}
+	if err := s.evacuate(ctx); err != nil {
+		return err
 	}
 	s.renewFilter(ctx)
 	if !quiet {
