@@ -152,6 +152,10 @@ func TestUnreadableAppendOnlyFilesStopTheStart(t *testing.T) {
 	if _, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"}); err == nil || !strings.Contains(err.Error(), "log/a.aof") {
 		t.Errorf("the start ends with %v", err)
 	}
+	later := Dir{Path: nodeDir, redis: redisDir{".", redisconf.Files{AOF: "a.aof", AOFDir: "log"}}}
+	if err := later.checkNewFiles(func() bool { return true }, nil); err == nil {
+		t.Error("an empty node starts again")
+	}
 }
 
 // The advice for a volume of Redis must not change the user of the service, because no other user can open a new volume.

@@ -83,6 +83,9 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if err := d.redis.checkReadable(); err != nil && nodeIsEmpty() {
+		return err
+	}
 	files := d.redis.changedSince(string(listing))
 	if len(files) == 0 {
 		return nil

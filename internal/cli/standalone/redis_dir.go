@@ -23,7 +23,7 @@ func (r redisDir) manifest() string { return filepath.Join(r.AOFDir, r.AOF+".man
 // loaded returns the path of the file that Redis would load, or "" if the directory has no data. It returns an error where Redis would
 // start empty or outdated beside its data, as with appendonly and only an RDB file.
 func (r redisDir) loaded() (string, error) {
-	if _, err := exists(filepath.Join(r.path, r.manifest())); err != nil { // dataFiles would overlook a directory that it cannot read
+	if err := r.checkReadable(); err != nil {
 		return "", err
 	}
 	names := []string{r.RDB}
@@ -45,6 +45,12 @@ func (r redisDir) loaded() (string, error) {
 		return path, r.checkChoice(name)
 	}
 	return "", r.leftOut(r.dataFiles(), names[0])
+}
+
+// checkReadable returns an error if the directory of the append-only files cannot be read. dataFiles would overlook them.
+func (r redisDir) checkReadable() error {
+	_, err := exists(filepath.Join(r.path, r.manifest()))
+	return err
 }
 
 // checkChoice refuses a file that is probably not the one with the data: an empty one beside a full one, or an RDB file that is older
