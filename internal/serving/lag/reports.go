@@ -126,8 +126,11 @@ func (t *Tracker) Workers(name func(ident.NodeID) string) (rows []admin.Worker) 
 		if !valid(h) {
 			continue
 		}
-		if h.from == h.Node && slices.ContainsFunc(t.reports.heard, func(o heardReport) bool { return valid(o) && o.Node == h.Node && o.from != o.Node }) {
-			h.Tablets = 0 // its leaders count the same tablets
+		countsItToo := func(o heardReport) bool {
+			return valid(o) && o.Node == h.Node && o.from != o.Node && (o.Tablet == h.Tablet || o.Tablets > 1)
+		}
+		if h.from == h.Node && slices.ContainsFunc(t.reports.heard, countsItToo) {
+			h.Tablets--
 		}
 		lags = append(lags, h.Lag)
 	}
