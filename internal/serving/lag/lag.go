@@ -2,7 +2,7 @@
 //
 // The leader of each large tablet tells its followers which entries all voters have, so that they keep the others (tablet.KeptLog). And each
 // node tells all members how far the replicas are behind that it feeds with its log or with a snapshot, so that any node can show that.
-// It also reports on its own replicas that have much of their log still to apply.
+// A node also reports on its own replicas that have much of their log still to apply.
 // Both messages are optional: older versions skip them.
 //
 // Concurrency: One goroutine uses a Tracker. The package is pure.

@@ -130,7 +130,7 @@ func (t *Tracker) Workers(name func(ident.NodeID) string) (rows []admin.Worker) 
 			return valid(o) && o.Node == h.Node && o.from != o.Node && (o.Tablet == h.Tablet || o.Tablets > 1)
 		}
 		if h.from == h.Node && slices.ContainsFunc(t.reports.heard, countsItToo) {
-			h.Tablets--
+			h.Tablets-- // the leader reports on the same tablet, so only the bytes are added
 		}
 		lags = append(lags, h.Lag)
 	}

@@ -19,8 +19,9 @@ const (
 	evacuationReserveShare = 8
 )
 
-// evacuate compacts the tables that refer to the blob file which blocks the rewrites. These then hold their values from all blob files,
-// and the room in those returns only after the block. So it begins only if it can finish. The caller must have entered s.reads.
+// evacuate compacts the tables that refer to the blob file which blocks the rewrites. A compacted table also takes in its values from
+// all other blob files, which shrink only when the rewrites go on. So an evacuation needs room, and begins only if it can finish.
+// The caller must have entered s.reads.
 func (s *Store) evacuate(ctx context.Context) error {
 	blocker := s.separation.rewrites.blockedBy.Load()
 	if blocker == nil || blocker.blob == 0 {
