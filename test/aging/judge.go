@@ -17,7 +17,8 @@ type sample struct {
 }
 
 // judge compares the last quarter of the samples with the second one; in the first one, the node warms up. Memory and disk rise and fall
-// with each checkpoint, so it compares their peaks, and allows for one more checkpoint's worth.
+// with each checkpoint, so it compares their peaks, and allows for one more checkpoint's worth. The disk also grows by about
+// 18 bytes for each session that expires, until the database has all of its 4 million records of the kind record.Deletion.
 func judge(samples []sample) error {
 	quarter := len(samples) / 4
 	early, late := summary(samples[quarter:2*quarter]), summary(samples[len(samples)-quarter:])
