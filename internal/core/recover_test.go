@@ -294,6 +294,23 @@ func TestALostMajorityIsNamed(t *testing.T) {
 	}
 }
 
+// A node without a replica, which has just started, knows only the live nodes that the ring names. Its clients also learn that the
+// majority is lost, instead of being asked to try again for ever.
+func TestANodeWithoutAReplicaNamesALostMajority(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 9, Tablets: 8, ReplaceAfter: time.Hour}, 5)
+	holders := slices.DeleteFunc(w.Running(), func(n *sim.Machine) bool { return !n.Core().HasReplica(0) })
+	other := slices.DeleteFunc(w.Running(), func(n *sim.Machine) bool { return n.Core().HasReplica(0) })[0]
+	for _, n := range []*sim.Machine{other, holders[1], holders[2]} {
+		n.Kill()
+	}
+	w.run(8 * time.Second)
+	other.Join(w.Running()...)
+	w.run(8 * time.Second)
+	for _, n := range append([]*sim.Machine{other}, w.Running()...) {
+		w.script(n, "SET "+key(0)+" x -> -CLUSTERDOWN", "GET "+key(0)+" -> -CLUSTERDOWN")
+	}
+}
+
 // Power fails everywhere during a split, and one disk is lost. The others may have applied the split, or have it in their
 // logs, or not know of it. Every acknowledged write survives.
 func TestRecoverDuringASplit(t *testing.T) {

@@ -41,6 +41,9 @@ func (r *Router) refused(q *pendingRequest, m *wire.Response) {
 		r.tablets.Unquiesce(t.tablet)
 	}
 	t.update(m.Leader, m.Epoch, nil)
+	if m.Leader.IsZero() && m.Epoch > t.replicasEpoch {
+		r.askForReplicas(t, asked)
+	}
 	if m.Leader.IsZero() || m.Leader == asked || q.named >= maxNamed {
 		r.retryLater(q)
 		return
@@ -52,6 +55,15 @@ func (r *Router) refused(q *pendingRequest, m *wire.Response) {
 	}
 	q.forward = true // this node cannot reach the leader, but the refusing node may
 	r.send(q, asked)
+}
+
+// askForReplicas asks a node for a tablet's descriptor, unless this node has a replica. The ring names only live nodes, so its
+// answer cannot show that a tablet has lost its majority.
+func (r *Router) askForReplicas(t *route, node ident.NodeID) {
+	if r.now >= t.askAt && r.tablets.Replica(t.tablet).Descriptor == nil {
+		t.askAt = r.now + askAgainAfter
+		r.out.Add(node, false, &wire.DescriptorRequest{Tablet: t.tablet})
+	}
 }
 
 // withoutLeader reports whether the next attempt asks replicas that need no leader. If they cannot answer, the leader is asked next,
