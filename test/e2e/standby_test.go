@@ -163,6 +163,29 @@ func TestAStandbyThatEvicts(t *testing.T) {
 	expect(ctx, t, to.Node, 1, "is no standby", "restore", "--abandon")
 }
 
+// With --keyspaces no keyspace evicts before Ctrl-C. If one of the target's own is too small, the command does not succeed in silence.
+func TestAStandbyWithATooSmallKeyspace(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := newSite(t), newSite(t), within(t, 3*time.Minute, "the standby")
+	const limit = "QUORD.KEYSPACE SET PREFIX cache: MAXMEMORY-POLICY allkeys-lru MAXMEMORY "
+	to.do(ctx, t, limit+"1mb")
+	for i := range 64 {
+		from.do(ctx, t, fmt.Sprintf("SET cache:%d %s", i, strings.Repeat("v", 64<<10)))
+	}
+	from.archive(ctx, t)
+	standby := to.follow(ctx, t, from, "--keyspaces")
+	standby.await(ctx, `"cache:" has more than its limit of 1048576 bytes, so it would evict copied keys after Ctrl-C`, 1)
+	standby.failsAtInterrupt("raise the limit, and repeat the command with --replace")
+
+	to.do(ctx, t, limit+"100mb")
+	standby = to.follow(ctx, t, from, "--keyspaces", "--replace")
+	must(t, standby.Process.Signal(os.Interrupt))
+	must(t, standby.Wait())
+	if keys := to.db.Keys(ctx, "cache:*").Val(); len(keys) != 64 {
+		t.Errorf("%d of 64 keys are at the target:\n%s", len(keys), standby.output())
+	}
+}
+
 // A standby tells of trouble when it happens, and fails only for what is missing at its end.
 func TestAStandbyInTrouble(t *testing.T) {
 	t.Parallel()

@@ -34,14 +34,14 @@ func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
 func evicts(maxMemory int64, policy string) bool { return maxMemory > 0 && policy != "noeviction" }
 
 // limited returns the keyspaces of the cluster that have a maxmemory. It waits until their keys are counted, as long as the patience lasts.
-func (r *restoring) limited(ctx context.Context) ([]admin.Keyspace, error) {
-	for until := time.Now().Add(r.cluster.patience); ; {
+func (c *cluster) limited(ctx context.Context, patience time.Duration) ([]admin.Keyspace, error) {
+	for until := time.Now().Add(patience); ; {
 		var list admin.Keyspaces
-		if err := r.cluster.ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
+		if err := c.ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
 			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
-		if time.Now().After(until) || !slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 }) {
+		if !time.Now().Before(until) || !slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 }) {
 			return all, nil
 		}
 		if err := pause(ctx, retryPause); err != nil {
@@ -50,10 +50,22 @@ func (r *restoring) limited(ctx context.Context) ([]admin.Keyspace, error) {
 	}
 }
 
+// Overfull returns the keyspaces that exceed their limits, and whose policy is to evict. With wait, it waits until their keys are counted.
+func (c *Cluster) Overfull(ctx context.Context, wait bool) ([]admin.Keyspace, error) {
+	var patience time.Duration
+	if wait {
+		patience = c.c.patience
+	}
+	limited, err := c.c.limited(ctx, patience)
+	return slices.DeleteFunc(limited, func(k admin.Keyspace) bool {
+		return k.Limit.Bytes <= k.Limit.MaxMemory || !evicts(k.Limit.MaxMemory, k.Limit.Policy)
+	}), err
+}
+
 // checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the
 // source. others is the number of keys that do not come from the backup.
 func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) error {
-	limited, err := r.limited(ctx)
+	limited, err := r.cluster.limited(ctx, r.cluster.patience)
 	for _, k := range limited {
 		own, l := KeyspaceOf(k), k.Limit
 		over := fmt.Sprintf("the keyspace %s has %d bytes, and its limit is %d", own.Name(), l.Bytes, l.MaxMemory)
