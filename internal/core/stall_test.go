@@ -19,7 +19,7 @@ func TestStalledNodeIsNamedAndReplacedAsLeader(t *testing.T) {
 	named := func() bool {
 		return strings.Contains(strings.Join(other.Core().StatusInfo().Why, "\n"), "the disk of node "+stalled.Node().Short())
 	}
-	stalled.SlowDisk(1000 * time.Hour)
+	release := stalled.HoldSyncs()
 	write := stalled.Ask("SET", key(0), "first")
 	w.run(4 * time.Second)
 	if !stalled.Syncing() || named() {
@@ -33,8 +33,9 @@ func TestStalledNodeIsNamedAndReplacedAsLeader(t *testing.T) {
 			}
 		})
 	})
+	w.Split(stalled) // first, so that no earlier status arrives after the announcement
+	w.run(10 * time.Millisecond)
 	other.Do(func(c *core.Core) { w.receive(c, stalled.Node(), frame) })
-	w.Split(stalled)
 	w.until(5*time.Second, "new leaders", func() bool {
 		return !slices.ContainsFunc(slices.Collect(slots.Tablets()), func(t uint32) bool {
 			leader, ok := other.Core().Replica(t).Leader()
@@ -48,7 +49,7 @@ func TestStalledNodeIsNamedAndReplacedAsLeader(t *testing.T) {
 	w.setAll(other, "meanwhile")
 
 	stalled.Kill()
-	stalled.SlowDisk(time.Millisecond)
+	release()
 	w.Heal()
 	stalled.Start()
 	w.settled(time.Minute)
