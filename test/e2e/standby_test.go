@@ -174,7 +174,7 @@ func TestAStandbyWithATooSmallKeyspace(t *testing.T) {
 	}
 	from.archive(ctx, t)
 	standby := to.follow(ctx, t, from, "--keyspaces")
-	standby.await(ctx, `"cache:" has more than its limit of 1048576 bytes, so it would evict copied keys after Ctrl-C`, 1)
+	standby.await(ctx, `"cache:" has more than its limit of 1048576 bytes, so it may evict copied keys after Ctrl-C`, 1)
 	standby.failsAtInterrupt("raise the limit, and repeat the command with --replace")
 
 	to.do(ctx, t, limit+"100mb")
@@ -184,6 +184,16 @@ func TestAStandbyWithATooSmallKeyspace(t *testing.T) {
 	if keys := to.db.Keys(ctx, "cache:*").Val(); len(keys) != 64 {
 		t.Errorf("%d of 64 keys are at the target:\n%s", len(keys), standby.output())
 	}
+
+	// The source gets a limit that fits its keys, but the target has as many of its own.
+	from.do(ctx, t, limit+"5mb")
+	mark(ctx, t, from.db, from.dest, "end")
+	for i := range 64 {
+		to.do(ctx, t, fmt.Sprintf("SET cache:own:%d %s", i, strings.Repeat("v", 64<<10)))
+	}
+	standby = to.follow(ctx, t, from, "--keyspaces", "--replace")
+	standby.await(ctx, "delete its surplus keys first", 1)
+	standby.failsAtInterrupt("delete its surplus keys, and repeat the command")
 }
 
 // A standby tells of trouble when it happens, and fails only for what is missing at its end.

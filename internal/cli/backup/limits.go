@@ -33,15 +33,24 @@ func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
 
 func evicts(maxMemory int64, policy string) bool { return maxMemory > 0 && policy != "noeviction" }
 
-// limited returns the keyspaces of the cluster that have a maxmemory. It waits until their keys are counted, as long as the patience lasts.
-func (c *cluster) limited(ctx context.Context, patience time.Duration) ([]admin.Keyspace, error) {
-	for until := time.Now().Add(patience); ; {
+// IsUsualExcess reports whether a busy cache may have that many bytes under a limit.
+func IsUsualExcess(bytes, maxMemory int64) bool { return bytes <= maxMemory+maxMemory/4 }
+
+// reportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
+const reportDelay = 1500 * time.Millisecond
+
+// Limited returns the keyspaces of the cluster that have a maxmemory. With exact, it waits until the nodes have reported the latest writes,
+// and until the keys are counted, as long as the patience lasts.
+func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, error) {
+	for begun := time.Now(); ; {
+		waited := time.Since(begun)
 		var list admin.Keyspaces
-		if err := c.ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
+		if err := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
 			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
-		if !time.Now().Before(until) || !slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 }) {
+		unsure := slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 || waited < reportDelay })
+		if !exact || !unsure || waited > c.c.patience {
 			return all, nil
 		}
 		if err := pause(ctx, retryPause); err != nil {
@@ -50,31 +59,21 @@ func (c *cluster) limited(ctx context.Context, patience time.Duration) ([]admin.
 	}
 }
 
-// Overfull returns the keyspaces that exceed their limits, and whose policy is to evict. With wait, it waits until their keys are counted.
-func (c *Cluster) Overfull(ctx context.Context, wait bool) ([]admin.Keyspace, error) {
-	var patience time.Duration
-	if wait {
-		patience = c.c.patience
-	}
-	limited, err := c.c.limited(ctx, patience)
-	return slices.DeleteFunc(limited, func(k admin.Keyspace) bool {
-		return k.Limit.Bytes <= k.Limit.MaxMemory || !evicts(k.Limit.MaxMemory, k.Limit.Policy)
-	}), err
-}
-
 // checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the
 // source. others is the number of keys that do not come from the backup.
 func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) error {
-	limited, err := r.cluster.limited(ctx, r.cluster.patience)
+	limited, err := (&Cluster{r.cluster}).Limited(ctx, true)
 	for _, k := range limited {
 		own, l := KeyspaceOf(k), k.Limit
 		over := fmt.Sprintf("the keyspace %s has %d bytes, and its limit is %d", own.Name(), l.Bytes, l.MaxMemory)
 		sourceHadIt := slices.ContainsFunc(c.keyspaces, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory })
 		switch {
+		case l.Bytes <= l.MaxMemory && l.Counted < 100:
+			fmt.Fprintf(r.Log, "quord: warning: the keys of the keyspace %s are not all counted yet, so it may exceed its limit\n", own.Name())
 		case l.Bytes <= l.MaxMemory:
 		case !evicts(l.MaxMemory, l.Policy):
 			fmt.Fprintf(r.Log, "quord: warning: %s, so writes that add to it answer OOM\n", over)
-		case !r.Only.All(), sourceHadIt && (others == 0 || l.Bytes <= l.MaxMemory+l.MaxMemory/4): // the usual excess of a busy cache
+		case !r.Only.All(), sourceHadIt && (others == 0 || IsUsualExcess(l.Bytes, l.MaxMemory)):
 			fmt.Fprintf(r.Log, "quord: warning: %s, so it evicts some keys now\n", over)
 		case sourceHadIt:
 			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: delete those that the backup lacks, or give the restore up", over))

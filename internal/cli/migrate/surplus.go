@@ -81,6 +81,9 @@ func (r *Mirror) noteSurplus(what string) {
 	}
 }
 
+// KeepsSurplus reports whether the latest comparison has left a surplus at the target.
+func (r *Mirror) KeepsSurplus() bool { return r.surplus > 0 && !r.DeleteSurplus }
+
 // sumUpSurplus tells what has become of the surplus of the latest comparison.
 func (r *Mirror) sumUpSurplus() {
 	switch {

@@ -12,9 +12,9 @@ import (
 // While the keyspaces are copied, the target keeps no limit of a keyspace (admin.Leeway). So its count of evictions cannot show that a
 // keyspace is too small: the evictions begin only when the command has ended.
 
-// checkLimits looks for keyspaces that will evict keys at the switch-over. Those that the source lacks get a warning while there is time to
-// raise their limits, and an error at the end. The others would evict at the source too, so they only get a warning at the end.
-func (p *policies) checkLimits(ctx context.Context) error {
+// checkLimits looks for keyspaces that exceed their limits. One that would evict far more than at the source gets a warning while there is
+// time to mend that, and an error at the end. The others get a warning at the end. surplus tells that the target has keys of its own.
+func (p *policies) checkLimits(ctx context.Context, surplus bool) error {
 	if p == nil || !p.Keyspaces {
 		return nil
 	}
@@ -22,20 +22,28 @@ func (p *policies) checkLimits(ctx context.Context) error {
 	if err != nil {
 		return nil // copy has reported it
 	}
-	full, err := p.cluster.Overfull(ctx, p.last)
-	for _, k := range full {
-		own := backup.KeyspaceOf(k)
-		name := own.Name()
-		sourceHasIt := slices.ContainsFunc(atSource, func(s backup.Keyspace) bool { return s.Name() == name && s.MaxMemory == k.Limit.MaxMemory })
-		over := fmt.Sprintf("the keyspace %s has more than its limit of %d bytes", name, k.Limit.MaxMemory)
+	limited, err := p.cluster.Limited(ctx, p.last)
+	for _, k := range limited {
+		own, l := backup.KeyspaceOf(k), k.Limit
+		sourceHasIt := slices.ContainsFunc(atSource, func(s backup.Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory })
+		over, remedy := fmt.Sprintf("the keyspace %s has more than its limit of %d bytes", own.Name(), l.MaxMemory), "raise the limit"
+		if sourceHasIt {
+			remedy = "delete its surplus keys"
+		}
+		harmful := l.Bytes > l.MaxMemory && l.Policy != "noeviction" && (!sourceHasIt || surplus && !backup.IsUsualExcess(l.Bytes, l.MaxMemory))
 		switch {
-		case sourceHasIt && p.last:
-			p.say("warning: " + over + ", so it evicts some keys now")
-		case sourceHasIt:
-		case p.last:
-			err = errors.Join(err, fmt.Errorf("%s, so it evicts copied keys now: raise the limit, and repeat the command with --replace", over))
+		case harmful && p.last:
+			err = errors.Join(err, fmt.Errorf("%s, so it may evict copied keys now: %s, and repeat the command with --replace", over, remedy))
+		case harmful:
+			p.say(fmt.Sprintf("warning: %s, so it may evict copied keys after Ctrl-C: %s first", over, remedy))
+		case !p.last:
+		case l.Bytes <= l.MaxMemory && l.Counted < 100:
+			p.say(fmt.Sprintf("warning: the keys of the keyspace %s are not all counted yet, so it may exceed its limit", own.Name()))
+		case l.Bytes <= l.MaxMemory:
+		case l.Policy == "noeviction":
+			p.say("warning: " + over + ", so writes that add to it answer OOM")
 		default:
-			p.say("warning: " + over + ", so it would evict copied keys after Ctrl-C: raise the limit first")
+			p.say("warning: " + over + ", so it evicts some keys now")
 		}
 	}
 	return err

@@ -139,7 +139,7 @@ func (t *Target) Copy(ctx context.Context, s *archive.State) error {
 	looks := isDue(&t.looked, lookEvery)
 	if looks {
 		t.keys.LookForEvictions(ctx)
-		_ = t.policies.checkLimits(ctx) // the target has not answered; Finish asks again
+		_ = t.policies.checkLimits(ctx, t.keys.KeepsSurplus()) // it fails only if the target does not answer, and Finish asks again
 	}
 	problem := t.problem(s)
 	t.status.update(ctx, s.Time, problem, looks)
@@ -197,7 +197,8 @@ func (t *Target) problem(s *archive.State) string {
 
 // Finish implements archive.Mirror.
 func (t *Target) Finish(ctx context.Context, s *archive.State) error {
-	err := errors.Join(t.keys.Finish(ctx, s.Keys), t.policies.finish(ctx), t.policies.checkLimits(ctx))
+	err := errors.Join(t.keys.Finish(ctx, s.Keys), t.policies.finish(ctx))
+	err = errors.Join(err, t.policies.checkLimits(ctx, t.keys.KeepsSurplus()))
 	t.status.update(ctx, s.Time, t.problem(s), false)
 	return err
 }
