@@ -33,8 +33,41 @@ func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
 
 func evicts(maxMemory int64, policy string) bool { return maxMemory > 0 && policy != "noeviction" }
 
-// IsUsualExcess reports whether a busy cache may have that many bytes under a limit.
-func IsUsualExcess(bytes, maxMemory int64) bool { return bytes <= maxMemory+maxMemory/4 }
+// Fit tells how the keys of a keyspace fit its limit at the end of a copy.
+type Fit int
+
+const (
+	// Fits means that the keys are within the limit.
+	Fits Fit = iota
+	// Uncounted means that the keys are within the limit, but not all are counted.
+	Uncounted
+	// Refuses means that the keys exceed the limit, and that the policy evicts none.
+	Refuses
+	// Evicts means that the keyspace evicts about as many keys as at the source.
+	Evicts
+	// Crowded means that keys which the source lacks make the keyspace evict far more.
+	Crowded
+	// TooSmall means that the keyspace evicts keys because of a limit that the source lacks.
+	TooSmall
+)
+
+// FitOf judges a keyspace that has a limit. surplus tells that the cluster has keys that the source lacks.
+func FitOf(k admin.Keyspace, atSource []Keyspace, surplus bool) Fit {
+	own, l := KeyspaceOf(k), k.Limit
+	switch {
+	case l.Bytes <= l.MaxMemory && l.Counted < 100:
+		return Uncounted
+	case l.Bytes <= l.MaxMemory:
+		return Fits
+	case !evicts(l.MaxMemory, l.Policy):
+		return Refuses
+	case !slices.ContainsFunc(atSource, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory }):
+		return TooSmall
+	case surplus && l.Bytes > l.MaxMemory+l.MaxMemory/4: // more than the usual excess of a busy cache
+		return Crowded
+	}
+	return Evicts
+}
 
 // reportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
 const reportDelay = 1500 * time.Millisecond
@@ -66,16 +99,15 @@ func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) e
 	for _, k := range limited {
 		own, l := KeyspaceOf(k), k.Limit
 		over := fmt.Sprintf("the keyspace %s has %d bytes, and its limit is %d", own.Name(), l.Bytes, l.MaxMemory)
-		sourceHadIt := slices.ContainsFunc(c.keyspaces, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory })
-		switch {
-		case l.Bytes <= l.MaxMemory && l.Counted < 100:
+		switch fit := FitOf(k, c.keyspaces, others != 0); {
+		case fit == Fits:
+		case fit == Uncounted:
 			fmt.Fprintf(r.Log, "quord: warning: the keys of the keyspace %s are not all counted yet, so it may exceed its limit\n", own.Name())
-		case l.Bytes <= l.MaxMemory:
-		case !evicts(l.MaxMemory, l.Policy):
+		case fit == Refuses:
 			fmt.Fprintf(r.Log, "quord: warning: %s, so writes that add to it answer OOM\n", over)
-		case !r.Only.All(), sourceHadIt && (others == 0 || IsUsualExcess(l.Bytes, l.MaxMemory)):
+		case fit == Evicts, !r.Only.All():
 			fmt.Fprintf(r.Log, "quord: warning: %s, so it evicts some keys now\n", over)
-		case sourceHadIt:
+		case fit == Crowded:
 			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: delete those that the backup lacks, or give the restore up", over))
 		default:
 			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: raise the limit, or give the restore up", over))

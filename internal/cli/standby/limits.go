@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/quorddb/quord/internal/cli/backup"
 )
@@ -24,23 +23,20 @@ func (p *policies) checkLimits(ctx context.Context, surplus bool) error {
 	}
 	limited, err := p.cluster.Limited(ctx, p.last)
 	for _, k := range limited {
-		own, l := backup.KeyspaceOf(k), k.Limit
-		sourceHasIt := slices.ContainsFunc(atSource, func(s backup.Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory })
-		over, remedy := fmt.Sprintf("the keyspace %s has more than its limit of %d bytes", own.Name(), l.MaxMemory), "raise the limit"
-		if sourceHasIt {
+		own, fit := backup.KeyspaceOf(k), backup.FitOf(k, atSource, surplus)
+		over, remedy := fmt.Sprintf("the keyspace %s has more than its limit of %d bytes", own.Name(), k.Limit.MaxMemory), "raise the limit"
+		if fit == backup.Crowded {
 			remedy = "delete its surplus keys"
 		}
-		harmful := l.Bytes > l.MaxMemory && l.Policy != "noeviction" && (!sourceHasIt || surplus && !backup.IsUsualExcess(l.Bytes, l.MaxMemory))
-		switch {
+		switch harmful := fit == backup.Crowded || fit == backup.TooSmall; {
 		case harmful && p.last:
 			err = errors.Join(err, fmt.Errorf("%s, so it may evict copied keys now: %s, and repeat the command with --replace", over, remedy))
 		case harmful:
 			p.say(fmt.Sprintf("warning: %s, so it may evict copied keys after Ctrl-C: %s first", over, remedy))
-		case !p.last:
-		case l.Bytes <= l.MaxMemory && l.Counted < 100:
+		case !p.last, fit == backup.Fits:
+		case fit == backup.Uncounted:
 			p.say(fmt.Sprintf("warning: the keys of the keyspace %s are not all counted yet, so it may exceed its limit", own.Name()))
-		case l.Bytes <= l.MaxMemory:
-		case l.Policy == "noeviction":
+		case fit == backup.Refuses:
 			p.say("warning: " + over + ", so writes that add to it answer OOM")
 		default:
 			p.say("warning: " + over + ", so it evicts some keys now")
