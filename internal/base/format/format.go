@@ -24,11 +24,12 @@ const (
 	two   Number = 2
 	three Number = 3
 	four  Number = 4
+	five  Number = 5
 
 	// Oldest is the oldest format that this version can serve.
 	Oldest Number = 1
 	// Newest is the newest format that this version knows, and that of a new cluster.
-	Newest = four
+	Newest = five
 )
 
 // A Rule is one difference between two formats. rules.go has all of them.

@@ -3,6 +3,15 @@ package format
 // The table of rules has one row for each difference between two formats. Code that a row guards keeps the behaviour of the
 // older formats exactly, with its faults. The sentences are the list in doc/formats.md.
 
+// The rules of format 5.
+var (
+	OrderedMessages = define(five, "Scripts and transactions that write a common key publish their messages in the order of their commits.")
+	WholeNumbers    = define(five, "Large whole numbers are printed with all their digits, as by Redis 8.8, not with an exponent.")
+	ClusterClients  = define(five, "CLIENT LIST also shows the named clients of other nodes, and the id of a client is unique in the cluster.")
+	Payloads17      = define(five, "RESTORE takes the payloads of Redis 8.12 and Valkey 9.2, and the old types in those of later versions.")
+	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
+)
+
 // The rules of format 4.
 var (
 	RememberedDeletions = define(four, "EXEC answers null only if a watched key has changed. If a tablet cannot tell, EXEC answers TRYAGAIN.")
