@@ -14,10 +14,10 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/cut"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // BackupNode is the part of a Node for backups.

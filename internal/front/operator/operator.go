@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // Config is what an Operator needs of its host.

@@ -9,9 +9,9 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/duration"
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // clusterSetting is a setting that QUORD.SETTING changes in a running cluster.

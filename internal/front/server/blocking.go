@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/types/stream"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -16,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // changeIndexes executes a command that changes the index definitions, atomically in all tablets.

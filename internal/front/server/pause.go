@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // pauseParameter is the name of the pause in the registry. Its value is "UNTIL LENGTH MODE": the end in milliseconds since

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/short"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"pgregory.net/rapid"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // firstWaitCheck and lastWaitCheck are the shortest and the longest pause before WAIT asks the leaders again.

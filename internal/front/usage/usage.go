@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/front/fanout"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // The defaults and bounds of Options.
