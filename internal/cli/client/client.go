@@ -262,6 +262,9 @@ func (e refused) Is(target error) bool { return target == ErrRefused }
 
 // cause returns the innermost cause of a failed dial, without the addresses, which the message already contains.
 func cause(op *net.OpError) string {
+	if lookup, ok := op.Err.(*net.DNSError); ok && lookup.Timeout() {
+		return "no name server answers"
+	}
 	if op.Timeout() {
 		return "no answer within " + DialTimeout.String()
 	}

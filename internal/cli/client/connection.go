@@ -70,8 +70,7 @@ func (l *Login) Dial(ctx context.Context) (net.Conn, error) {
 	if strings.HasPrefix(l.Addr, "/") {
 		network = "unix"
 	}
-	d := net.Dialer{Timeout: DialTimeout}
-	nc, err := d.DialContext(ctx, network, l.Addr)
+	nc, err := dialWithin(ctx, nil, network, l.Addr, DialTimeout)
 	if err != nil || l.TLS == nil {
 		return nc, err
 	}

@@ -21,6 +21,8 @@ type Config struct {
 	Listener net.Listener
 	// Dial opens a connection to an address; nil means TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// LookupHost returns the IP addresses of a host name; nil means the system's resolver.
+	LookupHost func(ctx context.Context, name string) ([]string, error)
 	// Hello returns the data that this node sends about itself in a handshake. to.Hello is the data of the other node
 	// if that has dialled, else zero. Hello is called for each handshake, from any goroutine. Required.
 	Hello func(to Peer) Hello
@@ -55,7 +57,7 @@ type Settings struct {
 	// the oldest of the address with the most. Default 64.
 	MaxStrangers int
 
-	// DialTimeout is the time limit for opening a connection. Default 1 s.
+	// DialTimeout is the time limit for opening a connection, without the lookup of a name. Default 1 s.
 	DialTimeout time.Duration
 	// HandshakeTimeout is the time limit for the whole handshake. Default 3 s.
 	HandshakeTimeout time.Duration
@@ -145,6 +147,9 @@ func (c Config) withDefaults() Config {
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
+	}
+	if c.LookupHost == nil {
+		c.LookupHost = net.DefaultResolver.LookupHost
 	}
 	if c.Check == nil {
 		c.Check = func(Peer) error { return nil }

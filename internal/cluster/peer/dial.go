@@ -106,6 +106,9 @@ func (t *Transport) maintain(ctx context.Context, l *link) {
 	var said string
 	for ctx.Err() == nil {
 		if c := t.connOf(l); c != nil {
+			if !c.peer.Dialled {
+				t.learnAddress(t.addrOf(l))
+			}
 			select {
 			case <-c.done:
 			case <-ctx.Done():
@@ -149,13 +152,11 @@ func (t *Transport) maintain(ctx context.Context, l *link) {
 // connect dials an address and performs the handshake. It returns a duplicateError if another connection to the same
 // node is kept.
 func (t *Transport) connect(ctx context.Context, addr string, want ident.NodeID) (*conn, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
-	nc, err := t.cfg.Dial(dialCtx, addr)
-	cancel()
+	nc, remembered, err := t.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	c, err := t.handshake(ctx, t.cfg.Loop.Adopt(nc), dialler, want)
+	c, err := t.handshake(ctx, t.cfg.Loop.Adopt(nc), dialler, target{want, remembered})
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

@@ -67,9 +67,10 @@
 //	handleIncoming  one for each incoming handshake; at most Settings.MaxStrangers for nodes that may not connect
 //	sendKeepalives  one: sends pings and detects silent connections
 //	maintain        one for each SetPeer: reconnects with backoff, until DropPeer
+//	lookUp          one for each host name that is being looked up
 //	serve           one for each connection: reads frames and calls the Handler
 //	write           one for each connection: writes the frames in its outbox
 //
 // Close ends all of them and waits. Locks: Transport.mu guards links. It is never held during a blocking operation or a
-// call of the Handler. outbox.mu, refusalLog.mu and strangers.mu are leaves. Send takes only outbox.mu.
+// call of the Handler. outbox.mu, names.mu, refusalLog.mu and strangers.mu are leaves. Send takes only outbox.mu.
 package peer

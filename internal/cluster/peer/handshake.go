@@ -18,10 +18,17 @@ func (e *duplicateError) Error() string {
 	return "another connection to node " + e.id.Short() + " serves"
 }
 
-// handshake performs the handshake on nc and starts to serve the connection. On an error it closes nc. want is the
-// expected node, or zero for any node. All connections pass through this function, so code that wraps a net.Conn
-// belongs here.
-func (t *Transport) handshake(ctx context.Context, nc net.Conn, as role, want ident.NodeID) (*conn, error) {
+// target is the node that a dialler expects.
+type target struct {
+	id ident.NodeID // zero for any node
+	// remembered is set if the address comes from an earlier lookup. Another node there gets no greeting, from which it would
+	// conclude that it has lost its disk.
+	remembered bool
+}
+
+// handshake performs the handshake on nc and starts to serve the connection. On an error it closes nc. All connections
+// pass through this function, so code that wraps a net.Conn belongs here.
+func (t *Transport) handshake(ctx context.Context, nc net.Conn, as role, want target) (*conn, error) {
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() }) // the reads and writes below return the error
 	c, err := t.exchange(nc, as, want)
 	stopped := stop()
@@ -41,7 +48,7 @@ func (t *Transport) handshake(ctx context.Context, nc net.Conn, as role, want id
 
 // exchange encrypts the connection, and lets both sides introduce themselves and agree to use it. Only one side sends
 // at a time. The caller must serve the returned connection.
-func (t *Transport) exchange(nc net.Conn, as role, want ident.NodeID) (*conn, error) {
+func (t *Transport) exchange(nc net.Conn, as role, want target) (*conn, error) {
 	if t.suspended.Load() {
 		return nil, ErrSuspended
 	}
@@ -52,7 +59,10 @@ func (t *Transport) exchange(nc net.Conn, as role, want ident.NodeID) (*conn, er
 	if err != nil {
 		return nil, err
 	}
-	c, refusal, err := t.greet(encrypted, p, want)
+	if want.remembered && !want.id.IsZero() && p.ID != want.id {
+		return nil, fmt.Errorf("no name server answers, and the last known address now belongs to node %s", p.ID)
+	}
+	c, refusal, err := t.greet(encrypted, p, want.id)
 	if err != nil {
 		return nil, err
 	}

@@ -343,7 +343,7 @@ func FuzzHandshake(f *testing.F) {
 		if older {
 			key = keys[0]
 		}
-		if _, err := a.handshake(t.Context(), scripted{Reader: bytes.NewReader(said)}, as, ident.NodeID{}); err == nil {
+		if _, err := a.handshake(t.Context(), scripted{Reader: bytes.NewReader(said)}, as, target{}); err == nil {
 			t.Fatalf("%x completes the TLS handshake", said)
 		}
 		p := Peer{ID: idOf(key), Dialled: dials, Remote: "scripted"}

@@ -36,6 +36,7 @@ type Transport struct {
 	cancel    context.CancelCauseFunc
 	wg        sync.WaitGroup
 	strangers strangers
+	names     names
 	counters  counters
 	refusals  refusalLog
 	suspended atomic.Bool // see Suspend
@@ -193,7 +194,7 @@ func (t *Transport) accept() {
 // handleIncoming performs the handshake of an incoming connection.
 func (t *Transport) handleIncoming(nc net.Conn) {
 	defer t.strangers.remove(nc)
-	if _, err := t.handshake(t.ctx, nc, acceptor, ident.NodeID{}); err != nil && t.ctx.Err() == nil {
+	if _, err := t.handshake(t.ctx, nc, acceptor, target{}); err != nil && t.ctx.Err() == nil {
 		t.reportFailure(nc.RemoteAddr().String(), err)
 	}
 }

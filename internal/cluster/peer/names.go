@@ -1,0 +1,176 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A resolver waits several seconds for a silent name server before it asks the next one. So a lookup has its own time limit,
+// and goes on after the attempt to connect that began it. Meanwhile the attempts use the last answer. An outdated address does
+// no harm, because a node is recognised by its key.
+
+const (
+	// lookupTimeout bounds a lookup. It allows for three name servers, two of them silent, and several search domains.
+	lookupTimeout = time.Minute
+	// headStart is how long a lookup must have run before the last answer is used instead.
+	headStart = 100 * time.Millisecond
+	// maxAddresses is the number of a name's addresses that are tried.
+	maxAddresses = 8
+)
+
+// names holds the last answer for each host name, for at most twice Settings.MaxPeers names.
+type names struct {
+	mu    sync.Mutex
+	hosts map[string]*host
+}
+
+// host is what is known of one name. names.mu guards it.
+type host struct {
+	addresses []string // the one that has worked last comes first
+	running   *lookup  // nil if there is none
+}
+
+// lookup is one question to the resolver.
+type lookup struct {
+	began time.Time
+	done  chan struct{}
+	err   error // valid after done
+}
+
+// splitName returns the parts of an address, and whether its host is a name.
+func splitName(addr string) (name, port string, isName bool) {
+	name, port, err := net.SplitHostPort(addr)
+	_, noIP := netip.ParseAddr(name)
+	return name, port, err == nil && name != "" && noIP != nil
+}
+
+// dial opens a connection to an address. If its host is a name, each of its addresses gets Settings.DialTimeout. remembered
+// reports whether these come from an earlier lookup.
+func (t *Transport) dial(ctx context.Context, addr string) (nc net.Conn, remembered bool, err error) {
+	name, port, isName := splitName(addr)
+	if !isName {
+		nc, err = t.dialAddress(ctx, addr)
+		return nc, false, err
+	}
+	addresses, remembered, err := t.resolve(ctx, name)
+	for _, address := range addresses {
+		nc, failure := t.dialAddress(ctx, net.JoinHostPort(address, port))
+		if failure == nil {
+			t.names.prefer(name, address)
+			return nc, remembered, nil
+		}
+		if err == nil {
+			err = failure
+		}
+	}
+	return nil, false, err
+}
+
+func (t *Transport) dialAddress(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
+	defer cancel()
+	return t.cfg.Dial(ctx, addr)
+}
+
+// resolve returns at least one address of a name, or an error. It returns the last answer if the lookup is slow or fails, and
+// otherwise waits for the lookup.
+func (t *Transport) resolve(ctx context.Context, name string) (addresses []string, remembered bool, err error) {
+	h, l := t.lookUp(name)
+	slow := time.NewTimer(time.Until(l.began.Add(headStart)))
+	defer slow.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil, false, context.Cause(ctx)
+		case <-slow.C:
+			if addresses := t.names.addressesOf(h); len(addresses) > 0 {
+				return addresses, true, nil
+			}
+		case <-l.done:
+			if addresses := t.names.addressesOf(h); len(addresses) > 0 {
+				return addresses, l.err != nil, nil
+			}
+			return nil, false, &net.OpError{Op: "dial", Net: "tcp", Err: l.err}
+		}
+	}
+}
+
+// learnAddress looks up the name of a node that has opened the connection itself. So this node can reconnect too, if the name
+// servers are silent by then.
+func (t *Transport) learnAddress(addr string) {
+	if name, _, isName := splitName(addr); isName {
+		t.lookUp(name)
+	}
+}
+
+// lookUp begins a lookup of a name, unless one is running. The caller must be counted in t.wg.
+func (t *Transport) lookUp(name string) (*host, *lookup) {
+	n := &t.names
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[name]
+	if h == nil {
+		if n.hosts == nil || len(n.hosts) >= 2*t.cfg.MaxPeers { // most of these names are no longer in use
+			n.hosts = map[string]*host{}
+		}
+		h = new(host)
+		n.hosts[name] = h
+	}
+	if h.running == nil {
+		h.running = &lookup{began: time.Now(), done: make(chan struct{})}
+		t.wg.Go(func() {
+			ctx, cancel := context.WithTimeout(t.ctx, lookupTimeout)
+			defer cancel()
+			addresses, err := t.cfg.LookupHost(ctx, name)
+			if err == nil && len(addresses) == 0 {
+				err = &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
+			}
+			n.finish(h, addresses, err)
+		})
+	}
+	return h, h.running
+}
+
+// finish ends the running lookup of a host. A failure leaves the last answer in place, unless the name no longer exists.
+func (n *names) finish(h *host, addresses []string, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {
+		if len(h.addresses) > 0 {
+			addresses = withFirst(addresses, h.addresses[0])
+		}
+		h.addresses = addresses[:min(len(addresses), maxAddresses)]
+	}
+	h.running.err = err
+	close(h.running.done)
+	h.running = nil
+}
+
+func (n *names) addressesOf(h *host) []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return h.addresses
+}
+
+// prefer notes that an address of a name has worked.
+func (n *names) prefer(name, address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h := n.hosts[name]; h != nil {
+		h.addresses = withFirst(h.addresses, address)
+	}
+}
+
+// withFirst returns the addresses with first at the front, if it is among them. It does not change its argument.
+func withFirst(addresses []string, first string) []string {
+	i := slices.Index(addresses, first)
+	if i <= 0 {
+		return addresses
+	}
+	return slices.Concat(addresses[i:i+1], addresses[:i], addresses[i+1:])
+}
