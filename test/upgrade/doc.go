@@ -9,6 +9,6 @@
 //
 // The recorded data never changes with the product. To record it again, with the code of its release:
 //
-//	test/upgrade/record.sh 3                                      the log that package statemachine replays
+//	test/upgrade/record.sh 4                                      the log that package statemachine replays
 //	go -C test test -tags record -run RecordFormat3 ./upgrade     the directories, the backup and the archive
 package upgrade

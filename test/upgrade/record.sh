@@ -7,7 +7,8 @@ case $format in
   1) commit=5870921 ;;
   2) commit=c1f0669a ;;
   3) commit=934b3168 ;;
-  *) echo "record: the format is '$format': want 1, 2 or 3" >&2 && exit 2 ;;
+  4) commit=a4f2ccf9 ;;
+  *) echo "record: the format is '$format': want 1 to 4" >&2 && exit 2 ;;
 esac
 shift
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
@@ -19,8 +20,9 @@ mkdir "$tree/recorder"
 cp -r "$recorder"/*.go "$recorder/format$format"/*.go "$recorder/cases" "$tree/recorder"
 if [[ $format == 1 ]]; then # its packages are not in the folders of their layers
   sed -i -E 's#/internal/(base|redis|replica|storage)/#/internal/#' "$tree"/recorder/*.go
-else
-  cp "$recorder"/since2/*.go "$tree/recorder"
 fi
+for since in 2 3; do
+  if ((format >= since)); then cp "$recorder/since$since"/*.go "$tree/recorder"; fi
+done
 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \
 	--out "$root/internal/replica/statemachine/testdata/format$format.log.gz" "$@"

@@ -63,6 +63,7 @@ var releases = []release{
 	{format: 1, lastKind: statemachine.MoveElements},
 	{format: 2, lastKind: statemachine.RemoveStamps},
 	{format: 3, lastKind: statemachine.SetHistory},
+	{format: 4, lastKind: statemachine.SetHistory},
 }
 
 type release struct {

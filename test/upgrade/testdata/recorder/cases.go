@@ -77,6 +77,9 @@ func (r *recorder) scripts() {
 
 // watch returns a key with its present version, as WATCH finds it.
 func (r *recorder) watch(database uint8, key string) []watchedKey {
+	if r.token != nil {
+		return []watchedKey{r.token(database, key)}
+	}
 	c := parsef("_versions %s", key)
 	c.Database = database
 	replies, _ := r.at.state.MachineFor(meter{}).Read(r.reading(), []request.Command{c}, nil)

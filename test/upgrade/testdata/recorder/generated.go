@@ -78,7 +78,7 @@ func (r *recorder) options() {
 			if s.Eval == nil && s.Inside == nil || s.Group == "scripting" {
 				continue
 			}
-			group := cmp.Or(map[string]string{"bitmap": "string", "module": "string", "generic": "sort"}[s.Group], s.Group)
+			group := cmp.Or(map[string]string{"bitmap": "string", "module": "string", "generic": "sort", "search": "hash"}[s.Group], s.Group)
 			if group != "connection" && group != "server" && group != "pubsub" {
 				r.fill(group, "a", length, "")
 				r.fill(group, "b", 4, "")

@@ -25,6 +25,8 @@ type recorder struct {
 	file              []byte
 	show              string
 	entries, commands int
+	// token returns the token of a watched key. If it is nil, WATCH notes versions.
+	token func(database uint8, key string) watchedKey
 
 	// Of the current chapter:
 	name    string
@@ -86,6 +88,9 @@ func (r *recorder) chapter(name string) {
 func (r *recorder) begin(name string, metered bool) {
 	r.endChapter()
 	r.metered, r.scriptLimit, r.amend = metered, 0, nil
+	if r.token != nil {
+		name += " with tokens"
+	}
 	seed := fnv.New64()
 	seed.Write([]byte(name))
 	r.name, r.rand, r.store, r.tablets = name, rand.New(rand.NewPCG(seed.Sum64(), 1)), memstore.New(), map[uint32]*tablet{}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
-// This file has the parts of the recorder that differ between the releases. That of format 2 describes them.
+// This file has the parts of the recorder that differ from format 2, whose release.go describes them.
 
 type (
 	spec          = eval.Spec
@@ -24,12 +24,12 @@ type (
 	queuedCommand = eval.Command
 )
 
-const internalWrites = "_clear _clearall _swap _exec _loadscript _function _setlibraries _flushscripts _settime " +
+const internalWrites3 = "_clear _clearall _swap _exec _loadscript _function _setlibraries _flushscripts _settime " +
 	"_prepare _commit _finish _repeat _merge _droprejected _eval _evalsha _fcall _attempt"
 
 // raise also switches the history on. It stays off in the chapters on limits, and in some that repeat the commands of another.
 func (r *recorder) raise() {
-	r.apply(r.entry(statemachine.SetFormat, statemachine.FormatCommands(3)...))
+	r.apply(r.entry(statemachine.SetFormat, statemachine.FormatCommands(releaseFormat)...))
 	if !strings.HasPrefix(r.name, "limit") && !strings.HasSuffix(r.name, " binary") && !strings.HasSuffix(r.name, " 300 elements") {
 		r.setHistory(usualHistory)
 	}
@@ -68,11 +68,6 @@ func (r *recorder) findEvictable(_ bool, limit int) (keys statemachine.KeyList, 
 	return keys, nil
 }
 
-func withVersions(s *statemachine.State, c *statemachine.ReadContext) *statemachine.ReadContext {
-	c.Removed, c.Swaps = s.Removed, s.Swaps
-	return c
-}
-
 func newSequence(cfg gen.Config) *gen.Sequence {
 	cfg.Format2, cfg.Format3 = true, true
 	return gen.New(cfg)
@@ -106,7 +101,7 @@ func (r *recorder) withHistory(c txn.Changes, draft *statemachine.Draft) txn.Cha
 	return c
 }
 
-func (r *recorder) ownChapters() {
+func (r *recorder) chaptersOfFormat3() {
 	r.conversions()
 	r.longStrings()
 	r.gained()
