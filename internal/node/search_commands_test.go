@@ -46,6 +46,7 @@ func TestSearchAmongOtherCommands(t *testing.T) {
 				{"pause", searchDuringAPause},
 				{"scripts", searchInScripts},
 				{"users", searchOfUsers},
+				{"changes of users", searchChangesOfUsers},
 				{"cursors", searchWithCursors},
 				{"DD", searchDropsDocuments},
 				{"databases", searchInDatabases},
@@ -203,6 +204,47 @@ func searchOfUsers(t *testing.T, s searchCluster) {
 		FT.SEARCH shared * => NOPERM ...database...
 		FT.DROPINDEX shared DD => NOPERM ...database...`)
 	admin.story(`KEYS * => [b:1]`)
+}
+
+// A user must not be able to spoil, hide or drop the index of another one, also through an alias or in a transaction.
+func searchChangesOfUsers(t *testing.T, s searchCluster) {
+	admin, c := s.at(t, 0), s.at(t, 0)
+	admin.story(`
+		FT.CREATE bobs PREFIX 1 bob: SCHEMA n NUMERIC => OK
+		FT.ALIASADD b bobs => OK
+		ACL SETUSER ann on >secret +@all ~ann:* => OK`)
+	c.story(`
+		AUTH ann secret => OK
+		FT.CREATE anns PREFIX 1 ann: SCHEMA n NUMERIC => OK`)
+	definitions := admin.do("QUORD.INDEXES").String()
+	const refused = "NOPERM User ann has no permissions to access the 'bob:*' key"
+	for command, reply := range map[string]string{
+		"FT.ALTER bobs SCHEMA ADD m NUMERIC": refused, "FT.ALTER b SCHEMA ADD m NUMERIC": refused, "FT.DROPINDEX bobs": refused, "FT.DROPINDEX b": refused,
+		"FT.ALIASADD a bobs": refused, "FT.ALIASUPDATE a bobs": refused, "FT.ALIASUPDATE b anns": refused, "FT.ALIASDEL b": refused,
+		"FT.DROPINDEX none": "Unknown Index name", "FT.ALIASDEL bobs": "Alias does not exist", "FT.ALIASADD b anns": "Alias already exists",
+	} {
+		c.story(command + " => " + reply + "\nMULTI => OK\n" + command + " => QUEUED\nHSET ann:1 n 1 => QUEUED\nEXEC => [" + reply + " ...]")
+	}
+	if now := admin.do("QUORD.INDEXES").String(); now != definitions {
+		t.Errorf("the definitions have changed from %s to %s", definitions, now)
+	}
+	replies := c.pipeline("HSET ann:2 n 2", "MULTI", "FT.CREATE new PREFIX 1 ann: SCHEMA n NUMERIC", "FT.ALIASADD a new", "FT.ALTER a SCHEMA ADD m TAG",
+		"FT.CREATE bobs PREFIX 1 ann: SCHEMA n NUMERIC", "FT.DROPINDEX bobs", "FT.DROPINDEX anns", "FT._LIST", "EXEC")
+	if got := shown(replies[len(replies)-1].String()); got != "[OK OK OK Index already exists "+refused+" OK [bobs new]]" {
+		t.Errorf("a transaction on the user's own indexes: %s", got)
+	}
+	admin.story(`ACL LOG 1 => ...reason key context multi object bob:* username ann ...`)
+
+	for _, change := range [][]string{{"ACL SETUSER ann resetkeys ~other:*"}, {"ACL SETUSER ann -ft.aggregate"}, {"ACL DELUSER ann", "ACL SETUSER ann on >secret +@all"}} {
+		admin.story(`ACL SETUSER ann +@all ~ann:* => OK`)
+		id := string(c.do("FT.AGGREGATE a * LOAD 1 @n WITHCURSOR COUNT 1").Elems[1].Text)
+		if admin.pipeline(change...); id == "0" {
+			t.Fatal("there is no cursor")
+		}
+		other := s.at(t, 1)
+		eventually(t, "the other node knows the user", func() error { return other.do("AUTH ann secret").Err() })
+		other.story(`FT.CURSOR READ a ` + id + ` => Cursor not found...`)
+	}
 }
 
 // A pool of connections reads a cursor through any node. Only its user may.

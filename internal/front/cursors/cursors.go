@@ -1,7 +1,8 @@
 // Package cursors keeps the results of FT.AGGREGATE that clients read in pieces.
 //
-// A cursor belongs to a user, and lives on the node that has made it. Its result is complete from the beginning, so later writes do not
-// change it. Cursors have memory of their own: in that of the replies, idle ones would block other clients.
+// A cursor belongs to a user, ends with that user's rights, and lives on the node that has made it. Its result is complete from the
+// beginning, so later writes do not change it. Cursors have memory of their own: in that of the replies, idle ones would block other
+// clients.
 //
 // Concurrency: Any goroutine may use a Table. Its lock is a leaf.
 package cursors
@@ -29,6 +30,13 @@ type Result interface {
 	Bytes() int
 }
 
+// Owner is the user of a cursor.
+type Owner struct {
+	Name string
+	// Allowed reports whether the user may still see the rows. Any goroutine may call it.
+	Allowed func() bool
+}
+
 // Table holds the cursors of a node.
 type Table struct {
 	limit int
@@ -39,7 +47,7 @@ type Table struct {
 }
 
 type cursor struct {
-	user  string
+	owner Owner
 	bytes int
 	idle  time.Duration
 	timer *time.Timer
@@ -53,7 +61,7 @@ type cursor struct {
 func New(limit int) *Table { return &Table{limit: limit, open: map[uint64]*cursor{}} }
 
 // Open appends the first count rows of a result, and keeps the others for a user until they have been idle for a time.
-func (t *Table) Open(out []byte, resp3 bool, user string, result Result, count int, idle time.Duration) ([]byte, error) {
+func (t *Table) Open(out []byte, resp3 bool, owner Owner, result Result, count int, idle time.Duration) ([]byte, error) {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // it never fails
 	id := binary.BigEndian.Uint64(random[:])>>(64-idBits) | 1
@@ -61,7 +69,7 @@ func (t *Table) Open(out []byte, resp3 bool, user string, result Result, count i
 	if !more {
 		return reply, nil
 	}
-	c := &cursor{user: user, bytes: result.Bytes(), idle: idle, result: result, count: count}
+	c := &cursor{owner: owner, bytes: result.Bytes(), idle: idle, result: result, count: count}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.open) >= MaxCursors || t.bytes+c.bytes > t.limit {
@@ -69,7 +77,7 @@ func (t *Table) Open(out []byte, resp3 bool, user string, result Result, count i
 			c.bytes, len(t.open), t.bytes, t.limit)
 	}
 	t.open[id], t.bytes = c, t.bytes+c.bytes
-	c.timer = time.AfterFunc(idle, func() { t.Delete(user, id) })
+	c.timer = time.AfterFunc(idle, func() { t.Delete(owner.Name, id) })
 	return reply, nil
 }
 
@@ -77,6 +85,10 @@ func (t *Table) Open(out []byte, resp3 bool, user string, result Result, count i
 func (t *Table) Read(out []byte, resp3 bool, user string, id uint64, count int) (reply []byte, found bool) {
 	c := t.find(user, id)
 	if c == nil {
+		return out, false
+	}
+	if !c.owner.Allowed() {
+		t.Delete(user, id)
 		return out, false
 	}
 	c.mu.Lock()
@@ -96,7 +108,7 @@ func (t *Table) Read(out []byte, resp3 bool, user string, id uint64, count int) 
 func (t *Table) find(user string, id uint64) *cursor {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c := t.open[id]; c != nil && c.user == user {
+	if c := t.open[id]; c != nil && c.owner.Name == user {
 		return c
 	}
 	return nil
@@ -107,7 +119,7 @@ func (t *Table) Delete(user string, id uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.open[id]
-	if c == nil || c.user != user {
+	if c == nil || c.owner.Name != user {
 		return false
 	}
 	c.timer.Stop()

@@ -20,10 +20,12 @@ func (r *rows) AppendNext(out []byte, _ bool, count, _ int, id uint64) ([]byte, 
 	return fmt.Appendf(out, "%d %d", count, id), r.left > 0
 }
 
+func owner(name string) Owner { return Owner{name, func() bool { return true }} }
+
 // open opens a cursor of ada that returns two rows at a time, and may be idle for a minute.
 func open(t *testing.T, table *Table, r rows) (id uint64) {
 	t.Helper()
-	reply, err := table.Open(nil, false, "ada", &r, 2, time.Minute)
+	reply, err := table.Open(nil, false, owner("ada"), &r, 2, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +71,7 @@ func TestBudget(t *testing.T) {
 				table := New(100)
 				defer table.Close()
 				id := open(t, table, rows{left: 3, bytes: 60})
-				reply, err := table.Open([]byte("earlier"), false, "bob", &rows{left: 3, bytes: 41}, 2, time.Minute)
+				reply, err := table.Open([]byte("earlier"), false, owner("bob"), &rows{left: 3, bytes: 41}, 2, time.Minute)
 				if string(reply) != "earlier" || !strings.HasPrefix(fmt.Sprint(err), "OOM a cursor needs 41 bytes") {
 					t.Errorf("beyond the limit: %q, %v", reply, err)
 				}
@@ -88,7 +90,7 @@ func TestNumberOfCursors(t *testing.T) {
 	for range MaxCursors {
 		open(t, table, rows{left: 3})
 	}
-	if _, err := table.Open(nil, false, "ada", &rows{left: 3}, 2, time.Minute); err == nil {
+	if _, err := table.Open(nil, false, owner("ada"), &rows{left: 3}, 2, time.Minute); err == nil {
 		t.Errorf("a node has more than %d cursors", MaxCursors)
 	}
 }

@@ -38,6 +38,15 @@ func (c *session) planExec(b *batch, k *call) {
 		return
 	}
 	c.rights.recheck(t.queue)
+	if needsCheck(c, t.queue) {
+		noLoop := b.caching
+		k = c.finishEarlier(b)
+		b.caching = noLoop
+		if err := checkQueuedChanges(c, t.queue); err != nil {
+			b.inline = resp.AppendError(b.inline, err.Error())
+			return
+		}
+	}
 	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
 	p.content.Commands = make([]eval.Command, 0, len(t.queue))
 	var o pipeline.Options // the leader executes transactions

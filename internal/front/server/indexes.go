@@ -20,6 +20,20 @@ import (
 
 // changeIndexes executes a command that changes the index definitions, atomically in all tablets.
 func changeIndexes(c *session, args [][]byte, out []byte) []byte {
+	if !c.rights.now().All() {
+		indexes, err := readIndexes(c.srv)
+		if err == nil {
+			err = checkChange(c, indexes, args)
+		}
+		if err != nil {
+			return appendSearchError(c, args, err, out)
+		}
+	}
+	return proposeChange(c, args, out)
+}
+
+// proposeChange is changeIndexes without a check of the user's rights.
+func proposeChange(c *session, args [][]byte, out []byte) []byte {
 	cmd := c.command(append([][]byte{[]byte("_index")}, ownArgs(args)...)...)
 	cmd.Attempt = c.pipeline.Attempt
 	return appendAnswer(out, c.srv.fanout.ChangeTogether(cmd))
@@ -37,7 +51,7 @@ func createIndex(c *session, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, err.Error())
 		}
 	}
-	return changeIndexes(c, args, out)
+	return proposeChange(c, args, out)
 }
 
 // readIndexes returns the index definitions of tablet 0, which are authoritative.
@@ -104,7 +118,7 @@ func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	}
 	deleted, problem := deleteDocuments(c, d, x)
 	if problem == "" {
-		reply := changeIndexes(c, [][]byte{args[0], []byte(x.Name)}, nil)
+		reply := proposeChange(c, [][]byte{args[0], []byte(x.Name)}, nil)
 		if !isError(reply) {
 			return append(out, reply...)
 		}

@@ -2,12 +2,12 @@ package server
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/front/budget"
+	"github.com/quorddb/quord/internal/front/cursors"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -58,11 +58,15 @@ func search(c *session, args [][]byte, out []byte) []byte {
 	if s.Err != nil {
 		return appendSearchError(c, args, s.Err, out)
 	}
+	if err := s.Allow(s.Call.Index()); err != nil { // the search may have waited for a long time
+		return appendSearchError(c, args, err, out)
+	}
 	rows, idle, inPieces := s.Call.Cursor()
 	if !inPieces {
 		return s.Result.Append(out, c.proto == 3)
 	}
-	out, err := c.srv.cursors.Open(out, c.proto == 3, c.rights.name(), s.Result, rows, idle)
+	owner := cursors.Owner{Name: c.rights.name(), Allowed: keepsRights(c, args[0], s.Call.Index())}
+	out, err := c.srv.cursors.Open(out, c.proto == 3, owner, s.Result, rows, idle)
 	if err != nil {
 		return resp.AppendError(out, err.Error())
 	}
@@ -90,33 +94,6 @@ func reserveRows(c *session, n int64) (granted int64, err error) {
 		return 0, fmt.Errorf("TRYAGAIN no memory for rows of %d bytes: others take up the %d bytes that there are for replies", n, replies.Limit())
 	}
 	return granted, nil
-}
-
-// lacksPrefix is the error for a user who may not use all keys of an index.
-type lacksPrefix struct{ eval.Refusal }
-
-func (l lacksPrefix) Error() string { return l.Explain("") }
-
-// checkPrefixes returns a lacksPrefix unless the user has the given access to all keys that the index may hold.
-func checkPrefixes(c *session, args [][]byte, x *schema.Index, access acl.Access) error {
-	v := c.rights.now()
-	if v.All() {
-		return nil
-	}
-	if refusal := command.Lookup(args[0]).CheckPrefixes(&v.Rights, args, x.Prefixes, access); refusal.Reason != acl.Allowed {
-		return lacksPrefix{refusal}
-	}
-	return nil
-}
-
-// appendSearchError appends the reply for an error. It also records a denied access in ACL LOG.
-func appendSearchError(c *session, args [][]byte, err error, out []byte) []byte {
-	var lacks lacksPrefix
-	if !errors.As(err, &lacks) {
-		return resp.AppendError(out, err.Error())
-	}
-	c.rights.refuse(c.srv.table[command.Lookup(args[0])], lacks.Refusal, c.rights.context())
-	return resp.AppendError(out, "NOPERM "+lacks.Explain(c.rights.name()))
 }
 
 // isSearch reports whether a command reads or deletes the documents of an index. In a transaction, the session executes it after the commit.

@@ -65,6 +65,40 @@ func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
 	return build(c.Version+1, next.Indexes, next.Aliases), nil
 }
 
+// Concerned returns the existing indexes whose definition or aliases a command of Change would change. It needs only the first two words.
+// If the command's index or alias does not exist, it returns the error of Change.
+func (c *Catalog) Concerned(name string, words []string) ([]*Definition, error) {
+	need := func(d *Definition, otherwise error) ([]*Definition, error) {
+		if d == nil {
+			return nil, otherwise
+		}
+		return []*Definition{d}, nil
+	}
+	switch {
+	case name == "ft.alter" && len(words) > 0:
+		return need(c.Resolve(words[0]), errUnknown)
+	case name == "ft.dropindex" && len(words) > 0:
+		return need(c.Resolve(words[0]), ErrNothingToDrop)
+	case name == "ft.aliasdel" && len(words) > 0:
+		return need(c.aliased(words[0]), errNoAlias)
+	case (name == "ft.aliasadd" || name == "ft.aliasupdate") && len(words) > 1:
+		concerned, err := need(c.Find(words[1]), errNoTarget)
+		if old := c.aliased(words[0]); err == nil && old != nil && name == "ft.aliasupdate" {
+			concerned = append(concerned, old)
+		}
+		return concerned, err
+	}
+	return nil, nil
+}
+
+// aliased returns the index that an alias names, or nil.
+func (c *Catalog) aliased(alias string) *Definition {
+	if c.alias(alias) < 0 {
+		return nil
+	}
+	return c.Resolve(alias)
+}
+
 func (c *Catalog) create(name string, words []string) error {
 	switch {
 	case c.Resolve(name) != nil:

@@ -103,6 +103,9 @@ func Parse(x *schema.Index, args [][]byte) (*Call, error) {
 	return c, nil
 }
 
+// Index returns the definition for which the command was parsed.
+func (c *Call) Index() *schema.Index { return c.index }
+
 // IsInfo reports whether the command is FT.INFO.
 func (c *Call) IsInfo() bool { return c.command == infoCommand }
 
