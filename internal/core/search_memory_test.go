@@ -166,6 +166,54 @@ func TestIndexesOutgrowTheirMemory(t *testing.T) {
 	c.recovers("large")
 }
 
+// A cache renews or rewrites all its documents again and again. Their old versions must not cost an index its memory.
+func TestChangesOfDocumentsThatFitDropNoShard(t *testing.T) {
+	c := newTightCluster(t, 4, "large")
+	c.growUntil("two thirds of the memory", func(s admin.Status) bool { return 3*s.Search.Fullest.Bytes > 2*s.Search.Fullest.LimitBytes })
+	for pass := range 4 {
+		for i, key := range c.large {
+			if pass%2 == 0 {
+				c.must(c.nodes[0], "EXPIRE", key, fmt.Sprint(1000+pass))
+			} else {
+				c.must(c.nodes[0], "HSET", key, "t", key+strings.Repeat(fmt.Sprint(pass), 2000))
+			}
+			if i%16 > 0 {
+				continue
+			}
+			c.findsAll("large", len(c.large))
+			if x := c.index(c.nodes[0], "large"); x.UnfitLeaders+x.UnfitFollowers > 0 || x.BuiltPercent < 100 {
+				t.Fatalf("in pass %d the index is %+v", pass, x)
+			}
+		}
+	}
+	c.run(time.Second)
+	for _, n := range c.nodes {
+		if r := n.Core().Shards(); r.Bytes > r.Limit {
+			t.Errorf("%s keeps %d bytes, with a limit of %d", n.Name(), r.Bytes, r.Limit)
+		}
+	}
+}
+
+// Dead documents in a tablet without further writes must give way to the new documents of another index.
+func TestIdleShardsGiveUpTheirDeadDocuments(t *testing.T) {
+	c := newTightCluster(t, 5, "large")
+	c.define("FT.CREATE", "other", "PREFIX", "1", "{other}", "SCHEMA", "t", "TAG")
+	c.growUntil("two fifths of the memory", func(s admin.Status) bool { return 5*s.Search.Fullest.Bytes > 2*s.Search.Fullest.LimitBytes })
+	full := len(c.large)
+	for ; len(c.large) > full*7/10; c.large = c.large[1:] {
+		c.must(c.nodes[0], "DEL", c.large[0])
+	}
+	for before := c.index(c.nodes[0], "large").Bytes; c.index(c.nodes[0], "large").Bytes > before*9/10; c.run(30 * time.Millisecond) {
+		c.must(c.nodes[0], "HSET", c.newKey("{other}"), "t", fmt.Sprint(c.next, strings.Repeat("x", 2000)))
+		if c.next > 5000 {
+			t.Fatal("the dead documents stay")
+		}
+	}
+	if s := c.nodes[0].Core().StatusInfo(); !s.Healthy || c.index(c.nodes[0], "large").UnfitFollowers+c.index(c.nodes[0], "other").UnfitFollowers > 0 {
+		t.Fatalf("shards were dropped instead of compacted: %q", s.Warnings)
+	}
+}
+
 // An operator who drops one index gets another one back.
 func TestDroppingAnIndexMakesRoom(t *testing.T) {
 	c := newTightCluster(t, 2, "kept", "dropped")

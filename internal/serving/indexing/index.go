@@ -25,8 +25,9 @@ type index struct {
 	inherits bool
 
 	// As of the last round. view is nil before the first one.
-	view  *shard.View
-	bytes int64
+	view *shard.View
+	// waste is the part of bytes that a compaction would free.
+	bytes, waste int64
 	// complete is set once the index has covered all slots. strands is set if it has left out a stranded key; see round.strands.
 	complete, strands bool
 

@@ -3,16 +3,20 @@ package indexing
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/search/shard"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// The shards of a node share Config.Bytes. Beyond that limit the node drops shards: first those of followers, then those that it is
-// building again after a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need fits into
-// the free memory. The estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build regardless of
-// the estimate, with growing pauses between trials.
+// The shards of a node share Config.Bytes. The nearer they come to that limit, the earlier a round compacts them. Beyond it, all
+// shards with dead documents get a round for that purpose.
+//
+// If the live documents alone exceed the limit, the node drops shards: first those of followers, then those that it is building again after
+// a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need fits into the free memory. The
+// estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build regardless of the estimate, with
+// growing pauses between trials.
 
 const (
 	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
@@ -24,6 +28,7 @@ const (
 // memory is the account of a node's shards.
 type memory struct {
 	bytes     int64
+	waste     int64 // the part of bytes that compactions would free
 	told      int64 // the last value given to Config.Uses
 	unfit     int   // indexes
 	checkedAt time.Duration
@@ -49,6 +54,7 @@ func (s *Service) count(before, after []*index) {
 	add := func(indexes []*index, sign int) {
 		for _, x := range indexes {
 			s.memory.bytes += int64(sign) * x.bytes
+			s.memory.waste += int64(sign) * x.waste
 			if x.content == nil {
 				s.memory.unfit += sign
 			}
@@ -60,9 +66,10 @@ func (s *Service) count(before, after []*index) {
 }
 
 // setView notes the state of an index after a round.
-func (s *Service) setView(x *index, view *shard.View, bytes int64) {
-	s.memory.bytes += bytes - x.bytes
-	x.view, x.bytes = view, bytes
+func (s *Service) setView(x *index, view *shard.View, of *shard.Shard) {
+	s.memory.bytes += of.Bytes() - x.bytes
+	s.memory.waste += of.Waste() - x.waste
+	x.view, x.bytes, x.waste = view, of.Bytes(), of.Waste()
 	s.tell()
 }
 
@@ -74,19 +81,34 @@ func (s *Service) tell() {
 	}
 }
 
-// makeRoom drops shards until the others fit.
+// live returns the memory that the shards would take after their compactions.
+func (m *memory) live() int64 { return m.bytes - m.waste }
+
+// live is like memory.live for one shard.
+func (x *index) live() int64 { return x.bytes - x.waste }
+
+// makeRoom drops shards until the live documents of the others fit. If the dead ones do not, it asks for compactions.
 func (s *Service) makeRoom() {
-	for s.memory.bytes > s.cfg.Bytes {
+	for s.memory.live() > s.cfg.Bytes {
 		var owner *Replica
 		var victim *index
 		for _, r := range s.indexed {
 			for _, x := range r.indexes {
-				if x.bytes > 0 && (victim == nil || cmp.Or(cmp.Compare(r.rank(x), owner.rank(victim)), cmp.Compare(x.bytes, victim.bytes)) > 0) {
+				if x.bytes > 0 && (victim == nil || cmp.Or(cmp.Compare(r.rank(x), owner.rank(victim)), cmp.Compare(x.live(), victim.live())) > 0) {
 					owner, victim = r, x
 				}
 			}
 		}
 		owner.drop(victim)
+	}
+	if s.memory.bytes <= s.cfg.Bytes {
+		return
+	}
+	for _, r := range s.indexed {
+		if slices.ContainsFunc(r.indexes, func(x *index) bool { return x.waste > 0 }) {
+			r.compacts = true
+			s.enqueue(r)
+		}
 	}
 }
 
@@ -105,7 +127,7 @@ func (r *Replica) rank(x *index) int {
 func (r *Replica) drop(x *index) {
 	s := r.service
 	const leastDone = 0.05 // an estimate from the first few slots is unreliable
-	u := unfit{needs: int64(float64(x.bytes) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}
+	u := unfit{needs: int64(float64(x.live()) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}
 	u.trialAt, u.data = s.node.Now+u.pause, r.group.Sizes().Bytes.Total()
 	if x.unfit.needs == 0 {
 		s.node.Log.Warn("an index does not fit into --search-memory", "index", x.definition.Name, "tablet", r.group.Tablet(), "leads", r.group.Leading(),
@@ -131,9 +153,9 @@ func (s *Service) free(leading bool) int64 {
 			switch {
 			case x.content == nil || leading && !r.group.Leading():
 			case x.complete:
-				free -= x.bytes
+				free -= x.live()
 			default:
-				free -= max(x.bytes, x.unfit.needs)
+				free -= max(x.live(), x.unfit.needs)
 			}
 		}
 	}

@@ -49,6 +49,8 @@ type Replica struct {
 	pendingSince time.Duration
 	// narrowed is set if the shards may have documents that a split or a new layout has taken from the tablet.
 	narrowed bool
+	// compacts is set if the node needs the memory of the shards' dead documents.
+	compacts bool
 
 	running *round // or nil
 	walk    *walk  // or nil
@@ -230,7 +232,7 @@ func (r *Replica) fail(err error) {
 
 // hasWork reports whether the replica needs a round.
 func (r *Replica) hasWork() bool {
-	return !r.stopped && (len(r.pending) > 0 || r.narrowed || len(r.heirs) > 0 || r.walk != nil || r.problem != nil ||
+	return !r.stopped && (len(r.pending) > 0 || r.narrowed || r.compacts || len(r.heirs) > 0 || r.walk != nil || r.problem != nil ||
 		slices.ContainsFunc(r.indexes, func(x *index) bool { return x.missing != nil }))
 }
 

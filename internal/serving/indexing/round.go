@@ -21,7 +21,8 @@ type round struct {
 	inspector statemachine.Inspector
 	slots     slot.Range
 	layout    *slot.Layout
-	room      int64 // the bytes that it may still add
+	room      int64   // the bytes that it may still add
+	free      float64 // the free share of the node's memory for shards
 
 	parts    []*part
 	keys     []shard.Place
@@ -81,7 +82,7 @@ func (r *Replica) beginRound() {
 	}
 	d := &round{
 		snapshot: taken, inspector: r.group.Inspector(), slots: r.slots, layout: r.group.Layout(), room: min(maxGrowth, s.cfg.Bytes/8),
-		keys: r.takePending(), narrowed: r.narrowed, idle: !r.isAwaited(),
+		keys: r.takePending(), narrowed: r.narrowed, idle: !r.isAwaited(), free: 1 - float64(s.memory.bytes)/float64(s.cfg.Bytes),
 	}
 	filled := r.filled()
 	for _, x := range filled {
@@ -97,7 +98,7 @@ func (r *Replica) beginRound() {
 			p.walks, p.lacks = slices.Contains(d.walk.indexes, p.index), p.index.missing != nil
 		}
 	}
-	r.running, r.narrowed = d, false
+	r.running, r.narrowed, r.compacts = d, false, false
 	s.rounds++
 	if d.idle {
 		s.idleRounds++
@@ -119,7 +120,7 @@ func (d *round) run() {
 		if d.narrowed {
 			d.narrow(p)
 		}
-		if p.shard.Wasteful() && (!p.walks || d.position.ended()) { // a compaction would forget which documents the walk has yet to find
+		if p.shard.Wasteful(d.free) {
 			p.shard = p.shard.Compact(d.slots.Contains)
 		}
 		p.view = p.shard.View()
@@ -228,7 +229,7 @@ func (r *Replica) takeResults(d *round) {
 	}
 	for _, p := range d.parts {
 		if x := p.index; r.has(x) {
-			r.service.setView(x, p.view, p.shard.Bytes())
+			r.service.setView(x, p.view, p.shard)
 			x.strands, x.complete = x.strands || p.strands, x.complete || d.completes(p)
 		}
 	}

@@ -146,6 +146,6 @@ func (s *Service) stepQueue() {
 func (s *Service) Footprint() []tablet.Usage {
 	return []tablet.Usage{
 		{Name: "bytes of keys that wait for indexing", Size: s.pendingBytes, Limit: maxPendingBytes},
-		{Name: "bytes of indexes", Size: int(s.memory.bytes), Limit: int(s.cfg.Bytes)},
+		{Name: "bytes of the live documents of indexes", Size: int(s.memory.live()), Limit: int(s.cfg.Bytes)},
 	}
 }

@@ -58,8 +58,7 @@ func (r *Replica) bequeath(d *round) {
 	}
 }
 
-// divide copies each heir's documents into new shards, and removes them from the parent's. Compact forgets the marks of Shard.Doubt, which
-// is safe because the split has cancelled the walk.
+// divide copies each heir's documents into new shards, and removes them from the parent's.
 func (d *round) divide() {
 	for _, b := range d.bequests {
 		b.shard = b.from.shard.Compact(b.slots.Contains)
@@ -78,7 +77,7 @@ func (r *Replica) handOver(d *round) {
 		if x := b.to; b.heir.parent == r && b.heir.has(x) {
 			x.content.shard, x.inherits, x.missing = b.shard, false, x.missing.with(b.missing)
 			x.complete, x.strands = b.from.index.complete, b.from.index.strands
-			r.service.setView(x, b.view, b.shard.Bytes())
+			r.service.setView(x, b.view, b.shard)
 			b.heir.narrowed = true // its layout or its slots may have changed since
 			if x.strands {
 				b.heir.replace(x, newIndex(x.definition, x.schema))

@@ -1,12 +1,26 @@
 package shard
 
-// leastWaste is the least size of the dead documents for which a compaction is worth its fixed costs.
-const leastWaste = 16 << 10
+const (
+	// leastWaste is the least size of the dead documents for which a compaction is worth its fixed costs, while memory is plentiful.
+	leastWaste = 16 << 10
+	// A compaction needs a share of dead documents from leastDead to mostDead, by their sizes. With mostDead, the compactions together
+	// take no longer than the changes before them.
+	leastDead, mostDead = 1.0 / 32, 1.0 / 2
+)
 
-// Wasteful reports whether Compact is worth its time. Half of the shard must be dead, by the sizes of the documents, so that the
-// compactions together take no longer than the changes before them.
-func (s *Shard) Wasteful() bool {
-	return 2*s.deadSize >= s.totalSize && (s.deadSize >= leastWaste || s.deadSize > 0 && s.deadSize == s.totalSize)
+// Wasteful reports whether Compact is worth its time. free is the share of the node's memory for shards that is free, and the dead
+// documents may take the same share of the shard. So the less memory is left, the earlier shards are compacted.
+func (s *Shard) Wasteful(free float64) bool {
+	small := s.deadSize < leastWaste && s.deadSize < s.totalSize
+	return s.deadSize > 0 && float64(s.deadSize) >= min(max(free, leastDead), mostDead)*float64(s.totalSize) && (!small || free < leastDead)
+}
+
+// Waste estimates the bytes that Compact would free. It is 0 unless the shard is Wasteful without free memory.
+func (s *Shard) Waste() int64 {
+	if !s.Wasteful(0) {
+		return 0
+	}
+	return int64(float64(s.bytes) * float64(s.deadSize) / float64(s.totalSize))
 }
 
 // renumbering holds for each document its new number plus 1, or 0 if it is left behind.
@@ -14,13 +28,17 @@ type renumbering []uint32
 
 func (r renumbering) of(old uint32) (document uint32, kept bool) { return r[old] - 1, r[old] != 0 }
 
-// Compact returns a new shard with the present documents of the chosen slots, and without the marks of Doubt. s does not change.
+// Compact returns a new shard with the present documents of the chosen slots. They keep their marks of Doubt. s does not change.
 func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 	next, numbers := New(s.index), make(renumbering, s.places.len())
 	for old := range s.present {
 		if place := s.places.at(old); keep(slotOf(place)) {
 			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.expiries.of(old), s.reason(old)})
 			numbers[old] = uint32(next.places.len())
+			if document := numbers[old] - 1; s.doubted.has(old) {
+				next.doubted = next.doubted.covering(document)
+				next.doubted.add(document)
+			}
 		}
 	}
 	if next.places.len() == 0 {

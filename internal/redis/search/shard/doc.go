@@ -4,10 +4,10 @@
 // # Structure
 //
 // A Shard only appends. Each version of a document gets the next number, and the old number leaves the bit set of the live documents.
-// Compact copies the live ones into a new shard.
+// Compact copies the live ones into a new shard. A new expiry makes no new version (expiry.go).
 //
 //   - All TEXT fields share one dictionary, and each TAG field has its own. A word has a list of its occurrences (dictionary.go).
-//   - Numbers, GEO points, sort values and expiries are columns with a row for each value, which filters scan (column.go).
+//   - Numbers, GEO points and sort values are columns with a row for each value, which filters scan (column.go).
 //   - Vectors are held as short codes, in sets of package scan. A search has its Host read the few full vectors that it needs.
 //
 // The data of a document has no pointers, so the garbage collector does not scan it.

@@ -52,7 +52,7 @@ type Values struct {
 	Points []geo.Point
 }
 
-// fingerprint returns a digest of all that a shard keeps of a document, besides its place.
+// fingerprint returns a digest of all that a shard keeps of a document, besides its place and its expiries.
 func (d *Document) fingerprint() xxh3.Uint128 {
 	var h xxh3.Hasher
 	var room [512]byte
@@ -67,8 +67,6 @@ func (d *Document) fingerprint() xxh3.Uint128 {
 		}
 		pending = binary.LittleEndian.AppendUint64(pending, n)
 	}
-	number(uint64(d.ExpireAt))
-	number(uint64(d.FieldsExpireAt))
 	number(xxh3.HashString(d.Failure))
 	for i := range d.Fields {
 		v := &d.Fields[i]

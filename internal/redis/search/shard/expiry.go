@@ -3,16 +3,19 @@ package shard
 import (
 	"cmp"
 	"math"
+	"slices"
 )
 
 const (
 	never = math.MaxInt64
-	// blockRows is the number of rows in a block. A shard keeps the earliest expiry of each block.
+	// blockRows is the number of the documents in a block of expiries.
 	blockRows = 256
 )
 
 // expiry holds the times of Document.ExpireAt and FieldsExpireAt, with never in the place of 0.
 type expiry struct{ key, fields int64 }
+
+var noExpiry = expiry{never, never}
 
 func expiryOf(d *Document) expiry {
 	return expiry{cmp.Or(d.ExpireAt, never), cmp.Or(d.FieldsExpireAt, never)}
@@ -20,83 +23,81 @@ func expiryOf(d *Document) expiry {
 
 func (e expiry) due() int64 { return min(e.key, e.fields) }
 
-// expiries is a column with a row for each document that is ever due.
+// expiries holds the expiries by document. Unlike all other data they change in place, because a cache renews them with every hit.
+// Documents that are no longer present have noExpiry. So have those behind the last block, or behind the last row of their block.
 type expiries struct {
-	documents []uint32
-	times     []expiry
-	// earliest has the earliest time of the present documents in each block of rows. So a search looks only at blocks with a due one.
-	earliest []int64
+	blocks   []block
+	rowBytes int64
 }
 
-func (e *expiries) add(document uint32, at expiry) {
-	if at.due() == never {
-		return
-	}
-	block := len(e.times) / blockRows
-	if block == len(e.earliest) {
-		e.earliest = append(e.earliest, never)
-	}
-	e.documents, e.times = append(e.documents, document), append(e.times, at)
-	e.earliest[block] = min(e.earliest[block], at.due())
-}
-
-// row returns the row of a document.
-func (e *expiries) row(document uint32) (row int, found bool) {
-	row = seek(e.documents, min(int(document), len(e.documents)), document)
-	return row, row < len(e.documents) && e.documents[row] == document
+type block struct {
+	rows []expiry
+	// earliest is the earliest time in rows. So a search looks only at blocks with a due document.
+	earliest int64
+	// shared is set if a view has the rows. They are then copied before a change.
+	shared bool
 }
 
 func (e *expiries) of(document uint32) expiry {
-	if row, found := e.row(document); found {
-		return e.times[row]
+	if i, row := int(document/blockRows), int(document%blockRows); i < len(e.blocks) && row < len(e.blocks[i].rows) {
+		return e.blocks[i].rows[row]
 	}
-	return expiry{never, never}
+	return noExpiry
 }
 
-// rowsOf returns the first row of a block, and the one after its last.
-func (e *expiries) rowsOf(block int) (first, end int) {
-	return block * blockRows, min((block+1)*blockRows, len(e.times))
+// set sets the expiry of a document, and reports whether that has changed it.
+func (e *expiries) set(document uint32, at expiry) bool {
+	old := e.of(document)
+	if at == old {
+		return false
+	}
+	for int(document/blockRows) >= len(e.blocks) {
+		e.blocks = append(e.blocks, block{earliest: never})
+	}
+	b, row := &e.blocks[document/blockRows], int(document%blockRows)
+	before := bytesOf(b.rows)
+	if b.shared && row < len(b.rows) { // no view sees an appended row
+		b.rows, b.shared = slices.Clone(b.rows), false
+	}
+	for row >= len(b.rows) {
+		b.rows = append(b.rows, noExpiry)
+	}
+	b.rows[row] = at
+	e.rowBytes += bytesOf(b.rows) - before
+	if old.due() == b.earliest && at.due() > b.earliest {
+		b.earliest = slices.MinFunc(b.rows, func(x, y expiry) int { return cmp.Compare(x.due(), y.due()) }).due()
+	}
+	b.earliest = min(b.earliest, at.due())
+	return true
 }
 
-func (e *expiries) bytes() int64 {
-	return bytesOf(e.documents) + bytesOf(e.times) + bytesOf(e.earliest)
+// share returns a copy that later calls of set do not change, and its earliest time.
+func (e *expiries) share() (_ expiries, earliest int64) {
+	earliest = never
+	for i := range e.blocks {
+		e.blocks[i].shared, earliest = true, min(earliest, e.blocks[i].earliest)
+	}
+	return expiries{blocks: slices.Clone(e.blocks)}, earliest
 }
 
-// forgetExpiry updates the earliest time in the block of a document that was just removed.
-func (d *documents) forgetExpiry(document uint32) {
-	e := &d.expiries
-	row, found := e.row(document)
-	block := row / blockRows
-	if !found || e.times[row].due() > e.earliest[block] {
-		return
-	}
-	e.earliest[block] = never
-	for row, end := e.rowsOf(block); row < end; row++ {
-		if d.has(e.documents[row]) {
-			e.earliest[block] = min(e.earliest[block], e.times[row].due())
-		}
-	}
-}
+func (e *expiries) bytes() int64 { return bytesOf(e.blocks) + e.rowBytes }
 
 // leaveOutDue removes the documents that are due at a time from the search.
 func (s *Search) leaveOutDue(now int64) {
-	e := &s.expiries
 	s.hold(8 * len(s.failed))
 	s.live, s.failed = s.clone(s.live), append(bitset(nil), s.failed...)
-	s.spend(len(e.earliest))
-	for block, earliest := range e.earliest {
-		if earliest > now {
+	s.spend(len(s.expiries.blocks))
+	for i, b := range s.expiries.blocks {
+		if b.earliest > now {
 			continue
 		}
 		s.spend(blockRows * rowTime)
-		for row, end := e.rowsOf(block); row < end; row++ {
-			document, at := e.documents[row], e.times[row]
-			if at.due() > now || !s.has(document) {
+		for row, at := range b.rows {
+			if at.due() > now {
 				continue
 			}
-			s.leaveOut(document)
-			due := at.key
-			if due > now {
+			document, due := uint32(i*blockRows+row), at.key
+			if s.leaveOut(document); due > now {
 				due, s.changed = at.fields, appendHeld(s, s.changed, document)
 			}
 			if due > s.latestDue {

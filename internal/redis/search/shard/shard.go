@@ -13,7 +13,7 @@ import (
 
 // documents describes the documents of a shard, of a view or of a search. A document is present if it is live or has failed.
 type documents struct {
-	// These are only appended to, apart from expiries.earliest.
+	// These are only appended to, apart from the expiries.
 	places   texts // by document, see appendPlace
 	lengths  []uint32
 	reasons  column // of the failures
@@ -83,14 +83,17 @@ const emptyBytes = int64(unsafe.Sizeof(Shard{}) + unsafe.Sizeof(View{}))
 // New returns an empty shard of an index.
 func New(x *schema.Index) *Shard { return &Shard{index: x, bytes: emptyBytes} }
 
-// Put adds a document, or replaces the one in its place. It keeps no reference to d. If nothing has changed, it only clears the mark of
-// Doubt.
+// Put adds a document, or replaces the one in its place. It keeps no reference to d. If the indexed values are the same, it only sets
+// the expiries and clears the mark of Doubt.
 func (s *Shard) Put(d *Document) {
 	var room [128]byte
 	e := entry{place: appendPlace(room[:0], d.Place), fingerprint: d.fingerprint(), expiry: expiryOf(d), reason: []byte(d.Failure)}
 	if old, found := s.find(e.place); found {
 		if s.fingerprints[old] == e.fingerprint {
-			s.doubted.remove(old)
+			if s.doubted.remove(old); s.expiries.set(old, e.expiry) {
+				s.view = nil
+				s.measure()
+			}
 			return
 		}
 		s.remove(old)
@@ -121,7 +124,7 @@ func (s *Shard) add(e *entry) {
 	document := s.places.add(e.place)
 	*cell = document + 1
 	s.fingerprints, s.sizes, s.lengths = append(s.fingerprints, e.fingerprint), append(s.sizes, e.size), append(s.lengths, e.length)
-	s.expiries.add(document, e.expiry)
+	s.expiries.set(document, e.expiry)
 	s.live, s.totalSize, s.view = s.live.covering(document), s.totalSize+int64(e.size), nil
 	if len(e.reason) > 0 {
 		s.reasons.addText(document, e.reason)
@@ -143,7 +146,7 @@ func (s *Shard) find(place []byte) (document uint32, found bool) {
 
 func (s *Shard) remove(document uint32) {
 	s.leaveOut(document)
-	s.forgetExpiry(document)
+	s.expiries.set(document, noExpiry)
 	s.doubted.remove(document)
 	s.deadSize, s.view = s.deadSize+int64(s.sizes[document]), nil
 }
@@ -189,7 +192,7 @@ func (s *Shard) Bytes() int64 { return s.bytes }
 // measure updates the result of Bytes after the shard has grown.
 func (s *Shard) measure() {
 	const helperBytes = 512 // of the splitter, the stemmer and the textFields
-	copied := bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.expiries.earliest) + int64(len(s.fields))*int64(unsafe.Sizeof(fieldView{}))
+	copied := bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.expiries.blocks) + int64(len(s.fields))*int64(unsafe.Sizeof(fieldView{}))
 	s.bytes = emptyBytes + helperBytes + copied + s.places.bytes() + bytesOf(s.lengths) + s.reasons.bytes() + s.expiries.bytes() +
 		bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.byPlace) + bytesOf(s.fingerprints) + bytesOf(s.sizes) + bytesOf(s.fields) +
 		s.words.bytes()
@@ -226,13 +229,11 @@ func (s *Shard) View() *View {
 	}
 	n := s.places.len()
 	v := &View{
-		index: s.index, documents: s.documents, earliestDue: never, fields: make([]fieldView, len(s.fields)), words: s.words.lexicon(n),
+		index: s.index, documents: s.documents, fields: make([]fieldView, len(s.fields)), words: s.words.lexicon(n),
 		textFields: s.textFields, memory: Memory{Total: s.bytes, Words: s.words.bytes()},
 	}
-	v.live, v.failed, v.expiries.earliest = slices.Clone(s.live), slices.Clone(s.failed), slices.Clone(s.expiries.earliest)
-	for _, at := range v.expiries.earliest {
-		v.earliestDue = min(v.earliestDue, at)
-	}
+	v.live, v.failed = slices.Clone(s.live), slices.Clone(s.failed)
+	v.expiries, v.earliestDue = s.expiries.share()
 	for i := range s.fields {
 		f := &s.fields[i]
 		v.fields[i] = f.view(n)

@@ -42,7 +42,7 @@ func TestWastefulGoesBySize(t *testing.T) {
 	s := New(x)
 	put := func(key, text string, wasteful bool) {
 		t.Helper()
-		if s.Put(newDocument(key, textValues(text))); s.Wasteful() != wasteful {
+		if s.Put(newDocument(key, textValues(text))); s.Wasteful(1) != wasteful {
 			t.Fatalf("after %s: Wasteful is %v", key, !wasteful)
 		}
 	}
@@ -54,10 +54,10 @@ func TestWastefulGoesBySize(t *testing.T) {
 		put("large", fmt.Sprint(large, i), i == 3)
 	}
 	before := s.Bytes()
-	if s = s.Compact(func(uint16) bool { return true }); s.Wasteful() || s.Bytes() >= before {
+	if s = s.Compact(func(uint16) bool { return true }); s.Wasteful(1) || s.Bytes() >= before {
 		t.Errorf("the compaction has left %d of %d bytes", s.Bytes(), before)
 	}
-	if s.Retain(func(Place) bool { return false }); !s.Wasteful() || s.Compact(func(uint16) bool { return true }).Bytes() > 1024 {
+	if s.Retain(func(Place) bool { return false }); !s.Wasteful(1) || s.Compact(func(uint16) bool { return true }).Bytes() > 1024 {
 		t.Error("a shard without documents keeps its memory")
 	}
 }
@@ -160,5 +160,46 @@ func TestEarliestExpiryFollowsTheDocuments(t *testing.T) {
 		if key, at := search.LatestDue(); search.Documents() != i-1 || string(key) != fmt.Sprint(i-1) || at != next {
 			t.Fatalf("at %d, a search sees %d of %d documents, and %s is due at %d", next, search.Documents(), i, key, at)
 		}
+	}
+}
+
+// A cache that renews its documents would double their memory. Or a running search would see the renewal.
+func TestANewExpiryTakesNoMemory(t *testing.T) {
+	x := newIndex(t, passagesDefinition)
+	documents := passages(2*blockRows + 1)
+	s := fill(x, documents)
+	var views []*View
+	for _, at := range []int64{10, 30, 20, 0} {
+		for _, d := range documents {
+			d.ExpireAt = at
+			s.Put(d)
+		}
+		views = append(views, s.View())
+	}
+	if first, last := views[0].Memory().Total, s.Bytes(); last > first || s.Waste() > 0 {
+		t.Errorf("the shard has grown from %d to %d bytes", first, last)
+	}
+	for now, alive := range map[int64][]int{9: {1, 1, 1, 1}, 10: {0, 1, 1, 1}, 20: {0, 1, 0, 1}, 30: {0, 0, 0, 1}} {
+		for i, view := range views {
+			if n := view.Search(&testHost{}, now).Documents(); n != alive[i]*len(documents) {
+				t.Errorf("view %d has %d documents at the time %d", i, n, now)
+			}
+		}
+	}
+}
+
+// After a compaction during a walk, searches would go on finding deleted documents.
+func TestACompactionKeepsTheDoubts(t *testing.T) {
+	documents := passages(200)
+	s := fill(newIndex(t, passagesDefinition), documents)
+	s.Doubt(func(uint16) bool { return true })
+	for i, d := range documents[:100] {
+		if s.Put(d); i%2 == 0 {
+			s.Delete(d.Place)
+		}
+	}
+	s = s.Compact(func(uint16) bool { return true })
+	if s.DropDoubted(); s.View().Documents() != 50 {
+		t.Errorf("%d documents remain", s.View().Documents())
 	}
 }
