@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -296,4 +297,53 @@ func TestOneDocumentInManyIndexesStaysNearTheMemory(t *testing.T) {
 	if found == 0 || peak > 2*memory {
 		t.Errorf("%d indexes have the document, and all have taken up to %d bytes", found, peak)
 	}
+}
+
+// slowBuild is the time of a round in the tests of long builds. A build of 1,200 keys in steps of 16 then takes 15 s.
+const slowBuild = 200 * time.Millisecond
+
+// searchesPromptly searches through a node until a condition holds. No search may wait for a build.
+func (w *searchWorld) searchesPromptly(n *sim.Machine, documents int, until func() bool) {
+	w.t.Helper()
+	for i := 0; !until(); i++ {
+		w.storeHashes(n, []string{"k0"}, "n", fmt.Sprint(i+2))
+		s := n.Search("FT.SEARCH", "all", fmt.Sprintf("@n:[1 1]|@n:[%d %[1]d]", i+2), "LIMIT", "0", "0")
+		if w.want("a search", w.result(s), fmt.Sprintf("*1\r\n:%d\r\n", documents)); s.Took > 10*slowBuild || i > 500 {
+			w.t.Fatalf("search %d has taken %v", i, s.Took)
+		}
+	}
+}
+
+func isBuilding(n *sim.Machine) bool { return indexing.Sum(n.Core().Shards().Indexes).Building > 0 }
+
+// newSlowlyIndexed returns a cluster with one tablet, whose replicas have built the index "all" on 1,200 keys.
+func newSlowlyIndexed(t *testing.T, seed uint64, nodes, replicas int) (w *searchWorld, documents int) {
+	w = newIndexed(t, sim.Config{Seed: seed, Tablets: 1, Replicas: replicas, PendingKeys: 16, Background: slowBuild}, nodes)
+	w.storeHashes(w.nodes[0], numbered("k", 1200), "n", "1", "new", "x")
+	w.until(time.Minute, "the builds", func() bool { return !slices.ContainsFunc(w.nodes, isBuilding) })
+	return w, 1200
+}
+
+// An application adds a field at its start. The searches of the old fields go on, and those of the new one wait for all documents.
+func TestAlterHoldsUpNoSearchOfTheOldFields(t *testing.T) {
+	w, documents := newSlowlyIndexed(t, 13, 1, 1)
+	n := w.nodes[0]
+	before := n.Core().Shards().Bytes
+	w.define(n, "FT.ALTER all SCHEMA ADD new TEXT SORTABLE")
+	w.run(time.Second)
+	w.define(n, "FT.ALTER all SCHEMA ADD newer TAG")
+	waiting := map[*sim.Search]string{
+		n.Search("FT.SEARCH", "all", "@new:x", "LIMIT", "0", "0"):                          "*1\r\n:1200\r\n",
+		n.Search("FT.SEARCH", "all", "x", "LIMIT", "0", "0"):                               "*1\r\n:1200\r\n",
+		n.Search("FT.SEARCH", "all", "*", "NOCONTENT", "SORTBY", "new", "LIMIT", "0", "1"): "*2\r\n:1200\r\n$2\r\nk0\r\n",
+	}
+	w.searchesPromptly(n, documents, func() bool { return !isBuilding(n) })
+	for s, want := range waiting {
+		w.want("a search of the new field", w.result(s), want)
+	}
+	w.mustCount(n, documents)
+	if after := n.Core().Shards().Bytes; after > 2*before {
+		t.Errorf("the former index stays: the shards had %d bytes, and have %d", before, after)
+	}
+	w.mustRest()
 }

@@ -32,6 +32,7 @@
 //	round.go    the work on the other goroutine
 //	walk.go     the scan of missing slots
 //	split.go    the division of shards
+//	alter.go    the searches during the build after FT.ALTER
 //	search.go   waiting searches
 //	memory.go   the memory limit
 //	report.go   the state for operators

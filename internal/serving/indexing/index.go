@@ -23,6 +23,8 @@ type index struct {
 	missing slotSet
 	// inherits is set while the index waits for the documents of the replica's parent.
 	inherits bool
+	// former is set if FT.ALTER has added fields since. The index stays until its successor is complete; see alter.go.
+	former bool
 
 	// As of the last round. view is nil before the first one.
 	view *shard.View
@@ -60,15 +62,16 @@ func (r *Replica) readCatalog() (c *catalog.Catalog, indexes []*index, err error
 		return nil, nil, err
 	}
 	for _, d := range c.Indexes {
-		x := r.find(d.Name)
-		if x == nil || !d.Equal(x.definition) {
-			parsed, err := d.Index()
-			if err != nil {
-				return nil, nil, fmt.Errorf("the index %.64q: %w", d.Name, err)
-			}
-			x = newIndex(d, parsed)
+		old := r.named(d.Name)
+		if len(old) > 0 && d.Equal(old[0].definition) {
+			indexes = append(indexes, old...)
+			continue
 		}
-		indexes = append(indexes, x)
+		parsed, err := d.Index()
+		if err != nil {
+			return nil, nil, fmt.Errorf("the index %.64q: %w", d.Name, err)
+		}
+		indexes = appendFormer(append(indexes, newIndex(d, parsed)), d, old)
 	}
 	return c, indexes, nil
 }
@@ -78,20 +81,37 @@ func newIndex(d *catalog.Definition, parsed *schema.Index) *index {
 	return &index{definition: d, schema: parsed, content: &content{shard.New(parsed), document.NewReader(parsed)}, missing: allSlots}
 }
 
+// named returns the index with a name, followed by its former one if there is one.
+func (r *Replica) named(name string) []*index {
+	first, _ := slices.BinarySearchFunc(r.indexes, name, func(x *index, name string) int { return strings.Compare(x.definition.Name, name) })
+	end := first
+	for end < len(r.indexes) && r.indexes[end].definition.Name == name {
+		end++
+	}
+	return r.indexes[first:end]
+}
+
 // find returns the index with a name, or nil.
 func (r *Replica) find(name string) *index {
-	i, found := slices.BinarySearchFunc(r.indexes, name, func(x *index, name string) int { return strings.Compare(x.definition.Name, name) })
-	if !found {
-		return nil
+	if named := r.named(name); len(named) > 0 {
+		return named[0]
 	}
-	return r.indexes[i]
+	return nil
 }
 
 // has reports whether an index is still one of the replica's.
-func (r *Replica) has(x *index) bool { return r.find(x.definition.Name) == x }
+func (r *Replica) has(x *index) bool { return slices.Contains(r.named(x.definition.Name), x) }
 
-// rebuild replaces the chosen indexes with empty ones, which a walk then fills.
+// remove removes the chosen indexes, which must be former ones.
+func (r *Replica) remove(chosen func(*index) bool) {
+	if slices.ContainsFunc(r.indexes, chosen) {
+		r.setIndexes(slices.DeleteFunc(slices.Clone(r.indexes), chosen))
+	}
+}
+
+// rebuild replaces the chosen indexes with empty ones, which a walk then fills. It removes former ones instead.
 func (r *Replica) rebuild(chosen func(*index) bool) {
+	r.remove(func(x *index) bool { return x.former && chosen(x) })
 	if !slices.ContainsFunc(r.indexes, chosen) {
 		return
 	}
@@ -134,4 +154,9 @@ func (r *Replica) setIndexes(indexes []*index) {
 // filled returns the indexes that have a shard.
 func (r *Replica) filled() []*index {
 	return slices.DeleteFunc(slices.Clone(r.indexes), func(x *index) bool { return x.content == nil })
+}
+
+// Ready reports whether the replica has built an index, so that its searches would suffer from a leader that has not.
+func (r *Replica) Ready() bool {
+	return r != nil && slices.ContainsFunc(r.indexes, func(x *index) bool { return x.complete })
 }

@@ -13,10 +13,10 @@ import (
 // The shards of a node share Config.Bytes. The nearer they come to that limit, the earlier a round compacts them. Beyond it, all
 // shards with dead documents get a round for that purpose.
 //
-// If the live documents alone exceed the limit, the node drops shards: first those of followers, then those that it is building again after
-// a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need fits into the free memory. The
-// estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build regardless of the estimate, with
-// growing pauses between trials.
+// If the live documents alone exceed the limit, the node drops shards: first those of former indexes, then those of followers, then those
+// that it is building again after a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need
+// fits into the free memory. The estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build
+// regardless of the estimate, with growing pauses between trials.
 
 const (
 	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
@@ -115,6 +115,10 @@ func (s *Service) makeRoom() {
 // rank orders indexes for makeRoom, which drops the highest rank first.
 func (r *Replica) rank(x *index) int {
 	switch {
+	case x.former && !r.group.Leading():
+		return 4
+	case x.former:
+		return 3
 	case !r.group.Leading():
 		return 2
 	case x.unfit.needs > 0 && !x.complete:
@@ -123,8 +127,12 @@ func (r *Replica) rank(x *index) int {
 	return 0
 }
 
-// drop makes an index unfit.
+// drop makes an index unfit, or removes it if it is a former one.
 func (r *Replica) drop(x *index) {
+	if x.former {
+		r.remove(func(o *index) bool { return o == x })
+		return
+	}
 	s := r.service
 	const leastDone = 0.05 // an estimate from the first few slots is unreliable
 	u := unfit{needs: int64(float64(x.live()) / max(r.built(x), leastDone)), pause: min(max(2*x.unfit.pause, firstTrialAfter), lastTrialAfter)}

@@ -81,6 +81,9 @@ func (s *Service) Start(g *tablet.Group) *Replica {
 		r.applied, r.database, r.slots, r.layout = g.Applied(), g.Inspector().Database(), g.Slots(), g.Layout().Number()
 		r.loadCatalog()
 	}
+	if len(r.indexes) > 0 {
+		s.node.Members.StatusSoon() // the leader must learn of the build before it hands over
+	}
 	return r
 }
 

@@ -79,9 +79,11 @@ func (s *Service) Report() Report {
 
 // describe adds an index of the replica to a report.
 func (r *Replica) describe(x *index, to *IndexReport) {
+	if to.Bytes += x.bytes; x.former {
+		return
+	}
 	leading := r.group.Leading()
 	to.Replicas++
-	to.Bytes += x.bytes
 	to.Built += r.built(x)
 	switch {
 	case x.content == nil && leading:

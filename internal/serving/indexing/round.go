@@ -233,6 +233,7 @@ func (r *Replica) takeResults(d *round) {
 			x.strands, x.complete = x.strands || p.strands, x.complete || d.completes(p)
 		}
 	}
+	r.retireFormer()
 	if d.layout.Number() != r.layout {
 		r.rebuild(func(x *index) bool { return x.strands })
 	}

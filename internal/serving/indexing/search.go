@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/exchange"
 	"github.com/quorddb/quord/internal/redis/search/ft"
+	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -23,8 +24,12 @@ type search struct {
 	read  *tablet.LongRead
 	ready func()
 	since time.Duration
-	// Set by pin: the index, and the layout and catalog of the tablet at the pinned state.
+	// fields is ft.Call.Fields, or 0 if that is unknown. It is needed only after FT.ALTER; see Replica.examine.
+	fields   int
+	examined bool
+	// Set by pin: the index that answers, and the definition, layout and catalog of the tablet at the pinned state.
 	index  *index
+	schema *schema.Index
 	header exchange.Answer
 }
 
@@ -70,7 +75,7 @@ func (r *Replica) serve(q *search) bool {
 		q.read.Answer(a.Append(nil))
 		return true
 	}
-	if x.content == nil && q.Kind != exchange.Info {
+	if x = r.indexFor(q); x.content == nil && q.Kind != exchange.Info {
 		x = r.reviveFor(x)
 	}
 	switch {
@@ -117,7 +122,7 @@ func (r *Replica) evaluateNow(q *search, x *index) {
 
 // pin ties a search to a snapshot. It returns false if the search has ended instead.
 func (r *Replica) pin(q *search, x *index, taken *snapshot) bool {
-	q.index, q.header = x, r.header()
+	q.index, q.schema, q.header = x, r.find(q.Index).schema, r.header()
 	return q.read.Pin(r.service.node.Now, taken.Snapshot)
 }
 
@@ -126,11 +131,10 @@ func (r *Replica) pinWaiting(d *round) {
 	waiting := r.waiting
 	r.waiting = nil
 	for _, q := range waiting {
-		x := r.find(q.Index)
 		switch {
-		case x == nil || q.Catalog != r.catalog.Digest:
+		case r.find(q.Index) == nil || q.Catalog != r.catalog.Digest:
 			r.waiting = append(r.waiting, q)
-		case r.pin(q, x, d.snapshot):
+		case r.pin(q, r.indexFor(q), d.snapshot):
 			d.searches = append(d.searches, q)
 		}
 	}
@@ -169,7 +173,7 @@ func (q *search) evaluate(view *shard.View, taken *snapshot) {
 // answer is the evaluation of a search, on any goroutine.
 func (q *search) answer(v eval.Placed, view *shard.View) (exchange.Answer, error) {
 	a := q.header
-	call, err := ft.Parse(q.index.schema, q.Args)
+	call, err := ft.Parse(q.schema, q.Args)
 	if err != nil {
 		return a, err
 	}

@@ -200,6 +200,9 @@ func (c *Catalog) Commands(to *Catalog) (commands [][]string) {
 	return commands
 }
 
+// Extends reports whether d is the definition old after any number of FT.ALTER.
+func (d *Definition) Extends(old *Definition) bool { return old.stepsAmong(schema.Steps(d.Words)) > 0 }
+
 // stepsAmong returns the number of d's steps (see schema.Steps) if they are a prefix of steps, and otherwise 0. d may be nil.
 func (d *Definition) stepsAmong(steps [][]string) int {
 	if d == nil {

@@ -109,6 +109,21 @@ func (c *Call) Index() *schema.Index { return c.index }
 // IsInfo reports whether the command is FT.INFO.
 func (c *Call) IsInfo() bool { return c.command == infoCommand }
 
+// Fields returns how many of the index's first fields a shard must have to answer the command. It is at least 1.
+func (c *Call) Fields() int {
+	if c.IsInfo() {
+		return len(c.index.Fields)
+	}
+	last := c.query.LastField()
+	for i := range c.columns {
+		last = max(last, c.columns[i].position)
+	}
+	for i := range c.order {
+		last = max(last, c.order[i].position)
+	}
+	return last + 1
+}
+
 // NeedsCounts reports whether the result depends on scores. Each tablet then needs the counts of all tablets.
 func (c *Call) NeedsCounts() bool { return c.scored }
 

@@ -20,6 +20,24 @@ type Query struct {
 	nodes   int // counts towards MaxNodes
 }
 
+// LastField returns the highest position of a field that the query uses, or 0.
+func (q *Query) LastField() int {
+	if q.Nearest != nil {
+		return max(q.Nearest.Field, q.Filter.lastField())
+	}
+	return q.Filter.lastField()
+}
+
+func (n *Node) lastField() (last int) {
+	if len(n.Fields) > 0 {
+		last = n.Fields[len(n.Fields)-1]
+	}
+	for _, child := range n.Children {
+		last = max(last, child.lastField())
+	}
+	return last
+}
+
 // Nearest is a KNN clause.
 type Nearest struct {
 	// K is the number of documents. It may be 0, or far above the number that exist.
