@@ -19,8 +19,9 @@ const (
 	Format1 = "5870921"
 	Format2 = "c1f0669a"
 	Format3 = "934b3168"
+	Format4 = "a4f2ccf9"
 
-	LastRelease = Format3
+	LastRelease = Format4
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

@@ -30,7 +30,7 @@ func StartServer(ctx context.Context, addr, log, name string, args ...string) (*
 	}
 	defer out.Close()
 	s := &Server{Addr: addr, Name: name, cmd: exec.Command(name, args...), done: make(chan struct{})}
-	s.cmd.Stdout, s.cmd.Stderr = out, out
+	s.cmd.Env, s.cmd.Stdout, s.cmd.Stderr = environ(), out, out
 	s.cmd.SysProcAttr = child.GroupAttr()
 	if err := s.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)

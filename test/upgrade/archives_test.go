@@ -23,7 +23,8 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 		round++
 		for _, command := range [][]any{
 			{"json.set", fmt.Sprint("json", round), "$", "[12345678901234567890]"},
-			{"json.numincrby", fmt.Sprint("json", round), "$[0]", 1}, // the formats compute it differently
+			{"json.numincrby", fmt.Sprint("json", round), "$[0]", 1},
+			{"eval", storeLargeNumber, 1, fmt.Sprint("number", round)},
 			{"bf.add", "filter", round},
 			{"copy", "filter", fmt.Sprint("filter", round)},
 			{"mset", "a", round, "b", round},
@@ -36,7 +37,7 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 		archiveDuring(t, c, binary, dest, change)
 	}
 	old := startSingle(t, cluster.LastRelease).Nodes[0]
-	release3.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
+	release4.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
 	wantLines(t, "restored by the release", contents(t, old, "*"), contents(t, n, "*"))
 
 	must(t, n.Restart(step(t, "upgrading"), today))

@@ -13,7 +13,7 @@ import (
 // The backup of a release gives a new cluster the data of the old one.
 func TestBackupsOfReleasesAreRestored(t *testing.T) {
 	t.Parallel()
-	for _, r := range []release{release2, release3} {
+	for _, r := range []release{release2, release3, release4} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) {
 			t.Parallel()
 			r.wantRestored(t, r.listing())
@@ -25,9 +25,15 @@ func TestBackupsOfReleasesAreRestored(t *testing.T) {
 const deletedKey, lastKey = "later:json:3", "last"
 
 // An operator finds a deletion in the archive of a release, and restores the moment before it, or the latest one.
-func TestArchiveOfFormat3IsRestored(t *testing.T) {
+func TestArchivesOfReleasesAreRestored(t *testing.T) {
 	t.Parallel()
-	r := release3
+	for _, r := range []release{release3, release4} {
+		t.Run(fmt.Sprint("format ", r.format), r.wantArchiveRestored)
+	}
+}
+
+func (r release) wantArchiveRestored(t *testing.T) {
+	t.Parallel()
 	offline(t, "verify-backup", r.backup())
 	changes := offline(t, "changes", r.backup(), "--match", deletedKey)
 	deletion := regexp.MustCompile(`(\d+-\d+) +0 +DEL ` + deletedKey + `\n$`).FindStringSubmatch(changes)

@@ -24,11 +24,12 @@ var (
 	release1 = release{1, cluster.Format1}
 	release2 = release{2, cluster.Format2}
 	release3 = release{3, cluster.Format3}
+	release4 = release{4, cluster.Format4}
 )
 
 // eachRelease runs a subtest for each release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{release1, release2, release3} {
+	for _, r := range []release{release1, release2, release3, release4} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(t, r) })
 	}
 }
@@ -37,8 +38,8 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 const newest = int(format.Newest)
 
 // archive holds the directories of three nodes. They were killed with entries in their logs that none of them had applied, and with
-// keys that had two seconds left. From format 2 on they also have locks and hints that wait, and from format 3 on a move of keys
-// under way.
+// keys that had two seconds left. From format 2 on they also have locks and hints that wait, from format 3 on a move of keys
+// under way, and from format 4 on blob files, remembered deletions and indexes.
 func (r release) archive() string { return fmt.Sprintf("testdata/format%d.tar.zst", r.format) }
 
 // listing has the lines of everything, as the release serves it from the archive.
@@ -74,7 +75,7 @@ func TestDirectoriesOfReleasesServeAllData(t *testing.T) {
 		awaitMergesAndMoves(t, c)
 		wantLines(t, "after the start", r.everything(t, c, c.Nodes[0]), want)
 
-		wantNoSearch(t, c.Nodes[0])
+		r.trySearch(t, c.Nodes[0])
 		must(t, c.Raise(step(t, "raising the format"), c.Nodes[1], newest))
 		wantSearch(t, c.Nodes[1])
 		wantLines(t, "after the raise", r.everything(t, c, c.Nodes[1]), want)
@@ -153,6 +154,9 @@ func (of release) everything(t *testing.T, c *cluster.Cluster, n *cluster.Node) 
 	}
 	if of.format >= 3 {
 		lines = append(lines, gainsOfFormat3(t, c, n)...)
+	}
+	if of.format >= 4 {
+		lines = append(lines, gainsOfFormat4(t, n)...)
 	}
 	return append(lines, fmt.Sprint("setting ", got(r, r.c.ConfigGet(r.ctx, "maxmemory-policy"))))
 }

@@ -130,11 +130,10 @@ func recordArchive(t *testing.T, c *cluster.Cluster, r release) {
 			"json.del json:600 $.e7", "json.numincrby json:3 $.numbers[*] 1", "xtrim stream:600 maxlen 0", "xadd stream:600 * f v",
 			"xreadgroup group g c streams stream:600 >", "move hash:3 7", "swapdb 7 8", "incr cart:count",
 		} {
-			var args []any
-			for word := range strings.FieldsSeq(line) {
-				args = append(args, word)
-			}
-			w.do(args...)
+			w.line(line)
+		}
+		if r.format >= 4 {
+			changeGainsOfFormat4(w)
 		}
 		writer{t, n, 4}.do("flushdb")
 		must(t, os.WriteFile(r.laterListing(), []byte(strings.Join(r.everything(t, c, n), "\n")+"\n"), 0o644))

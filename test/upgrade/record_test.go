@@ -66,6 +66,8 @@ func TestRecordFormat2(t *testing.T) { record(t, release2) }
 
 func TestRecordFormat3(t *testing.T) { record(t, release3) }
 
+func TestRecordFormat4(t *testing.T) { record(t, release4) }
+
 func record(t *testing.T, r release) {
 	c := startRecording(t, cluster.Config{Tablets: 4, Release: r.commit, Flags: []string{"--memory", "64MiB"}})
 	n := c.Nodes[0]
@@ -94,6 +96,9 @@ func record(t *testing.T, r release) {
 	if r.format >= 3 {
 		addGainsOfFormat3(t, c)
 	}
+	if r.format >= 4 {
+		addGainsOfFormat4(writer{t, n, 0})
+	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.
 	w.do("setrange", "long", 2<<20, "x")
@@ -113,6 +118,9 @@ func record(t *testing.T, r release) {
 	}
 	if r.format >= 3 {
 		wantMoveUnderWay(t, n)
+	}
+	if r.format >= 4 {
+		wantBlobsAndDeletions(t, c)
 	}
 	pack(t, c, r.archive())
 

@@ -31,6 +31,7 @@ type rollout struct {
 	rounds    uint64
 	users     []string          // each has the keys that begin with its name
 	cursors   map[string]string // by a key that was written after each
+	indexes   []string          // each has the hashes that begin with its name
 }
 
 // An operator upgrades a cluster of a release node by node, goes back, upgrades again and raises the format, all under load.
@@ -65,7 +66,7 @@ func rollOut(t *testing.T, from release) {
 	r.generate(true)
 	r.join(r.today) // its directory is written by today's code alone
 	r.operate(c.Nodes[3], "upgraded:")
-	wantNoSearch(t, c.Nodes[0])
+	from.trySearch(t, c.Nodes[0])
 	r.awaitNextStep("quord set format " + strconv.Itoa(newest))
 	quord(t, c, c.Nodes[0], "set", "format", strconv.Itoa(newest), "--dry-run")
 
@@ -189,6 +190,9 @@ func (r *rollout) operate(n *cluster.Node, prefix string) {
 	if r.from.format >= 3 {
 		r.operateInFormat3(n, prefix)
 	}
+	if r.from.format >= 4 {
+		r.operateInFormat4(n, prefix)
+	}
 	r.check()
 }
 
@@ -247,6 +251,10 @@ func (r *rollout) check() {
 	n := r.c.Nodes[len(r.c.Nodes)-1]
 	wantLines(r.T, "through "+n.Name, contents(r.T, n, "{generated*"), r.generated)
 	must(r.T, r.load.counters.Err())
+	if r.from.format >= 4 {
+		r.wantSearches()
+		r.wantEachMessageOnce()
+	}
 	r.wantNoDivergence()
 }
 

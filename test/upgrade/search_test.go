@@ -13,12 +13,16 @@ const searched = 40
 
 var createIndex = []any{"FT.CREATE", "searched", "PREFIX", 1, "searched:", "SCHEMA", "n", "NUMERIC"}
 
-// wantNoSearch checks that a cluster refuses search before the raise: a definition in a log would stop the nodes that go back.
-func wantNoSearch(t *testing.T, n *cluster.Node) {
+// trySearch writes the hashes for wantSearch. It checks that a cluster before format 4 refuses search: a definition in a log would stop
+// the nodes that go back.
+func (r release) trySearch(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	ctx, c := step(t, "trying search"), connect(t, n, 0)
 	for i := range searched {
 		must(t, c.HSet(ctx, fmt.Sprint("searched:", i), "n", i).Err())
+	}
+	if r.format >= 4 {
+		return
 	}
 	for _, command := range [][]any{createIndex, {"FT.SEARCH", "searched", "*"}, {"FT._LIST"}} {
 		if err := c.Do(ctx, command...).Err(); !strings.Contains(fmt.Sprint(err), fmt.Sprint("quord set format ", newest)) {
@@ -27,7 +31,7 @@ func wantNoSearch(t *testing.T, n *cluster.Node) {
 	}
 }
 
-// wantSearch checks that an index has the hashes of wantNoSearch after the raise. It deletes them.
+// wantSearch checks that an index has the hashes of trySearch after the raise. It deletes them.
 func wantSearch(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	ctx, c := step(t, "searching"), connect(t, n, 0)
