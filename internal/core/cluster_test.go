@@ -52,6 +52,7 @@ func newWorld(t testing.TB, cfg sim.Config) *world {
 		if !t.Failed() {
 			w.check()
 		}
+		w.Close()
 	})
 	return w
 }

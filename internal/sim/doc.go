@@ -25,6 +25,7 @@
 //     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
 //   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
 //   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
+//   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster
 //   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
@@ -41,7 +42,8 @@
 //   - collection, lists, sorted_sets, streams, modules, blocked: clients of collections, and those that wait for an element
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
-//   - search: FT.SEARCH and the like, as in the server's sessions; searchers, articles, questions: the clients that search, the keys
+//   - host: the commands on many tablets, with the server's code; scanners: the clients of those on all keys
+//   - search: FT.SEARCH and the like; searchers, articles, questions: the clients that search, the keys
 //     that they write, and the naive evaluation of their searches
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format
 //   - watchers: clients that know whether their watched key has changed
@@ -63,5 +65,5 @@
 // spaces (IEEE TSE 2017), for the ring's invariant; Glendenning et al., Scalable consistency in Scatter (SOSP 2011,
 // figures 13 and 14), for the churn.
 //
-// Concurrency: none, except that porcupine, which checks histories, starts goroutines of its own and ends them. Each Search has a coroutine.
+// Concurrency: none, except that porcupine, which checks histories, starts goroutines of its own and ends them. Each host has a coroutine.
 package sim

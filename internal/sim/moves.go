@@ -11,9 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -43,6 +41,9 @@ func relocate(r *run, f Fault) {
 	p.Do(func(c *core.Core) {
 		l := c.Membership().Registry().Layout()
 		begin := drawMove(chance, l, prefix)
+		if r.scanners != nil && chance.IntN(4) > 0 {
+			begin = moveOf(l, slot.Keyspace{Database: stockDatabase})
+		}
 		r.begin(f, "keys move: %+v", begin)
 		c.Layouts().Mover.Survey(begin, func(s mover.Survey, err error) {
 			if err != nil {
@@ -76,6 +77,14 @@ func drawMove(chance *rand.Rand, l *slot.Layout, prefix string) registry.BeginMo
 		begin.Together = []slot.Keyspace{k}
 	}
 	return begin
+}
+
+// moveOf returns the move that keeps a keyspace together, or that ends this.
+func moveOf(l *slot.Layout, k slot.Keyspace) registry.BeginMove {
+	if slices.Contains(l.AllKept(), k) {
+		return registry.BeginMove{Version: l.Number(), Apart: []slot.Keyspace{k}}
+	}
+	return registry.BeginMove{Version: l.Number(), Together: []slot.Keyspace{k}}
 }
 
 // turn cancels the move that is under way.
@@ -119,17 +128,12 @@ func (w *World) settleResidents() *residents {
 	s, chance := &residents{w: w}, w.generator("residents")
 	for i := range residentCount {
 		w.after(between(chance, 0, 100*ms), func() {
-			m, key := w.serving(chance), residentPrefix+strconv.Itoa(i)
-			if m == nil {
-				return
-			}
-			cmd := Command("SET", key, key)
-			cmd.Database = 0
-			m.sendCommands(&Call{then: func(c *Call) {
-				if c.OK() && c.Reply() == "+OK\r\n" {
+			key := residentPrefix + strconv.Itoa(i)
+			w.set(chance, 0, key, func(ok bool) {
+				if ok {
 					s.stored = append(s.stored, key)
 				}
-			}}, []request.Command{cmd})
+			})
 		})
 	}
 	s.scan(chance)
@@ -138,7 +142,7 @@ func (w *World) settleResidents() *residents {
 
 func (s *residents) scan(chance *rand.Rand) {
 	wanted := slices.Clone(s.stored)
-	s.w.Scan(chance, residentPrefix+"*", func() bool { return s.stopped }, func(found map[string]int) {
+	s.scanFor(chance, residentPrefix+"*", func() bool { return s.stopped }, func(found map[string]int) {
 		if i := slices.IndexFunc(wanted, func(key string) bool { return found[key] == 0 }); i >= 0 {
 			s.w.violate("SCAN has missed the key %s", wanted[i])
 		}
@@ -151,7 +155,7 @@ func (s *residents) check() {
 	s.stopped = true
 	w, chance := s.w, s.w.generator("the audit of the residents")
 	var found map[string]int
-	w.Scan(chance, "*", func() bool { return false }, func(f map[string]int) { found = f })
+	s.scanFor(chance, "*", func() bool { return false }, func(f map[string]int) { found = f })
 	if !w.Until(5*time.Minute, func() bool { return found != nil }) {
 		w.violate("SCAN has no end")
 		return
@@ -176,45 +180,7 @@ func (s *residents) check() {
 	}
 }
 
-// Scan goes through database 0 like SCAN in a session, each step through another node. Unless stopped ends it, it calls then with how often it
-// has found each key.
-func (w *World) Scan(chance *rand.Rand, pattern string, stopped func() bool, then func(found map[string]int)) {
-	found := map[string]int{}
-	var step func(cursor uint64)
-	later := func(cursor uint64) { w.after(between(chance, ms, 10*ms), func() { step(cursor) }) }
-	step = func(cursor uint64) {
-		m := w.serving(chance)
-		if stopped() {
-			return
-		}
-		if m == nil || m.proc.core.Slots() == nil {
-			later(cursor)
-			return
-		}
-		p, slots := m.proc, m.proc.core.Slots()
-		position, rounds := command.ResumeScan(cursor, slots.Layout())
-		at, _ := command.ParseCursor(position)
-		tablet, o := slots.Range(slots.Tablet(at)), eval.ScanOptions{Cursor: position, Count: 50, Match: []byte(pattern)}
-		m.submit(&request.Request{
-			Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: slots.Layout().Number(), Commands: []request.Command{request.NewCommand(o.Command()...)},
-		}, func(c *Call) {
-			next, keys, err := command.ParseScanReply([]byte(c.Reply()))
-			if err != nil || m.proc != p {
-				later(cursor)
-				return
-			}
-			for _, key := range keys {
-				found[string(key)]++
-			}
-			if next == 0 && tablet.End < slot.Count {
-				next = command.Cursor(tablet.End, 0)
-			}
-			if next = rounds.Cursor(next, p.core.Slots().Layout()); next == 0 {
-				then(found)
-				return
-			}
-			later(next)
-		})
-	}
-	later(0)
+// scanFor is World.scan for a pattern in database 0.
+func (s *residents) scanFor(chance *rand.Rand, pattern string, stopped func() bool, then func(found map[string]int)) {
+	s.w.scan(chance, 0, eval.ScanOptions{Count: 50, Match: []byte(pattern)}, stopped, then)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/allkeys"
 	"github.com/quorddb/quord/internal/serving/gather"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -22,12 +23,13 @@ type Process struct {
 	core   *core.Core
 	driver *driver.Driver
 	// messages is nil in a world without subscribers.
-	messages *messaging
-	scripts  pipeline.Uses
-	floors   pipeline.Floors
-	verdicts pipeline.Verdicts
-	indexes  gather.Known
-	searches []*Search // the running searches
+	messages  *messaging
+	scripts   pipeline.Uses
+	floors    pipeline.Floors
+	verdicts  pipeline.Verdicts
+	indexes   gather.Known
+	keyCounts allkeys.Recent
+	hosts     []*host // of the running commands on many tablets
 
 	keepalives keepalives
 	busy       bool // has had an event since its last tick
@@ -304,7 +306,7 @@ func (p *Process) end() {
 	for _, c := range calls {
 		c.broken()
 	}
-	p.endSearches()
+	p.endCommands()
 }
 
 // send passes a frame to the network.

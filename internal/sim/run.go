@@ -49,6 +49,8 @@ type Options struct {
 	// Searchers is the number of clients that write indexed keys and search them, at most 15. It needs format 4 from the start. With them
 	// Config.Background and Config.PendingKeys have defaults of their own. Default 0.
 	Searchers int
+	// Scanners is the number of clients of the commands on all keys, such as SCAN and DBSIZE. Default 0.
+	Scanners int
 	// Feed switches history on, and adds a reader that replays all changes, also after backups. It needs format 3 from the start.
 	Feed bool
 	// Upgrade lets the cluster begin in format 1. An operator raises it while the faults happen.
@@ -105,6 +107,8 @@ type Result struct {
 	Transactions, Watches int
 	// Followed counts the transactions that the reader of the feed has replayed, and Restored the backups from which it has restored moments.
 	Followed, Restored int
+	// Scans counts the checked replies of the Scanners, and ScansMoving those of them that have met a move.
+	Scans, ScansMoving int
 	// Hints counts the writes of the Shoppers that became hints.
 	Hints      int
 	Searches   Searches
@@ -133,6 +137,7 @@ type run struct {
 	transactions *Transactions // nil without Transactors
 	carts        *Carts        // nil without Shoppers
 	searchers    *Searchers    // nil without Searchers
+	scanners     *Scanners     // nil without Scanners
 	hoard        *hoard        // nil until a limit is set
 	follower     *follower     // nil without Feed
 	began        time.Duration // start of the faults
@@ -207,6 +212,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	if r.searchers != nil {
 		res.Searches = r.searchers.Searches
 	}
+	if r.scanners != nil {
+		res.Scans, res.ScansMoving = r.scanners.Checked, r.scanners.Moving
+	}
 	if r.follower != nil {
 		res.Followed, res.Restored = r.follower.transactions, r.follower.seams.restored
 	}
@@ -255,6 +263,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	if r.opts.Searchers > 0 {
 		r.searchers = w.Searchers(r.opts.Searchers, r.opts.Think/2)
 		r.searchers.clockBehind = func() bool { return r.load.clockBehind }
+	}
+	if r.opts.Scanners > 0 {
+		r.scanners = w.Scanners(r.opts.Scanners, r.opts.Think/2)
 	}
 	w.ReadLevels()
 	r.phase = "filling"
@@ -502,10 +513,16 @@ func (r *run) judge(ctx context.Context) error {
 	if r.searchers != nil {
 		r.searchers.Settled()
 	}
+	if r.scanners != nil {
+		r.scanners.Settled()
+	}
 	if err := r.pass(ctx, 5*sec); err != nil || r.broken() {
 		return err
 	}
 	l.Stop()
+	if r.scanners != nil {
+		l.unjudged += r.scanners.Stop()
+	}
 	if r.transactions != nil {
 		r.transactions.Check()
 		l.unjudged += r.transactions.History.Keys() + r.transactions.watchedKeys

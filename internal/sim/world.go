@@ -88,6 +88,7 @@ type World struct {
 	steps     uint64
 	ticks     uint64 // of all cores
 	tickets   uint64 // of all searches
+	hosts     int    // commands on many tablets so far
 	machines  []*Machine
 	byID      map[ident.NodeID]*Machine // the machine with a node's directory
 	copies    []*Machine                // machines with a copy of another machine's directory

@@ -43,6 +43,7 @@ type fakeNode struct {
 
 	stored func(at, out []byte) []byte // answers how many replicas have a tablet on disk
 	onRead func(*request.Request)      // is called for each read
+	clock  func() time.Duration        // the time since the start
 	slots  *slot.Map
 	full   atomic.Bool // the data exceeds maxmemory
 	// policies are those of keyspaces.
@@ -96,6 +97,8 @@ type sender struct {
 
 func newFakeNode(t testing.TB, tablets int) *fakeNode {
 	n := &fakeNode{slots: slot.Uniform(tablets), inSubmit: map[sender]bool{}, views: map[uint32]*memview.View{}, parameters: map[string]string{}, hub: pubsub.New(ident.NodeID{})}
+	start := time.Now()
+	n.clock = func() time.Duration { return time.Since(start) }
 	n.violation = func(msg string) { t.Error(msg) }
 	return n
 }
@@ -207,11 +210,14 @@ func (n *fakeNode) unequal() *fakeNode {
 	return n
 }
 
-// Now returns the number of submitted requests as a time.
+// moments is the part of the fake node's time that counts its requests.
+const moments = 100 * time.Microsecond
+
+// Now returns the time since the start. Its last digits are the number of submitted requests.
 func (n *fakeNode) Now() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return time.Duration(n.requests)
+	return n.clock().Truncate(moments) + time.Duration(n.requests)%moments
 }
 
 func (n *fakeNode) TryRead(at time.Duration, r *request.Request) bool {
@@ -226,7 +232,7 @@ func (n *fakeNode) TryRead(at time.Duration, r *request.Request) bool {
 	if n.moved(r) {
 		return false
 	}
-	if n.alone && at != time.Duration(n.requests) {
+	if n.alone && at%moments != time.Duration(n.requests)%moments {
 		n.violation(fmt.Sprintf("a read is of the moment %d, and %d requests came before it", at, n.requests))
 	}
 	for i, c := range n.first(r) {

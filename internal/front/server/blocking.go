@@ -25,8 +25,6 @@ const (
 	askAgain = 10 * time.Second
 	// tryMoving is the time between two attempts while a key is moving to another slot. No leader can tell of its data.
 	tryMoving = 100 * time.Millisecond
-	// presenceCheck is how often a session that waits checks whether its client is still there.
-	presenceCheck = time.Second
 	// firstAnswer is how long a session waits for the first answer of the leader, even if the timeout of its client is shorter. The client
 	// would otherwise get nothing though there is data.
 	firstAnswer = time.Second

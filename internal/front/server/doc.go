@@ -20,7 +20,8 @@
 // submits at most firstRequests requests at a time until it knows the size of their replies.
 //
 // Commands on the whole keyspace (DBSIZE, SCAN, KEYS, FLUSHALL) and the other commands of the Cluster wait for all
-// earlier commands of the pipeline, and finish before later ones start.
+// earlier commands of the pipeline, and finish before later ones start. Pure packages below serving, such as allkeys, execute them, and wait
+// through the session's fanout.Host (host.go). The session keeps their arguments, their rights and the encoding of their replies.
 //
 // # Cluster-aware clients
 //
@@ -35,7 +36,7 @@
 //
 // # Search
 //
-// FT.SEARCH and its relatives are commands of the Cluster: the session carries out the steps of package gather (search.go). The definitions
+// FT.SEARCH and its relatives are commands of the Cluster: package gather executes them (search.go). The definitions
 // of indexes change in all tablets together (indexes.go). In a transaction they change with the commit, and searches follow it.
 //
 // # Messages

@@ -48,7 +48,7 @@ func keepsRights(c *session, name []byte, x *schema.Index) func() bool {
 func appendSearchError(c *session, args [][]byte, err error, out []byte) []byte {
 	var lacks lacksPrefix
 	if !errors.As(err, &lacks) {
-		return resp.AppendError(out, err.Error())
+		return c.appendError(out, err)
 	}
 	c.rights.refuse(c.srv.table[command.Lookup(args[0])], lacks.Refusal, c.rights.context())
 	return resp.AppendError(out, "NOPERM "+lacks.Explain(c.rights.name()))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -15,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/allkeys"
 	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
@@ -79,24 +79,6 @@ func describeIndexes(reply func(out []byte, c *catalog.Catalog) []byte) handler 
 	}
 }
 
-// dropIndexesAfterFlush drops the indexes after database 0 was flushed tablet by tablet. It returns the text of an error, or "".
-func dropIndexesAfterFlush(c *session) (problem string) {
-	if !c.srv.backend.Format().Has(format.Search) {
-		return ""
-	}
-	indexes, err := readIndexes(c.srv)
-	switch {
-	case err != nil:
-		problem = err.Error()
-	case len(indexes.Indexes) > 0:
-		_, problem = fanout.Answer(c.srv.fanout.ChangeTogether(request.NewCommand([]byte("_dropindexes"))))
-	}
-	if problem != "" {
-		return request.Unknown.Word() + " the keys are deleted, but perhaps not the indexes: " + problem
-	}
-	return ""
-}
-
 // dropIndex implements FT.DROPINDEX index [DD]. It drops the definition last, so a client can repeat the command after a failure.
 func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	if !command.DropsDocuments(command.Lookup(args[0]), args) {
@@ -157,18 +139,19 @@ func deleteDocuments(c *session, d *catalog.Definition, x *schema.Index) (delete
 	if pattern := globEscapes.Replace(x.Prefixes[0]) + "*"; len(x.Prefixes) == 1 && len(pattern) <= eval.MaxPattern {
 		o.Match = []byte(pattern)
 	}
+	client := c.besideLoop()
+	client.Database, client.Shard = 0, nil
 	for {
-		reply := scanDatabase(c, 0, false, o, nil)
-		next, _, bulks, err := command.CutScanReply(reply)
+		next, keys, err := allkeys.Scan(client, o)
 		if err != nil {
-			return deleted, string(reply[1 : len(reply)-2])
+			return deleted, err.Error()
 		}
 		if now, err := findIndex(c.srv, d.Name); err != nil {
 			return deleted, err.Error()
 		} else if !d.Equal(now) {
 			return deleted, "ERR the definition of the index has changed meanwhile"
 		}
-		n, problem := unlinkDocuments(c, x, bulks)
+		n, problem := unlinkDocuments(c, x, keys.Bulks)
 		deleted += n
 		switch {
 		case problem != "" || next == 0:

@@ -261,10 +261,10 @@ func (p *infoText) writeCluster() {
 // writeKeyspace shows the number of keys of each database that has any. Their average expiry is unknown, which Redis shows
 // as 0.
 func (p *infoText) writeKeyspace() {
-	counts := p.srv.recentKeys().in(p.srv.tablets(p.clusterAware))
+	counts := p.srv.recentKeys().In(p.srv.tablets(p.clusterAware))
 	for db := range record.Databases {
-		if n := counts.total(db); n.keys > 0 {
-			p.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.keys, n.expiring))
+		if n := counts.Total(uint8(db)); n.Keys > 0 {
+			p.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.Keys, n.Expiring))
 		}
 	}
 }

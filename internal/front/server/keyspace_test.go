@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/allkeys"
 )
 
 // Every node compares a KEYS pattern with each of its keys, so a pattern of 20 MB would block the cluster for seconds.
@@ -48,7 +49,7 @@ func TestKeysEndsWhenItsClientHasGone(t *testing.T) {
 			t.Fatal("the session goes on")
 		}
 	}
-	if n := len(asked) + 1; n > scanWidth {
-		t.Errorf("%d of 1024 tablets were asked, %d are asked at a time", n, scanWidth)
+	if n := len(asked) + 1; n > allkeys.Width {
+		t.Errorf("%d of 1024 tablets were asked, %d are asked at a time", n, allkeys.Width)
 	}
 }

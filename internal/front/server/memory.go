@@ -56,7 +56,7 @@ func (c *session) memoryStats(_ [][]byte, out []byte) []byte {
 		{"replication.backlog", 0},
 		{"clients.slaves", 0},
 		{"clients.normal", m.InputBytes + m.ReplyBytes},
-		{"keys.count", c.srv.recentKeys().in(c.srv.tablets(c.clusterAware)).all()},
+		{"keys.count", c.srv.recentKeys().In(c.srv.tablets(c.clusterAware)).All()},
 		{"allocator.allocated", int64(heap)},
 		{"allocator.active", int64(process.HeapMapped())},
 		{"allocator.resident", int64(rss)},

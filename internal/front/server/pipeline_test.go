@@ -10,13 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/allkeys"
 	"github.com/quorddb/quord/internal/serving/fanout"
-	"pgregory.net/rapid"
 )
 
 // A pipeline over many tablets returns the same replies as a single Redis that executes the commands in order, however
@@ -301,7 +303,7 @@ func TestScanFindsAllKeys(t *testing.T) {
 				if !slices.Equal(got, expected) {
 					t.Errorf("%d tablets, %d keys, %v: found %d keys, want %d", tablets, keys, options, len(got), len(expected))
 				}
-				if bound := keys + tablets/scanTabletBound + 1; calls > bound {
+				if bound := keys + tablets/allkeys.TabletBound + 1; calls > bound {
 					t.Errorf("%d tablets, %d keys, %v: %d calls, want at most %d", tablets, keys, options, calls, bound)
 				}
 			}
@@ -382,12 +384,9 @@ func TestScanStopsAtATabletThatIsDown(t *testing.T) {
 // tablets respond, it empties the whole keyspace, however long that takes.
 func TestFlushAllEndsInTime(t *testing.T) {
 	node := newFakeNode(t, 256)
-	start := time.Now()
 	var passed atomic.Int64
-	s := newTestServer(t, Config{
-		AdminTimeout: 10 * time.Second,
-		Now:          func() time.Time { return start.Add(time.Duration(passed.Load())) },
-	}, node)
+	node.clock = func() time.Duration { return time.Duration(passed.Load()) }
+	s := newTestServer(t, Config{AdminTimeout: 10 * time.Second}, node)
 	c := s.dial()
 	slow := func(failing func(i int) bool) {
 		node.mu.Lock()

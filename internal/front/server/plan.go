@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -254,7 +255,7 @@ func (c *session) finishEarlier(b *batch) *call {
 // as with Redis, and so clients connect again and repeat the command. The result is an error for the metrics.
 func (c *session) giveUp() string {
 	c.quit, c.gaveUp = true, true
-	return "TRYAGAIN the connection or the node is closing"
+	return fanout.ErrGone.Error()
 }
 
 // mute reports whether the next command gets no reply.

@@ -49,6 +49,24 @@ func TestRandomKeyIsFair(t *testing.T) {
 	c.want(`"new"`, "RANDOMKEY")
 }
 
+// A tablet is split after its keys were counted, and one half is empty. RANDOMKEY must not conclude that the database is.
+func TestRandomKeyLooksInBothHalvesOfASplitTablet(t *testing.T) {
+	for range 16 {
+		node := newFakeNode(t, 2)
+		c := newTestServer(t, Config{}, node).dial()
+		c.want(`"OK"`, "SET", "key", "x")
+		asked := 0
+		node.mu.Lock()
+		node.splitting = func() {
+			if asked++; asked == 3 {
+				node.split(slot.Of([]byte("key")))
+			}
+		}
+		node.mu.Unlock()
+		c.want(`"key"`, "RANDOMKEY")
+	}
+}
+
 // Tools read the memory of a node with MEMORY; every subcommand gives a well-formed answer.
 func TestMemory(t *testing.T) {
 	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/cursors"
@@ -16,15 +15,12 @@ import (
 	"github.com/quorddb/quord/internal/serving/gather"
 )
 
-// A search leaves its event loop once the command and the tablets' answers exceed shortSearch bytes.
-const shortSearch = 64 << 10
-
-// search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. It carries out the steps of package gather.
+// search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. Package gather executes them.
 func search(c *session, args [][]byte, out []byte) []byte {
 	reserved := int64(0)
 	defer func() { c.srv.replies.Give(&c.sending, reserved) }()
 	s := gather.Search{
-		Node: c.srv.backend, Known: &c.srv.indexes, Args: ownArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
+		Known: &c.srv.indexes, Args: ownArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
 		Allow: func(x *schema.Index) error { return checkPrefixes(c, args, x, acl.Read) },
 		Reserve: func(bytes int) error {
 			granted, err := reserveRows(c, int64(bytes))
@@ -32,31 +28,8 @@ func search(c *session, args [][]byte, out []byte) []byte {
 			return err
 		},
 	}
-	size, first := 0, true
-	count := func(texts [][]byte) {
-		for _, text := range texts {
-			size += len(text)
-		}
-		if size > shortSearch {
-			c.task.Leave()
-		}
-	}
-	count(args)
-	for step := range s.Steps() {
-		if !first && c.abandoned() {
-			return resp.AppendError(out, c.giveUp())
-		}
-		if first = false; step.Pause > 0 {
-			c.task.Leave()
-			time.Sleep(step.Pause)
-		}
-		askLeaders(c, step.Requests)
-		for _, r := range step.Requests {
-			count(r.Replies)
-		}
-	}
-	if s.Err != nil {
-		return appendSearchError(c, args, s.Err, out)
+	if err := s.Run(&c.host); err != nil {
+		return appendSearchError(c, args, err, out)
 	}
 	if err := s.Allow(s.Call.Index()); err != nil { // the search may have waited for a long time
 		return appendSearchError(c, args, err, out)

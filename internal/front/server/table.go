@@ -20,7 +20,7 @@ type entry struct {
 	handle handler
 	// barrier makes the command wait for all earlier commands of the pipeline.
 	barrier bool
-	// staysOnLoop: the handler of a barrier waits only in session.ask, or leaves the loop by itself.
+	// staysOnLoop: the handler of a barrier waits only through session.onLoop, or leaves the loop by itself.
 	staysOnLoop bool
 	// listsKeys: the reply has only arrays and strings, so it is the same in RESP2.
 	listsKeys bool

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // Cluster-aware clients connect to an address of their own (ServeCluster). They learn from CLUSTER SLOTS which node leads the
@@ -51,7 +52,7 @@ func (s *Server) topology(maxAge time.Duration) *topology.Topology {
 // tablets returns the tablets that a command on the whole keyspace covers: all, or those of this node's shard for a cluster-aware
 // client, which asks one node of every shard and adds up the replies.
 func (s *Server) tablets(clusterAware bool) []slot.Range {
-	all := s.fanout.Tablets()
+	all := fanout.Tablets(s.backend.Slots())
 	if !clusterAware {
 		return all
 	}

@@ -226,7 +226,7 @@ func (c *session) watch(args [][]byte, out []byte) []byte {
 		}
 		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
 	}
-	c.ask(reqs)
+	fanout.Ask(&c.host, reqs...)
 	for _, r := range reqs {
 		if c.srv.fanout.Divided(r) != nil {
 			return c.watch(args, out) // the tablet was split, or the layout has changed

@@ -1,202 +1,99 @@
-// Package fanout sends requests to tablets outside of a connection's pipeline, and waits for them: to one tablet, to
-// several at once, or to all. It follows tablets that are split meanwhile.
+// Package fanout sends requests to tablets outside of a connection's pipeline, and waits for them: to one tablet, to several at once,
+// or to all. It follows tablets that are split meanwhile.
 //
-// Commands on the whole keyspace and the commands of operators use it. It does not interpret replies. Any goroutine may
-// use a Fanout, and each call blocks until its requests have ended.
+// The commands on many tablets are sequential code that waits only through a Host. The server and the simulator each have one, so both
+// run the same code. Packages allkeys, blocking, watching, definitions and gather have these commands.
+//
+// There are two ways to address tablets. Aim builds requests from keys or slots, and builds them again after a split. A Walk covers
+// ranges of slots, and goes on in both halves of a tablet that was split. A service of the node uses a Walk without a Host.
+//
+// The text of every error of these packages is a whole error reply. A request may refer to its arguments after it has failed, so the
+// caller must not reuse them.
+//
+// Concurrency: One command at a time uses a Host. The package is pure.
 package fanout
 
 import (
-	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
-// InFlight is the number of tablets that a command on the whole keyspace queries in parallel.
-const InFlight = 64
-
-// Node is the part of server.Backend that executes requests.
-type Node interface {
-	Submit(reqs []*request.Request)
+// Host is the connection, real or simulated, for which a command runs.
+type Host interface {
+	// Now returns the time on the node's clock, which is that of request.Request.Deadline.
 	Now() time.Duration
-	TryRead(at time.Duration, r *request.Request) bool
+	Random() uint64
 	Slots() *slot.Map
+	Rules() pipeline.Rules
+	Format() format.Number
+
+	// TryRead answers the reads of r at once where a lease permits, and reports whether it did. at is a moment after they arrived.
+	TryRead(at time.Duration, r *request.Request) bool
+	// Submit passes requests to the node's worker, which tells their Owner of the end. Any goroutine may call it, also after the
+	// command has ended.
+	Submit(reqs []*request.Request)
+
+	// Park returns after a call of Wake. That call may have been meant for an earlier wait, so the caller checks its condition in a loop.
+	Park()
+	// Wait is like Park, but returns at the given time at the latest. It returns ErrGone if the client has gone, and another error if
+	// the client was unblocked.
+	Wait(until time.Duration) error
+	// Wake ends the current or the next Park or Wait. Any goroutine may call it.
+	Wake()
+	// Gone reports whether the client has gone, or the node stops. A long command checks it between its steps.
+	Gone() bool
+	// Leave announces much work before the next wait, so that the other clients of an event loop need not wait for it.
+	Leave()
 }
 
-// Fanout sends requests through a node.
-type Fanout struct{ node Node }
+// ErrGone is returned when a command gives up because Host.Gone is true.
+const ErrGone = Refusal("TRYAGAIN the connection or the node is closing")
 
-// New returns the Fanout of a node.
-func New(node Node) Fanout { return Fanout{node} }
-
-// requestGroup waits for several requests.
-type requestGroup struct {
-	pending atomic.Int32
-	done    chan struct{}
-}
-
-func (q *requestGroup) Ended(*request.Request) {
-	if q.pending.Add(-1) == 0 {
-		close(q.done)
-	}
-}
-
-// Ask executes requests on different tablets and returns when all have ended.
-func (f Fanout) Ask(reqs []*request.Request) {
-	var submit []*request.Request
-	at := f.node.Now()
-	for _, r := range reqs {
-		if r.Write || !f.node.TryRead(at, r) {
-			r.Replies = nil
-			submit = append(submit, r)
+// Sleep waits until the given time. Its errors are those of Host.Wait.
+func Sleep(h Host, until time.Duration) error {
+	for h.Now() < until {
+		if err := h.Wait(until); err != nil {
+			return err
 		}
 	}
-	f.AskLeaders(submit)
+	return nil
 }
 
-// AskOne executes the request that build returns for the present tablets. If its tablet was split meanwhile, nothing was
-// executed, and AskOne builds another one, with the deadline of the first. It returns the ended request, or nil if build
-// returns nil.
-func (f Fanout) AskOne(build func(*slot.Map) *request.Request) *request.Request {
-	for until := time.Duration(0); ; {
-		r := build(f.node.Slots())
-		if r == nil {
-			return nil
-		}
-		r.Deadline = until
-		f.Ask([]*request.Request{r})
-		if r.Coordinated && !r.Commands[0].Spec.IsWrite() {
-			ended := *r // the node may still read a failed request
-			ended.Failure = pipeline.OfRead(r.Failure)
-			return &ended
-		}
-		if f.Divided(r) == nil {
-			return r
-		}
-		until = r.Deadline
+// Client is a Host with the settings of its connection.
+type Client struct {
+	Host
+	Database uint8
+	RESP3    bool
+	// Attempt is that of the connection's writes (eval.Command.Attempt), or 0.
+	Attempt uint32
+	// Shard returns the tablets of this node's shard, in the order of their slots. It is nil unless the client is cluster-aware. Such a
+	// client sends a command on all keys to one node of every shard, and adds up the replies.
+	Shard func() []slot.Range
+	// Patience is how long ChangeEach goes on with further tablets after one has failed.
+	Patience time.Duration
+}
+
+// Command returns a command on the client's database.
+func (c *Client) Command(args [][]byte) request.Command {
+	cmd := request.NewCommand(args...)
+	cmd.Database, cmd.RESP3 = c.Database, c.RESP3
+	return cmd
+}
+
+// Tablets returns the tablets that the client's commands on all keys cover, in the order of their slots.
+func (c *Client) Tablets() []slot.Range {
+	if c.Shard != nil {
+		return c.Shard()
 	}
+	return Tablets(c.Slots())
 }
-
-// AskLeaders is like Ask, but never answers a read from this node's store without its worker.
-func (f Fanout) AskLeaders(reqs []*request.Request) {
-	if len(reqs) == 0 {
-		return
-	}
-	q := &requestGroup{done: make(chan struct{})}
-	q.pending.Store(int32(len(reqs)))
-	for _, r := range reqs {
-		r.Owner = q
-	}
-	f.node.Submit(reqs)
-	<-q.done
-}
-
-// Answer returns the only reply of an ended request, or the text of an error.
-func Answer(r *request.Request) (reply []byte, problem string) {
-	switch {
-	case r.Failure != nil:
-		return nil, r.Failure.Error()
-	case len(r.Replies) != 1:
-		return nil, "ERR internal error: a tablet gave no reply"
-	case len(r.Replies[0]) > 0 && (r.Replies[0][0] == '-' || r.Replies[0][0] == '!'):
-		return nil, string(r.Replies[0][1:max(1, len(r.Replies[0])-2)])
-	}
-	return r.Replies[0], ""
-}
-
-// About returns a request with one command without keys for a tablet.
-func About(tablet slot.Range, write bool, cmd request.Command) *request.Request {
-	return &request.Request{
-		Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Write: write, Commands: []request.Command{cmd},
-	}
-}
-
-// AboutKeys returns a request with one command for the tablet that has its keys according to slots.
-func AboutKeys(slots *slot.Map, tablet uint32, write bool, cmd request.Command) *request.Request {
-	r := About(slots.Range(tablet), write, cmd)
-	r.Layout = slots.Layout().Number()
-	return r
-}
-
-// Coordinated returns a request with one command on any keys for the coordinator.
-func Coordinated(slots *slot.Map, cmd request.Command) *request.Request {
-	r := &request.Request{Commands: []request.Command{cmd}}
-	pipeline.AimAtCoordinator(r, slots)
-	return r
-}
-
-// ChangeTogether executes a write without keys on all tablets as one step, and returns the ended request. Several tablets need the
-// coordinator.
-func (f Fanout) ChangeTogether(cmd request.Command) *request.Request {
-	return f.AskOne(func(slots *slot.Map) *request.Request {
-		if slots.Len() == 1 {
-			return About(slot.All, true, cmd)
-		}
-		return Coordinated(slots, cmd)
-	})
-}
-
-// Divided returns the tablets that have the slots of an ended request now, if it has failed because its sender did not know of a
-// split or of a newer layout. Otherwise it returns nil.
-func (f Fanout) Divided(r *request.Request) (now []slot.Range) {
-	if r.Failure == nil || r.Failure.Outcome != request.Moved {
-		return nil
-	}
-	slots := f.node.Slots()
-	if !pipeline.Outdated(slots, r) {
-		return nil // this node does not know the change
-	}
-	for i, _ := slots.Index(r.Tablet); i < slots.Len() && slots.At(i).First < r.TabletEnd; i++ {
-		now = append(now, slots.At(i))
-	}
-	return now
-}
-
-// EachTablet sends the same command to each of the tablets in next, InFlight at a time. It calls fn with each group of ended
-// requests until fn returns false. It returns the number of tablets, because they may be split meanwhile. After a
-// timeout, all further groups together get only pipeline.Grace, so that the client does not repeat the command.
-// A tablet with a newer layout refuses a read at first, so afterwards this node knows of every move that has affected the replies.
-func (f Fanout) EachTablet(next []slot.Range, write bool, cmd request.Command, fn func(ended []*request.Request) bool) (tablets int) {
-	tablets = len(next)
-	var deadline time.Duration
-	for len(next) > 0 {
-		var reqs, ended []*request.Request
-		for _, t := range next[:min(InFlight, len(next))] {
-			r := About(t, write, cmd)
-			r.Deadline = deadline
-			if !write {
-				r.Layout = f.node.Slots().Layout().Number()
-			}
-			reqs = append(reqs, r)
-		}
-		next = next[len(reqs):]
-		f.Ask(reqs)
-		for _, r := range reqs {
-			if deadline == 0 && r.Failure != nil && r.Deadline > 0 && f.node.Now() >= r.Deadline {
-				deadline = f.node.Now() + pipeline.Grace
-			}
-			if now := f.Divided(r); now != nil {
-				next = append(next, now...)
-				tablets += len(now) - 1
-			} else {
-				ended = append(ended, r)
-			}
-		}
-		if !fn(ended) {
-			break
-		}
-	}
-	return tablets
-}
-
-// Slots returns the tablets that the node knows.
-func (f Fanout) Slots() *slot.Map { return f.node.Slots() }
 
 // Tablets returns all tablets, in the order of their slots.
-func (f Fanout) Tablets() []slot.Range {
-	slots := f.node.Slots()
+func Tablets(slots *slot.Map) []slot.Range {
 	all := make([]slot.Range, slots.Len())
 	for i := range all {
 		all[i] = slots.At(i)

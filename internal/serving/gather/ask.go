@@ -69,7 +69,7 @@ func (a *attempt) askSome(tablets []*asked, q exchange.Question) error {
 		requests[i] = a.request(t.position, q.Command())
 		requests[i].Layout = a.slots.Layout().Number()
 	}
-	if err := a.wait(Step{Requests: requests}); err != nil {
+	if err := a.wait(requests...); err != nil {
 		return err
 	}
 	for i, t := range tablets {
@@ -85,7 +85,7 @@ func (a *attempt) askSome(tablets []*asked, q exchange.Question) error {
 		case now.Status == exchange.NeedsRoom:
 			t.room = int(min(now.Number+now.Number/8, uint64(a.Room))) // the data may grow until it is asked again
 		case now.Status == exchange.Building && (before.Status != exchange.Building || before.Number != now.Number):
-			a.progressAt = a.Node.Now()
+			a.progressAt = a.host.Now()
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func (a *attempt) request(position int, args [][]byte) *request.Request {
 	tablet := a.slots.At(position)
 	r := &request.Request{Tablet: tablet.Tablet(), TabletEnd: tablet.End, Layout: request.AnyLayout, Commands: []request.Command{request.NewCommand(args...)}}
 	if a.timeout > 0 {
-		r.Deadline = max(a.begun+a.timeout, a.Node.Now()+time.Millisecond)
+		r.Deadline = max(a.begun+a.timeout, a.host.Now()+time.Millisecond)
 	}
 	return r
 }
@@ -132,7 +132,7 @@ func (a *attempt) askTablet(position int, coordinated bool, words ...string) ([]
 	if coordinated {
 		pipeline.AimAtCoordinator(r, a.slots)
 	}
-	if err := a.wait(Step{Requests: []*request.Request{r}}); err != nil {
+	if err := a.wait(r); err != nil {
 		return nil, err
 	}
 	return a.replyOf(r)
@@ -143,7 +143,7 @@ func (a *attempt) replyOf(r *request.Request) ([]byte, error) {
 	switch f := pipeline.OfRead(r.Failure); {
 	case f != nil && f.Outcome == request.Moved:
 		return nil, again("tablets were split, or keys were given other slots")
-	case f != nil && a.timeout > 0 && a.Node.Now() >= a.begun+a.timeout:
+	case f != nil && a.timeout > 0 && a.host.Now() >= a.begun+a.timeout:
 		return nil, errTimeout
 	case f != nil:
 		return nil, f

@@ -15,13 +15,12 @@
 // returned only after all leaders have confirmed the catalog. If their catalogs keep differing, a recovery has set some tablets back. The
 // search then has the coordinator give the newest catalog to all.
 //
-// Concurrency: A Search is a sequence of steps, which its caller carries out. Searches may share a Known. The package is pure.
+// Concurrency: A Search waits only through its fanout.Host. Searches may share a Known. The package is pure.
 package gather
 
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -32,20 +31,17 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/exchange"
 	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 const (
 	// patience is how long a search goes on without progress.
 	patience = 10 * time.Second
+	// A search calls Host.Leave once the command and the tablets' answers exceed shortSearch bytes.
+	shortSearch = 64 << 10
 	// firstPause and lastPause bound the pause between two attempts. The first retry has no pause.
 	firstPause, lastPause = 2 * time.Millisecond, 100 * time.Millisecond
 )
-
-// Node is the client's node.
-type Node interface {
-	Now() time.Duration
-	Slots() *slot.Map
-}
 
 // Known caches the catalog that a node has learned last. The zero value holds the empty catalog.
 type Known struct {
@@ -61,7 +57,6 @@ func (k *Known) load() *catalog.Catalog {
 
 // Search is one command of a client.
 type Search struct {
-	Node  Node
 	Known *Known
 	// Args is the command. Requests may refer to it even after the search has failed.
 	Args [][]byte
@@ -74,12 +69,13 @@ type Search struct {
 	Reserve func(bytes int) error
 	Allow   func(*schema.Index) error
 
-	// The last step sets either Call and Result, or Err. The text of Err is the whole error reply.
+	// Run sets Call and Result, unless it fails.
 	Call   *ft.Call
 	Result *ft.Result
-	Err    error
 
-	yield      func(Step) bool
+	host       fanout.Host
+	size       int // of the command and the answers so far, in bytes
+	asked      bool
 	begun      time.Duration
 	progressAt time.Duration
 	timeout    time.Duration // the client's TIMEOUT, or 0
@@ -87,20 +83,10 @@ type Search struct {
 	disputes   disputes
 }
 
-// Step is one wait of a Search: a pause, or requests that must finish. The caller sets the Owner of each request, and submits it to the
-// node's worker.
-type Step struct {
-	Pause    time.Duration
-	Requests []*request.Request
-}
-
 // again is the error of an attempt that may be retried. Its text is the reason.
 type again string
 
 func (a again) Error() string { return string(a) }
-
-// ErrAbandoned is the Err of a search whose caller has not carried out all steps.
-var ErrAbandoned = errors.New("TRYAGAIN the search was abandoned")
 
 // errTimeout has the text of Redis.
 const errTimeout = problem("Timeout limit was reached")
@@ -110,24 +96,34 @@ type problem string
 
 func (p problem) Error() string { return string(p) }
 
-// Steps returns the steps of the search. It may be used once.
-func (s *Search) Steps() iter.Seq[Step] {
-	return func(yield func(Step) bool) {
-		s.yield, s.begun, s.progressAt = yield, s.Node.Now(), s.Node.Now()
-		s.Err = s.run()
+// wait executes requests at the leaders.
+func (s *Search) wait(requests ...*request.Request) error {
+	if s.asked && s.host.Gone() {
+		return fanout.ErrGone
 	}
-}
-
-// wait lets the caller carry out a step.
-func (s *Search) wait(step Step) error {
-	if s.yield == nil || !s.yield(step) {
-		s.yield = nil
-		return ErrAbandoned
+	s.asked = true
+	fanout.AskLeaders(s.host, requests...)
+	for _, r := range requests {
+		s.count(r.Replies)
 	}
 	return nil
 }
 
-func (s *Search) run() error {
+// count adds texts to the size of the search.
+func (s *Search) count(texts [][]byte) {
+	for _, text := range texts {
+		s.size += len(text)
+	}
+	if s.size > shortSearch {
+		s.host.Leave()
+	}
+}
+
+// Run executes the search, once. The text of its error is the whole error reply.
+func (s *Search) Run(h fanout.Host) error {
+	s.host, s.begun = h, h.Now()
+	s.progressAt = s.begun
+	s.count(s.Args)
 	for pause := time.Duration(0); ; pause = min(max(2*pause, firstPause), lastPause) {
 		var why again
 		if err := s.attempt(); !errors.As(err, &why) {
@@ -136,7 +132,7 @@ func (s *Search) run() error {
 		if err := s.checkTime(why); err != nil {
 			return err
 		}
-		if err := s.wait(Step{Pause: pause}); err != nil {
+		if err := fanout.Sleep(h, h.Now()+pause); err != nil {
 			return err
 		}
 	}
@@ -144,7 +140,7 @@ func (s *Search) run() error {
 
 // checkTime returns an error if the search must not ask again.
 func (s *Search) checkTime(why again) error {
-	switch now := s.Node.Now(); {
+	switch now := s.host.Now(); {
 	case s.timeout > 0 && now >= s.begun+s.timeout:
 		return errTimeout
 	case now >= s.progressAt+patience:
@@ -155,7 +151,7 @@ func (s *Search) checkTime(why again) error {
 
 // attempt tries the search once, with the tablets, the layout and the catalog that the node knows.
 func (s *Search) attempt() error {
-	a := attempt{Search: s, slots: s.Node.Slots(), catalog: s.Known.load()}
+	a := attempt{Search: s, slots: s.host.Slots(), catalog: s.Known.load()}
 	x, refusal := a.prepare()
 	if refusal != nil {
 		if _, err := a.askAll(exchange.Question{Kind: exchange.Probe}); err != nil {
