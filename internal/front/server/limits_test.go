@@ -53,6 +53,16 @@ func TestOversize(t *testing.T) {
 	}
 }
 
+// Rspamd passes the tokens of a mail as one element of KEYS.
+func TestAScriptTakesLongKeys(t *testing.T) {
+	c := newTestServer(t, Config{MaxKey: 100}, newFakeNode(t, 1)).dial()
+	script := []string{"EVAL", "return #KEYS[2]", "2", "k", strings.Repeat("t", 101)}
+	c.want("(integer) 101", script...)
+	c.want(`"OK"`, "MULTI")
+	c.want(`"QUEUED"`, script...)
+	c.want("[(integer) 101]", "EXEC")
+}
+
 // Large values are stored and returned unchanged, even if the replies of a pipeline together exceed MaxOutput.
 func TestLargeValues(t *testing.T) {
 	node := newFakeNode(t, 16)

@@ -186,7 +186,7 @@ func (c *session) pass(b *batch, k *call, spec *eval.Spec, args [][]byte) (*call
 // planTablet adds a command on keys to the plan.
 func (c *session) planTablet(b *batch, k *call, spec *eval.Spec, cmd resp.Command) {
 	to := request.Command{Args: cmd.Args, Spec: spec, Database: uint8(c.database.Load()), RESP3: c.proto == 3}
-	if cmd.Size > c.srv.cfg.MaxKey && spec.Name != "quord.store" { // a backup may have a longer key, which a script has made
+	if cmd.Size > c.srv.cfg.MaxKey && boundsKeys(spec) {
 		if n := longestKey(to); n > c.srv.cfg.MaxKey {
 			k.rejected = true
 			b.inline = resp.AppendError(b.inline, c.srv.cfg.longKey(n))
@@ -218,6 +218,10 @@ func (c *session) planTablet(b *batch, k *call, spec *eval.Spec, cmd resp.Comman
 		c.srv.counted.splits.Add(1)
 	}
 }
+
+// boundsKeys reports whether MaxKey applies to the keys of a command. A script can make longer keys by itself, and some programs pass
+// it data in KEYS. A backup has the keys that scripts have made.
+func boundsKeys(spec *eval.Spec) bool { return !spec.IsScript() && spec.Name != "quord.store" }
 
 // longestKey returns the length of the longest key of a command.
 func longestKey(cmd request.Command) (n int) {

@@ -118,7 +118,7 @@ func (c *session) queueCommand(b *batch, k *call, cmd resp.Command) {
 	default:
 		problem = t.searches.add(k.entry.spec, cmd.Args)
 		k.entry.spec.EachKey(0, cmd.Args, func(_ uint8, key []byte) bool {
-			if len(key) > c.srv.cfg.MaxKey {
+			if len(key) > c.srv.cfg.MaxKey && boundsKeys(k.entry.spec) {
 				problem = c.srv.cfg.longKey(len(key))
 			}
 			return problem == ""
