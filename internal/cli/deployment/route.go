@@ -44,7 +44,7 @@ func units(commands [][]any, replies []any) (all []*unit) {
 // keyOf returns the key of a command that the command line sends. Any master can answer a command without one.
 func keyOf(command []any) string {
 	at := 1
-	if command[0] == "MEMORY" || command[0] == "XINFO" || command[0] == "XGROUP" {
+	if command[0] == "MEMORY" || command[0] == "XINFO" || command[0] == "XGROUP" || command[0] == "BLESS" {
 		at = 2
 	}
 	if at >= len(command) {

@@ -34,6 +34,8 @@
 // have an element of a list twice. A large stream loses its pending entries that were deleted, because no command creates those.
 // Where it loses messages of idempotent producers, Key.LostMessages or Writer.LostMessages tells.
 //
+// A key is copied without the properties that Quord lacks, such as the expiries of a set's members. Properties tells which.
+//
 // A key that cannot be copied does not end a copy: one of an unknown module, or one that exceeds a limit of the target. Writer.Refused is called
 // for it, and the target does not have it afterwards. All other errors end the copy.
 //

@@ -28,6 +28,8 @@ type Reader struct {
 	Names func(ctx context.Context, yield func(names []string) error) error
 	// Now returns the Unix time in milliseconds. Only servers before Redis 7 need it.
 	Now func() int64
+	// Properties, if not nil, learns of the properties that the keys lose.
+	Properties *Properties
 
 	noFieldExpiry bool // the server has no HPEXPIRETIME
 	noExpireTime  bool // the server has no PEXPIRETIME
@@ -100,6 +102,9 @@ func (r *Reader) readAll(ctx context.Context, names []string, yield func(*Key) e
 		}
 		names = names[:0]
 		if all, err = refused(all, yield); err != nil {
+			return err
+		}
+		if err := r.findProtections(ctx, all); err != nil {
 			return err
 		}
 		for len(all) > 0 {
@@ -200,7 +205,7 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 	if err != nil {
 		return nil, err
 	}
-	var hashes []*Key
+	var keys []*Key
 	for i, reply := range replies {
 		f := &batch[i]
 		if reply, err = r.askFewer(ctx, f, reply); err != nil {
@@ -213,11 +218,9 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 		if err := f.take(reply); err != nil {
 			return nil, fmt.Errorf("key %q: answer to %v: %w", f.key.Name, commands[i][0], err)
 		}
-		if f.key.Type == Hash && len(f.key.Elements) > 0 {
-			hashes = append(hashes, &f.key)
-		}
+		keys = append(keys, &f.key)
 	}
-	if err := r.readFieldExpiries(ctx, hashes); err != nil {
+	if err := r.readElementExpiries(ctx, keys); err != nil {
 		return nil, err
 	}
 	for i := range batch {
@@ -268,10 +271,8 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 		if err := f.take(reply); err != nil {
 			return false, fmt.Errorf("key %q: the next part: %w", f.key.Name, err)
 		}
-		if f.key.Type == Hash && len(f.key.Elements) > 0 {
-			if err := r.readFieldExpiries(ctx, []*Key{&f.key}); err != nil {
-				return false, err
-			}
+		if err := r.readElementExpiries(ctx, []*Key{&f.key}); err != nil {
+			return false, err
 		}
 	}
 }
@@ -343,6 +344,20 @@ func (f *found) take(reply any) error {
 	f.cursor, _ = page[0].(string)
 	f.key.Elements, err = texts(page[1])
 	return err
+}
+
+// readElementExpiries asks for the expiries of the elements that were read of some keys.
+func (r *Reader) readElementExpiries(ctx context.Context, keys []*Key) error {
+	of := map[Type][]*Key{}
+	for _, k := range keys {
+		if len(k.Elements) > 0 && (k.Type == Hash || k.Type == Set) {
+			of[k.Type] = append(of[k.Type], k)
+		}
+	}
+	if err := r.readFieldExpiries(ctx, of[Hash]); err != nil {
+		return err
+	}
+	return r.findMemberExpiries(ctx, of[Set])
 }
 
 // readFieldExpiries asks for the expiries of the fields of hashes.

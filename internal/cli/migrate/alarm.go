@@ -50,7 +50,7 @@ func (a *alarm) tell(line string) {
 
 // verdict describes the copy so far.
 func (a *alarm) verdict() string {
-	if len(a.told) > 0 {
+	if len(a.told) > 0 || a.p.dropped.eternal {
 		return "the copy is incomplete"
 	}
 	return "all keys are copied"

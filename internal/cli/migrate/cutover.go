@@ -158,7 +158,7 @@ func (f *follower) compareUnsure(ctx context.Context) error {
 	f.p.total = int64(len(f.unsure.keys))
 	names := f.unsure.take()
 	for _, database := range slices.Sorted(maps.Keys(names)) {
-		d, r := f.differ(database), reader(f.from.In(database), database)
+		d, r := f.differ(database), sourceReader(f.from.In(database), database, f.p)
 		r.Names = func(_ context.Context, yield func([]string) error) error {
 			for some := range slices.Chunk(names[database], renewAtOnce) {
 				if err := yield(some); err != nil {

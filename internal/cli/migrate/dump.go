@@ -49,6 +49,7 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	err = d.Each(ctx, redisfile.Visitor{
 		Key:     func(k *keycopy.Key) error { return im.store(ctx, item{key: k}) },
 		Library: func(l keycopy.Library) error { return im.store(ctx, item{library: l}) },
+		Dropped: p.dropped.name,
 	})
 	if err == nil {
 		err = im.store(ctx, item{index: d.Indexes.Defined})

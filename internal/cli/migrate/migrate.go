@@ -283,7 +283,7 @@ func (m *Migration) differ(database int) *keycopy.Differ {
 
 func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
 	return &keycopy.Differ{
-		From:    reader(from, database),
+		From:    sourceReader(from, database, m.p),
 		To:      reader(m.to.In(m.to.place(database)), database),
 		Writer:  m.writer,
 		Copied:  m.copied,

@@ -36,11 +36,12 @@ type Progress struct {
 	forgetful map[changedKey]bool
 	// omitted holds the names of the omitted indexes. warned holds the first warnings about them, and outlasts reset.
 	omitted, warned map[string]bool
+	dropped         *dropped // outlasts reset
 }
 
 // NewProgress returns a Progress that writes messages to log, and calls show with the status line.
 func NewProgress(log io.Writer, show func(line string)) *Progress {
-	p := &Progress{log: log, show: show, forgetful: map[changedKey]bool{}, warned: map[string]bool{}}
+	p := &Progress{log: log, show: show, forgetful: map[changedKey]bool{}, warned: map[string]bool{}, dropped: newDropped(log)}
 	p.reset()
 	return p
 }
@@ -48,7 +49,7 @@ func NewProgress(log io.Writer, show func(line string)) *Progress {
 // reset begins to count again.
 func (p *Progress) reset() {
 	now := time.Now()
-	*p = Progress{log: p.log, show: p.show, forgetful: p.forgetful, omitted: map[string]bool{}, warned: p.warned, start: now, shown: now}
+	*p = Progress{log: p.log, show: p.show, forgetful: p.forgetful, omitted: map[string]bool{}, warned: p.warned, dropped: p.dropped, start: now, shown: now}
 }
 
 const (
@@ -121,7 +122,9 @@ func (p *Progress) lack(reasons ...error) { p.lacking = append(p.lacking, reason
 func (p *Progress) Copied() int64 { return p.Keys - p.Same - p.Refused }
 
 // Missing returns an error that lists the keys, libraries and indexes that could not be copied, or nil if there are none.
-func (p *Progress) Missing() error { return errors.Join(p.missingKeys(), errors.Join(p.lacking...)) }
+func (p *Progress) Missing() error {
+	return errors.Join(p.missingKeys(), errors.Join(p.lacking...), p.dropped.failure())
+}
 
 func (p *Progress) missingKeys() error {
 	if p.Refused == 0 {

@@ -35,6 +35,13 @@ func reader(ask keycopy.Ask, database int) *keycopy.Reader {
 	return &keycopy.Reader{Ask: ask, Database: database, Now: now}
 }
 
+// sourceReader is like reader for a source, whose keys may lose properties.
+func sourceReader(ask keycopy.Ask, database int, p *Progress) *keycopy.Reader {
+	r := reader(ask, database)
+	r.Properties = &p.dropped.Properties
+	return r
+}
+
 // now returns the Unix time in milliseconds.
 func now() int64 { return time.Now().UnixMilli() }
 
@@ -120,7 +127,7 @@ func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key)
 		p.total = keys
 	}
 	for _, db := range databases {
-		r := reader(s.In(db), db)
+		r := sourceReader(s.In(db), db, p)
 		r.Names = func(ctx context.Context, yield func([]string) error) error { return s.Scan(ctx, db, s.Match, yield) }
 		var refused error // by yield
 		err := r.Each(ctx, func(k *keycopy.Key) error {

@@ -62,7 +62,7 @@ func (a *arrivingSlots) follow(args [][]byte) error {
 
 // refuse returns a visitor that passes the keys of these slots to v as refused ones.
 func (a *arrivingSlots) refuse(v Visitor) Visitor {
-	return Visitor{Library: v.Library, Key: func(k *keycopy.Key) error {
+	return Visitor{Library: v.Library, Dropped: v.Dropped, Key: func(k *keycopy.Key) error {
 		switch {
 		case a[slot.Of([]byte(k.Name))] == "":
 			return v.Key(k)

@@ -22,6 +22,14 @@ type Visitor struct {
 	// Key takes a key, a part of a large one, or a key that is refused. It may have expired.
 	Key     func(*keycopy.Key) error
 	Library func(keycopy.Library) error
+	// Dropped, if not nil, is called for a property that a key has in the file, maybe several times.
+	Dropped func(database int, name string, p keycopy.Property)
+}
+
+func (v Visitor) drop(database int, name string, p keycopy.Property) {
+	if v.Dropped != nil {
+		v.Dropped(database, name, p)
+	}
 }
 
 // Dump is the content of files that are known to be whole.

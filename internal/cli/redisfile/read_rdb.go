@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/rdb"
@@ -42,13 +43,16 @@ func (d *Dump) readRDB(in io.Reader, v Visitor) (rest io.Reader, err error) {
 		case err != nil:
 		case r.Kind != 0:
 			if r.ModuleData {
-				d.Modules["data that is attached to keys"] = true
+				v.drop(key.Database, key.Name, keycopy.ModuleData)
 			}
-			err = readValue(f, key, v.Key)
+			if r.Protected {
+				v.drop(key.Database, key.Name, keycopy.Protection)
+			}
+			err = readValue(f, key, v)
 		case r.Import != nil:
 			d.arriving.begin(r.Import)
-		case r.Array:
-			key.Refused = errors.New("the type array cannot be copied")
+		case r.Lacking != "":
+			key.Refused = fmt.Errorf("the type %s cannot be copied", r.Lacking)
 			err = v.Key(&key)
 		case r.Key != nil:
 			key.Refused = fmt.Errorf("the type %s of a module cannot be copied", r.Module)
@@ -97,19 +101,26 @@ type value struct {
 	err          error
 }
 
-// readValue calls yield for the parts of the value that comes next in a file.
-func readValue(f *rdb.File, key keycopy.Key, yield func(*keycopy.Key) error) error {
-	v := value{key: key, yield: yield}
+// readValue passes the parts of the value that comes next in a file to a visitor.
+func readValue(f *rdb.File, key keycopy.Key, to Visitor) error {
+	v := value{key: key, yield: to.Key}
 	err := f.Value(rdb.Parts{
 		Element: func(e []byte) bool { return v.add(string(e)) },
 		Member:  func(m []byte, score float64) bool { return v.add(string(m), formatScore(score)) },
 		Field:   v.field,
 		Entry:   v.entry,
 		Stream:  v.stream,
+		Expiring: func(member []byte, at int64) bool {
+			if at <= time.Now().UnixMilli() {
+				return true
+			}
+			to.drop(key.Database, key.Name, keycopy.MemberExpiries)
+			return v.add(string(member))
+		},
 	})
 	if errors.Is(err, rdb.ErrLargeModule) {
 		key.Refused = fmt.Errorf("%w: import it from the running server", err)
-		return yield(&key)
+		return to.Key(&key)
 	}
 	if err != nil {
 		return fmt.Errorf("key %.100q: %w", key.Name, err)

@@ -28,9 +28,10 @@ const maxRefused = 1 << 20
 type replay struct {
 	server  *scratch.Server
 	writer  keycopy.Writer
-	refused map[name]error   // keys whose value in the server may be wrong
-	lost    map[name]error   // some of the streams that the server has without all messages of their producers
-	rounded map[float64]bool // see numbers.go
+	refused map[name]error    // keys whose value in the server may be wrong
+	lost    map[name]error    // some of the streams that the server has without all messages of their producers
+	rounded map[float64]bool  // see numbers.go
+	dropped map[property]bool // of keys that were not deleted since. A renamed key keeps its first name here
 
 	origin   origin
 	arriving *arrivingSlots
@@ -44,13 +45,19 @@ type name struct {
 	key      string
 }
 
+// property is a property of a key.
+type property struct {
+	name
+	keycopy.Property
+}
+
 func newReplay() (*replay, error) {
 	server, err := scratch.Open()
 	if err != nil {
 		return nil, err
 	}
 	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}, rounded: map[float64]bool{}, now: time.Now().UnixMilli()}
-	r.arriving = new(arrivingSlots)
+	r.arriving, r.dropped = new(arrivingSlots), map[property]bool{}
 	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse, LostMessages: r.lose}
 	return r, nil
 }
@@ -68,6 +75,12 @@ func (r *replay) refuse(_ context.Context, database int, key string, reason erro
 func (r *replay) lose(database int, key string, reason error) {
 	if len(r.lost) < maxRefused {
 		r.lost[name{database, key}] = reason
+	}
+}
+
+func (r *replay) drop(database int, key string, p keycopy.Property) {
+	if len(r.dropped) < maxRefused {
+		r.dropped[property{name{database, key}, p}] = true
 	}
 }
 
@@ -90,6 +103,7 @@ func (r *replay) do(ctx context.Context, database int, words ...any) (reply any,
 // visitor returns the visitor that stores keys and libraries.
 func (r *replay) visitor(ctx context.Context) Visitor {
 	return Visitor{
+		Dropped: r.drop,
 		Key: func(k *keycopy.Key) error {
 			r.noteLongNumbers(k.Document())
 			return r.writer.Write(ctx, k)
@@ -162,9 +176,22 @@ func (r *replay) write(ctx context.Context, database int, args [][]byte) (err er
 	case "del", "unlink": // also after an expiry
 		err = r.apply(ctx, database, args)
 		for _, key := range args[1:] {
-			delete(r.refused, name{database, string(key)})
+			n := name{database, string(key)}
+			delete(r.refused, n)
+			for _, p := range []keycopy.Property{keycopy.MemberExpiries, keycopy.Protection, keycopy.ModuleData} {
+				delete(r.dropped, property{n, p})
+			}
 		}
 		return err
+	case "bless":
+		if len(args) < 3 {
+			return errors.New("want a subcommand and a key")
+		}
+		delete(r.dropped, property{name{database, string(args[2])}, keycopy.Protection})
+		if bytes.EqualFold(args[1], []byte("set")) {
+			r.drop(database, string(args[2]), keycopy.Protection)
+		}
+		return nil
 	case "xadd":
 		add, record := streamtype.Replayed(args)
 		if add != nil {
@@ -256,10 +283,19 @@ func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
 // separate has the commands whose keys do not depend on each other.
 var separate = map[string]bool{"del": true, "unlink": true, "mset": true, "json.mset": true}
 
-// keysOf returns the keys of a command. That of an unknown one, such as that of a module, is taken to be its first argument.
+// writtenKeys has the positions of the keys that some commands of newer servers write. Quord lacks these commands.
+var writtenKeys = map[string][]int{"bitroarop": {2}, "lmovem": {1, 2}, "zmove": {1, 2}, "zmovemember": {1, 2}}
+
+// keysOf returns the keys of a command. That of an unknown one, such as that of a module, is taken to be its first argument, unless
+// writtenKeys has the command.
 func keysOf(database int, args [][]byte) (keys []name) {
 	spec := command.Resolve(args)
-	switch {
+	switch positions := writtenKeys[strings.ToLower(string(args[0]))]; {
+	case spec == nil && positions != nil && len(args) > 2:
+		for _, at := range positions {
+			keys = append(keys, name{database, string(args[at])})
+		}
+		return keys
 	case spec == nil && len(args) > 1:
 		return []name{{database, string(args[1])}}
 	case spec == nil || !spec.CheckArity(len(args)):
@@ -337,6 +373,11 @@ func (r *replay) each(ctx context.Context, v Visitor) error {
 		})
 		if err != nil {
 			return err
+		}
+	}
+	for p := range r.dropped {
+		if r.refused[p.name] == nil {
+			v.drop(p.database, p.key, p.Property)
 		}
 	}
 	for n, reason := range r.refused {

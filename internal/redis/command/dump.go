@@ -102,7 +102,10 @@ func evalRestore(v eval.View, args [][]byte, out []byte) []byte {
 		at += v.Now() // beyond the largest number lies the past, as in Redis
 	}
 	newest := uint16(rdb.Redis88)
-	if v.Format().Has(format.Payloads15) {
+	switch {
+	case v.Format().Has(format.Payloads17):
+		newest = rdb.Redis812
+	case v.Format().Has(format.Payloads15):
 		newest = rdb.Redis810
 	}
 	// A collection may take as much as DUMP returns. A string stays a value.

@@ -14,7 +14,8 @@
 // with expiring fields need version 12, that of Redis 7.4, or in a file that of Valkey 9; see Dialect. Streams with idempotent
 // producers or released entries need version 14, that of Redis 8.8.
 //
-// It reads the payloads of Redis 2.6 to 8.10 and Valkey 7.2 to 9.0, except arrays, and modules other than JSON and Bloom filters.
+// It reads the payloads of Redis 2.6 to 8.12 and Valkey 7.2 to 9.2, except the types in lacking.go, and modules other than JSON and Bloom
+// filters. Of later versions, it reads the types up to 21.
 //
 // # Format
 //

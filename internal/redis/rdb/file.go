@@ -18,6 +18,7 @@ import (
 const (
 	recordRAMIdle    = 107 // of Redis Enterprise: a number
 	recordSlotOfKeys = 121 // of Redis Enterprise: a number
+	recordProtected  = 241 // of Redis: the next key is never evicted
 	recordTemplate   = 242 // template.go
 	recordKeyData    = 243 // of modules, for the next key: a count; for each a class (4 bytes) and data
 	recordSlotImport = 243 // in Valkey: a name, a count, and for each range its first and last slot
@@ -32,9 +33,7 @@ const (
 	recordDatabase   = 254 // of the next keys, a number
 	recordEnd        = 255
 
-	// These types occur only in files.
-	typeHashZipmap = 9
-	typeArray      = 28
+	typeHashZipmap = 9 // occurs only in files
 
 	headerSize      = 9
 	checksumVersion = 5
@@ -69,6 +68,7 @@ type File struct {
 	version  int
 	database int
 	encoding byte   // of the value that comes next
+	kind     Kind   // of the same
 	module   uint64 // the number at its beginning, if it is that of a module
 	preamble bool   // the file says that it begins an append-only file
 	names    int    // bytes of all templates
@@ -87,8 +87,10 @@ type Record struct {
 	Module string
 	// Indexes has the names of the search indexes that were found in a module's data without a key.
 	Indexes []string
-	// Array is set for a key with an array of Redis 8.8, which File skips.
-	Array bool
+	// Lacking is the name of a key's type if Quord lacks it, such as "array". File skips the value.
+	Lacking string
+	// Protected is set for a key that BLESS of Redis 8.12 protects from eviction.
+	Protected bool
 	// ModuleData is set if modules have attached data to the key, which File skips.
 	ModuleData bool
 	// Library is the code of a library.
@@ -149,6 +151,10 @@ func (f *File) Next() (Record, error) {
 		if b[0] == recordSlotImport && f.version >= firstValkey {
 			return Record{Import: r.slotImport()}, f.failure()
 		}
+		if b[0] == recordProtected && f.version < firstValkey {
+			next.Protected = true
+			continue
+		}
 		switch b[0] {
 		case recordEnd:
 			return Record{}, f.end()
@@ -198,19 +204,25 @@ func (f *File) Next() (Record, error) {
 
 // key reads the key of a record that begins with the type of a value.
 func (f *File) key(encoding byte, next Record) (Record, error) {
+	lacking := lackingOfRedis[encoding]
+	if f.version >= firstValkey {
+		lacking = lackingOfValkey[encoding]
+	}
+	next.Lacking = lacking.name
 	switch f.encoding = encoding; {
 	case encoding == typeHashZipmap:
 		next.Kind = Hash
 	case encoding == typeHashValkey && f.version < firstValkey, encoding > typeHashValkey && f.version >= firstValkey:
 		// Redis and Valkey give these numbers different meanings.
-	case encoding == typeArray:
-		next.Array = true
+	case encoding == typeSetPackExpiry || encoding == typeSetExpiring:
+		next.Kind = Set
 	case int(encoding) < len(kinds):
 		next.Kind = kinds[encoding]
 	}
-	if next.Kind == 0 && encoding != typeModule && !next.Array {
+	if next.Kind == 0 && encoding != typeModule && next.Lacking == "" {
 		return Record{}, fmt.Errorf("unknown type %d at byte %d of an RDB file of version %d", encoding, f.offset()-1, f.version)
 	}
+	f.kind = next.Kind
 	next.Database, next.Key = f.database, append([]byte{}, f.r.name()...)
 	if encoding == typeModule {
 		f.module = f.r.number()
@@ -219,8 +231,8 @@ func (f *File) key(encoding byte, next Record) (Record, error) {
 			f.r.skipModuleData()
 		}
 	}
-	if next.Array {
-		f.r.skipArray()
+	if lacking.skip != nil {
+		lacking.skip(&f.r)
 	}
 	return next, f.failure()
 }
@@ -233,6 +245,8 @@ type Parts struct {
 	Field   func(Field) bool
 	Entry   func(StreamEntry) bool
 	Stream  func(*StreamInfo) bool // after the entries
+	// Expiring takes the members of a set that have an expiry, in milliseconds since 1970.
+	Expiring func(member []byte, at int64) bool
 }
 
 // Value reads the value of the latest record.
@@ -242,9 +256,16 @@ func (f *File) Value(p Parts) error {
 		r.left, goOn = maxStreamed, ok
 		return ok
 	}
-	switch kind := kinds[f.encoding]; {
+	switch kind := f.kind; {
 	case f.encoding == typeHashZipmap:
 		r.zipmap(p.Field)
+	case f.encoding == typeSetPackExpiry || f.encoding == typeSetExpiring:
+		r.expiringMembers(f.encoding, func(member []byte, at int64) bool {
+			if at == 0 {
+				return took(p.Element(member))
+			}
+			return took(p.Expiring(member, at))
+		})
 	case f.encoding == typeModule:
 		if payload := r.modulePayload(f.module); r.err == nil && payload == nil {
 			return ErrLargeModule
@@ -318,26 +339,6 @@ func (r *reader) takeOrZeros(n int) []byte {
 		return b
 	}
 	return make([]byte, n)
-}
-
-// skipArray skips an array: a count; 0, or 1 and an index; for each element its index, its kind and its value.
-func (r *reader) skipArray() {
-	n := r.count(3)
-	if r.number() == 1 {
-		r.number()
-	}
-	for ; n > 0 && r.err == nil; n-- {
-		r.left = maxStreamed
-		r.number()
-		switch r.number() {
-		case 0, 3: // texts
-			r.name()
-		case 1, 2: // an integer, a double
-			r.take(8)
-		default:
-			r.fail(ErrFormat)
-		}
-	}
 }
 
 // zipmap decodes a hash of Redis before 2.6. It is a text: a count (1 byte); for each field its length, the name, the

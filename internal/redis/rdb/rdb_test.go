@@ -169,6 +169,26 @@ func TestPayloadsOfVersion15(t *testing.T) {
 	}
 }
 
+// The keys of newer servers can be restored, but no type is read that may have another meaning there.
+func TestPayloadsOfNewerVersions(t *testing.T) {
+	const set, hashOfValkey = "\x02\x01\x01m", "\x16\x01\x01f\x01v\xff\xff\xff\xff\xff\xff\xff\xff"
+	const hashOfRedis = "\x18\x00\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01f\x01v"
+	for body, versions := range map[string][]byte{
+		set: {16, 17, 18, 81, 82}, set + "x": nil, hashOfValkey: {81}, hashOfRedis: {16, 17}, templateHashes[0]: {16, 17},
+		"\x23\x01\x00\x00\x00\x00\x00\x00\x00\x01\x01\x01m": nil, // a set with a member that expires
+	} {
+		for _, version := range []byte{16, 17, 18, 81, 82} {
+			payload := rdb.Seal(append([]byte(body), version, 0))
+			if _, err := rdb.Parse(payload, limit); (err == nil) != bytes.Contains(versions, []byte{version}) {
+				t.Errorf("%q: %v", payload, err)
+			}
+			if _, err := rdb.ParseUpTo(rdb.Redis810, payload, limit, nil); !errors.Is(err, rdb.ErrChecksum) {
+				t.Errorf("%q up to version 15: %v", payload, err)
+			}
+		}
+	}
+}
+
 // describeWritten describes what a payload of version 10, which this package writes, can express of a value: each pending entry has
 // a consumer, and it does not tell when a consumer was active.
 func describeWritten(v *rdb.Value) string {

@@ -84,9 +84,24 @@ const (
 	expiryVersion  = 12 // Redis 7.4, for hashes with expiring fields
 	Redis88        = 14
 	Redis810       = 15 // adds templates
+	Redis812       = 17 // adds types that the package lacks
 	firstValkey    = 80 // Valkey 9.0; earlier versions of Valkey use numbers of Redis
-	newestValkey   = 80
+	valkey92       = 81
 )
+
+// lastKnownType returns the highest type that has the package's meaning in a version. ok is false if a reader of the versions up
+// to newestRedis refuses the version.
+func lastKnownType(version, newestRedis uint16) (last byte, ok bool) {
+	switch {
+	case version <= newestRedis || version == firstValkey:
+		return math.MaxUint8, true
+	case newestRedis < Redis812:
+		return 0, false
+	case version == valkey92:
+		return typeHashValkey, true
+	}
+	return typeStream3, true // Redis and Valkey have never changed the meaning of these
+}
 
 // footerSize is the size of the version and the checksum.
 const footerSize = 2 + 8
@@ -113,23 +128,25 @@ type Value struct {
 // Parse checks a payload and returns its value. limit is the maximum size in bytes of all texts in it, uncompressed.
 // Elements may occur several times in a set, a sorted set or a hash; then the last one counts.
 func Parse(payload []byte, limit int) (*Value, error) {
-	return ParseUpTo(Redis810, payload, limit, nil)
+	return ParseUpTo(Redis812, payload, limit, nil)
 }
 
-// ParseUpTo is like Parse, but takes the versions of Redis up to newestRedis. Unless hold is nil, it is told of the memory for
-// the fields of a stream's entry before that is taken, and may panic.
+// ParseUpTo is like Parse, but knows the versions of Redis up to newestRedis. Below Redis812, it refuses all later versions, and those
+// after Valkey 9.0. Unless hold is nil, it is told of the memory for the fields of a stream's entry before that is taken, and may panic.
 func ParseUpTo(newestRedis uint16, payload []byte, limit int, hold func(bytes int)) (*Value, error) {
 	n := len(payload) - footerSize
 	if n < 1 {
 		return nil, ErrChecksum
 	}
 	version, sum := binary.LittleEndian.Uint16(payload[n:]), binary.LittleEndian.Uint64(payload[n+2:])
-	omitted := version == Redis810 && sum == 0 // in append-only files
+	hasTemplates := version >= Redis810 && version <= Redis812
+	omitted := hasTemplates && sum == 0 // in append-only files
 	if !omitted && sum != checksum(payload[:n+2]) {
 		return nil, ErrChecksum
 	}
 	valkey := version >= firstValkey
-	if version > newestRedis && !valkey || version > newestValkey {
+	last, ok := lastKnownType(version, newestRedis)
+	if !ok {
 		return nil, ErrChecksum
 	}
 	v := &Value{encoding: payload[0], body: payload[1:n], limit: limit}
@@ -139,7 +156,7 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int, hold func(bytes in
 	if v.encoding == typeModule {
 		v.Kind = ModuleKindOf(payload)
 	}
-	if v.Kind == 0 || v.encoding == typeHashValkey && !valkey || v.encoding >= typeHashTemplatePack && version != Redis810 {
+	if v.Kind == 0 || v.encoding > last || v.encoding == typeHashValkey && !valkey || v.encoding >= typeHashTemplatePack && !hasTemplates {
 		return nil, ErrFormat
 	}
 	r := v.reader()

@@ -1,0 +1,45 @@
+package keycopy
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+)
+
+// A member that should expire lives for ever in the copy, and a protected key can be evicted there. The user must learn of both.
+func TestNoPropertyIsDroppedInSilence(t *testing.T) {
+	eternal, denied := int64(-1), errors.New("NOPERM no permissions")
+	for _, c := range []struct {
+		name    string
+		answers script
+		want    string
+	}{
+		{"an older server", script{}, "[a b] [c] [1]"},
+		{"Redis 8.12", script{
+			"BLESS GET s": {errors.New("ERR no such key")}, "BLESS GET k": {[]any{"NO-EVICT"}},
+			"SPEXPIRETIME s MEMBERS 1 m":   {[]any{int64(-2)}},
+			"SPEXPIRETIME s MEMBERS 2 a b": {[]any{eternal, int64(-2)}},
+			"SPEXPIRETIME s MEMBERS 1 c":   {[]any{int64(7)}},
+		}, "k: its protection from eviction [a] s: the expiries of its members [c] [1]"},
+		{"a user with few rights", script{"BLESS GET s": {denied}}, "hidden: its protection from eviction [a b] [c] [1]"},
+	} {
+		for command, answer := range map[string]any{
+			"TYPE s": "set", "PEXPIRETIME s": eternal, "TYPE k": "string", "PEXPIRETIME k": eternal, "GET k": "1",
+			"SSCAN s 0 COUNT 1000": []any{"5", []any{"a", "b"}}, "SSCAN s 5 COUNT 1000": []any{"0", []any{"c"}},
+		} {
+			c.answers[command] = []any{answer}
+		}
+		got := ""
+		r := Reader{Ask: c.answers.ask, Properties: &Properties{
+			Dropped: func(_ int, name string, p Property) { got += fmt.Sprintf(" %s: %s", name, p) },
+			Hidden:  func(p Property, _ error) { got += " hidden: " + string(p) },
+		}}
+		err := r.readAll(t.Context(), []string{"s", "k"}, func(k *Key) error {
+			got += fmt.Sprint(" ", k.Elements)
+			return nil
+		})
+		if got != " "+c.want || err != nil {
+			t.Errorf("%s:%s, %v; want %s", c.name, got, err, c.want)
+		}
+	}
+}
