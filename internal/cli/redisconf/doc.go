@@ -5,7 +5,7 @@
 //
 //   - It applies (applied).
 //   - It asks for something that the node cannot give, and stops the start with advice (refusals).
-//   - It tunes a part of Redis that Quord lacks, and is only named in the log (meaningless).
+//   - It tunes a part of Redis that Quord lacks, and is only named in the log (package tuning).
 //
 // Any other name is an error, because it may be a mistyped protection. Errors name the line, and show no password.
 //

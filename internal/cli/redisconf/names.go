@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/tuning"
 )
 
 // aliases has second names of the settings that matter here.
@@ -59,7 +60,7 @@ func refusal(name, value string) string {
 
 // names has the names of all settings, but for those of TLS.
 var names = slices.Concat([]string{"dir", "include", "user"},
-	slices.Sorted(maps.Keys(applied)), parameters, slices.Sorted(maps.Keys(refusals)), meaningless)
+	slices.Sorted(maps.Keys(applied)), parameters, slices.Sorted(maps.Keys(refusals)), tuning.Names)
 
 // Knows reports whether Redis or Valkey has a setting.
 func Knows(name string) bool {

@@ -9,9 +9,11 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/users"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/tuning"
 )
 
 // configParams returns the values for CONFIG GET: parameters that Redis tools ask for, with values that describe Quord.
@@ -58,7 +60,7 @@ func (c *session) configGet(args [][]byte, out []byte) []byte {
 const maxParameter = 1024
 
 // configSet implements CONFIG SET. It changes the parameters of all nodes, or none if one of them is invalid. A parameter
-// that cannot be changed may be set to the value that it has.
+// that cannot be changed may be set to the value that it has, or to one that package tuning accepts.
 func (c *session) configSet(args [][]byte, out []byte) []byte {
 	if len(args)%2 != 0 {
 		return resp.AppendError(out, errSyntax)
@@ -67,17 +69,22 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%.128s') - %s", name, problem))
 	}
 	all, given := c.configParams(), map[string]string{}
+	scriptLimit, _ := strconv.Atoi(all[command.ScriptTimeLimit]) // Configure has checked it
 	for i := 2; i < len(args); i += 2 {
 		name, value := strings.ToLower(string(args[i])), string(args[i+1])
 		present, known := all[name]
 		_, twice := given[name]
 		switch {
+		case twice:
+			return fail(args[i], "duplicate parameter")
+		case tuning.Knows(name):
+			if (!known || value != present) && !tuning.Accepts(name, value, scriptLimit) {
+				return fail(args[i], "this setting has no effect in Quord, and the value promises more than Quord keeps")
+			}
 		case !known:
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%.128s'", args[i]))
 		case runtimeParameter(name) == nil && value != present:
 			return fail(args[i], "can't set immutable config")
-		case twice:
-			return fail(args[i], "duplicate parameter")
 		}
 		given[name] = value
 	}

@@ -216,3 +216,23 @@ func TestRates(t *testing.T) {
 		t.Errorf("%v commands a second after CONFIG RESETSTAT", ops)
 	}
 }
+
+// Programs tune Redis at their start, and stop if that fails. But OK must promise nothing that Quord does not keep.
+func TestTuningSettingsAreAccepted(t *testing.T) {
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	for name, value := range map[string]string{
+		"stop-writes-on-bgsave-error": "no", "save": "900 1", "appendonly": "no", "appendfsync": "everysec", "hz": "100",
+		"hash-max-listpack-entries": "1024", "lua-time-limit": "100", "hide-user-data-from-log": "NO", "server_cpulist": "",
+	} {
+		c.want(`"OK"`, "CONFIG", "SET", name, value)
+	}
+	c.want(`["appendfsync", "always"]`, "CONFIG", "GET", "appendfsync")
+	for name, value := range map[string]string{
+		"lua-time-limit": "3600000", "hide-user-data-from-log": "yes", "client-output-buffer-limit": "pubsub 0 0 0",
+		"maxmemory-clients": "1gb", "stream-idmp-duration": "3600", "cluster-announce-ip": "192.0.2.1", "client-default-resp": "3",
+	} {
+		c.wantPrefix("(error) ERR CONFIG SET failed (possibly related to argument '"+name+"') - this setting has no effect",
+			"CONFIG", "SET", "timeout", "7", name, value)
+	}
+	c.want(`["timeout", "0"]`, "CONFIG", "GET", "timeout")
+}

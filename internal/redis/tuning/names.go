@@ -1,9 +1,9 @@
-package redisconf
+package tuning
 
 import "strings"
 
-// meaningless are the settings of Redis up to 8.8 and of Valkey up to 9.1 that have no effect on a node.
-var meaningless = strings.Fields(strings.Join([]string{
+// Names are the settings of Redis up to 8.8 and of Valkey up to 9.1 that have no effect on a node.
+var Names = strings.Fields(strings.Join([]string{
 	// Every write is on disk before its reply.
 	`aof-disable-auto-gc aof-load-corrupt-tail-max-size aof-load-truncated aof-rewrite-cpulist aof-rewrite-incremental-fsync
 	aof-timestamp-enabled aof-use-rdb-preamble aof_rewrite_cpulist appendfsync auto-aof-rewrite-min-size auto-aof-rewrite-percentage
