@@ -6,7 +6,7 @@ package format
 // The rules of format 5.
 var (
 	OrderedMessages = define(five, "Scripts and transactions that write a common key publish their messages in the order of their commits.")
-	WholeNumbers    = define(five, "Large whole numbers are printed with all their digits, as by Redis 8.8, not with an exponent.")
+	WholeNumbers    = define(five, "Scores, and the numbers that a script passes to commands, have the notation of Redis 8.8. Whole numbers up to 2⁶² have no exponent.")
 	ClusterClients  = define(five, "CLIENT LIST also shows the named clients of other nodes, and the id of a client is unique in the cluster.")
 	Payloads17      = define(five, "RESTORE takes the payloads of Redis 8.12 and Valkey 9.2, and the old types in those of later versions.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")

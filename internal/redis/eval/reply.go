@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -17,16 +18,17 @@ type Collector struct {
 	// SharesBound makes the values of this Collector count for TooLong in its inner ones. outer is their size there.
 	SharesBound bool
 	outer       int
+	format      format.Number
 }
 
 // Collect returns a Collector that appends to out.
 func Collect(v View, out []byte) Collector {
-	return Collector{Out: out, Start: len(out), Memory: v.Memory()}
+	return Collector{Out: out, Start: len(out), Memory: v.Memory(), format: v.Format()}
 }
 
 // Inner returns a Collector for the next value of the reply.
 func (c *Collector) Inner() Collector {
-	inner := Collector{Out: c.Out, Start: len(c.Out), Memory: c.Memory, SharesBound: c.SharesBound}
+	inner := Collector{Out: c.Out, Start: len(c.Out), Memory: c.Memory, SharesBound: c.SharesBound, format: c.format}
 	if c.SharesBound {
 		inner.outer = c.outer + len(c.Out) - c.Start
 	}
@@ -104,6 +106,14 @@ func AppendNone(v View, out []byte) []byte {
 	return resp.AppendNullArray(out)
 }
 
+// AppendDouble appends a double in the notation of a format.
+func AppendDouble(f format.Number, out []byte, n float64) []byte {
+	if f.Has(format.WholeNumbers) {
+		return resp.AppendDouble(out, n)
+	}
+	return resp.AppendOldDouble(out, n)
+}
+
 // Scored adds a member, with its score if withScore is set. If pair is set, the two are an array of their own.
 func (c *Collector) Scored(member []byte, score float64, withScore, pair bool) bool {
 	if pair {
@@ -111,7 +121,7 @@ func (c *Collector) Scored(member []byte, score float64, withScore, pair bool) b
 	}
 	more := c.Bulk(member)
 	if more && withScore {
-		c.Out = resp.AppendDouble(c.Out, score)
+		c.Out = AppendDouble(c.format, c.Out, score)
 		if !pair {
 			c.N++
 		}

@@ -59,29 +59,6 @@ func AppendBool(dst []byte, v bool) []byte {
 	return append(dst, "#f\r\n"...)
 }
 
-// AppendDouble appends a double in the shortest form that parses to the same value. Like Redis, it uses exponents only for
-// very large and very small numbers.
-func AppendDouble(dst []byte, f float64) []byte {
-	dst = append(dst, ',')
-	switch {
-	case math.IsInf(f, 1):
-		dst = append(dst, "inf"...)
-	case math.IsInf(f, -1):
-		dst = append(dst, "-inf"...)
-	case math.IsNaN(f):
-		dst = append(dst, "nan"...)
-	case f != 0 && math.Abs(f) < 1e15 && f == math.Trunc(f): // most scores; the digits are the same
-		dst = strconv.AppendInt(dst, int64(f), 10)
-	default:
-		format := byte('f')
-		if abs := math.Abs(f); abs != 0 && abs < 1e-4 || abs >= 1e17 {
-			format = 'e'
-		}
-		dst = strconv.AppendFloat(dst, f, format, -1, 64)
-	}
-	return append(dst, '\r', '\n')
-}
-
 // AppendVerbatim appends text as a verbatim string, which clients display unquoted.
 func AppendVerbatim(dst []byte, text string) []byte { return AppendVerbatimAs(dst, "txt", text) }
 

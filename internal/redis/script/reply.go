@@ -145,8 +145,8 @@ type encoder struct {
 	s *lua.State
 	// resp3 makes booleans of booleans. In RESP2, true is 1 and false is null.
 	resp3 bool
-	// countsFields is that of the Run.
-	countsFields bool
+	// countsFields and oldNumbers are those of the Run.
+	countsFields, oldNumbers bool
 }
 
 // text returns the string in a field of a table. A reply may have one table many times.
@@ -189,6 +189,9 @@ func (e *encoder) appendTable(out []byte, t *lua.Table, depth int) []byte {
 		return resp.AppendSimple(out, e.text(v))
 	}
 	if v := t.Get(fieldDouble); v.Kind() == lua.Number {
+		if e.oldNumbers {
+			return resp.AppendOldDouble(out, v.Number())
+		}
 		return resp.AppendDouble(out, v.Number())
 	}
 	if v := t.Get(fieldBig); v.Kind() == lua.String {

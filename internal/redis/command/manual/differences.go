@@ -12,6 +12,8 @@ var differences = map[string]string{
 	"dump":              "A hash with fields that expire has the format of Redis 7.4, which Valkey refuses. RESTORE accepts both formats. A stream with idempotent producers or released entries has that of Redis 8.8.",
 	"flushall":          "On `--cluster-addr`, empties the tablets that the node leads, one after another.",
 	"flushdb":           "On `--cluster-addr`, empties the tablets that the node leads, one after another.",
+	"geopos":            "Coordinates have 17 decimals, as in Redis 7 and Valkey.",
+	"zscore":            "A score has the fewest digits that give its value, also in ZSCAN. For a few scores, Redis prints more or other last digits of the same value.",
 	"hexpire":           "Refuses two conditions at a time, like Redis 7.4. Valkey 9 allows XX with GT or LT.",
 	"hsetex":            "Has the options NX and XX of Valkey 9.1. Refuses a wrong expiry also if a condition fails.",
 	"xread":             "The ID + returns the last entry that exists, also if a later one was deleted.",

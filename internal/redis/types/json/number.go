@@ -97,7 +97,7 @@ func (o operation) runIn(c *call, args [][]byte, w *width) error {
 			v, n, err, w.used = exact, jsontext.ReadNumber(exact), nil, true
 		}
 		if c.view.RESP3() {
-			c.out = appendNumber(c.out, n)
+			c.out = c.appendNumber(c.out, n)
 		} else {
 			c.out = append(c.out, v...)
 		}

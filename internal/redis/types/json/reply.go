@@ -3,6 +3,7 @@ package json
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -78,7 +79,7 @@ func (c *call) replyValue(v jsondoc.Value, f form, layout *jsontext.Layout) erro
 		return c.replyContainer(v, f)
 	case kind.IsNumber():
 		c.meter.Spend(jsontext.NumberWork(v))
-		c.out = appendNumber(c.out, jsontext.ReadNumber(v))
+		c.out = c.appendNumber(c.out, jsontext.ReadNumber(v))
 	case kind == jsontext.String:
 		c.meter.Spend(v.Size())
 		c.out = resp.AppendBulk(c.out, jsontext.Unquote(c.doc.Text(v)))
@@ -113,11 +114,11 @@ func (c *call) replyContainer(v jsondoc.Value, f form) (err error) {
 	return err
 }
 
-func appendNumber(out []byte, n jsontext.Number) []byte {
+func (c *call) appendNumber(out []byte, n jsontext.Number) []byte {
 	if n.IsInt {
 		return resp.AppendInt(out, n.Int)
 	}
-	return resp.AppendDouble(out, n.Float)
+	return eval.AppendDouble(c.view.Format(), out, n.Float)
 }
 
 func (c *call) replyInt(n int) error {

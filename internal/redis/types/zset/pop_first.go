@@ -40,7 +40,7 @@ func popFirstScored(v eval.View, args [][]byte, highest bool, out []byte) []byte
 		}
 		out = resp.AppendBulk(resp.AppendArray(out, 3), key)
 		takeScored(&z, highest, 1, func(member []byte, score float64) bool {
-			out = resp.AppendDouble(resp.AppendBulk(out, member), score)
+			out = eval.AppendDouble(v.Format(), resp.AppendBulk(out, member), score)
 			return true
 		})
 		z.Save()

@@ -122,7 +122,7 @@ func (o *scoreOptions) add(v eval.View, key []byte, pairs [][]byte, out []byte) 
 	}
 	switch {
 	case o.incr:
-		return resp.AppendDouble(out, scores[0])
+		return eval.AppendDouble(v.Format(), out, scores[0])
 	case o.ch:
 		return resp.AppendInt(out, added+changed)
 	}
@@ -140,26 +140,26 @@ func evalZCard(_ eval.View, _ [][]byte, z collection.SortedSet, out []byte) []by
 	return resp.AppendInt(out, int64(z.Len()))
 }
 
-func evalZScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
+func evalZScore(v eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	score, found := z.Score(args[2])
-	return appendScore(out, score, found)
+	return appendScore(v, out, score, found)
 }
 
-func evalZMScore(_ eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
+func evalZMScore(v eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
 	out = resp.AppendArray(out, len(args)-2)
 	members := z.Members()
 	members.GetMany(args[2:], func(value []byte, found bool) bool {
-		out = appendScore(out, collection.DecodeScore(value), found)
+		out = appendScore(v, out, collection.DecodeScore(value), found)
 		return true
 	})
 	return out
 }
 
-func appendScore(out []byte, score float64, found bool) []byte {
+func appendScore(v eval.View, out []byte, score float64, found bool) []byte {
 	if !found {
 		return resp.AppendNull(out)
 	}
-	return resp.AppendDouble(out, score)
+	return eval.AppendDouble(v.Format(), out, score)
 }
 
 func evalZRem(v eval.View, args [][]byte, z collection.SortedSet, out []byte) []byte {
@@ -200,7 +200,7 @@ func rank(v eval.View, args [][]byte, reverse bool, out []byte) []byte {
 		n = z.Len() - 1 - n
 	}
 	if withScore {
-		return resp.AppendDouble(resp.AppendInt(resp.AppendArray(out, 2), int64(n)), score)
+		return eval.AppendDouble(v.Format(), resp.AppendInt(resp.AppendArray(out, 2), int64(n)), score)
 	}
 	return resp.AppendInt(out, int64(n))
 }
@@ -279,13 +279,13 @@ func evalZRandMember(v eval.View, args [][]byte, out []byte) []byte {
 		Length: z.Len(),
 		Random: func() (member, score []byte) {
 			z.Ascend(z.Index(int(v.Random()%uint64(z.Len()))), collection.Last, func(m []byte, s float64) bool {
-				member, score = append([]byte(nil), m...), resp.AppendDouble(nil, s)
+				member, score = append([]byte(nil), m...), eval.AppendDouble(v.Format(), nil, s)
 				return false
 			})
 			return member, score
 		},
 		Each: func(fn func(member, score []byte) bool) {
-			z.Ascend(collection.First, collection.Last, func(m []byte, s float64) bool { return fn(m, resp.AppendDouble(nil, s)) })
+			z.Ascend(collection.First, collection.Last, func(m []byte, s float64) bool { return fn(m, eval.AppendDouble(v.Format(), nil, s)) })
 		},
 		Value: func(dst, score []byte) []byte { return append(dst, score...) },
 	})
@@ -299,7 +299,7 @@ func evalZScan(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	var text []byte
 	z.From(s.From, func(position uint64, member []byte, score float64) bool {
-		text = resp.AppendDouble(text[:0], score)
+		text = eval.AppendDouble(v.Format(), text[:0], score)
 		return s.Visit(position, member, text[1:len(text)-2])
 	})
 	return s.Reply(out)
