@@ -43,6 +43,7 @@ var settable = []struct {
 		name: "cluster-events", value: "all|own", does: "whether a subscriber at --cluster-addr gets all keyspace notifications, or those of its master",
 		check: either("all", "own"),
 	},
+	{name: "clients", value: "all|own", does: "whether CLIENT LIST also shows the named clients of other nodes", check: either("all", "own")},
 	{name: "together", value: "auto|manual", does: "whether the cluster finds prefixes to keep in one slot by itself", check: either("auto", "manual")},
 	{
 		name: "history", value: "DURATION|off", does: "how long tablets keep their changes, for QUORD.CHANGES and a continuous backup",

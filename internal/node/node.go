@@ -413,6 +413,9 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 			n.auditMembers(n.worker.configured, r)
 			s.AdoptUsers(r.Users())
 			s.Configure(r.Parameters())
+			if self, listed := r.Member(n.self); listed {
+				s.SetMember(self.Admitted, len(r.Members()))
+			}
 		}
 		n.worker.configureFront()
 		n.warnOfIgnored(c.Membership().Registry().Parameters())

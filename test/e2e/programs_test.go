@@ -26,6 +26,13 @@ func TestProgramsWithScripts(t *testing.T) {
 	run(within(t, time.Minute, "queues.py"), t, c, "/usr/bin/python3", "programs/queues.py")
 }
 
+// Immich warns that no jobs will run unless BullMQ finds a worker.
+func TestBullMQFindsItsWorkersAtAllNodes(t *testing.T) {
+	t.Parallel()
+	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
+	run(within(t, time.Minute, "workers.js"), t, newCluster(t, cluster.Config{Nodes: 3}), "node", "programs/workers.js")
+}
+
 // A worker of BullMQ removes 30,000 completed jobs in one script.
 func TestAScriptRemovesManyJobs(t *testing.T) {
 	t.Parallel()

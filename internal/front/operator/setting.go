@@ -58,7 +58,7 @@ var clusterSettings = []clusterSetting{
 		change: call.setReplaceAfter,
 	},
 	{name: "format", allowed: "1 to " + strconv.Itoa(int(format.Newest)) + " with this version", valid: knownFormat, change: call.setFormat},
-	multiKey.setting(), pipelines.setting(), splitting.setting(), clusterEvents, together, keptHistory,
+	multiKey.setting(), pipelines.setting(), splitting.setting(), clusterEvents, listedClients, together, keptHistory,
 }
 
 // quordSetting implements QUORD.SETTING name value [DRYRUN].

@@ -32,7 +32,7 @@ func (s *Server) addSession(conn net.Conn) (c, evicted *session) {
 		evicted.unauthElement = nil
 		delete(s.sessions, evicted.id)
 	}
-	c = newSession(s, conn, s.nextID.Add(1))
+	c = newSession(s, conn, s.newID())
 	s.sessions[c.id] = c
 	if !c.authenticated {
 		c.unauthElement = s.unauthenticated.PushBack(c)

@@ -36,6 +36,7 @@ import (
 
 // fakeNode is a Backend that holds all tablets in memory.
 type fakeNode struct {
+	peer         *Server // see AskAll
 	replicaReads atomic.Pointer[func() bool]
 
 	format format.Number  // 0: the newest
@@ -443,8 +444,11 @@ func (n *fakeNode) Publish(p *pubsub.Publication) bool {
 	return n.async
 }
 
-// AskAll answers as another node with one subscriber of each channel.
+// AskAll asks the peer and a node that is starting. Without a peer, it answers as another node with one subscriber of each channel.
 func (n *fakeNode) AskAll(question []byte, _ time.Duration) map[string][]byte {
+	if n.peer != nil {
+		return map[string][]byte{"peer": n.peer.Answer(question), "starting": resp.AppendArray(nil, 0)}
+	}
 	if !n.async {
 		return nil
 	}

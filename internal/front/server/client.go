@@ -166,6 +166,11 @@ func (c *session) clientList(args [][]byte, out []byte) []byte {
 		text.WriteString(o.describe(now))
 		text.WriteByte('\n')
 	}
+	for _, line := range c.otherClients() {
+		if f.passes(line) {
+			text.WriteString(line)
+		}
+	}
 	return resp.AppendVerbatim(out, text.String())
 }
 

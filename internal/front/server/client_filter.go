@@ -30,17 +30,19 @@ func (f *clientFilter) find(now time.Time) []*session {
 		if o == f.asking && f.skipMe {
 			return true
 		}
-		if len(f.tests) == 0 {
-			return false
-		}
-		line := " " + o.describe(now) // no value has a space
-		field := func(name string) string {
-			_, rest, _ := strings.Cut(line, " "+name+"=")
-			value, _, _ := strings.Cut(rest, " ")
-			return value
-		}
-		return slices.ContainsFunc(f.tests, func(passes clientTest) bool { return !passes(field) })
+		return len(f.tests) > 0 && !f.passes(o.describe(now))
 	})
+}
+
+// passes reports whether a line of CLIENT LIST passes all tests.
+func (f *clientFilter) passes(line string) bool {
+	line = " " + line // no value has a space
+	field := func(name string) string {
+		_, rest, _ := strings.Cut(line, " "+name+"=")
+		value, _, _ := strings.Cut(rest, " ")
+		return value
+	}
+	return !slices.ContainsFunc(f.tests, func(passes clientTest) bool { return !passes(field) })
 }
 
 // maxClientTests bounds the filters of one command, because each is applied to all clients.

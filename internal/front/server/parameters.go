@@ -36,6 +36,8 @@ type parameters struct {
 	commandMemory int
 	// ownEvents keeps the keyspace notifications of other nodes from cluster-aware clients.
 	ownEvents bool
+	// ownClients keeps the clients of other nodes out of CLIENT LIST.
+	ownClients bool
 
 	backups admin.Backups // for LASTSAVE and INFO
 
@@ -99,13 +101,8 @@ var runtimeParameters = []parameter{
 	{command.ScriptTimeLimit, always(strconv.Itoa(command.DefaultScriptTimeLimit)), func(_ *parameters, v string) string { // the core enforces it
 		return intParameter(v, command.MinScriptTimeLimit, command.MaxScriptTimeLimit, func(int64) {})
 	}, nil},
-	{operator.ClusterEvents, always(operator.AllEvents), func(p *parameters, v string) string {
-		p.ownEvents = strings.EqualFold(v, operator.OwnEvents)
-		if !p.ownEvents && !strings.EqualFold(v, operator.AllEvents) {
-			return "argument(s) must be one of the following: " + operator.AllEvents + ", " + operator.OwnEvents
-		}
-		return ""
-	}, strings.ToLower},
+	allOrOwn(operator.ClusterEvents, func(p *parameters, own bool) { p.ownEvents = own }),
+	allOrOwn(operator.Clients, func(p *parameters, own bool) { p.ownClients = own }),
 	{family.Setting, always(family.Auto), func(_ *parameters, v string) string { // the core obeys it
 		if !strings.EqualFold(v, family.Auto) && !strings.EqualFold(v, family.Manual) {
 			return "argument(s) must be one of the following: " + family.Auto + ", " + family.Manual
@@ -121,6 +118,18 @@ var runtimeParameters = []parameter{
 		return problem
 	}, bytesOf},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
+}
+
+// allOrOwn returns a parameter that chooses between all nodes and a client's own one.
+func allOrOwn(name string, set func(p *parameters, own bool)) parameter {
+	return parameter{name, always(operator.All), func(p *parameters, v string) string {
+		own := strings.EqualFold(v, operator.Own)
+		if !own && !strings.EqualFold(v, operator.All) {
+			return "argument(s) must be one of the following: " + operator.All + ", " + operator.Own
+		}
+		set(p, own)
+		return ""
+	}, strings.ToLower}
 }
 
 // numberOfCore returns a parameter that the server only checks.

@@ -226,7 +226,7 @@ func TestTuningSettingsAreAccepted(t *testing.T) {
 	} {
 		c.want(`"OK"`, "CONFIG", "SET", name, value)
 	}
-	c.want(`["appendfsync", "always"]`, "CONFIG", "GET", "appendfsync")
+	c.want(`["appendfsync" "always"]`, "CONFIG", "GET", "appendfsync")
 	for name, value := range map[string]string{
 		"lua-time-limit": "3600000", "hide-user-data-from-log": "yes", "client-output-buffer-limit": "pubsub 0 0 0",
 		"maxmemory-clients": "1gb", "stream-idmp-duration": "3600", "cluster-announce-ip": "192.0.2.1", "client-default-resp": "3",
@@ -234,5 +234,5 @@ func TestTuningSettingsAreAccepted(t *testing.T) {
 		c.wantPrefix("(error) ERR CONFIG SET failed (possibly related to argument '"+name+"') - this setting has no effect",
 			"CONFIG", "SET", "timeout", "7", name, value)
 	}
-	c.want(`["timeout", "0"]`, "CONFIG", "GET", "timeout")
+	c.want(`["timeout" "0"]`, "CONFIG", "GET", "timeout")
 }

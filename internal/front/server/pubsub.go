@@ -81,6 +81,11 @@ func (s *Server) Answer(question []byte) []byte {
 		return s.ownClients(pubsub.Channel, args)
 	case "shardnumsub":
 		return s.ownClients(pubsub.Shard, args)
+	case clientsQuestion:
+		if len(args) == 1 {
+			room, _ := resp.ParseInt(args[0].Text)
+			return s.namedClients(room)
+		}
 	case hotKeysQuestion:
 		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
 	case reportQuestion:

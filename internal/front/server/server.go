@@ -53,42 +53,43 @@ type Server struct {
 	stopping context.Context
 	stop     context.CancelFunc
 
-	nextID        atomic.Int64
-	pipelines     *resp.Pool     // memory of input buffers, within the free part of each connection
-	seats         *input.Seats   // for the sessions whose buffers grow for a pipeline
-	input         *budget.Budget // memory of input buffers, without the free part of each connection
-	replies       *budget.Budget // memory of unsent replies, without the free part of each connection
-	counted       counters
-	atReset       atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
-	errors        errorCounts
-	keys          keyCountCache
-	indexes       gather.Known
-	cursors       *cursors.Table
-	topologyCache topologyCache
-	readers       readers
-	hot           *hot.Keys
-	othersHotKeys othersHotKeys
-	loginThrottle auth.Throttle
-	monitors      monitors
-	purges        purges
-	scripts       sentScripts
-	floors        pipeline.Floors
-	verdicts      pipeline.Verdicts
-	slowlog       slowlog
-	spikes        spikes
-	rates         rates
-	couriers      couriers
-	topics        *topics
-	subscribed    atomic.Int64 // memory of all subscriptions, in bytes
-	subscribers   atomic.Int64 // clients with a subscription
-	watching      atomic.Int64 // number of sessions with watched keys
-	blocked       atomic.Int64 // number of sessions that wait for data or replicas
+	idBase, members atomic.Int64   // see SetMember
+	pipelines       *resp.Pool     // memory of input buffers, within the free part of each connection
+	seats           *input.Seats   // for the sessions whose buffers grow for a pipeline
+	input           *budget.Budget // memory of input buffers, without the free part of each connection
+	replies         *budget.Budget // memory of unsent replies, without the free part of each connection
+	counted         counters
+	atReset         atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
+	errors          errorCounts
+	keys            keyCountCache
+	indexes         gather.Known
+	cursors         *cursors.Table
+	topologyCache   topologyCache
+	readers         readers
+	hot             *hot.Keys
+	othersHotKeys   othersHotKeys
+	loginThrottle   auth.Throttle
+	monitors        monitors
+	purges          purges
+	scripts         sentScripts
+	floors          pipeline.Floors
+	verdicts        pipeline.Verdicts
+	slowlog         slowlog
+	spikes          spikes
+	rates           rates
+	couriers        couriers
+	topics          *topics
+	subscribed      atomic.Int64 // memory of all subscriptions, in bytes
+	subscribers     atomic.Int64 // clients with a subscription
+	watching        atomic.Int64 // number of sessions with watched keys
+	blocked         atomic.Int64 // number of sessions that wait for data or replicas
 
 	mu              sync.Mutex
 	closing         bool                      // guarded by mu
 	standing        Standing                  // guarded by mu
 	listeners       map[net.Listener]struct{} // guarded by mu
 	sessions        map[int64]*session        // guarded by mu
+	lastCount       uint32                    // see newID
 	unauthenticated list.List                 // guarded by mu: unauthenticated sessions, oldest first
 	// evictionLogged is the time of the latest log message about replacing such sessions; guarded by mu.
 	evictionLogged time.Time

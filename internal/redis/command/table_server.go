@@ -95,7 +95,7 @@ var clientSubcommands = []*eval.Spec{
 		Arity: 2, Flags: onClient, Categories: eval.ConnectionCategory, Tips: eval.TipUnordered,
 	},
 	{
-		Name: "list", Summary: "Describes the connections of this node.", Since: "2.4.0",
+		Name: "list", Summary: "Describes the connections.", Since: "2.4.0",
 		Complexity: "O(N) where N is the number of connections.",
 		Arity:      -2, Flags: operator, Categories: eval.ConnectionCategory, Tips: eval.TipUnordered,
 		Arguments: clientFilters(clientTypeArg),

@@ -5,7 +5,7 @@ var differences = map[string]string{
 	"bgsave":            "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
 	"bgrewriteaof":      "Replies like Redis, and does nothing.",
 	"client|kill":       "Concerns the clients of the node that executes it.",
-	"client|list":       "Lists the clients of the node that executes it.",
+	"client|list":       "Lists the clients of the node that executes it, and [the named ones of the others](connecting.md#the-clients-of-all-nodes).",
 	"config|rewrite":    "An error: CONFIG SET already holds on every node, also after a restart.",
 	"config|set":        "Changes the setting on all nodes. The class m of notify-keyspace-events has no effect.",
 	"dbsize":            "Counts expired keys until they are deleted.",

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
+
+// Behind one address, programs expect CLIENT LIST to show all clients: BullMQ finds its workers by their names. So from
+// format.ClusterClients on, it adds the named clients of the other nodes. CLIENT KILL, UNBLOCK and TRACKING ... REDIRECT stay local.
+// They cannot hit a wrong client, because the high bits of an id tell its node.
+
+const (
+	// The low countBits of an id count the connections of a node. Ids stay below 2⁵³, so that JavaScript and Lua hold them exactly.
+	countBits = 32
+	maxNumber = 1<<(53-countBits) - 1
+
+	clientsQuestion = "clients"
+	// clientsPatience is how long CLIENT LIST waits for a node.
+	clientsPatience = time.Second
+	// The lines of one node take up to maxNodeLines bytes, and those of all other nodes up to maxClusterLines.
+	maxNodeLines, maxClusterLines = 4 << 20, 32 << 20
+)
+
+// SetMember tells the server the revision of the registry that has admitted its node, and the number of members. No two members have
+// the same revision. It does not wait for anything, and any goroutine may call it.
+func (s *Server) SetMember(admitted uint64, members int) {
+	s.idBase.Store(int64((admitted-1)%maxNumber+1) << countBits)
+	s.members.Store(int64(members))
+}
+
+// newID returns the id for a new session. s.mu is held.
+func (s *Server) newID() int64 {
+	var base int64
+	if s.backend.Format().Has(format.ClusterClients) {
+		base = s.idBase.Load()
+	}
+	for {
+		s.lastCount++
+		count := int64(s.lastCount) // it begins again after 2³² connections
+		if count != 0 && s.sessions[count] == nil && s.sessions[base|count] == nil {
+			return base | count
+		}
+	}
+}
+
+// namedClients answers another node with the lines of the clients that have a name, in up to room bytes.
+func (s *Server) namedClients(room int64) []byte {
+	var lines []byte
+	now, node := s.cfg.Now(), " node="+s.cfg.NodeID+"\n"
+	for _, c := range s.all() {
+		c.mu.Lock()
+		named := c.name != ""
+		c.mu.Unlock()
+		if !named {
+			continue
+		}
+		// A client that connected in an older format has an id without the high bits, which another node may have given too.
+		_, rest, _ := strings.Cut(c.describe(now), " ")
+		line := "id=" + strconv.FormatInt(c.id|s.idBase.Load(), 10) + " " + rest + node
+		if int64(len(lines)+len(line)) > min(room, maxNodeLines) {
+			break
+		}
+		lines = append(lines, line...)
+	}
+	return resp.AppendBulk(nil, lines)
+}
+
+// otherClients returns the lines that CLIENT LIST adds for the other nodes, each with its end.
+func (c *session) otherClients() (lines []string) {
+	s := c.srv
+	others := s.members.Load() - 1
+	if others < 1 || c.clusterAware || s.params.Load().ownClients || !s.backend.Format().Has(format.ClusterClients) {
+		return nil
+	}
+	question := resp.AppendCommand(nil, "client", clientsQuestion, strconv.FormatInt(maxClusterLines/others, 10))
+	answers := s.backend.AskAll(question, clientsPatience)
+	for _, node := range slices.Sorted(maps.Keys(answers)) {
+		answer, _, err := resp.Parse(answers[node])
+		if err == nil && answers[node][0] == '$' { // a node that is starting has no clients, and another answer
+			lines = slices.AppendSeq(lines, strings.Lines(string(answer.Text)))
+		}
+	}
+	return lines
+}

@@ -1,0 +1,51 @@
+package server
+
+import (
+	"math"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
+)
+
+// BullMQ finds its workers in CLIENT LIST. An id from that list must never kill another client, also one from before the raise.
+func TestClientListShowsTheNamedClientsOfOtherNodes(t *testing.T) {
+	ownNode, peerNode := newFakeNode(t, 1), newFakeNode(t, 1)
+	ownNode.format, peerNode.format = format.ClusterClients.Since-1, format.ClusterClients.Since-1
+	peer := newTestServer(t, Config{NodeID: "peer"}, peerNode)
+	ownNode.peer = peer.Server
+	own := newTestServer(t, Config{}, ownNode)
+	own.SetMember(1, 3)
+	peer.SetMember(maxNumber, 3)
+	c := own.dial()
+	peer.dial().want(`"OK"`, "CLIENT", "SETNAME", "early")
+	wantList := func(want string, filter ...string) {
+		t.Helper()
+		var got []string
+		for _, m := range regexp.MustCompile(`id=(\d+) .*? name=(\w*) .*? capa=( node=\w+)?`).FindAllStringSubmatch(c.do(append([]string{"CLIENT", "LIST"}, filter...)...), -1) {
+			got = append(got, m[1]+" "+m[2]+m[3])
+		}
+		if strings.Join(got, "; ") != want {
+			t.Errorf("CLIENT LIST %s has %q, want %s", filter, got, want)
+		}
+	}
+	wantList("1 ")
+
+	ownNode.format, peerNode.format = format.ClusterClients.Since, format.ClusterClients.Since
+	peer.dial().want("(integer) 9007194959773698", "CLIENT", "ID") // it has no name
+	peer.dial().want(`"OK"`, "CLIENT", "SETNAME", "late")
+	wantList("1 ; 9007194959773697 early node=peer; 9007194959773699 late node=peer")
+	wantList("9007194959773699 late node=peer", "NAME", "late")
+	c.want("(integer) 0", "CLIENT", "KILL", "ID", "9007194959773697", "SKIPME", "no")
+	c.want(`"OK"`, "CONFIG", "SET", "clients", "own")
+	wantList("1 ")
+
+	if lines := peer.namedClients(500); strings.Count(string(lines), "node=peer") != 1 {
+		t.Errorf("500 bytes of room have %q", lines)
+	}
+	peer.mu.Lock()
+	peer.lastCount = math.MaxUint32
+	peer.mu.Unlock()
+	peer.dial().want("(integer) 9007194959773700", "CLIENT", "ID")
+}
