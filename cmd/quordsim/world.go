@@ -67,7 +67,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.IntVar(&v.opts.Transactors, "transactions", 2, "clients that share keys of several tablets in transactions and scripts")
 	f.IntVar(&v.opts.Shoppers, "carts", 0, "clients of an always-writable keyspace; not with --upgrade")
 	f.IntVar(&v.opts.Searchers, "searchers", 0, "clients that write indexed keys and search them; not with --upgrade")
-	f.IntVar(&v.opts.Scanners, "scanners", 0, "clients of the commands on all keys, such as SCAN and DBSIZE")
+	f.IntVar(&v.opts.Scanners, "scanners", 0, "clients of the commands on all keys, such as SCAN and DBSIZE, and workers that wait for jobs")
 	f.BoolVar(&v.opts.Feed, "feed", false, "history is on, and a reader replays all changes; not with --upgrade")
 	f.BoolVar(&v.opts.Upgrade, "upgrade", false, "the cluster begins in format 1, and an operator raises it among the faults")
 	f.IntVar(&v.opts.Attackers, "attackers", 0, "clients that send the most expensive commands there are")

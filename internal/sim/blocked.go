@@ -1,18 +1,22 @@
 package sim
 
 import (
+	"errors"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/blocking"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
-// A client whose BLPOP or BZPOPMIN finds nothing does the same as a session (package server): it asks the leader to tell it when
-// there is data, and then sends the command again.
+// A client of the Load sends BLPOP and BZPOPMIN as plain requests at first. If one finds nothing, the client sends it again as a command that
+// waits (package blocking).
 
 // noData is the reply to a command that has to wait for data.
 const noData = "*-1\r\n"
 
-// longestWait is the time after which a client gives up.
+// longestWait is the timeout of a command that waits.
 const longestWait = 2 * time.Second
 
 // unserved reports whether the command has to wait for data.
@@ -20,32 +24,33 @@ func (o *op) unserved() bool {
 	return (o.verb == blpop || o.verb == bzpopmin) && o.known && o.reply == noData
 }
 
-// awaitData waits until the leader says that there is data for the client's unserved command, and sends the command again. After
-// longestWait the client goes on without.
-func (c *client) awaitData() {
-	l, x := c.l, c.unserved
-	c.unserved = pendingOp{}
-	cmd := Command(x.o.command(x.k.name)...)
-	var condition []string
-	for _, word := range cmd.Spec.Blocking.Condition(cmd.Args, longestWait, 0) {
-		condition = append(condition, string(word))
-	}
-	over := false
-	end := func(q *Call) {
-		if over {
-			return
+// await sends a command that waits for data. After its timeout the call has no reply, like a command that was not executed: the data may have
+// been promised to another client.
+func (m *Machine) await(c *Call, args []string) *Call {
+	c.p, c.name, c.Begun, c.req = m.proc, [][]string{args}, m.w.now, &request.Request{}
+	m.execute(func(client *fanout.Client) {
+		client.Database = Command(args...).Database
+		reply, err := new(blocking.Taker).Take(client, plainSession{}, toBytes(args), longestWait)
+		switch {
+		case err == nil:
+			c.req.Replies = [][]byte{reply}
+		case errors.Is(err, blocking.ErrTimeout), errors.As(err, &c.req.Failure):
+		default:
+			c.req.Replies = [][]byte{resp.AppendError(nil, err.Error())}
 		}
-		over = true
-		noneCame := q == nil || q.gone || q.OK() && q.Reply() == ":0\r\n"
-		if noneCame || !l.open || c.at.proc == nil {
-			c.next()
-			return
-		}
-		if q.OK() { // after a failure the client tries, too
-			l.woken++
-		}
-		c.askAll([]pendingOp{x}, c.pause)
-	}
-	c.at.ask(request.Level{}, end, [][]string{condition})
-	l.w.after(longestWait+sec, func() { end(nil) })
+		c.ends++
+	}, func(ended bool) {
+		c.gone, c.Took = !ended, m.w.now-c.Begun
+		c.then(c)
+	})
+	return c
 }
+
+// plainSession is the blocking.Session of a client with all rights and without settings.
+type plainSession struct{}
+
+func (plainSession) Allow(request.Command) error    { return nil }
+func (plainSession) SetBlocked(bool)                {}
+func (plainSession) BeforeAttempt(*request.Request) {}
+func (plainSession) AfterAttempt(*request.Request)  {}
+func (plainSession) HasHints() bool                 { return false }

@@ -25,7 +25,8 @@
 //     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
 //   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
 //   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
-//   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key
+//   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key. WAIT counts only
+//     replicas that have the write on disk. Each job is taken once, and no worker waits beside one
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster
 //   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
@@ -42,7 +43,8 @@
 //   - collection, lists, sorted_sets, streams, modules, blocked: clients of collections, and those that wait for an element
 //   - pipeline, pipelines: commands on any keys, planned as in the server's sessions; the clients that send them, with
 //     scripts and with commands over several tablets
-//   - host: the commands on many tablets, with the server's code; scanners: the clients of those on all keys
+//   - host: the commands on many tablets, with the server's code; scanners: the clients of those on all keys; waiters, workers: those
+//     that wait
 //   - search: FT.SEARCH and the like; searchers, articles, questions: the clients that search, the keys
 //     that they write, and the naive evaluation of their searches
 //   - transactions: clients that share keys of several tablets, checked by package serial; upgrade: the raise of the format

@@ -53,7 +53,7 @@ type Load struct {
 	since     time.Duration // failed counts the operations that began after it
 	failed    int
 	direct    int // reads that a session answered without its node's worker
-	woken     int // clients that waited for data and were told of some
+	woken     int // clients that waited for data and got some
 	// noted, if not nil, is called with the outcome of each command; the call is nil if no reply arrived in time.
 	noted func(*op, *Call)
 }
@@ -176,12 +176,14 @@ func (c *client) next() {
 		l.rotate(i)
 	}
 	if c.unserved.k != nil {
-		c.awaitData()
+		run := []pendingOp{c.unserved}
+		c.unserved = pendingOp{}
+		c.askAll(run, c.pause)
 		return
 	}
 	run := []pendingOp{c.watched}
 	if c.watched.k == nil {
-		run = c.more(pendingOp{l.keys[i], c.draw(l.keys[i])})
+		run = c.more(pendingOp{k: l.keys[i], o: c.draw(l.keys[i])})
 	}
 	c.watched = pendingOp{}
 	c.askAll(run, c.pause)
@@ -192,8 +194,9 @@ func (c *client) pause() { c.l.w.after(between(c.chance, 0, 2*c.l.think), c.next
 
 // pendingOp is a command for a key that has not been sent yet.
 type pendingOp struct {
-	k *keyHistory
-	o op
+	k     *keyHistory
+	o     op
+	waits bool // the command waits for data
 }
 
 // more adds commands to the first one of a request, if requests may have several. They concern the same tablet, and are
@@ -209,7 +212,7 @@ func (c *client) more(first pendingOp) []pendingOp {
 			k = l.keys[c.chance.IntN(len(l.keys))]
 		}
 		if o := c.draw(k); l.tabletOf(k) == l.tabletOf(first.k) && o.verb.reads() == first.o.verb.reads() {
-			run = append(run, pendingOp{k, o})
+			run = append(run, pendingOp{k: k, o: o})
 		}
 	}
 	return run
@@ -292,7 +295,7 @@ func (c *client) draw(k *keyHistory) op {
 }
 
 // ask sends a command and records its outcome, then calls then.
-func (c *client) ask(k *keyHistory, o op, then func()) { c.askAll([]pendingOp{{k, o}}, then) }
+func (c *client) ask(k *keyHistory, o op, then func()) { c.askAll([]pendingOp{{k: k, o: o}}, then) }
 
 // askAll is like ask for all commands of one request.
 func (c *client) askAll(run []pendingOp, then func()) {
@@ -332,13 +335,16 @@ func (c *client) askAll(run []pendingOp, then func()) {
 			l.judge(x.k, o, q, i)
 			if o.verb == observe && o.known && l.open {
 				l.values++
-				c.watched = pendingOp{x.k, op{verb: exec, arg: fmt.Sprintf("v%d", l.values), seen: o.reply, layout: o.layout}}
+				c.watched = pendingOp{k: x.k, o: op{verb: exec, arg: fmt.Sprintf("v%d", l.values), seen: o.reply, layout: o.layout}}
 			}
 			if o.verb == exec && l.w.residents != nil {
 				o.moved = l.w.mayHaveMoved(o, x.k.name)
 			}
 			if o.unserved() {
-				c.unserved = pendingOp{x.k, op{verb: o.verb}}
+				c.unserved = pendingOp{k: x.k, o: op{verb: o.verb}, waits: true}
+			}
+			if x.waits && o.known {
+				l.woken++
 			}
 		}
 		then()
@@ -351,11 +357,17 @@ func (c *client) askAll(run []pendingOp, then func()) {
 	if l.copies > 0 && len(run) == 1 && run[0].o.verb == set1 && c.chance.IntN(2) == 0 {
 		copies = l.copies
 	}
-	call := c.at.send(&Call{level: level, copies: copies, then: end}, commands)
-	l.w.after(replyTimeout, func() {
+	call, limit := &Call{level: level, copies: copies, then: end}, replyTimeout
+	if run[0].waits {
+		limit += longestWait
+		c.at.await(call, commands[0])
+	} else {
+		c.at.send(call, commands)
+	}
+	l.w.after(limit, func() {
 		if !over {
-			if p := call.p; p.m.proc == p && !p.paused && l.w.now-p.woke >= replyTimeout {
-				l.w.violateKey(run[0].k.name, "a request has no end after %v: %s at n%d", replyTimeout, commands, run[0].o.at)
+			if p := call.p; p.m.proc == p && !p.paused && l.w.now-p.woke >= limit {
+				l.w.violateKey(run[0].k.name, "a request has no end after %v: %s at n%d", limit, commands, run[0].o.at)
 			}
 			end(nil)
 		}
@@ -423,7 +435,7 @@ func (l *Load) judge(k *keyHistory, o *op, q *Call, i int) {
 // Stop ends the load and waits for the last replies.
 func (l *Load) Stop() {
 	l.open = false
-	if !l.w.Until(replyTimeout+sec, l.idle) && len(l.w.violations) == 0 {
+	if !l.w.Until(replyTimeout+longestWait+sec, l.idle) && len(l.w.violations) == 0 {
 		l.w.violate("clients still wait for an answer")
 	}
 }

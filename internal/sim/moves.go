@@ -42,7 +42,7 @@ func relocate(r *run, f Fault) {
 		l := c.Membership().Registry().Layout()
 		begin := drawMove(chance, l, prefix)
 		if r.scanners != nil && chance.IntN(4) > 0 {
-			begin = moveOf(l, slot.Keyspace{Database: stockDatabase})
+			begin = moveOf(l, slot.Keyspace{Database: []uint8{stockDatabase, stockDatabase, jobsDatabase}[chance.IntN(3)]})
 		}
 		r.begin(f, "keys move: %+v", begin)
 		c.Layouts().Mover.Survey(begin, func(s mover.Survey, err error) {
@@ -129,7 +129,7 @@ func (w *World) settleResidents() *residents {
 	for i := range residentCount {
 		w.after(between(chance, 0, 100*ms), func() {
 			key := residentPrefix + strconv.Itoa(i)
-			w.set(chance, 0, key, func(ok bool) {
+			w.set(chance, 0, key, key, func(ok bool) {
 				if ok {
 					s.stored = append(s.stored, key)
 				}

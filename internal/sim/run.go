@@ -49,7 +49,7 @@ type Options struct {
 	// Searchers is the number of clients that write indexed keys and search them, at most 15. It needs format 4 from the start. With them
 	// Config.Background and Config.PendingKeys have defaults of their own. Default 0.
 	Searchers int
-	// Scanners is the number of clients of the commands on all keys, such as SCAN and DBSIZE. Default 0.
+	// Scanners is the number of clients of the commands on all keys, such as SCAN and DBSIZE. As many workers wait for jobs. Default 0.
 	Scanners int
 	// Feed switches history on, and adds a reader that replays all changes, also after backups. It needs format 3 from the start.
 	Feed bool
@@ -265,7 +265,7 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 		r.searchers.clockBehind = func() bool { return r.load.clockBehind }
 	}
 	if r.opts.Scanners > 0 {
-		r.scanners = w.Scanners(r.opts.Scanners, r.opts.Think/2)
+		r.scanners = w.Scanners(r.opts.Scanners, r.opts.Think/2, func() int { return r.happened })
 	}
 	w.ReadLevels()
 	r.phase = "filling"
@@ -521,7 +521,7 @@ func (r *run) judge(ctx context.Context) error {
 	}
 	l.Stop()
 	if r.scanners != nil {
-		l.unjudged += r.scanners.Stop()
+		l.unjudged += r.scanners.Check()
 	}
 	if r.transactions != nil {
 		r.transactions.Check()

@@ -31,17 +31,19 @@ type Scanners struct {
 	w       *World
 	think   time.Duration
 	stocked int
-	scratch int // keys that may be in the scratch database
+	workers *Workers   // nil until the stock is written
+	faults  func() int // returns the number of faults so far
+	scratch int        // keys that may be in the scratch database
 	stopped bool
 	settled time.Duration // a command that begins later must not fail; 0 while there are faults
 }
 
-// Scanners writes the stock, and then starts clients. Each pauses for think between two commands, on average.
-func (w *World) Scanners(clients int, think time.Duration) *Scanners {
-	s, chance := &Scanners{w: w, think: think}, w.generator("the stock")
+// Scanners writes the stock, and then starts clients. Each pauses for think between two commands, on average. faults returns the number of faults so far.
+func (w *World) Scanners(clients int, think time.Duration, faults func() int) *Scanners {
+	s, chance := &Scanners{w: w, think: think, faults: faults}, w.generator("the stock")
 	var store func(i int)
 	store = func(i int) {
-		w.set(chance, stockDatabase, fmt.Sprint(stockPrefix, i), func(ok bool) {
+		w.set(chance, stockDatabase, fmt.Sprint(stockPrefix, i), "1", func(ok bool) {
 			if !ok {
 				store(i)
 			} else if s.stocked++; s.stocked == stockSize {
@@ -49,6 +51,8 @@ func (w *World) Scanners(clients int, think time.Duration) *Scanners {
 					s.read(w.generator("scanner %d", i))
 				}
 				s.flush(w.generator("the flusher"))
+				s.queueJobs(clients, w.generator("the jobs"))
+				s.waitForReplicas(w.generator("WAIT"))
 			}
 		})
 	}
@@ -58,22 +62,25 @@ func (w *World) Scanners(clients int, think time.Duration) *Scanners {
 	return s
 }
 
-// set writes a key through any node, with its name as its value. It calls then with whether the write is acknowledged.
-func (w *World) set(chance *rand.Rand, database uint8, key string, then func(ok bool)) {
+// set writes a key through any node. It calls then with whether the write is acknowledged.
+func (w *World) set(chance *rand.Rand, database uint8, key, value string, then func(ok bool)) {
 	m := w.serving(chance)
 	if m == nil {
 		w.after(100*ms, func() { then(false) })
 		return
 	}
-	cmd := Command("SET", key, key)
+	cmd := Command("SET", key, value)
 	cmd.Database = database
 	m.sendCommands(&Call{then: func(c *Call) { then(c.OK() && c.Reply() == "+OK\r\n") }}, []request.Command{cmd})
 }
 
 // ask executes a command through any node after a pause, and calls then with whether it has succeeded. After Stop it does neither.
 func (s *Scanners) ask(chance *rand.Rand, database uint8, command func(c *fanout.Client, p *Process) error, then func(ok bool)) {
-	w := s.w
-	w.after(between(chance, 0, 2*s.think), func() {
+	w, think := s.w, s.think
+	if m := w.serving(chance); m != nil && m.proc.core.Slots().Layout().IsMoving() {
+		think = ms // each step of a move takes only a moment
+	}
+	w.after(between(chance, 0, 2*think), func() {
 		if s.stopped {
 			return
 		}
@@ -91,7 +98,7 @@ func (s *Scanners) ask(chance *rand.Rand, database uint8, command func(c *fanout
 			}
 		}, func(ended bool) {
 			if err != nil && (!isTransient(err) || s.settled > 0 && begun >= s.settled) {
-				w.violate("a command on all keys fails: %v", err)
+				w.violate("a command on many tablets fails: %v", err)
 			}
 			then(ended && err == nil)
 		})
@@ -194,7 +201,7 @@ func (s *Scanners) flush(chance *rand.Rand) {
 	for range keys {
 		s.scratch++
 		key := fmt.Sprint("scratch:", chance.Uint64())
-		s.w.set(chance, scratchDatabase, key, func(ok bool) {
+		s.w.set(chance, scratchDatabase, key, "1", func(ok bool) {
 			if ok {
 				written = append(written, key)
 			}
@@ -208,11 +215,17 @@ func (s *Scanners) flush(chance *rand.Rand) {
 // Settled makes it a violation if a command fails that begins from now on.
 func (s *Scanners) Settled() { s.settled = s.w.now }
 
-// Stop ends the clients, and returns the number of keys that they may have left.
-func (s *Scanners) Stop() (keys int) {
+// Check stops the clients and checks the jobs. It returns the number of keys that may be left. The cluster has to be settled.
+func (s *Scanners) Check() (keys int) {
 	s.stopped = true
-	s.w.Run(sec) // a flush may still be followed by writes
-	return stockSize + s.scratch
+	s.w.Run(2 * sec) // for the last writes, and for a promise to a worker that has died
+	if s.workers == nil {
+		s.w.violate("only %d of %d keys could be written", s.stocked, stockSize)
+		return 0
+	}
+	s.workers.check()
+	s.workers.Stop()
+	return stockSize + s.scratch + 1 // waitedKey
 }
 
 // scan goes through a database with SCAN, each call through another node. Unless stopped ends it, it calls then with how often it has found

@@ -130,15 +130,11 @@ func (c *Call) submit(commands []request.Command) {
 	c.p.driver.Submit([]*request.Request{r})
 }
 
-// coordinate sends the request of a call to the coordinator, because a key is moving. A condition is answered there at once, so it waits first.
+// coordinate sends the request of a call to the coordinator, because a key is moving.
 func (c *Call) coordinate(slots *slot.Map) {
 	r, p := c.req, c.p
 	c.reads, r.Yields = !r.Write, false
 	pipeline.AimAtCoordinator(r, slots)
-	if _, _, waits := r.Commands[0].Spec.ConditionTimes(r.Commands[0].Args); waits {
-		p.w.after(100*ms, func() { p.post(func() { p.driver.Submit([]*request.Request{r}) }) })
-		return
-	}
 	p.driver.Submit([]*request.Request{r})
 }
 
@@ -214,6 +210,8 @@ func (c *Call) Reply() string {
 		return "(the connection broke)"
 	case c.req.Failure != nil:
 		return "-" + c.req.Failure.Error()
+	case len(c.req.Replies) == 0: // see Machine.await
+		return noData
 	}
 	return string(c.req.Replies[0])
 }

@@ -169,6 +169,7 @@ var layout = map[string]struct {
 	"internal/serving/localread":    {pure, "eviction format kv request slot slowmotion statemachine tablet txn"},
 	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/schema search/shard serving slot statemachine tablet"},
 	"internal/serving/fanout":       {pure, "format pipeline request slot"},
+	"internal/serving/blocking":     {pure, "command eval fanout pipeline request slot types/stream"},
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
 	"internal/serving/gather":       {pure, "eval fanout pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
@@ -195,7 +196,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth budget command cursors eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology tuning types/stream usage users"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology tuning usage users"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
@@ -215,7 +216,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin allkeys carts collection command core cut driver eval eventlog eviction fanout feed format gather history hot ident kv membership mirror mover parts pipeline placement
+		`admin allkeys blocking carts collection command core cut driver eval eventlog eviction fanout feed format gather history hot ident kv membership mirror mover parts pipeline placement
 		policy pubsub record recovery registry request resp ring search/schema script serial slot statemachine store/memstore tablet wire`,
 	},
 

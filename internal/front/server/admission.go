@@ -87,6 +87,7 @@ func (c *session) disconnect() {
 	conn := c.conn
 	c.mu.Unlock()
 	_ = conn.Close() // the session notices the closed connection
+	c.wakeIfBlocked()
 }
 
 // sleep waits for d. It returns false if the connection or the server closes first.

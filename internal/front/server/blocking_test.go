@@ -166,7 +166,8 @@ func TestAShortTimeoutFindsData(t *testing.T) {
 // The leader's answer is only a hint. A command that finds nothing after its timeout does not ask again.
 func TestAWrongHintProlongsNoTimeout(t *testing.T) {
 	var hints atomic.Int64
-	node, start := newFakeNode(t, 1), time.Now()
+	node := newFakeNode(t, 1)
+	node.clock = func() time.Duration { return time.Duration(hints.Load()) * 30 * time.Millisecond }
 	node.fail = func(r *request.Request) *request.Failure {
 		if !isCondition(r) {
 			return nil
@@ -174,7 +175,7 @@ func TestAWrongHintProlongsNoTimeout(t *testing.T) {
 		hints.Add(1)
 		return &request.Failure{Outcome: request.Busy} // the session then tries its command
 	}
-	s := newTestServer(t, Config{Now: func() time.Time { return start.Add(time.Duration(hints.Load()) * 30 * time.Millisecond) }}, node)
+	s := newTestServer(t, Config{}, node)
 	s.dial().raw("XREAD BLOCK 50 STREAMS s 0\r\n", "*-1\r\n")
 	if n := hints.Load(); n != 2 {
 		t.Errorf("the session asked %d times in 50 ms, though each answer took 30 ms", n)
@@ -184,8 +185,9 @@ func TestAWrongHintProlongsNoTimeout(t *testing.T) {
 // A key of another type is an error, however long the node takes before it asks the leader.
 func TestASlowNodeReportsTheWrongType(t *testing.T) {
 	var calls atomic.Int64
-	slow := func() time.Time { return time.Now().Add(time.Duration(calls.Add(1)) * 2 * time.Millisecond) }
-	c := newTestServer(t, Config{Now: slow}, newFakeNode(t, 1)).dial()
+	node := newFakeNode(t, 1)
+	node.clock = func() time.Duration { return time.Duration(calls.Add(1)) * 2 * time.Millisecond }
+	c := newTestServer(t, Config{}, node).dial()
 	c.do("SET", "q", "text")
 	c.wantPrefix("(error) WRONGTYPE", "BLPOP", "q", "0.1")
 }

@@ -78,18 +78,20 @@ func (h *host) Leave() { h.task.Leave() }
 // Gone implements fanout.Host.
 func (h *host) Gone() bool { return h.session != nil && h.session.abandoned() }
 
-// presenceCheck is how often a session that waits checks whether its client is still there.
-const presenceCheck = time.Second
-
-// Wait implements fanout.Host.
+// Wait implements fanout.Host. Only a session waits, with its own task, which CLIENT UNBLOCK and the end of the connection wake.
 func (h *host) Wait(until time.Duration) error {
-	timer := time.AfterFunc(min(until-h.Now(), presenceCheck), h.task.Wake)
-	h.task.Park()
-	timer.Stop()
-	if h.Gone() {
+	c := h.session
+	err := c.unblocked() // an earlier Park may have taken the call of Wake
+	if err == nil && !c.killed.Load() && !c.isDraining() {
+		timer := time.AfterFunc(until-h.Now(), h.task.Wake)
+		h.task.Park()
+		timer.Stop()
+		err = c.unblocked()
+	}
+	if err == nil && c.abandoned() {
 		return fanout.ErrGone
 	}
-	return nil
+	return err
 }
 
 // appendError appends the reply for an error of a command on many tablets.

@@ -119,7 +119,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e := &entry{spec: spec, name: spec.FullName()}
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
-		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "ft.search"
+		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "wait" || e.name == "waitaof" || e.name == "ft.search"
 		e.listsKeys = e.name == "scan" || e.name == "keys"
 		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes"
 		e.publishes = e.name == "publish" || e.name == "spublish"

@@ -1,9 +1,9 @@
-package server
+package blocking
 
 import (
 	"bytes"
-	"crypto/rand"
 	"slices"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -14,17 +14,15 @@ import (
 
 // questions are the conditions of one command that waits for data: one for each tablet with a source key.
 type questions struct {
-	backend Backend
-	list    []*question
-	answers chan struct{} // has an element if a question was answered since the last receive
-	before  bool          // the command has asked before
+	host   fanout.Host
+	list   []*question
+	before bool // the command has asked before
 }
 
 // question is a condition on its way to the leader of a tablet. The session may stop waiting for the answer.
 type question struct {
 	request.Request
-	backend Backend
-	answers chan<- struct{}
+	host fanout.Host
 	// left is set when the session has stopped waiting.
 	answered, left, declined atomic.Bool
 }
@@ -35,9 +33,9 @@ func (qs *questions) ask(condition request.Command) bool {
 	for i := range condition.Args {
 		condition.Args[i] = bytes.Clone(condition.Args[i]) // the leader may still look at them when the session has moved on
 	}
-	slots := qs.backend.Slots()
+	slots := qs.host.Slots()
 	parts := pipeline.Questions(slots, condition)
-	if len(parts) > 1 && !qs.backend.Rules().Coordinator {
+	if len(parts) > 1 && !qs.host.Rules().Coordinator {
 		return false
 	}
 	outdated := func(q *question) bool {
@@ -53,13 +51,18 @@ func (qs *questions) ask(condition request.Command) bool {
 			continue
 		}
 		if len(parts) > 1 {
-			part.Condition.Args = eval.WithTicket(part.Condition.Args, rand.Text())
+			part.Condition.Args = eval.WithTicket(part.Condition.Args, newTicket(qs.host))
 		}
-		q := &question{Request: *fanout.AboutKeys(slots, part.Tablet, false, part.Condition), backend: qs.backend, answers: qs.answers}
+		q := &question{Request: *fanout.AboutKeys(slots, part.Tablet, false, part.Condition), host: qs.host}
 		q.Owner, qs.list[i], submit = q, q, append(submit, &q.Request)
 	}
-	qs.backend.Submit(submit)
+	qs.host.Submit(submit)
 	return true
+}
+
+// newTicket returns a name by which a question can be withdrawn.
+func newTicket(h fanout.Host) string {
+	return strconv.FormatUint(h.Random(), 36) + strconv.FormatUint(h.Random(), 36)
 }
 
 // count returns the number of questions that are answered, and whether the command should be tried.
@@ -102,12 +105,10 @@ func (qs *questions) leave() {
 // Ended implements request.Owner.
 func (q *question) Ended(*request.Request) {
 	q.answered.Store(true)
-	select {
-	case q.answers <- struct{}{}:
-	default:
-	}
 	if q.left.Load() {
 		q.decline()
+	} else {
+		q.host.Wake()
 	}
 }
 
@@ -131,7 +132,13 @@ func (q *question) decline() {
 func (q *question) send(args [][]byte) {
 	cmd := q.Commands[0]
 	cmd.Args = args
-	next := &question{Request: request.Request{Tablet: q.Tablet, TabletEnd: q.TabletEnd, Layout: q.Layout, Commands: []request.Command{cmd}}}
-	next.Owner = next
-	q.backend.Submit([]*request.Request{&next.Request})
+	next := &request.Request{Tablet: q.Tablet, TabletEnd: q.TabletEnd, Layout: q.Layout, Commands: []request.Command{cmd}}
+	next.Owner = unheard{}
+	q.host.Submit([]*request.Request{next})
 }
+
+// unheard is the request.Owner of a request whose end does not matter.
+type unheard struct{}
+
+// Ended implements request.Owner.
+func (unheard) Ended(*request.Request) {}

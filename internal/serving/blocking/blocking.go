@@ -1,0 +1,196 @@
+// Package blocking executes the commands that wait at the client's node: BLPOP and its relatives for data, and WAIT for replicas.
+//
+// A command that finds no data asks the leaders of its keys to tell when there is some (eval.Blocking; package waits is the leader's side).
+// Then it makes another attempt. Each attempt is a request of its own, so a client that waits holds neither memory nor a place in a log.
+// A leader promises each element to the client that has waited longest. A client that does not take it declines the promise.
+//
+// Concurrency: A Taker belongs to one connection. The answers to its questions come from any goroutine, also after the command has ended.
+// The package is pure.
+package blocking
+
+import (
+	"errors"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/types/stream"
+	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/pipeline"
+)
+
+const (
+	// askAgain bounds the time between two questions to the leader.
+	askAgain = 10 * time.Second
+	// lookAgain bounds the time until a command that waits notices that its client has gone, or that its keys are moving.
+	lookAgain = time.Second
+	// tryMoving is the time between two attempts while a key is moving to another slot. No leader can tell of its data.
+	tryMoving = 100 * time.Millisecond
+	// firstAnswer is how long a command waits for the first answer of the leader, even if its timeout is shorter. The client
+	// would otherwise get nothing though there is data.
+	firstAnswer = time.Second
+	// soon is the time within which a command has hardly waited. The next one of the client probably will not, either, so it is
+	// tried at once.
+	soon = 2 * time.Millisecond
+	// forever replaces a timeout of 0, and bounds all others, so that they can be added to the time.
+	forever = 100 * 365 * 24 * time.Hour
+)
+
+// ErrTimeout is returned when no data has come in time. A fanout.Host returns it from Wait to end a command as its timeout would.
+var ErrTimeout = errors.New("blocking: the timeout has passed")
+
+// Session is the connection of a command that waits.
+type Session interface {
+	// Allow returns an error if the client's user may no longer execute the command.
+	Allow(cmd request.Command) error
+	// SetBlocked tells when the client begins to wait, and when it stops.
+	SetBlocked(blocked bool)
+	// BeforeAttempt may set Named and Copies of a request. AfterAttempt gets it when it has ended.
+	BeforeAttempt(r *request.Request)
+	AfterAttempt(r *request.Request)
+	// HasHints reports whether a write of the client is still a hint, which no replica has.
+	HasHints() bool
+}
+
+// Taker executes the commands of one connection that wait for data.
+type Taker struct {
+	servedAtOnce bool // the last command has found some at once
+}
+
+// deadline returns the end of a timeout that begins now. A timeout of 0 has none.
+func deadline(now, timeout time.Duration) time.Duration {
+	if timeout == 0 {
+		return now + forever
+	}
+	return now + min(timeout, forever)
+}
+
+// take is one command that waits for data.
+type take struct {
+	*fanout.Client
+	session      Session
+	cmd          request.Command
+	since, until time.Duration
+	asked        questions
+}
+
+// Take executes a command that waits for data, and returns its reply. It waits at most for timeout; 0 means forever.
+func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Duration) ([]byte, error) {
+	t := take{Client: c, session: s, cmd: c.Command(args), since: c.Now(), asked: questions{host: c.Host}}
+	t.until = deadline(t.since, timeout)
+	if stream.WantsLastIDs(args) {
+		reply, err := t.attempt(c.Command(stream.LastIDs(args)), false)
+		if err != nil {
+			return nil, err
+		}
+		t.cmd.Args = stream.WithIDs(args, reply)
+	}
+	defer t.asked.leave()
+	for tryFirst := w.servedAtOnce; ; tryFirst = false {
+		if !tryFirst {
+			if err := t.awaitData(); err != nil {
+				return nil, err
+			}
+		}
+		reply, direct, err := t.takeData(tryFirst)
+		t.asked.leave()
+		switch {
+		case err != nil:
+			return nil, err
+		case !eval.IsNothing(reply):
+			w.servedAtOnce = direct && c.Now()-t.since < soon
+			return reply, nil
+		case !tryFirst && c.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
+			return nil, ErrTimeout
+		}
+	}
+}
+
+// takeData makes one attempt. A first attempt yields to clients that have waited longer; only a leader knows these, so it does not go to the
+// coordinator. direct reports whether the reply is that of a single tablet.
+func (t *take) takeData(first bool) (reply []byte, direct bool, err error) {
+	slots := t.Slots()
+	if _, one := pipeline.TabletOf(slots, t.cmd); one && !pipeline.Moving(slots, &t.cmd) || !t.Rules().Coordinator {
+		reply, err = t.attempt(t.cmd, first)
+		t.asked.attempted(t.cmd)
+		return reply, true, err
+	}
+	if some, ok := pipeline.FirstKeys(slots, t.cmd); ok {
+		reply, err = t.attempt(some, !t.asked.toldOfFirst())
+		t.asked.attempted(some)
+		if err != nil || !eval.IsNothing(reply) {
+			return reply, true, err
+		}
+	}
+	if first {
+		return []byte(request.NoData), false, nil
+	}
+	reply, err = t.attempt(t.cmd, false)
+	return reply, false, err
+}
+
+// attempt executes a command on the tablet of its keys, or at the coordinator. yields is that of the request.Request.
+func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
+	r := fanout.AimOne(t.Host, func(slots *slot.Map) *request.Request {
+		var r *request.Request
+		switch tablet, one := pipeline.TabletOf(slots, cmd); {
+		case one && !pipeline.Moving(slots, &cmd):
+			r = fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
+			r.Yields = yields
+		case t.Rules().Coordinator:
+			r = fanout.Coordinated(slots, cmd)
+		default:
+			return nil
+		}
+		t.session.BeforeAttempt(r)
+		return r
+	})
+	if r == nil {
+		return nil, fanout.Refusal(pipeline.CrossSlot)
+	}
+	t.session.AfterAttempt(r)
+	return fanout.Reply(r)
+}
+
+// awaitData returns nil when the command will probably find data.
+func (t *take) awaitData() error {
+	t.session.SetBlocked(true)
+	defer t.session.SetBlocked(false)
+	asked := &t.asked
+	for restUntil := time.Duration(0); ; {
+		if err := t.session.Allow(t.cmd); err != nil {
+			return err
+		}
+		now := t.Now()
+		left, waited := min(askAgain, t.until-now), now-t.since
+		answered, try := asked.count()
+		wake := now + max(left, firstAnswer-waited)
+		switch {
+		case try:
+			return nil
+		case pipeline.Moving(t.Slots(), &t.cmd):
+			asked.leave()
+			if restUntil == 0 {
+				restUntil = now + min(left, tryMoving)
+			}
+			if !asked.before || now >= restUntil {
+				asked.before = true
+				return nil
+			}
+			wake = restUntil
+		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list)):
+			return ErrTimeout
+		case len(asked.list) == 0 || answered > 0 && left > 0:
+			if !asked.before { // the leader reports a key of another type only to a client that has not waited
+				waited, asked.before = 0, true
+			}
+			if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
+				return nil // the command itself reports the error
+			}
+		}
+		if err := t.Wait(min(wake, now+lookAgain)); err != nil {
+			return err
+		}
+	}
+}
