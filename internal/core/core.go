@@ -26,6 +26,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/cut"
 	"github.com/quorddb/quord/internal/serving/family"
+	"github.com/quorddb/quord/internal/serving/fetching"
 	"github.com/quorddb/quord/internal/serving/heavy"
 	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/indexing"
@@ -171,6 +172,7 @@ type Core struct {
 	deferred  deferredReads       // deferred reads of other nodes
 	indexes   *indexing.Service   // the shards of all replicas
 	census    *census.Census      // of the shards of all nodes
+	fetches   fetching.Service    // reads of cold keys before their evaluation
 	long      longread.Reads      // reads that other goroutines evaluate
 	quorums   quorum.Reads        // reads that several replicas answer
 	waits     waits.Waits         // clients that wait for data

@@ -88,6 +88,8 @@
 //     node does not lead the tablet.
 //   - a read of a large collection, from another node or without a lease: Core.serveRead (leader.go); Group.Read (reads.go) confirms the leader. Then
 //     Reads.startLongReads (serving/longread, longread.go) gives it to another goroutine; LongRead.End (replica/tablet, long_read.go) answers it.
+//   - a read of cold keys, from another node or without a lease: Service.Read (serving/fetching, fetching.go). Then ColdKeys.Fetch
+//     (replica/statemachine, cold_keys.go) runs on other goroutines, before Core.serveRead (leader.go).
 //   - a search: Search.Run (serving/gather, gather.go) asks all leaders. Then Replica.Search (serving/indexing, search.go) lets it join the next
 //     round of indexing; Replica.Note (serving/indexing, replica.go) has seen the keys that were changed.
 //   - a long script: Core.AnnounceBusy (long_scripts.go). Then Group.NodeBusy (busy_leader.go) lets the followers wait.

@@ -57,6 +57,8 @@ type Metrics struct {
 	// in the tablets led here.
 	Coordinator coordinator.Stats
 	OldestLock  time.Duration
+	// Fetched counts the reads of fetches in the background, and FetchWaits those of fetches for which the worker has waited.
+	Fetched, FetchWaits uint64
 	// Scrubs counts the completed scrubs of all stored data.
 	Scrubs uint64
 	// TimeOffset is the largest deviation of a tablet led here from the clocks; negative means behind. TabletsOff is
@@ -81,6 +83,7 @@ func (c *Core) Metrics() Metrics {
 		found, missed := p.reads.Lookups().Load()
 		f.Found, f.Missed = f.Found+found, f.Missed+missed
 	}
+	f.Fetched, f.FetchWaits = c.fetches.Counts()
 	f.KeysRead, f.LogEntries = f.Found+f.Missed, countEntries(c)
 	f.Coordinator, f.OldestLock = c.txn.coordinator.Stats(), c.txn.participant.OldestLock()
 	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers

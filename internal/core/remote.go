@@ -131,24 +131,41 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes,
 		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies,
 	}
-	var o request.Outcome
-	switch {
-	case r.Merged && c.long.IsLong(p.group, commands):
-		o = request.Unmerged
-	case m.Yields && c.waits.MustYield(p.id, commands):
-		o = request.Yielded
-	case quorum:
-		o = c.quorums.Start(p.id, m.Replicas, &r)
-	case m.Write:
-		o = c.serveWrite(p, &r)
-	default:
-		o = c.serveRead(p, &r)
+	how := remoteRequest{write: m.Write, yields: m.Yields, quorum: quorum, replicas: m.Replicas}
+	if !m.Write && c.fetches.Read(p.group, &r, func(r *tablet.Request) request.Outcome { return c.serveRemote(p, r, how) }) {
+		return
 	}
-	if o != request.Accepted {
+	if o := c.serveRemote(p, &r, how); o != request.Accepted {
 		c.out.Add(from, false, p.refusal(m.ID, o))
-	} else if r.Merged {
-		p.usage.requests += uint64(len(commands) - 1)
 	}
+}
+
+// remoteRequest tells how another node wants its request served.
+type remoteRequest struct {
+	write, yields, quorum bool
+	replicas              uint8
+}
+
+// serveRemote serves a request of another node that has passed all checks. Its result is like that of serveRead.
+func (c *Core) serveRemote(p *tabletState, r *tablet.Request, how remoteRequest) (o request.Outcome) {
+	switch {
+	case p.group == nil: // it has gone during a fetch
+		o = request.NotLeader
+	case r.Merged && c.long.IsLong(p.group, r.Commands):
+		o = request.Unmerged
+	case how.yields && c.waits.MustYield(p.id, r.Commands):
+		o = request.Yielded
+	case how.quorum:
+		o = c.quorums.Start(p.id, how.replicas, r)
+	case how.write:
+		o = c.serveWrite(p, r)
+	default:
+		o = c.serveRead(p, r)
+	}
+	if o == request.Accepted && r.Merged {
+		p.usage.requests += uint64(len(r.Commands) - 1)
+	}
+	return o
 }
 
 // onlyAdmits returns an error unless the commands only ask for the admission of the given node, with a join token if

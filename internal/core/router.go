@@ -32,7 +32,11 @@ func (v routerView) MustYield(t uint32, commands []request.Command) bool {
 }
 
 func (v routerView) Read(t uint32, r tablet.Request) request.Outcome {
-	return v.core.serveRead(v.core.tablet(t), &r)
+	c, p := v.core, v.core.tablet(t)
+	if c.fetches.Read(p.group, &r, func(r *tablet.Request) request.Outcome { return c.serveRead(p, r) }) {
+		return request.Accepted
+	}
+	return c.serveRead(p, &r)
 }
 
 func (v routerView) Write(t uint32, r tablet.Request) request.Outcome {

@@ -21,10 +21,11 @@ const (
 
 // scrub is the position of the scrub.
 type scrub struct {
-	at     time.Duration // time of the next read
-	tablet int           // index of the next tablet; the system group follows the last one
-	cursor tablet.Cursor // position within the tablet
-	rounds uint64        // completed passes over all data
+	at      time.Duration // time of the next read
+	tablet  int           // index of the next tablet; the system group follows the last one
+	cursor  tablet.Cursor // position within the tablet
+	rounds  uint64        // completed passes over all data
+	reading bool          // a part is being read
 }
 
 // tickScrub reads the next part of the stored data.
@@ -34,6 +35,9 @@ func (c *Core) tickScrub() {
 		return
 	}
 	s.at = c.members.NextPeriod(scrubEvery)
+	if s.reading {
+		return
+	}
 	// Skip tablets that this node does not hold or that are being repaired.
 	for range len(c.tablets) + 1 {
 		p := c.system
@@ -44,14 +48,34 @@ func (c *Core) tickScrub() {
 			c.scrubNext()
 			continue
 		}
-		next, done, err := p.group.Scrub(s.cursor, scrubBytes)
+		c.scrubPart(p)
+		return
+	}
+}
+
+// scrubPart reads the next part of a replica. Another goroutine waits for the disk, if the store has one.
+func (c *Core) scrubPart(p *tabletState) {
+	s, g := &c.scrub, p.group
+	scrubber, slots, next := g.Scrubber(), g.Slots(), s.cursor
+	var done bool
+	var err error
+	run := c.inBackground
+	if _, hasDisk := c.store.(kv.Fetcher); !hasDisk {
+		run = func(read, done func()) { read(); done() }
+	}
+	s.reading = true
+	run(func() { next, done, err = scrubber.Scrub(next, scrubBytes) }, func() {
+		s.reading = false
+		if p.group != g || g.Slots() != slots {
+			return // the part is read again
+		}
 		s.cursor = next
 		unreadable := errors.Is(err, kv.ErrCorrupt) && !errors.Is(err, record.ErrChecksum)
 		switch {
 		case unreadable && p.repairedAt > 0 && c.now.Mono < p.repairedAt+ignoreAfterRepair:
 			// The damaged block may hold only data that the repair has replaced, but scans still read it.
 		case errors.Is(err, kv.ErrCorrupt):
-			p.group.NoteCorruption(err)
+			g.NoteCorruption(err)
 			c.noteCorruption(p)
 		case err != nil:
 			c.fail(err)
@@ -60,8 +84,7 @@ func (c *Core) tickScrub() {
 		if done {
 			c.scrubNext()
 		}
-		return
-	}
+	})
 }
 
 // scrubNext moves on to the next tablet, and after the last one checks the registry.

@@ -57,6 +57,8 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Gauge("quord_tablets_disputed", "Tablets led by this node whose replicas differ, without a majority that tells which one is right.", float64(f.Disputed))
 	e.Gauge("quord_hints_rejected", "Hints that tablets led by this node could not apply, and keep until `quord hints export` or `drop`.", float64(f.RejectedHints))
 	e.Gauge("quord_hints_lost", "Rejected hints for which tablets led by this node had no room.", float64(f.LostHints))
+	e.Counter("quord_fetched_reads_total", "Reads with which cold keys were fetched before their evaluation.", float64(f.Fetched))
+	e.Counter("quord_worker_disk_waits_total", "Reads of cold keys for which the worker has waited.", float64(f.FetchWaits+n.store.DiskWaits()))
 	e.Counter("quord_scrubs_total", "Completed scrubs, which verify the checksums of all data on this node.", float64(f.Scrubs))
 	e.Gauge("quord_disk_floor_bytes", "Disk space that should stay free; compare quord_store_disk_free_bytes.", float64(f.MinFree))
 	e.Gauge("quord_disk_low", "1 while less than quord_disk_floor_bytes is free: the node transfers leadership to other nodes.", gauge(f.DiskLow))

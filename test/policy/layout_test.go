@@ -162,6 +162,7 @@ var layout = map[string]struct {
 	"internal/serving/family":       {pure, "eval record slot"},
 	"internal/serving/census":       {pure, "admin codec ident indexing serving slot tablet wire"},
 	"internal/serving/lag":          {pure, "admin ident serving tablet wire"},
+	"internal/serving/fetching":     {pure, "request serving statemachine tablet"},
 	"internal/serving/heavy":        {pure, "ident request serving statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval format pipeline registry request resp serving slot"},
@@ -177,7 +178,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`acks admin backlog census clocks collection command coordinator cut eval eventlog eviction failover family format growth heavy hint hints history ident indexing
+		`acks admin backlog census clocks collection command coordinator cut eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
 		kv lag layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,

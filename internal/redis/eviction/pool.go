@@ -209,6 +209,16 @@ func (p *Pool) Spent(s *Search, part float64) bool {
 	return len(p.candidates) == 0 || float64(p.used) >= float64(p.size)*min(part, 1/float64(s.each()))
 }
 
+// Upcoming calls visit with the stored key of each candidate that will have its turn before the pool is Spent.
+func (p *Pool) Upcoming(s *Search, part float64, visit func(stored []byte)) {
+	var stored []byte
+	for rest := *p; !rest.Spent(s, part); rest.candidates, rest.used = rest.candidates[1:], rest.used+1 {
+		c := &rest.candidates[0]
+		stored = record.AppendKey(stored[:0], c.Database, c.Slot, c.Key)
+		visit(stored)
+	}
+}
+
 // Take offers the coldest candidates that may still be evicted, until accept returns false, the pool is Spent, or it has read
 // maxPassedBytes of keys that stay. source returns the tablet with a number as it is now, or nil if it has no keys to evict any more.
 func (p *Pool) Take(s *Search, part float64, source func(tablet uint32) *Source, accept func(Candidate) (more bool)) {

@@ -37,7 +37,7 @@ type Keys struct {
 	Slots     slot.Range
 }
 
-// Sample calls visit with about n stored keys, or fewer if they and their values exceed size bytes. A key may come several times,
+// Sample calls visit with about n stored keys, or fewer if it has read size bytes. A key may come several times,
 // and is valid only during the call.
 func (s *Sampler) Sample(keys Keys, n, size int, random *rand.Rand, visit func(stored []byte)) error {
 	if len(keys.Databases) == 0 {
@@ -67,7 +67,7 @@ func (k *Keys) randomPosition(random *rand.Rand) []byte {
 // advance visits n keys or size bytes from a position on, or all if there are fewer, and returns the position after them.
 func (k *Keys) advance(from []byte, n, size int, visit func(stored []byte)) (next []byte, err error) {
 	for _, r := range k.round(from) {
-		err := k.Store.Scan(r[0], r[1], func(stored, value []byte) bool {
+		err := k.scan(r[0], r[1], func(stored, value []byte) bool {
 			visit(stored)
 			n, size = n-1, size-len(stored)-len(value)
 			if n <= 0 || size <= 0 {
@@ -80,6 +80,14 @@ func (k *Keys) advance(from []byte, n, size int, visit func(stored []byte)) (nex
 		}
 	}
 	return from, nil
+}
+
+// scan leaves out the values if the store can, because each may cost a read of the disk.
+func (k *Keys) scan(lower, upper []byte, fn func(stored, value []byte) bool) error {
+	if l, ok := k.Store.(kv.KeyLister); ok {
+		return l.ListKeys(lower, upper, func(stored []byte) bool { return fn(stored, nil) })
+	}
+	return k.Store.Scan(lower, upper, fn)
 }
 
 // round returns the ranges of all keys, in the order in which a hand at a position meets them.

@@ -30,7 +30,7 @@ func EvictionCommands(keys KeyList, chosen uint64) []request.Command {
 // are some; another call then continues the search.
 func (a *Applier) FindSoonest(r *ReadContext, limit, size int) (KeyList, error) {
 	if d, ok := a.machine.(*Data); ok {
-		return d.findSoonest(r, &a.expiries, rand.New(rand.NewPCG(r.Seed, 0)), limit, size)
+		return d.findSoonest(r, &a.expiries, limit, size, nil)
 	}
 	return nil, nil
 }
@@ -86,8 +86,8 @@ func (v *writeView) evict(key []byte, chosen uint64) bool {
 	return true
 }
 
-// findSoonest returns the keys that expire soonest.
-func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand, limit, size int) (KeyList, error) {
+// findSoonest returns the keys that expire soonest. unread is like that of findExpired.
+func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, limit, size int, unread func(stored []byte)) (KeyList, error) {
 	next := slotQueue{at: slices.Clone(s.times)}
 	for i, at := range s.times {
 		if at != unknownExpiry && at != noExpiry {
@@ -96,7 +96,7 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand,
 	}
 	heap.Init(&next)
 	f := d.newExpirySearch(r, s, limit)
-	f.whole, f.readable = true, size
+	f.whole, f.readable, f.unread = true, size, unread
 	f.budget += 4 * limit // after the last eviction, the bounds of its slots are too low
 	for f.found < limit && f.budget > 0 && len(next.slots) > 0 {
 		i := next.slots[0]
@@ -115,7 +115,7 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, random *rand.Rand,
 	if f.found == 0 && len(next.slots) > 0 {
 		// The keys read so far are all hashes with fields that expire. The next call would read them again.
 		f.until, f.limit, f.readable = noExpiry-1, limit, size
-		if _, err := f.visit(next.slots[random.IntN(len(next.slots))]); err != nil {
+		if _, err := f.visit(next.slots[rand.New(rand.NewPCG(r.Seed, 0)).IntN(len(next.slots))]); err != nil {
 			return nil, err
 		}
 	}

@@ -85,11 +85,17 @@ func (s *ExpirySchedule) Added() int { return s.added }
 const scanBudget = 256
 
 // FindExpired implements Machine.
-func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys KeyList, err error) {
+func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (KeyList, error) {
+	return d.findExpired(r, s, limit, nil)
+}
+
+// findExpired is FindExpired. If unread is not nil, it gets the stored keys of the records instead, and all count as expired.
+func (d *Data) findExpired(r *ReadContext, s *ExpirySchedule, limit int, unread func(stored []byte)) (keys KeyList, err error) {
 	if s.times == nil {
 		s.times = make([]int64, int(d.last-d.first)+1)
 	}
 	f := d.newExpirySearch(r, s, limit)
+	f.unread = unread
 	f.budget, s.added = f.budget+2*min(s.added, limit), 0 // a slot is read once more after its keys were deleted
 	for n := 0; n < len(s.times) && f.found < limit && f.budget > 0 && err == nil; n++ {
 		i := s.from
@@ -131,6 +137,7 @@ type expirySearch struct {
 	whole bool
 	// readable is how many more bytes of records it may read.
 	readable int
+	unread   func(stored []byte) // see findExpired
 }
 
 // newExpirySearch returns a search for at most limit expired keys.
@@ -217,6 +224,10 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 // An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in f.r.
 func (f *expirySearch) validExpiry(db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
 	r, stored := f.r, record.AppendKey(nil, db, s, key)
+	if f.unread != nil {
+		f.unread(stored)
+		return true, false, nil
+	}
 	b, err := r.State.Get(stored)
 	f.readable -= len(b)
 	if errors.Is(err, kv.ErrNotFound) {

@@ -25,6 +25,7 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	databases, layout := g.head.state.Databases, g.Layout()
 	derived := g.Format().Has(format.DerivedChanges)
 	for len(g.work.applying) > 0 && g.applier.PendingBytes() <= maxPending && !l.full(maxTurn, g.applier.PendingChanges()) && len(l.splits) == 0 {
+		g.fetchNow()
 		e := g.work.applying[0]
 		g.work.applying = g.work.applying[1:]
 		derived = derived && g.derives(e)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -48,6 +48,8 @@ type Config struct {
 	CopyLeft func(ident.NodeID) uint64
 	// DiskLow reports whether the disk is almost full, so that no log is kept for absent voters. It may be nil. Lanes call it.
 	DiskLow func() bool
+	// Fetcher reads cold keys before they are needed; it may be nil.
+	Fetcher Fetcher
 	Timing  Timing
 }
 

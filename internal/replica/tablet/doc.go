@@ -39,6 +39,7 @@
 //   - A crash may take back the changes of ordinary writes, but no others, and the log still has their entries (replay.go).
 //   - Entries that are not committed are in memory. Committed ones may be only on disk, even before they are applied. A replica with
 //     such entries does not campaign (stored_log.go).
+//   - A committed entry may wait for the fetch of its keys. The library does not hand it out meanwhile (fetch.go).
 //   - Only log entries change the descriptor. Each change raises its epoch. Replica ids are never reused.
 //   - A removed voter keeps running and voting until a majority of the remaining voters has its removal on disk.
 //   - Messages that make a promise (append and vote responses) are sent only after the fsync of their own turn and all earlier ones. A
@@ -80,6 +81,7 @@
 //     Notices.PublishEvents (serving/notices, notices.go), when the entry is applied.
 //   - a retried write: dedupTable.admit (replica/statemachine, dedup.go). Then the first result is returned again; Applier.recall (parked.go) fetches
 //     it if many other nodes have written since.
+//   - an entry with cold keys: Group.fetchAhead (fetch.go) begins its fetch. Then Group.reportAppended (fetch.go) lets the library hand it out.
 //   - a read without a lease: Group.Read (reads.go). Then Group.serveRead (reads.go), after a majority has confirmed the leader.
 //   - a read that exceeds the work of its class: view.checkWork (replica/statemachine, read_class.go). Then localRead.readSlowly (serving/localread,
 //     reader.go) or Reads.endLongRead (serving/longread, longread.go) repeats it in the next class.

@@ -27,6 +27,10 @@ func (r Room) Freed() int64 { return r.g.freed }
 // Soonest returns at most limit keys that expire first, with about size bytes at most. It may find none although there are some.
 func (r Room) Soonest(now time.Duration, limit, size int) (statemachine.KeyList, error) {
 	c := r.g.readContext(now)
+	if keys := r.g.ColdKeys(); keys != nil {
+		keys.AddSoonest(&c, r.g.applier.Expiries(), limit)
+		r.g.cfg.Fetcher.Wait(keys)
+	}
 	return r.g.applier.FindSoonest(&c, limit, size)
 }
 

@@ -3,6 +3,7 @@ package tablet
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -28,6 +29,7 @@ type fastPath struct {
 	writing    []*pb.Entry // being written by the current turn
 	durable    []*pb.Entry // on disk, not applied yet
 	bytes      int         // total size of these entries
+	applying   int         // number of the durable entries that the current turn applies
 	readStates []raft.ReadState
 }
 
@@ -106,14 +108,24 @@ func (s *fastPath) readIndex(context []byte, applied uint64) {
 	s.readStates = append(s.readStates, raft.ReadState{Index: applied, RequestCtx: context})
 }
 
-func (s *fastPath) hasReady() bool {
-	return s.leaving || len(s.proposed)+len(s.durable)+len(s.readStates) > 0
+// hasReady reports whether ready has any output. The entries after the index fetched wait for their fetch.
+func (s *fastPath) hasReady(fetched uint64) bool {
+	return s.leaving || len(s.proposed)+len(s.readStates) > 0 || len(s.durable) > 0 && s.durable[0].GetIndex() <= fetched
 }
 
-// ready returns the proposed entries, to be written, and the written ones, to be applied.
-func (s *fastPath) ready() raft.Ready {
+// awaits reports whether an entry on disk has an index above fetched.
+func (s *fastPath) awaits(fetched uint64) bool {
+	return len(s.durable) > 0 && s.durable[len(s.durable)-1].GetIndex() > fetched
+}
+
+// ready returns the proposed entries, to be written, and the written ones up to the index fetched, to be applied.
+func (s *fastPath) ready(fetched uint64) raft.Ready {
 	s.writing, s.proposed = s.proposed, s.writing[:0]
-	rd := raft.Ready{Entries: s.writing, CommittedEntries: s.durable, ReadStates: s.readStates}
+	s.applying = len(s.durable)
+	for s.applying > 0 && s.durable[s.applying-1].GetIndex() > fetched {
+		s.applying--
+	}
+	rd := raft.Ready{Entries: s.writing, CommittedEntries: s.durable[:s.applying], ReadStates: s.readStates}
 	s.readStates = nil
 	return rd
 }
@@ -121,14 +133,16 @@ func (s *fastPath) ready() raft.Ready {
 // anticipate moves the entries that are being written to those on disk, and returns them. There must be none on disk.
 func (s *fastPath) anticipate() []*pb.Entry {
 	s.durable, s.writing = s.writing, s.durable
+	s.applying = len(s.durable)
 	return s.durable
 }
 
 // advance records that the output of ready is written and applied.
 func (s *fastPath) advance() {
-	for _, e := range s.durable {
+	for _, e := range s.durable[:s.applying] {
 		s.bytes -= len(e.GetData())
 	}
-	clear(s.durable)
-	s.durable, s.writing = s.writing, s.durable[:0]
+	s.durable = append(slices.Delete(s.durable, 0, s.applying), s.writing...)
+	clear(s.writing)
+	s.writing, s.applying = s.writing[:0], 0
 }

@@ -29,6 +29,7 @@ type Group struct {
 	retention retention
 	inflow    inflow
 	work      work
+	fetches   fetches
 	proposals proposals
 
 	// Leadership and time.
@@ -132,6 +133,7 @@ func open(cfg Config, stored kv.Group, h *head, replica uint64, now time.Duratio
 		cfg: cfg, replica: replica, head: h, headKey: headKey(cfg.Tablet),
 		applier:   cfg.newApplier(&h.state),
 		waiting:   map[waitKey]Waiter{},
+		fetches:   fetches{ready: stored.Last, begun: stored.Last},
 		retention: retention{truncateAt: truncateThreshold, opened: h.applied.Index, floor: floor{index: stored.Start.Index}},
 	}
 	if stored.Last < h.applied.Index {
@@ -235,12 +237,12 @@ func (g *Group) HasWork() bool {
 		return len(g.work.applying) > 0 || g.reads.due(g.head.applied.Index)
 	}
 	return g.work.inTurn && len(g.work.applying) > 0 || g.needsReadIndex() || g.quiesce.needHeartbeat || g.proposals.waiting() || g.hasReady() ||
-		g.reads.due(g.head.applied.Index) || g.notices.due(g) || len(g.inflow.appends) > 0 || g.retention.floor.idle
+		g.reads.due(g.head.applied.Index) || g.notices.due(g) || len(g.inflow.appends) > 0 && !g.fetches.behind(g.log) || g.retention.floor.idle
 }
 
 func (g *Group) hasReady() bool {
 	if g.fastPath.on {
-		return g.fastPath.hasReady()
+		return g.fastPath.hasReady(g.fetches.ready)
 	}
 	return g.raft.HasReady()
 }

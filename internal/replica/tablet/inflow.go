@@ -33,9 +33,9 @@ func (f *inflow) add(m *message, size int) {
 	}
 }
 
-// release passes the appends to the library, unless the replica is far behind. Then it has work, and its turns call release again.
+// release passes the appends to the library, unless the replica is far behind. Then it has work or gets some, and its turns call release again.
 func (f *inflow) release(g *Group, now time.Duration) error {
-	if g.log.bytes > maxUnapplied && g.log.hard.Commit > max(passed(g), g.log.tailStart()) {
+	if g.log.bytes > maxUnapplied && g.log.hard.Commit > max(passed(g), g.log.tailStart()) || g.fetches.behind(g.log) {
 		return nil
 	}
 	for len(f.appends) > 0 {

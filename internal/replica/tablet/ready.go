@@ -52,6 +52,7 @@ func (g *Group) Ready(t *Turn) error {
 	}
 	g.requestHeartbeat(t)
 	g.notices.send(g, t)
+	g.fetchAhead() // entries may have to stop waiting
 	if !g.hasReady() {
 		if g.reads.due(g.head.applied.Index) {
 			t.Groups = append(t.Groups, g)
@@ -82,6 +83,7 @@ func (g *Group) Ready(t *Turn) error {
 	if g.log.corrupt {
 		g.dropCorruptLog(t)
 	}
+	g.fetchAhead()
 	return nil
 }
 
@@ -89,7 +91,7 @@ func (g *Group) takeReady() raft.Ready {
 	if !g.fastPath.on {
 		return g.raft.Ready()
 	}
-	rd := g.fastPath.ready()
+	rd := g.fastPath.ready(g.fetches.ready)
 	if n := len(rd.CommittedEntries); n > 0 {
 		g.log.hard.Commit = rd.CommittedEntries[n-1].GetIndex()
 	}
@@ -166,6 +168,7 @@ func (g *Group) persist(t *Turn, rd *raft.Ready) {
 			t.entries = append(t.entries, kv.Entry{Index: e.GetIndex(), Term: e.GetTerm(), Type: uint8(e.GetType()), Data: e.GetData()})
 		}
 		op.Append = t.entries[from:len(t.entries):len(t.entries)]
+		g.fetches.replace(rd.Entries[0].GetIndex())
 		g.log.append(rd.Entries)
 		write, t.Sync = true, true
 		if g.fastPath.on {
@@ -197,7 +200,12 @@ func (g *Group) endTurn(now time.Duration) {
 		return
 	}
 	for _, m := range w.ending {
-		_ = g.raft.Step(m) // the library accepts its own messages
+		if m.GetType() == pb.MsgStorageAppendResp {
+			g.fetches.appended = m
+			g.reportAppended()
+		} else {
+			_ = g.raft.Step(m) // the library accepts its own messages
+		}
 	}
 	clear(w.ending)
 	w.ending = w.ending[:0]

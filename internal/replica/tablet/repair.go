@@ -174,18 +174,31 @@ func (g *Group) CanRepair(index uint64) bool {
 	return g.Initialized() && g.corruption.err == nil && g.head.applied.Index >= index
 }
 
-// Scrub verifies about size bytes of this replica's data, beginning at from, and returns where to continue. done
+// Scrubber verifies the data of a replica. Any goroutine may use it.
+type Scrubber struct {
+	tablet uint32
+	store  kv.Store
+	ranges [][2][]byte
+	long   *statemachine.LongValues
+}
+
+// Scrubber returns a Scrubber for the slots that the replica has now.
+func (g *Group) Scrubber() Scrubber {
+	return Scrubber{g.cfg.Tablet, g.cfg.Store, statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), g.cfg.Long}
+}
+
+// Scrub verifies about size bytes of the replica's data, beginning at from, and returns where to continue. done
 // reports that all data has been read that kv.Store.ScanOld shows. The caller must pass a damage error to NoteCorruption. Scrub also notes large
 // collections in Config.Long.
-func (g *Group) Scrub(from Cursor, size int) (next Cursor, done bool, err error) {
-	next, done, err = from.read(g.cfg.Store.ScanOld, statemachine.Ranges(g.cfg.Tablet, g.cfg.Machine), size, func(k, v []byte) bool {
-		if g.cfg.Long != nil {
-			g.cfg.Long.Collections.NoteStored(k, v)
+func (s Scrubber) Scrub(from Cursor, size int) (next Cursor, done bool, err error) {
+	next, done, err = from.read(s.store.ScanOld, s.ranges, size, func(k, v []byte) bool {
+		if s.long != nil {
+			s.long.Collections.NoteStored(k, v)
 		}
 		return true
 	})
 	if err != nil {
-		return Cursor{}, true, fmt.Errorf("tablet %d: %w", g.cfg.Tablet, err)
+		return Cursor{}, true, fmt.Errorf("tablet %d: %w", s.tablet, err)
 	}
 	return next, done, nil
 }

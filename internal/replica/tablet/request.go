@@ -28,6 +28,8 @@ type Request struct {
 
 	// Merged says that a read has the commands of several clients. It waits for no lock, but ends with request.Locked.
 	Merged bool
+	// Fetched is set if the read has already waited for its cold keys.
+	Fetched bool
 	// Long, if not nil, evaluates the read instead of the group.
 	Long LongReader
 	// Notes, if not nil, is filled before a read ends.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -30,6 +31,9 @@ type sweep struct {
 	// underWay is set until Sweep has seen that the entry is applied. The next sweep begins at restedAt or later.
 	underWay bool
 	restedAt time.Duration
+	// fetching is set during the fetch for the next sweep. fetchedAt is the tablet time at which that has begun, or 0.
+	fetching  bool
+	fetchedAt int64
 }
 
 // Sweep proposes to delete expired keys, if there may be any. more reports that it should be called again after SweepAgain. A new
@@ -64,6 +68,9 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 		scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
 		limit = min(scale*sweepLimit+2*added, maxSweep)
 	}
+	if g.fetchesForSweep(&r, limit) {
+		return true, nil
+	}
 	keys, err := g.applier.FindExpired(&r, limit)
 	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
 		err = r.Corruption // the damage must be repaired first
@@ -77,6 +84,25 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	}
 	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, full: max(keys.Len(), added) >= sweepLimit, underWay: true}
 	return true, nil
+}
+
+// fetchesForSweep reports whether a search for expired keys has to wait for a fetch, which it begins if necessary. After the fetch it
+// sets r back to its time, because the keys that have expired since are still cold.
+func (g *Group) fetchesForSweep(r *statemachine.ReadContext, limit int) bool {
+	s := &g.clock.sweep
+	if s.fetching {
+		return true
+	}
+	if s.fetchedAt != 0 {
+		r.Time, s.fetchedAt = min(r.Time, s.fetchedAt), 0
+		return false
+	}
+	if keys := g.ColdKeys(); keys != nil {
+		keys.AddExpired(r, g.applier.Expiries(), limit)
+		at := r.Time
+		s.fetching = g.cfg.Fetcher.Start(g, keys, func() { s.fetching, s.fetchedAt = false, at })
+	}
+	return s.fetching
 }
 
 // HasExpired reports whether this replica leads, and the tablet may have expired keys that are not deleted yet.

@@ -61,6 +61,7 @@ func (t *Turn) BeginSync() {
 // Anticipate lets the next Apply evaluate the entries on the fast path that this turn has written, and reports whether there are any. If so,
 // the caller must wait for their fsync after that Apply. Until then it must neither write State nor use the groups, which are ahead of the
 // disk; requests may time out. Anticipate does nothing if the turn has other entries to apply or reads to answer, because these would wait too.
+// It leaves out a group whose entries wait for a fetch.
 func (t *Turn) Anticipate() (some bool) {
 	for _, g := range t.Groups {
 		if len(g.work.applying) > 0 || len(g.fastPath.durable) > 0 || g.reads.due(g.head.applied.Index) {
@@ -68,7 +69,7 @@ func (t *Turn) Anticipate() (some bool) {
 		}
 	}
 	for _, g := range t.Groups {
-		if w := &g.work; g.fastPath.on && len(g.fastPath.writing) > 0 {
+		if w := &g.work; g.fastPath.on && len(g.fastPath.writing) > 0 && g.fetches.ready == g.log.last {
 			w.applying = g.fastPath.anticipate()
 			w.committed, some = len(w.applying), true
 			g.log.hard.Commit = w.applying[w.committed-1].GetIndex()

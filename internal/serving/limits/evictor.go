@@ -47,6 +47,9 @@ type evictor struct {
 	sampledAt time.Duration
 	sampledOf int64 // the bytes of all keys then
 	pausedTo  time.Duration
+	// fetching is set while the candidates are fetched. fetched is set when that has begun for this sample, and fetchedAt is its end.
+	fetching, fetched bool
+	fetchedAt         time.Duration
 
 	// share is this node's share of the excess, and part that of its keys which may go for it.
 	share, part float64
@@ -145,7 +148,7 @@ func (k *Keeper) evict(e *evictor) {
 	total, _, own := k.sizesOf(e)
 	over := total.Bytes - e.limit
 	switch {
-	case over <= 0 || e.eligible(own) == 0 || e.flights >= maxFlights:
+	case over <= 0 || e.eligible(own) == 0 || e.flights >= maxFlights || e.fetching:
 		return
 	case k.now < e.pausedTo:
 		k.due = min(k.due, e.pausedTo)
@@ -170,12 +173,33 @@ func (k *Keeper) evict(e *evictor) {
 	switch {
 	case wanted <= 0 && e.flights == 0:
 		k.cfg.ReportWithin(askAgain)
+	case wanted > 0 && k.fetch(e):
 	case wanted > 0 && !k.propose(e, wanted):
 		k.pause(e)
 	}
 }
 
-func (k *Keeper) isStale(e *evictor) bool { return !e.sampled || k.now >= e.sampledAt+sampleLasts }
+func (k *Keeper) isStale(e *evictor) bool {
+	return !e.sampled || k.now >= max(e.sampledAt+sampleLasts, e.fetchedAt+flightLasts)
+}
+
+// fetch begins to fetch the cold candidates of a new sample, and reports whether there are any.
+func (k *Keeper) fetch(e *evictor) bool {
+	if e.fetched || len(k.tablets) == 0 {
+		return false
+	}
+	e.fetched = true
+	keys := k.tablets[0].group.ColdKeys() // it takes stored keys of any tablet
+	if keys == nil {
+		return false
+	}
+	if e.pool.Upcoming(&e.search, e.part, keys.AddStored); keys.Len() == 0 {
+		return false
+	}
+	e.fetching = true
+	k.cfg.Background(keys.Fetch, func() { e.fetching, e.fetchedAt, k.due = false, k.now, k.now })
+	return e.fetching
+}
 
 func (k *Keeper) pause(e *evictor) {
 	e.pausedTo = k.now + retryAfter
@@ -236,7 +260,7 @@ func (k *Keeper) sample(e *evictor, wanted int) bool {
 		return false
 	}
 	total, _, _ := k.sizesOf(e)
-	e.sampled, e.sampledAt, e.sampledOf, e.outdated = true, k.now, total.Bytes, true
+	e.sampled, e.sampledAt, e.sampledOf, e.outdated, e.fetched = true, k.now, total.Bytes, true, false
 	return true
 }
 
@@ -366,7 +390,7 @@ func (k *Keeper) hasRanks(e *evictor) bool {
 func (k *Keeper) sampleForReport(e *evictor) {
 	total, _, _ := k.sizesOf(e)
 	wanted := !e.sampled || k.isStale(e) && total.Bytes != e.sampledOf && total.Bytes > e.limit-e.limit/tolerated
-	if wanted && !k.hasSampled && k.hasRanks(e) {
+	if wanted && !k.hasSampled && !e.fetching && k.hasRanks(e) {
 		k.sample(e, 0)
 	}
 }

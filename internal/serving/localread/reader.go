@@ -143,6 +143,7 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 	if locks.changing {
 		return false
 	}
+	rd.fetch(g, machine, r.Commands)
 	l := localReads.Get().(*localRead)
 	defer l.release()
 	l.locks = locks
@@ -167,6 +168,20 @@ func (rd *Reader) TryRead(mono time.Duration, r *request.Request) bool {
 		return l.readSlowly(r)
 	}
 	return ok
+}
+
+// fetch reads the cold keys of commands side by side, if there are several.
+func (rd *Reader) fetch(g *Tablet, machine *statemachine.Data, commands []request.Command) {
+	if len(commands) == 1 && len(commands[0].Args) <= 2 || kv.ColdFetcher(rd.Store) == nil {
+		return
+	}
+	keys := statemachine.NewColdKeys(rd.Store, machine, &statemachine.ReadContext{Databases: statemachine.DatabaseOrder(g.databases.Load())})
+	if keys == nil {
+		return
+	}
+	if keys.AddRecords(commands); keys.Len() > 1 {
+		keys.Fetch()
+	}
 }
 
 // readSlowly repeats a read in slower classes until one suffices.

@@ -6,6 +6,12 @@ type KeyScanner interface {
 	ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error
 }
 
+// KeyLister is a Reader that finds keys faster without their values.
+type KeyLister interface {
+	// ListKeys is like Scan without values.
+	ListKeys(lower, upper []byte, fn func(key []byte) bool) error
+}
+
 // VersionKeyScanner is a Store that can leave out values in ScanAt too.
 type VersionKeyScanner interface {
 	ScanKeysAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error

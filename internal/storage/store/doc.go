@@ -33,7 +33,8 @@
 //
 // A read looks for a key first in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes
 // that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go, slab.go), and then in Pebble
-// (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go).
+// (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go),
+// and Fetch waits for the disk at many keys at once (fetch.go, readers.go).
 // A checkpoint updates the cache, commits to Pebble, and then removes the memtables.
 //
 // # Concurrency
@@ -42,7 +43,7 @@
 // (active_reads.go), the lock of the running checkpoint, applyMu, then one of groupMu, snapMu, the locks of the
 // journal, or the lock of a shard of a memtable or of the cache. No other lock is taken under one of the latter. Close
 // waits for running reads, so it must not be called within a Scan. One goroutine takes the checkpoints that are due,
-// and Pebble starts its own. Close waits for all of them. If Pebble panicked while it held its locks, its goroutines
+// 64 read for fetches, and Pebble starts its own. Close waits for all of them. If Pebble panicked while it held its locks, its goroutines
 // and the lock of the directory remain until the process ends.
 //
 // # The directory

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"math"
 )
 
 // Checkpoint takes a checkpoint immediately.
@@ -69,4 +70,4 @@ func (s *Store) BlobBytes() int64 { return int64(s.db.Metrics().BlobFiles.LiveSi
 func (s *Store) JournalBytes() uint64 { return s.journal.Stats().Live }
 
 // GetFiltered reads a key from Pebble as Get does while most keys are absent.
-func (s *Store) GetFiltered(key []byte) ([]byte, error) { return getFiltered(s.db, key) }
+func (s *Store) GetFiltered(key []byte) ([]byte, error) { return getFiltered(s.db, key, math.MaxInt) }

@@ -18,9 +18,21 @@ func (c *Config) attribute(key []byte, _ int, value []byte) (pebble.ShortAttribu
 	return 0, nil
 }
 
-// valueOf returns the value at an iterator. For a scan of keys, it returns nil in place of a needless value in a blob file.
-func valueOf(it *pebble.Iterator, keysOnly bool) ([]byte, error) {
-	if keysOnly {
+// omission tells which values a scan need not read.
+type omission uint8
+
+const (
+	omitNone omission = iota
+	omitNeedless
+	omitAll
+)
+
+// valueOf returns the value at an iterator, or nil in place of one that is omitted. A needless value is omitted only in a blob file.
+func valueOf(it *pebble.Iterator, omit omission) ([]byte, error) {
+	switch omit {
+	case omitAll:
+		return nil, nil
+	case omitNeedless:
 		lazy := it.LazyValue()
 		if bits, ok := lazy.TryGetShortAttribute(); ok && bits&needlessBit != 0 {
 			return nil, nil
@@ -45,12 +57,17 @@ func (c *Config) omitting(fn func(key, value []byte) bool) func(key, value []byt
 
 // ScanKeys implements kv.KeyScanner.
 func (s *Store) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: ascending, keysOnly: true}, lower, upper, s.cfg.omitting(fn))
+	return s.scan(scanMode{direction: ascending, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
+}
+
+// ListKeys implements kv.KeyLister.
+func (s *Store) ListKeys(lower, upper []byte, fn func(key []byte) bool) error {
+	return s.scan(scanMode{direction: ascending, omit: omitAll}, lower, upper, func(key, _ []byte) bool { return fn(key) })
 }
 
 // ScanKeysAt implements kv.VersionKeyScanner.
 func (s *Store) ScanKeysAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: ascending, version: &version, keysOnly: true}, lower, upper, s.cfg.omitting(fn))
+	return s.scan(scanMode{direction: ascending, version: &version, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
 }
 
 // ScanKeys implements kv.KeyScanner.
@@ -66,6 +83,6 @@ func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool
 	var n steps
 	defer r.store.wasted.note(lower, upper, &n)
 	above := r.above.between(ascending, lower, upper, r.number)
-	above.keysOnly = true
+	above.omit = omitNeedless
 	return scan(ascending, above, it, &n, r.store.cfg.omitting(fn))
 }

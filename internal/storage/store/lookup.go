@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,7 @@ type lookup struct {
 	absent atomic.Int32
 	// took is the average time of the latest lookups, likewise.
 	took atomic.Int64
+	cold coldness
 }
 
 // slowLookup is the average time above which lookups wait for the disk, and not only for the system's cache.
@@ -39,14 +41,16 @@ const maxAbsent = 32
 // filters reports whether the next lookup uses the filters of the last level.
 func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
 
-func (l *lookup) get(db *pebble.DB, key []byte) (value []byte, err error) {
-	begun := time.Now()
-	if l.filters() {
-		value, err = getFiltered(db, key)
+// errLongValue means that a value is longer than the caller wants.
+var errLongValue = errors.New("store: a long value")
+
+// get returns the value of a key. If that is longer than longest, it returns errLongValue without reading the blob file.
+func (l *lookup) get(db *pebble.DB, key []byte, longest int) (value []byte, err error) {
+	if l.filters() || longest < math.MaxInt {
+		value, err = getFiltered(db, key, longest)
 	} else {
 		value, err = get(db, key)
 	}
-	l.note(time.Since(begun))
 	absent := l.absent.Load()
 	switch {
 	case errors.Is(err, kv.ErrNotFound) && absent < maxAbsent:
@@ -57,8 +61,8 @@ func (l *lookup) get(db *pebble.DB, key []byte) (value []byte, err error) {
 	return value, err
 }
 
-// getFiltered returns the same as get. It is faster if the key does not exist.
-func getFiltered(db *pebble.DB, key []byte) (value []byte, err error) {
+// getFiltered is like lookup.get. It is faster than get if the key does not exist.
+func getFiltered(db *pebble.DB, key []byte, longest int) (value []byte, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, readError("get", err)
@@ -67,7 +71,12 @@ func getFiltered(db *pebble.DB, key []byte) (value []byte, err error) {
 	*buf = append(append((*buf)[:0], statePrefix), key...)
 	found := it.SeekPrefixGE(*buf)
 	keyBuffers.Put(buf)
+	long := false
 	if found {
+		lazy := it.LazyValue()
+		long = lazy.Len() > longest
+	}
+	if found && !long {
 		var stored []byte
 		stored, err = it.ValueAndErr()
 		value = append(make([]byte, 0, len(stored)), stored...)
@@ -80,6 +89,9 @@ func getFiltered(db *pebble.DB, key []byte) (value []byte, err error) {
 	}
 	if !found {
 		return nil, kv.ErrNotFound
+	}
+	if long {
+		return nil, errLongValue
 	}
 	return value, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -53,7 +54,7 @@ func TestBothLookupsFindTheSame(t *testing.T) {
 			k := fmt.Appendf(nil, "key%03d", i)
 			want, wantErr := model.Get(k)
 			plain, plainErr := get(s.db, k)
-			filtered, filteredErr := getFiltered(s.db, k)
+			filtered, filteredErr := getFiltered(s.db, k, math.MaxInt)
 			adaptive, adaptiveErr := s.Get(k)
 			if string(plain) != string(want) || string(filtered) != string(want) || string(adaptive) != string(want) ||
 				!errors.Is(plainErr, wantErr) || !errors.Is(filteredErr, wantErr) || !errors.Is(adaptiveErr, wantErr) {

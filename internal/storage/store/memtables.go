@@ -35,7 +35,7 @@ func (ls memtables) getAt(version uint64, key []byte) (value []byte, ok bool, er
 type changes struct {
 	direction direction
 	cursors   []cursor // one for each memtable, newest first
-	keysOnly  bool     // of the scan that they belong to; see valueOf
+	omit      omission // of the scan that they belong to
 }
 
 // between returns the changes in [lower, upper) up to the Write with this number. An empty upper means no bound. While

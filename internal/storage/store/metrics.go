@@ -47,7 +47,7 @@ type ValueCacheMetrics struct {
 	Hits, Misses      uint64
 }
 
-type counts struct{ stalls, corruptions, tablesWritten atomic.Uint64 }
+type counts struct{ stalls, corruptions, tablesWritten, waits atomic.Uint64 }
 
 // Metrics returns the metrics of the store. It takes some microseconds, because it queries the file system.
 func (s *Store) Metrics() (Metrics, error) {
