@@ -77,14 +77,26 @@ test: stages ## all tests in their short form, and three real nodes of which one
 	@bin/tools/stages -brief short
 
 # Without cgo, as in a release, the tests need no C compiler, and use the packages that `make run` has compiled.
+# The compiler takes a fifth less time if it collects its garbage only at 1 GiB. That changes nothing in its output.
 # The cache of go test does not know the sources of the binaries that the other modules build: hence -count 1.
+SHORT = $(GOTEST) -short -timeout 1h -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
+
+# `make check` runs the tests of these packages. Only they need gRPC, etcd, more Redis clients, and the libraries for packages and for types.
+NOT_SHORT := /(test/(e2e|peers)|tools/(dist|typecheck))$$
+
+# With -trimpath, the build cache tells a main module from the same code as a dependency. In a workspace all modules are main ones, so
+# Quord is not compiled a second time for test, examples and lab.
+bin/short.work: go.mod
+	@mkdir -p bin && rm -f $@ && GOWORK='$(CURDIR)/$@' go work init . test examples lab
+
 .PHONY: short
 short: export CGO_ENABLED = 0
-short:
-	@failed=0; $(GOTEST) -short -timeout 1h ./... || failed=1; \
-	for module in test examples lab tools; do \
-		(cd $$module && $(GOTEST) -short -count 1 -timeout 1h ./...) || failed=1; \
-	done; exit $$failed
+short: bin/short.work
+	@failed=0; $(SHORT) ./... || failed=1; \
+	(export GOWORK='$(CURDIR)/$<' && \
+		$(SHORT) -count 1 $$(go list -find ./test/... ./examples/... ./lab/... | grep -vE '$(NOT_SHORT)')) || failed=1; \
+	(cd tools && $(SHORT) -count 1 $$(go list -find ./... | grep -vE '$(NOT_SHORT)')) || failed=1; \
+	exit $$failed
 
 .PHONY: check
 check: packages stages ## lint, the tests at full size, the race detector, real Redis and clients; up to an hour on two cores

@@ -54,6 +54,7 @@ func compile(path string, tags []string) error {
 	}
 	// Build in the root's directory, so that the versions come from its go.mod and not from the one of the tests.
 	cmd := exec.Command("go", "build", "-C", root, "-tags", strings.Join(tags, ","), "-o", path, "./cmd/quord")
+	cmd.Env = append(os.Environ(), "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build quord: %w\n%s", err, out)
 	}

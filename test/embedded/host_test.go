@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/test/cluster"
 )
 
 // A reader can copy the example of `go doc` into a module of their own. The node leaves that program's globals alone:
 // testdata/host.go checks them around the example's main.
 func TestExampleOfGoDoc(t *testing.T) {
+	short.Skip(t, short.Program) // the compiler, for all of Quord as a dependency
 	t.Parallel()
 	root, err := cluster.Root()
 	must(t, err)
