@@ -4,13 +4,12 @@ import (
 	"bytes"
 
 	"github.com/quorddb/quord/internal/storage/kv"
-	"github.com/tidwall/btree"
 )
 
 // deletedRanges finds the last DeleteRange among the changes of a Tx that covers a key. The zero value is empty.
 type deletedRanges struct {
 	// parts are ordered and do not overlap. A range loses the part that a later one covers.
-	parts *btree.BTreeG[deletedPart]
+	parts tree // of deletedPart
 	// changes are the positions of all DeleteRange changes.
 	changes []int
 }
@@ -33,21 +32,22 @@ func (d *deletedRanges) add(ops []kv.Op, at int) {
 	if d.parts == nil {
 		d.parts = newTree(func(a, b deletedPart) bool { return bytes.Compare(a.lower, b.lower) < 0 })
 	}
+	parts := typed[deletedPart](d.parts)
 	for {
 		old, ok := d.firstAfter(lower)
 		if !ok || bytes.Compare(old.lower, upper) >= 0 {
 			break
 		}
-		d.parts.Delete(old)
+		parts.Delete(old)
 		if bytes.Compare(old.lower, lower) < 0 {
-			d.parts.Set(deletedPart{old.lower, lower, old.change})
+			parts.Set(deletedPart{old.lower, lower, old.change})
 		}
 		if bytes.Compare(old.upper, upper) > 0 {
-			d.parts.Set(deletedPart{upper, old.upper, old.change})
+			parts.Set(deletedPart{upper, old.upper, old.change})
 			break
 		}
 	}
-	d.parts.Set(deletedPart{lower, upper, at})
+	parts.Set(deletedPart{lower, upper, at})
 }
 
 // firstAfter returns the first part that ends after key.
@@ -55,12 +55,12 @@ func (d *deletedRanges) firstAfter(key []byte) (found deletedPart, ok bool) {
 	if d.parts == nil {
 		return deletedPart{}, false
 	}
-	d.parts.Descend(deletedPart{lower: key}, func(p deletedPart) bool {
+	typed[deletedPart](d.parts).Descend(deletedPart{lower: key}, func(p deletedPart) bool {
 		found, ok = p, bytes.Compare(key, p.upper) < 0
 		return false
 	})
 	if !ok {
-		d.parts.Ascend(deletedPart{lower: key}, func(p deletedPart) bool {
+		typed[deletedPart](d.parts).Ascend(deletedPart{lower: key}, func(p deletedPart) bool {
 			found, ok = p, true
 			return false
 		})
@@ -93,7 +93,7 @@ func (d *deletedRanges) last(lower, upper []byte) (from, to []byte) {
 	var p deletedPart
 	found := false
 	if d.parts != nil {
-		d.parts.Descend(deletedPart{lower: upper}, func(at deletedPart) bool {
+		typed[deletedPart](d.parts).Descend(deletedPart{lower: upper}, func(at deletedPart) bool {
 			if bytes.Equal(at.lower, upper) { // it begins after the range
 				return true
 			}
@@ -118,7 +118,7 @@ func (d *deletedRanges) last(lower, upper []byte) (from, to []byte) {
 func (d *deletedRanges) visible() map[int]bool {
 	v := map[int]bool{}
 	if d.parts != nil {
-		d.parts.Scan(func(p deletedPart) bool { v[p.change] = true; return true })
+		typed[deletedPart](d.parts).Scan(func(p deletedPart) bool { v[p.change] = true; return true })
 	}
 	return v
 }

@@ -10,24 +10,24 @@ import (
 // orderedKeys holds the keys that the changes of a Tx set or delete, in order. Only Scan needs it and adds changes to
 // it, so an entry that reads no range does not pay for it.
 type orderedKeys struct {
-	keys  *btree.BTreeG[[]byte]
-	added int // number of changes that were added
+	keys  tree // of []byte
+	added int  // number of changes that were added
 }
 
-// begin adds the changes that were not added yet, and returns a cursor over the changed keys in [lower, upper).
-func (o *orderedKeys) begin(ops []kv.Op, d direction, lower, upper []byte) keyCursor {
+// changedKeys adds the changes that were not added yet, and returns a cursor over the changed keys in [lower, upper).
+func changedKeys(o *orderedKeys, ops []kv.Op, d direction, lower, upper []byte) keyCursor {
 	for ; o.added < len(ops); o.added++ {
 		if op := &ops[o.added]; op.Kind != kv.DeleteRange {
 			if o.keys == nil {
 				o.keys = newTree(func(a, b []byte) bool { return bytes.Compare(a, b) < 0 })
 			}
-			o.keys.Set(op.Key)
+			typed[[]byte](o.keys).Set(op.Key)
 		}
 	}
 	if o.keys == nil {
 		return keyCursor{}
 	}
-	c := keyCursor{at: o.keys.Iter(), direction: d, lower: lower, upper: upper}
+	c := keyCursor{at: typed[[]byte](o.keys).Iter(), direction: d, lower: lower, upper: upper}
 	switch {
 	case d == ascending:
 		c.ok = c.at.Seek(lower)
@@ -40,7 +40,7 @@ func (o *orderedKeys) begin(ops []kv.Op, d direction, lower, upper []byte) keyCu
 	return c
 }
 
-func (o *orderedKeys) remove(key []byte) { o.keys.Delete(key) }
+func (o *orderedKeys) remove(key []byte) { typed[[]byte](o.keys).Delete(key) }
 
 // direction is the order of a scan.
 type direction bool
@@ -81,7 +81,13 @@ func (c *keyCursor) before(key []byte) bool {
 	return n < 0 && c.direction == ascending || n > 0 && c.direction == descending
 }
 
+// tree is a *btree.BTreeG, or nil. If the fields or methods of a Tx named that generic type, each package above this one would compile all
+// its methods again, which takes longer than most of these packages themselves.
+type tree any
+
+func typed[T any](t tree) *btree.BTreeG[T] { return t.(*btree.BTreeG[T]) }
+
 // newTree returns a tree for one goroutine.
-func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
+func newTree[T any](less func(a, b T) bool) tree {
 	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
 }
