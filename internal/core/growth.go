@@ -110,6 +110,9 @@ func (f *growthFacts) decide(c *Core, p *tabletState) growth.Decision {
 	if since := p.usage.busySince; since > 0 && c.processors.Worker+c.processors.Sessions >= growth.MostBusy {
 		t.Busy = c.now.Mono - since
 	}
+	if since := p.usage.loadedSince; since > 0 {
+		t.Loaded = c.now.Mono - since
+	}
 	if t.Bytes > c.cfg.Growth.CrowdedBytes {
 		t.FullestDisk, t.EmptiestDisk = f.disksOf(p.group.Descriptor())
 	}

@@ -212,6 +212,27 @@ func TestNoTabletIsSplitAfterSplitNever(t *testing.T) {
 	w.until(time.Minute, "a split", func() bool { return w.nodes[0].Core().Slots().Len() > 1 })
 }
 
+// An idle cluster keeps its one tablet, and says why. It spreads over its fourth node once it has data or load.
+func TestAnIdleClusterStaysWhole(t *testing.T) {
+	for _, command := range [][]string{{"SET", strings.Repeat("v", 1000)}, {"GET"}} {
+		limits := core.Growth{PerNode: 1, ShareBytes: 50_000, ShareRate: 1_000_000, Busy: 4 * time.Second}
+		if command[0] == "GET" {
+			limits.ShareRate = 20
+		}
+		w := newCluster(t, growing(959, limits), 4)
+		w.settled(time.Minute)
+		w.mustStayWhole("too little data and load")
+		w.mustExplainEmptyNode("too little data and load")
+		for i := 0; w.nodes[0].Core().Slots().Len() == 1; i++ {
+			if i == 500 {
+				t.Fatalf("%d times %s have not split the tablet", i, command[0])
+			}
+			w.Leader(0).Ask(slices.Insert(slices.Clone(command), 1, strconv.Itoa(i))...)
+			w.run(20 * time.Millisecond)
+		}
+	}
+}
+
 // A worker that only waits for several queues keeps their tablet whole, too, while every node holds all data.
 func TestWaitingClientsKeepATabletWhole(t *testing.T) {
 	w := newCluster(t, growing(955, core.Growth{MaxBytes: 100_000}), 3)

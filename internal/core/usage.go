@@ -30,6 +30,8 @@ type usage struct {
 	// when it began to be growth.MostBusy or more, or 0.
 	processor float64
 	busySince time.Duration
+	// loadedSince is when the reads and writes began to be worth spreading over further nodes, or 0.
+	loadedSince time.Duration
 }
 
 // Processors tells how busy the processors of a node are.
@@ -82,6 +84,12 @@ func (c *Core) measureUsage() {
 			u.busySince = 0
 		case u.busySince == 0:
 			u.busySince = c.now.Mono
+		}
+		switch {
+		case !p.led || !c.cfg.Growth.Loads(int(p.group.Slots().End-p.group.Slots().First), u.reads+u.writes):
+			u.loadedSince = 0
+		case u.loadedSince == 0:
+			u.loadedSince = c.now.Mono
 		}
 	}
 }

@@ -266,7 +266,10 @@ func (n *Node) storeConfig() store.Config {
 
 // growth splits a tablet with more than 8 GiB of data, which is also the largest part that moves at once. A smaller part relieves a
 // crowded disk.
-var growth = core.Growth{MaxBytes: 8 << 30, SmallBytes: 1 << 30, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
+var growth = core.Growth{
+	MaxBytes: 8 << 30, SmallBytes: 1 << 30, CrowdedBytes: 256 << 20, Busy: 30 * time.Second,
+	PerNode: 2, ShareBytes: 256 << 20, ShareRate: 2000, Probation: 10 * time.Minute,
+}
 
 func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	var seed [8]byte

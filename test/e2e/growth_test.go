@@ -12,14 +12,15 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
+	"github.com/quorddb/quord/test/workload"
 )
 
-// A cluster of three nodes has one tablet. A fourth node may replace a machine, so it is no reason for a split yet, and the status says
-// so. With a fifth one, all get a part of the data. Afterwards an operator changes the number of replicas. Everything stays readable.
+// A cluster of three nodes has one tablet. With little data, a fourth node is no reason for a split, and the status says
+// so. With a fifth one and load, all get a part of the data. Afterwards an operator changes the number of replicas. Everything stays readable.
 func TestGrowth(t *testing.T) {
 	t.Parallel()
 	c := idleCluster(t, cluster.Config{Nodes: 3})
-	ctx := within(t, 3*time.Minute, "growing")
+	ctx := within(t, 5*time.Minute, "growing")
 	must(t, c.StartAll(ctx))
 	store(ctx, t, c.Nodes[0], "before", 300)
 	ring, err := c.Ring(ctx, c.Nodes[0])
@@ -32,10 +33,23 @@ func TestGrowth(t *testing.T) {
 	var said string
 	until(ctx, t, func() bool { // the node has to know the leader's reason, and the cluster to be healthy
 		said = quord(ctx, t, c, "status")
-		return strings.Contains(said, "holds no data: tablet 0 stays whole, because the newest node may replace") && strings.Contains(said, "`quord split 0`")
+		return strings.Contains(said, "holds no data: tablet 0 stays whole, because it has too little data and load") && strings.Contains(said, "`quord split 0`")
 	}, func() string { return "quord status with four nodes:\n" + said })
 
 	join(ctx, t, c)
+	db := client(t, c.Nodes[0])
+	until(ctx, t, func() bool { // each of the three rounds of splits needs half a minute of load
+		must(t, workload.Sleep(ctx, 400*time.Millisecond))
+		_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
+			for i := range 5000 {
+				p.Exists(ctx, strconv.Itoa(i))
+			}
+			return nil
+		})
+		must(t, err)
+		ring, err = c.Ring(ctx, c.Nodes[0])
+		return err == nil && ring.Tablets >= 8
+	}, func() string { return fmt.Sprintf("five nodes under load have %d tablets", ring.Tablets) })
 	awaitRing(t, c, c.Nodes[0], func(ring admin.Ring) error {
 		for _, n := range ring.Nodes {
 			if n.Holds == 0 || n.Holds == 8 {

@@ -104,7 +104,7 @@ func join(ctx context.Context, c *cluster.Cluster, l *load) error {
 		return err
 	}
 	l.add(n.Addr)
-	// One new node causes a split only after ten minutes.
+	// One new node causes a split only after ten minutes, and only with enough data or load.
 	return c.Do(ctx, n, "split", "0")
 }
 

@@ -18,6 +18,11 @@ type Limits struct {
 	// PerNode is how many tablets there are at least for each node, once the cluster has more nodes than replicas of a tablet. Without
 	// them, some nodes would have nothing to do. 0 means any number.
 	PerNode int
+	// ShareBytes and ShareRate are the data, and the reads and writes per second, of which a cluster needs either before it is split for
+	// PerNode. A tablet needs the part of them that corresponds to its slots, and the rate for the time Busy. If ShareBytes is 0, even an
+	// empty one is split.
+	ShareBytes int64
+	ShareRate  uint64
 	// Probation is how long the newest node does not count, because it may replace another one.
 	Probation time.Duration
 	// Busy is how long a tablet takes most of a processor before it is split by load. 0 means that load splits none. Load alone never
@@ -57,8 +62,8 @@ type Tablet struct {
 	// FullestDisk is the used part of the fullest disk with a replica, and EmptiestDisk that of the emptiest one without, in percent.
 	// Both are 0 if they are unknown.
 	FullestDisk, EmptiestDisk int
-	// Busy is for how long the tablet has taken MostBusy of a processor.
-	Busy time.Duration
+	// Busy is for how long the tablet has taken MostBusy of a processor, and Loaded for how long Limits.Loads has been true.
+	Busy, Loaded time.Duration
 	// Spanned: a command has spanned within the last day. Huge: one that is too large for the coordinator.
 	Spanned, Huge bool
 	Recent        Counts
@@ -88,6 +93,7 @@ const (
 	MostlySpanning
 	OneSlot
 	Huge
+	Small
 )
 
 // Decision tells whether a tablet is split, and why or why not. It has no Veto without a Need.
@@ -118,6 +124,8 @@ func (d Decision) Why() string {
 		return "four fifths of its commands use one slot"
 	case Huge:
 		return "a command has used over 64 MiB in several of its slots together"
+	case Small:
+		return "it has too little data and load to spread"
 	default:
 		return "of a reason that only a newer version knows"
 	}
@@ -183,15 +191,24 @@ func (l Limits) tooWide(t *Tablet, nodes, replicas int) bool {
 	return l.PerNode > 0 && nodes > replicas && t.Slots > slot.Count/(nodes*l.PerNode)
 }
 
+// Loads reports whether a tablet's reads and writes per second reach its part of ShareRate.
+func (l Limits) Loads(slots int, rate uint64) bool {
+	return rate*slot.Count >= l.ShareRate*uint64(slots)
+}
+
 func (l Limits) veto(n Need, c *Cluster, t *Tablet) Veto {
+	shares := n == Share || n == LaterShare
+	littleData := t.Bytes < l.ShareBytes*int64(t.Slots)/slot.Count
 	switch {
 	case c.Never:
 		return Setting
+	case shares && littleData && (l.Busy == 0 || max(t.Loaded, t.Busy) < l.Busy):
+		return Small
 	case t.Huge:
 		return Huge
-	case t.Spanned && (!c.Coordinator || n == Share || n == LaterShare || (n == Size || c.LowerLimits) && l.counted(c) <= c.Replicas):
+	case t.Spanned && (!c.Coordinator || shares || (n == Size || c.LowerLimits) && l.counted(c) <= c.Replicas):
 		return Spanned
-	case n != Load:
+	case n == Size, shares && !littleData: // the others spread load
 		return NoVeto
 	case 5*t.Recent.Spanning > t.Recent.Commands:
 		return MostlySpanning

@@ -123,3 +123,35 @@ func TestFormat2KeepsATabletWholeThatAllNodesHold(t *testing.T) {
 		}
 	}
 }
+
+// Tablets are never merged, so further nodes alone must not slow down the transactions of a small cluster.
+func TestOnlyDataOrLoadIsSpread(t *testing.T) {
+	limits := limits
+	limits.ShareBytes, limits.ShareRate = 256<<20, 2000
+	const all, quarter, long = slot.Count, slot.Count / 4, 30 * time.Second
+	for name, c := range map[string]struct {
+		tablet Tablet
+		want   Veto
+	}{
+		"empty":                   {Tablet{Slots: all}, Small},
+		"little data":             {Tablet{Slots: all, Bytes: 255 << 20}, Small},
+		"little data, spanned":    {Tablet{Slots: all, Spanned: true}, Small},
+		"enough data":             {Tablet{Slots: all, Bytes: 256 << 20}, NoVeto},
+		"a quarter of that":       {Tablet{Slots: quarter, Bytes: 64 << 20}, NoVeto},
+		"less than a quarter":     {Tablet{Slots: quarter, Bytes: 63 << 20}, Small},
+		"a peak":                  {Tablet{Slots: all, Loaded: long - time.Second}, Small},
+		"many commands":           {Tablet{Slots: all, Loaded: long}, NoVeto},
+		"few slow commands":       {Tablet{Slots: all, Busy: long}, NoVeto},
+		"many commands, spanned":  {Tablet{Slots: all, Loaded: long, Spanned: true}, Spanned},
+		"many commands, one slot": {Tablet{Slots: all, Loaded: long, Recent: Counts{Commands: 10, OneSlot: 9}}, OneSlot},
+		"enough data, one slot":   {Tablet{Slots: all, Bytes: 256 << 20, Recent: Counts{Commands: 10, OneSlot: 9}}, NoVeto},
+	} {
+		cluster := Cluster{Nodes: 4, Grown: time.Hour, Replicas: 3, Tablets: all / c.tablet.Slots, Coordinator: true}
+		if got := limits.Decide(&cluster, &c.tablet); got != (Decision{Share, c.want}) {
+			t.Errorf("%s: %+v, want the veto %d", name, got, c.want)
+		}
+	}
+	if limits.Loads(all, 1999) || !limits.Loads(all, 2000) || limits.Loads(quarter, 499) || !limits.Loads(quarter, 500) {
+		t.Error("a tablet does not need its part of the rate")
+	}
+}

@@ -5,7 +5,7 @@
 // not against a Veto:
 //
 //	need    the tablet is split                               unless
-//	Share   so that further nodes get a part of the data      a command has spanned within the last day
+//	Share   so that further nodes get a part of the data      a command has spanned within the last day, or there is little data and load
 //	Load    because it keeps a processor busy                 lately over a fifth of its commands spanned, or four fifths used one slot
 //	Size    because it is too large, for a copy or its disk   a command has spanned within the last day, and every node holds all data
 //
