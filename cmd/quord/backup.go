@@ -53,7 +53,7 @@ func backupText(b *backup.Backup) string {
 func (a *app) backup() *cobra.Command {
 	var o backup.TakeOptions
 	var keep int
-	var follow bool
+	var follow, dryRun bool
 	var every string
 	var to []string
 	cmd := &cobra.Command{
@@ -64,7 +64,12 @@ func (a *app) backup() *cobra.Command {
 			"With --follow it goes on: it writes all changes to DEST, about once a second, and takes a backup each day.\n" +
 			"Then `quord restore --at` brings back any moment. That needs `quord set history 1h`.\n\n" + aboutS3,
 		Example: "  quord backup /var/backups/quord --keep 7\n  quord backup s3://backups/quord --to age1...\n  quord backup s3://backups/quord --keep 7 --follow",
-		Args:    args(cobra.ExactArgs(1)),
+		Args: func(cmd *cobra.Command, given []string) error {
+			if len(given) == 2 && (given[0] == "list" || given[0] == "ls") {
+				return usagef("this verb takes a backup: want `quord list-backups DEST`")
+			}
+			return args(cobra.ExactArgs(1))(cmd, given)
+		},
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().IntVar(&keep, "keep", 0, "after a success, delete this cluster's older backups in DEST, until this `number` is left (0: delete none)")
@@ -72,6 +77,7 @@ func (a *app) backup() *cobra.Command {
 	match := matchFlag(cmd, "only keys")
 	cmd.Flags().BoolVar(&follow, "follow", false, "go on writing all changes, and taking backups, until Ctrl-C or SIGTERM")
 	cmd.Flags().StringVar(&every, "every", "24h", "with --follow: the `interval` of the backups")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "take no backup; only show its place, and whether --keep would delete others")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		dest, err := bucket.Open(args[0], a.variable)
 		switch {
@@ -93,6 +99,19 @@ func (a *app) backup() *cobra.Command {
 		}
 		if o.To, err = backup.ParseRecipients(to); err != nil {
 			return usagef("--to: %w", err)
+		}
+		if err := a.confirmFound(cmd.Context(), strayStep, dryRun, func() string { return strayDirectory(args[0]) }); err != nil {
+			return err
+		}
+		if err := a.confirmFound(cmd.Context(), pruneStep, dryRun, func() string { return surplusBackups(cmd.Context(), dest, keep) }); err != nil {
+			return err
+		}
+		if dryRun && t.asJSON {
+			return printJSON(a.out, map[string]any{"path": dest.Path(""), "dry_run": true})
+		}
+		if dryRun {
+			_, err := fmt.Fprintf(a.out, "would take a backup of %s into %s\n", t.addr, dest.Path(""))
+			return err
 		}
 		status := newProgress(a.err)
 		o.Version, o.Progress = thisBuild().Version, backup.Progress{Log: status, Show: status.show}

@@ -206,6 +206,9 @@ func (a *app) importKeys() *cobra.Command {
 		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
 			to.Database = migrate.AllDatabases
 		}
+		if err := a.confirmFound(cmd.Context(), importStep, dryRun, func() string { return presentKeys(cmd.Context(), t, to.Database) }); err != nil {
+			return err
+		}
 		if from == "" {
 			err = migrate.Import(cmd.Context(), migrate.File{Path: args[0], Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}, to, p)
 		} else {

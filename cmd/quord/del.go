@@ -52,12 +52,22 @@ func (a *app) del() *cobra.Command {
 		if match == nil {
 			err = d.remove(ctx, args)
 		} else {
-			status := newProgress(a.err)
-			err = d.data.Scan(ctx, t.database, match, func(keys []string) error {
-				status.show(said + " " + plural(d.total, "key"))
-				return d.remove(ctx, keys)
-			})
-			status.show("")
+			preview := func() (string, error) {
+				counter := deleter{data: d.data, database: d.database, dryRun: true}
+				if err := counter.removeAll(ctx, pattern.NewSet(*patterns...), newProgress(a.err), "would delete"); err != nil || counter.total == 0 {
+					return "", err
+				}
+				return fmt.Sprintf("would delete %s of database %d at %s", plural(counter.total, "key"), d.database, t.described()), nil
+			}
+			if !dryRun {
+				err = a.confirm(ctx, deleteStep, preview)
+			}
+			if err == nil {
+				err = d.removeAll(ctx, match, newProgress(a.err), said)
+			}
+			if err == nil && dryRun && d.total > 0 {
+				defer a.nameCost(deleteStep, "")
+			}
 		}
 		switch {
 		case err != nil && d.total > 0:
@@ -85,6 +95,15 @@ type deleter struct {
 	replicas uint8
 	dryRun   bool
 	total    int64
+}
+
+// removeAll deletes the keys that match. said precedes their number in the status line.
+func (d *deleter) removeAll(ctx context.Context, match *pattern.Set, status *progress, said string) error {
+	defer status.show("")
+	return d.data.Scan(ctx, d.database, match, func(keys []string) error {
+		status.show(said + " " + plural(d.total, "key"))
+		return d.remove(ctx, keys)
+	})
 }
 
 func (d *deleter) remove(ctx context.Context, keys []string) error {

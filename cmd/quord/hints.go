@@ -223,11 +223,21 @@ func (a *app) hintsDrop() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		c := t.dial(0)
 		defer c.Close()
+		preview := func() (string, error) {
+			n, err := countRejected(cmd.Context(), c)
+			if n == 0 {
+				return "", err
+			}
+			return "would drop " + plural(n, "rejected hint"), err
+		}
 		n, said := 0, "dropped"
 		if *dryRun {
 			said = "would drop"
 			n, err = countRejected(cmd.Context(), c)
-		} else {
+			if err == nil && n > 0 {
+				defer a.nameCost(hintsStep, "")
+			}
+		} else if err = a.confirm(cmd.Context(), hintsStep, preview); err == nil {
 			err = c.Ask(cmd.Context(), &n, "QUORD.HINTS", "DROP")
 		}
 		switch {

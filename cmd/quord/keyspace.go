@@ -165,7 +165,8 @@ func (a *app) keyspaceSet() *cobra.Command {
 	writable := f.String("writable", "", "`when` simple writes are taken: always, or leader (only through the leader)")
 	maxMemory := f.String("maxmemory", "", "`size` that the keys may take, such as 2GiB; 0 ends the limit")
 	evicts := f.String("maxmemory-policy", "", "`policy` at that limit: "+strings.Join(eviction.PolicyNames(), ", ")+", or default")
-	a.changeKeyspace(cmd, "SET", func() (policies []any, err error) {
+	var change limitChange
+	a.changeKeyspace(cmd, "SET", &change, func() (policies []any, err error) {
 		if f.Changed("together") {
 			policies = append(policies, map[bool]string{true: "TOGETHER", false: "APART"}[*together])
 		}
@@ -192,13 +193,13 @@ func (a *app) keyspaceSet() *cobra.Command {
 			if !ok {
 				return nil, usagef("--maxmemory %q: want a size such as 2GiB, or 0, which ends the limit", *maxMemory)
 			}
-			policies = append(policies, "MAXMEMORY", limit)
+			policies, change.maxMemory = append(policies, "MAXMEMORY", limit), &limit
 		}
 		if f.Changed("maxmemory-policy") {
 			if _, _, ok := eviction.ParsePolicy(*evicts); !ok && *evicts != "default" {
 				return nil, usagef("--maxmemory-policy %q: want one of %s; or default, which ends the policy", *evicts, strings.Join(eviction.PolicyNames(), ", "))
 			}
-			policies = append(policies, "MAXMEMORY-POLICY", *evicts)
+			policies, change.policy = append(policies, "MAXMEMORY-POLICY", *evicts), evicts
 		}
 		if len(policies) == 0 {
 			return nil, usagef("a policy is missing: want --read, --w, --writable or --together, or --maxmemory or --maxmemory-policy")
@@ -216,13 +217,13 @@ func (a *app) keyspaceDelete() *cobra.Command {
 			"slot move, as for `quord keyspace set`. This also releases a prefix that the cluster has learned to keep together.",
 		Example: "  quord keyspace delete sess:\n  quord keyspace delete --db 3 --dry-run",
 	}
-	a.changeKeyspace(cmd, "DELETE", func() ([]any, error) { return nil, nil })
+	a.changeKeyspace(cmd, "DELETE", &limitChange{}, func() ([]any, error) { return nil, nil })
 	return cmd
 }
 
 // changeKeyspace makes a command change the keyspace that its argument or --db names. policies returns the last arguments of
-// QUORD.KEYSPACE.
-func (a *app) changeKeyspace(cmd *cobra.Command, verb string, policies func() ([]any, error)) {
+// QUORD.KEYSPACE, and fills limit.
+func (a *app) changeKeyspace(cmd *cobra.Command, verb string, limit *limitChange, policies func() ([]any, error)) {
 	cmd.Args = args(cobra.MaximumNArgs(1))
 	db := cmd.Flags().Int("db", -1, "all keys of this database, 0 to 15, instead of a prefix")
 	dryRun := cmd.Flags().Bool("dry-run", false, "only show the effect, and how many keys would move")
@@ -246,6 +247,9 @@ func (a *app) changeKeyspace(cmd *cobra.Command, verb string, policies func() ([
 		}
 		more, err := policies()
 		if err != nil {
+			return err
+		}
+		if err := a.confirmFound(cmd.Context(), evictStep, *dryRun, func() string { return limit.evictions(cmd.Context(), t, result) }); err != nil {
 			return err
 		}
 		request = append(request, more...)

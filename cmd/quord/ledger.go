@@ -39,7 +39,20 @@ func (a *app) ledgerAdd() *cobra.Command {
 		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
+	dryRun := cmd.Flags().Bool("dry-run", false, "only show which keys the ledger would have")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		effect := fmt.Sprintf("every key that begins with %q would take only signed writes, in all databases, provided that none exists yet", args[0])
+		if *dryRun {
+			defer a.nameCost(ledgerStep, "")
+			if t.asJSON {
+				return printJSON(a.out, map[string]any{"prefix": args[0], "dry_run": true})
+			}
+			_, err := fmt.Fprintln(a.out, effect)
+			return err
+		}
+		if err := a.confirm(cmd.Context(), ledgerStep, func() (string, error) { return effect, nil }); err != nil {
+			return err
+		}
 		c := t.dial(0) // all tablets count their keys
 		defer c.Close()
 		id, err := c.Do(cmd.Context(), "QUORD.LEDGER", "ADD", args[0])

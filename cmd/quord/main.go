@@ -28,7 +28,7 @@ const (
 func main() {
 	abortOnCrash()
 	useLocalZone()
-	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode}
+	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode, atShell: typedAtShell()}
 	if isTerminal(a.out) {
 		a.out = &terminal{w: a.out}
 	}
@@ -42,8 +42,10 @@ type app struct {
 	out, err io.Writer
 	environ  []string
 	open     openFunc
+	atShell  bool // see typedAtShell
 
 	overridden []string // see checkRepeated
+	yes        bool     // --yes of a step
 }
 
 // usageError is an error in the command line, found before any action.
@@ -141,15 +143,23 @@ func (a *app) root() *cobra.Command {
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(
-		a.serve(), a.dev(), a.redisServer(), a.redisCLI(),
-		a.get(), a.put(), a.del(), a.scan(), a.export(), a.importKeys(),
-		a.backup(), a.restore(), a.changes(), a.verifyBackup(),
-		a.ledger(), a.sign(), a.history(), a.receipt(), a.verify(),
-		a.lookup(), a.ring(), a.status(), a.slowlog(), a.clients(), a.usage(),
-		a.leave(), a.remove(), a.replace(), a.split(), a.keyspace(), a.hints(), a.token(), a.users(), a.ca(), a.verifyAudit(), a.set(), a.recover(),
-		a.bench(), a.probe(), a.completion(), a.version(),
-	)
+	group := func(title string, verbs ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, verb := range verbs {
+			verb.GroupID = title
+		}
+		root.AddCommand(verbs...)
+	}
+	group("Run nodes", a.serve(), a.dev(), a.redisServer())
+	group("Read and write keys", a.get(), a.put(), a.del(), a.scan(), a.redisCLI())
+	group("Watch the cluster", a.status(), a.ring(), a.lookup(), a.probe(), a.slowlog(), a.clients(), a.usage(), a.bench())
+	group("Change members and settings", a.token(), a.leave(), a.remove(), a.replace(), a.split(), a.set(), a.keyspace())
+	group("Move, back up and restore data", a.importKeys(), a.export(), a.backup(), a.listBackups(), a.verifyBackup(), a.changes(), a.restore())
+	group("Repair", a.recover(), a.hints())
+	group("Control access", a.users(), a.ca(), a.verifyAudit())
+	group("Sign writes", a.ledger(), a.sign(), a.history(), a.receipt(), a.verify())
+	root.AddCommand(a.completion(), a.version())
+	a.addYesFlags(root)
 	return root
 }
 

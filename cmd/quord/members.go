@@ -52,12 +52,18 @@ func (a *app) leave() *cobra.Command {
 		}
 		result := memberChange{Node: self.ID, DryRun: dryRun}
 		if dryRun {
-			reply, err := c.Do(ctx, "QUORD.LEAVE", "DRYRUN")
+			if result.Answer, err = sentence(ctx, c, "QUORD.LEAVE", "DRYRUN"); err != nil {
+				return err
+			}
+			defer a.nameCost(leaveStep, "")
+		} else {
+			err := a.confirm(ctx, leaveStep, func() (string, error) {
+				answer, err := sentence(ctx, c, "QUORD.LEAVE", "DRYRUN")
+				return fmt.Sprintf("%s: %s", t.described(), answer), err
+			})
 			if err != nil {
 				return err
 			}
-			result.Answer = fmt.Sprint(reply)
-		} else {
 			a.warnOfFewCopies(&r, self.ID)
 			result.Answer, err = a.leaveNow(ctx, t, c, self)
 			if err != nil {
@@ -67,6 +73,12 @@ func (a *app) leave() *cobra.Command {
 		return a.printMemberChange(t, result)
 	}
 	return cmd
+}
+
+// sentence returns the reply to a command that describes its effect.
+func sentence(ctx context.Context, c *client.Client, command ...any) (string, error) {
+	reply, err := c.Do(ctx, command...)
+	return fmt.Sprint(reply), err
 }
 
 // warnOfFewCopies prints a warning if the other nodes are too few for the wanted replicas.
@@ -175,20 +187,21 @@ func handedOver(done, total int, took time.Duration) string {
 }
 
 func (a *app) remove() *cobra.Command {
-	return a.removalCommand("remove", "QUORD.REMOVE", "Remove a dead node for good",
+	return a.removalCommand(removeStep, "QUORD.REMOVE", "Remove a dead node for good",
 		"Remove a dead node for good. Its replicas are copied to other nodes now, without waiting for --replace-after, and the\n"+
 			"node can never come back. To remove a running node, use `quord leave`.")
 }
 
 func (a *app) replace() *cobra.Command {
-	return a.removalCommand("replace", "QUORD.REPLACE", "Replace a dead node by a new one",
+	return a.removalCommand(replaceStep, "QUORD.REPLACE", "Replace a dead node by a new one",
 		"Remove a dead node for good, like `quord remove`, and give its place on the ring to the node at --addr. The replicas\n"+
 			"of the dead node are copied to that node only. It must be a new node, which joined after the dead one, because it\n"+
 			"gives up its own place on the ring.")
 }
 
 // removalCommand returns the subcommand remove or replace, which removes a dead node from the cluster.
-func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command {
+func (a *app) removalCommand(s *step, command, shortly, long string) *cobra.Command {
+	verb := s.verb
 	var dryRun, force bool
 	cmd := &cobra.Command{
 		Use:   verb + " NODE",
@@ -219,20 +232,27 @@ func (a *app) removalCommand(verb, command, shortly, long string) *cobra.Command
 		if force {
 			request = append(request, "FORCE")
 		}
-		if force && !dryRun {
-			// Print the losses before causing them.
-			reply, err := c.Do(ctx, append(slices.Clone(request), "DRYRUN")...)
+		preview := func() (string, error) { return sentence(ctx, c, append(slices.Clone(request), "DRYRUN")...) }
+		switch {
+		case dryRun:
+			request = append(request, "DRYRUN")
+		case a.asks():
+			if err := a.confirm(ctx, s, preview); err != nil {
+				return err
+			}
+		case force: // print the losses before causing them
+			losses, err := preview()
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(a.err, reply)
-		}
-		if dryRun {
-			request = append(request, "DRYRUN")
+			fmt.Fprintln(a.err, losses)
 		}
 		reply, err := c.Do(ctx, request...)
 		if err != nil {
 			return err
+		}
+		if dryRun {
+			defer a.nameCost(s, "")
 		}
 		return a.printMemberChange(t, memberChange{Node: id, DryRun: dryRun, Answer: fmt.Sprint(reply)})
 	}

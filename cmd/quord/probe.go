@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -33,36 +34,83 @@ func (a *app) probe() *cobra.Command {
 		Use:   "probe CHECK",
 		Short: "Ask a node for healthz, readyz, servingz or expendable; exit code 0 means yes",
 		Long: "Ask a node for one of its pages /healthz, /readyz, /servingz and /expendable, and print the answer. The exit code is\n" +
-			"0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.",
+			"0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.\n\n" +
+			"With --addr or " + nodeVariable + ", it first asks that node for its HTTP address, which needs the password. --http-addr does not.",
 		Example:   "  quord probe expendable --wait 5m && systemctl restart quord",
 		ValidArgs: checks,
 		Args:      args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, given []string) error {
-			check := strings.TrimPrefix(given[0], "/")
-			_, _, err := net.SplitHostPort(addr)
-			switch {
-			case !slices.Contains(checks, check):
-				return usagef("unknown check %q: allowed are %s", given[0], strings.Join(checks, " "))
-			case err != nil || strings.ContainsAny(addr, "/@"):
-				return usagef("--http-addr: want host:port, such as 127.0.0.1:7379")
-			case p.wait < 0:
-				return usagef("--wait %v: want 0 or more", p.wait)
-			case p.name != "" && p.wait == 0:
-				return usagef("--while-resolves extends a wait: want --wait too")
+	}
+	t := a.targetFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, given []string) error {
+		check, direct := strings.TrimPrefix(given[0], "/"), cmd.Flags().Changed("http-addr")
+		_, _, err := net.SplitHostPort(addr)
+		switch {
+		case !slices.Contains(checks, check):
+			return usagef("unknown check %q: allowed are %s", given[0], strings.Join(checks, " "))
+		case err != nil || strings.ContainsAny(addr, "/@"):
+			return usagef("--http-addr: want host:port, such as 127.0.0.1:7379")
+		case direct && cmd.Flags().Changed("addr"):
+			return usagef("--addr and --http-addr: want one of them")
+		case p.wait < 0:
+			return usagef("--wait %v: want 0 or more", p.wait)
+		case p.name != "" && p.wait == 0:
+			return usagef("--while-resolves extends a wait: want --wait too")
+		}
+		if !direct && t.source == nodeVariable {
+			fmt.Fprintf(a.err, "quord: asking %s\n", t.described())
+		}
+		known := direct || t.source != nodeVariable && !cmd.Flags().Changed("addr")
+		answer, err := awaitYes(cmd.Context(), p, func(ctx context.Context) (_ string, err error) {
+			if !known {
+				if addr, err = t.httpAddr(ctx); err != nil {
+					return "", err
+				}
+				known = true
 			}
-			answer, err := awaitYes(cmd.Context(), "http://"+addr+"/"+check, p)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(a.out, answer)
+			return askPage(ctx, "http://"+addr+"/"+check)
+		})
+		switch {
+		case err != nil:
 			return err
-		},
+		case t.asJSON:
+			return printJSON(a.out, map[string]any{"answer": answer})
+		}
+		_, err = fmt.Fprintln(a.out, answer)
+		return err
 	}
 	cmd.Flags().StringVar(&addr, "http-addr", "127.0.0.1:7379", "the node's address for HTTP: `host:port`")
 	cmd.Flags().DurationVar(&p.wait, "wait", 0, "how long to ask again after a no")
 	cmd.Flags().StringVar(&p.name, "while-resolves", "", "--wait begins anew after each no while this `host` has addresses, such as a Service of other pods")
 	config.AcceptDays(cmd.Flags())
 	return cmd
+}
+
+// httpAddr asks the node for the address of its pages.
+func (t *target) httpAddr(ctx context.Context) (string, error) {
+	c := t.dial(probeWithin)
+	defer c.Close()
+	var r admin.Ring
+	if err := c.Ask(ctx, &r, "QUORD.RING"); err != nil {
+		return "", err
+	}
+	self, err := ownEntry(ctx, c, r)
+	if err != nil {
+		return "", err
+	}
+	_, port, err := net.SplitHostPort(self.HTTPAddr)
+	if err != nil {
+		return "", fmt.Errorf("the node at %s has no --http-addr", t.addr)
+	}
+	// On another machine, the node's loopback address would lead to a wrong node.
+	if host, _, err := net.SplitHostPort(t.addr); err == nil && isLoopback(self.HTTPAddr) && !isLoopback(t.addr) {
+		return net.JoinHostPort(host, port), nil
+	}
+	return self.HTTPAddr, nil
+}
+
+func isLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // patience says how long a probe asks again.
@@ -91,9 +139,9 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 // awaitYes asks for a page until it answers yes, or until the wait has passed. It asks at least once.
-func awaitYes(ctx context.Context, url string, p patience) (answer string, err error) {
+func awaitYes(ctx context.Context, p patience, ask func(context.Context) (string, error)) (answer string, err error) {
 	for end := time.Now().Add(p.wait); ; {
-		answer, err = askPage(ctx, url)
+		answer, err = ask(ctx)
 		if p.renews(ctx, err) {
 			end = time.Now().Add(p.wait)
 		} else if err == nil || !time.Now().Before(end) {

@@ -131,6 +131,9 @@ func (a *app) restore() *cobra.Command {
 		if r.from, err = open(args[0]); err != nil {
 			return err
 		}
+		if err := r.confirmReplace(cmd.Context()); err != nil {
+			return err
+		}
 		r.status = newProgress(a.err)
 		defer r.status.show("")
 		r.Progress = backup.Progress{Log: r.status, Show: r.status.show}
@@ -144,6 +147,21 @@ func (a *app) restore() *cobra.Command {
 		return r.backup(cmd.Context())
 	}
 	return cmd
+}
+
+// confirmReplace returns nil if the restore may change the keys that the cluster has.
+func (r *restoring) confirmReplace(ctx context.Context) error {
+	if !r.Replace {
+		return nil
+	}
+	s, database := restoreStep, migrate.AllDatabases
+	if r.deleteSurplus {
+		s = surplusStep
+	}
+	if r.Only.Database != nil {
+		database = int(*r.Only.Database)
+	}
+	return r.confirmFound(ctx, s, r.DryRun, func() string { return presentKeys(ctx, r.to, database) })
 }
 
 // backup restores a backup as it is.

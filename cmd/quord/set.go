@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -87,16 +91,24 @@ func (a *app) set() *cobra.Command {
 	}
 	allowed := strings.Join(names, ", ")
 	cmd := &cobra.Command{
-		Use:   "set NAME VALUE",
-		Short: "A setting of the running cluster",
-		Long: "Changes a setting of the running cluster:\n" + strings.Join(lines, "\n") +
+		Use:   "set [NAME VALUE]",
+		Short: "Show the settings of the running cluster, or change one",
+		Long: "Without arguments, prints all settings of the running cluster. Otherwise it changes one:\n" + strings.Join(lines, "\n") +
 			"\n\nAfter a change of replicas, it waits until all copies are made. Ctrl-C ends only the wait.",
-		Example: "  quord set replicas 5 --dry-run\n  quord set replace-after 30m",
-		Args:    args(cobra.ExactArgs(2)),
+		Example: "  quord set\n  quord set replicas 5 --dry-run\n  quord set replace-after 30m",
+		Args: func(cmd *cobra.Command, given []string) error {
+			if len(given) == 0 {
+				return nil
+			}
+			return args(cobra.ExactArgs(2))(cmd, given)
+		},
 	}
 	t := a.targetFlags(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would change")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return a.showSettings(cmd.Context(), t)
+		}
 		name, value := args[0], args[1]
 		known, copies := false, false
 		for _, s := range settable {
@@ -122,6 +134,9 @@ func (a *app) set() *cobra.Command {
 				return err
 			}
 		}
+		if err := a.confirmSetting(cmd.Context(), c, name, value, dryRun); err != nil {
+			return err
+		}
 		reply, err := c.Do(cmd.Context(), request...)
 		if err != nil {
 			return err
@@ -139,4 +154,58 @@ func (a *app) set() *cobra.Command {
 		return nil
 	}
 	return cmd
+}
+
+// confirmSetting returns nil if a setting may get a valid value.
+func (a *app) confirmSetting(ctx context.Context, c *client.Client, name, value string, dryRun bool) error {
+	switch name {
+	case "format":
+		wanted, _ := strconv.Atoi(value)
+		return a.confirmFound(ctx, formatStep, dryRun, func() string { return raisedFormat(ctx, c, wanted) })
+	case "history":
+		if kept, _ := operator.ParseHistory(value); kept == 0 {
+			return a.confirmFound(ctx, historyStep, dryRun, func() string { return keptHistory(ctx, c) })
+		}
+	case "time":
+		if dryRun {
+			a.nameCost(timeStep, "")
+			return nil
+		}
+		return a.confirm(ctx, timeStep, func() (string, error) { return sentence(ctx, c, "QUORD.SETTING", name, value, "DRYRUN") })
+	}
+	return nil
+}
+
+// showSettings prints the settings that the node knows. Its status has some, and CONFIG GET the others.
+func (a *app) showSettings(ctx context.Context, t *target) error {
+	c := t.dial(client.ReplyTimeout)
+	defer c.Close()
+	var status struct { // of an admin.Status
+		Settings map[string]string
+		Upgrade  admin.Upgrade
+	}
+	if err := c.Ask(ctx, &status, "QUORD.STATUS"); err != nil {
+		return err
+	}
+	values, get := map[string]string{}, []any{"CONFIG", "GET"}
+	for _, s := range settable {
+		get = append(get, s.name)
+	}
+	if err := c.Ask(ctx, &values, get...); err != nil {
+		return err
+	}
+	for name, value := range status.Settings {
+		values[strings.ReplaceAll(name, "_", "-")] = value
+	}
+	values["format"] = strconv.Itoa(max(status.Upgrade.Format, 1))
+	if t.asJSON {
+		return printJSON(a.out, values)
+	}
+	rows := [][]string{{"SETTING", "VALUE", "MEANING"}}
+	for _, s := range settable {
+		if value, known := values[s.name]; known {
+			rows = append(rows, []string{s.name, orDash(printableLine(value)), s.does})
+		}
+	}
+	return table(a.out, rows)
 }

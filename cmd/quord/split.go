@@ -33,13 +33,20 @@ func (a *app) split() *cobra.Command {
 		c := t.dial(0)
 		defer c.Close()
 		var s admin.Split
+		preview := func() (string, error) {
+			err := c.Ask(cmd.Context(), &s, "QUORD.SPLIT", number, "DRYRUN")
+			return s.Answer, err
+		}
 		if dryRun {
-			err = c.Ask(cmd.Context(), &s, "QUORD.SPLIT", number, "DRYRUN")
-		} else {
+			_, err = preview()
+		} else if err = a.confirm(cmd.Context(), splitStep, preview); err == nil {
 			s, err = a.splitNow(cmd.Context(), t, c, number)
 		}
 		if err != nil {
 			return err
+		}
+		if dryRun {
+			defer a.nameCost(splitStep, "")
 		}
 		if t.asJSON {
 			return printJSON(a.out, s)

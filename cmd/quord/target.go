@@ -23,6 +23,7 @@ type target struct {
 	url      client.Login // all that --addr says
 	named    bool         // --addr names a database
 	database int          // see databaseFlag
+	source   string       // "--addr" or nodeVariable
 }
 
 // targetFlags adds the flags for talking to a node to cmd.
@@ -33,14 +34,14 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 	cmd.Flags().StringVar(&t.password, "password", "", "the user's password (default QUORD_PASSWORD)")
 	jsonFlag(cmd, &t.asJSON)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
-		source := "--addr"
+		t.source = "--addr"
 		if addr := a.variable(nodeVariable); addr != "" && !cmd.Flags().Changed("addr") {
-			source, t.addr = nodeVariable, addr
+			t.source, t.addr = nodeVariable, addr
 		}
 		if t.url, t.named, err = client.ParseAddress(t.addr); err != nil {
-			return usagef("%s: %w", source, err) // without the value, which may contain a password
+			return usagef("%s: %w", t.source, err) // without the value, which may contain a password
 		}
-		if source == nodeVariable {
+		if t.source == nodeVariable {
 			t.yieldToFlags(cmd)
 		}
 		t.addr = t.url.Addr
@@ -60,6 +61,14 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 	}
 	a.tlsFlags(cmd, t)
 	return t
+}
+
+// described returns the address, and says if it comes from the environment.
+func (t *target) described() string {
+	if t.source == nodeVariable {
+		return t.addr + ", which " + nodeVariable + " names"
+	}
+	return t.addr
 }
 
 // yieldToFlags drops the parts of the URL for which the command line has flags, because a flag overrides a variable. The URL's password

@@ -60,9 +60,24 @@ func (a *app) usersLoad() *cobra.Command {
 		}
 		c := t.dial(client.ReplyTimeout)
 		defer c.Close()
+		if replace && !dryRun {
+			err := a.confirm(cmd.Context(), usersStep, func() (string, error) {
+				var would admin.LoadedUsers
+				if err := c.Ask(cmd.Context(), &would, append(load, "DRYRUN")...); err != nil || len(would.Deleted) == 0 {
+					return "", err
+				}
+				return "would delete " + strings.Join(would.Deleted, ", "), nil
+			})
+			if err != nil {
+				return err
+			}
+		}
 		done := admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}
 		if err := c.Ask(cmd.Context(), &done, load...); err != nil {
 			return err
+		}
+		if dryRun && len(done.Deleted) > 0 {
+			defer a.nameCost(usersStep, "")
 		}
 		warnOfOpenUsers(a.err, text)
 		if t.asJSON {

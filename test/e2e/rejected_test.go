@@ -62,7 +62,7 @@ func TestRejectedHintsReachTheOperator(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "rejected.jsonl")
 	quord(1, "hints", "export", filepath.Join(file, "in no directory"))
 	quord(1, "hints", "export", filepath.Join(file, "in no directory"), "--dry-run")
-	if out := quord(0, "hints", "drop", "--dry-run"); out != "would drop 4 rejected hints\n" {
+	if out := quord(0, "hints", "drop", "--dry-run"); !strings.HasPrefix(out, "would drop 4 rejected hints\nquord: this cannot be undone") {
 		t.Errorf("drop --dry-run: %s", out)
 	}
 	if out := quord(0, "hints", "export", file, "--dry-run"); out != "would move 4 rejected hints to "+file+"\n" {

@@ -107,6 +107,27 @@ func readManifest(ctx context.Context, from bucket.Bucket, folder string) (m *Ma
 	return m, nil
 }
 
+// Names returns the names of the backups in a place, the latest first. Some may be incomplete.
+func Names(ctx context.Context, from bucket.Bucket) ([]string, error) {
+	names, err := from.List(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("look for backups in %s: %w", from.Path(""), err)
+	}
+	return backupsAmong(names), nil
+}
+
+// Named returns the backup with a name from Names, without keys to decrypt it.
+func Named(ctx context.Context, from bucket.Bucket, name string) (*Backup, error) {
+	m, err := readManifest(ctx, from, name)
+	if errors.Is(err, bucket.ErrAbsent) {
+		return nil, fmt.Errorf("incomplete: it has no %s", manifestFile)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return opened(m, from, name, nil), nil
+}
+
 // Latest returns up to n complete backups with all keys of a cluster, the latest first, without keys to decrypt them. It skips those in
 // cold storage.
 func Latest(ctx context.Context, from bucket.Bucket, cluster string, n int) (all []*Backup, err error) {

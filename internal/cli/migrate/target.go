@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
@@ -66,6 +67,15 @@ func (t *Target) count(ctx context.Context, databases map[int]int64) (keys int64
 		}
 	}
 	return keys, err
+}
+
+// Keys returns the number of keys in the databases that may get some.
+func (t *Target) Keys(ctx context.Context) (int64, error) {
+	databases := map[int]int64{}
+	for database := range record.Databases {
+		databases[t.place(database)] = 0
+	}
+	return t.count(ctx, databases)
 }
 
 // watchEvictions returns the function that tells a Progress if the target has evicted keys meanwhile. An eviction is no error of a write.

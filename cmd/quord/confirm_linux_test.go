@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// onTerminal runs a command as the leader of a session with a new terminal, and returns its output. The answer is typed ahead.
+func (f *fixture) onTerminal(answer string, words ...string) string {
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	f.must(err)
+	defer keyboard.Close()
+	f.must(unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetUint32(int(keyboard.Fd()), unix.TIOCGPTN)
+	f.must(err)
+	screen, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	f.must(err)
+	cmd := f.command(words[0])
+	cmd.Args, cmd.Env = words, append(cmd.Env, "PATH="+os.Getenv("PATH"))
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = screen, screen, screen, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	f.must(cmd.Start())
+	f.must(screen.Close())
+	_, err = keyboard.WriteString(answer)
+	f.must(err)
+	out, _ := io.ReadAll(keyboard) // it ends with EIO when the last process has closed the terminal
+	_ = cmd.Wait()                 // the output tells the result
+	return string(out)
+}
+
+// A person is asked. A script would hang at the question, although it has a terminal too.
+func TestOnlyATypedCommandAsks(t *testing.T) {
+	f := newFixture(t)
+	line := f.vars.Replace("real-quord ledger add s --addr 127.0.0.1:$PORT") // no node listens there
+	for name, c := range map[string]struct {
+		words []string
+		asks  bool
+	}{
+		"a shell with job control": {[]string{"sh", "-mc", line + "; true"}, true},
+		"with --yes":               {[]string{"sh", "-mc", line + " --yes; true"}, false},
+		"a script":                 {[]string{"sh", "-c", line + "; true"}, false},
+		"ssh -t":                   {strings.Fields(line), false},
+		"in the background":        {[]string{"sh", "-mc", line + " & wait"}, false},
+		"other input":              {[]string{"sh", "-mc", line + " </dev/null; true"}, false},
+		"errors in a file":         {[]string{"sh", "-mc", line + " 2>errors; cat errors"}, false},
+	} {
+		out := f.onTerminal("n\n", c.words...)
+		if strings.Contains(out, "Go on?") != c.asks || strings.Contains(out, "refused") == c.asks {
+			t.Errorf("%s: want a question (%t), or else an attempt:\n%s", name, c.asks, out)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var updatePage = flag.Bool("update", false, "write the table in doc/irreversible.md instead of comparing it")
+
+// The manual warns of every step that cannot be undone, and each can be tried first.
+func TestTheManualListsTheSteps(t *testing.T) {
+	const page, begin, end = "../../doc/irreversible.md", "-update writes this table -->\n", "<!-- end of the table -->"
+	want := "| verb | asks | because |\n|---|---|---|\n"
+	for _, s := range irreversible {
+		want += fmt.Sprintf("| `quord %s` | %s | %s |\n", s.verb, s.when, s.loss)
+		cmd, _, err := new(app).root().Find(strings.Fields(s.verb))
+		if err != nil || cmd.CommandPath() != "quord "+s.verb || cmd.Flags().Lookup("dry-run") == nil {
+			t.Errorf("quord %s is no verb with --dry-run", s.verb)
+		}
+	}
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(text), begin)
+	switch got, after, _ := strings.Cut(rest, end); {
+	case *updatePage:
+		if err := os.WriteFile(page, []byte(before+begin+want+"\n"+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != want+"\n":
+		t.Errorf("%s differs from the steps: go test ./cmd/quord -run ListsTheSteps -update writes its table anew", page)
+	}
+}
+
+// typed runs a command line as if a person had typed it, with the fixture's node in QUORD_NODE.
+func (f *fixture) typed(line, answer string) (code int, out string) {
+	var b bytes.Buffer
+	a := app{in: strings.NewReader(answer), out: &b, err: &b, atShell: true, environ: []string{f.vars.Replace("QUORD_NODE=127.0.0.1:$PORT")}}
+	return a.run(strings.Fields(strings.ReplaceAll(f.vars.Replace(line), "$DIR", f.dir))), b.String()
+}
+
+// mustType is like typed for a command that must succeed without a question.
+func (f *fixture) mustType(line, want string) {
+	f.Helper()
+	if code, out := f.typed(line, ""); code != exitDone || !strings.Contains(out, want) || strings.Contains(out, "Go on?") {
+		f.Fatalf("%s: exit code %d, want 0 and %q without a question:\n%s", line, code, want, out)
+	}
+}
+
+// A slip at a shell changes nothing, and the dry run names the same cost as the question. A harmless use of the same verb is not asked.
+func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
+	f := newFixture(t)
+	f.startUntil("real-quord serve --init --dir node --addr 127.0.0.1:$PORT --peer-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 --cluster-addr 127.0.0.1:0", "quord: clients")
+	f.mustType("probe readyz --wait 2m", "which QUORD_NODE names\nready")
+	f.write("keys", `{"db":0,"key":"book:1","type":"string","value":"old"}`)
+	f.write("users", "user other on >secret ~* +get")
+	f.mustType("import $DIR/keys", "imported 1 key")
+	f.want("OK", "SET book:1 new; ACL SETUSER app on >secret")
+	for _, harmless := range []string{
+		"backup $DIR/b --keep 1", "set history off", "set history 1h", "del --match none*", "del absent", "hints drop",
+		"keyspace set book: --maxmemory 1GiB --maxmemory-policy allkeys-lru", "keyspace set other: --maxmemory 2", "keyspace delete book:",
+	} {
+		f.mustType(harmless, "")
+	}
+
+	for _, c := range []struct {
+		line  string
+		step  *step
+		facts string
+	}{
+		{"leave", leaveStep, "would hand over its replicas of 1 tablet"},
+		{"split 0", splitStep, "1 key would be split"},
+		{"set history off", historyStep, "keep their changes for 1h"},
+		{"set time now", timeStep, "would set the time"},
+		{"keyspace set book: --maxmemory 2 --maxmemory-policy allkeys-lru", evictStep, "allkeys-lru would evict all above 2 B"},
+		{"ledger add s", ledgerStep, `begins with "s"`},
+		{"del --match book:*", deleteStep, "would delete 1 key"},
+		{"import $DIR/keys", importStep, "has 1 key already"},
+		{"restore $DIR/b --replace", restoreStep, "has 1 key already"},
+		{"backup $DIR/b --keep 1", pruneStep, "has 1 backup, and --keep leaves 1"},
+		{"backup list", strayStep, "new directory ./list"},
+		{"users load $DIR/users --replace", usersStep, "would delete app"},
+	} {
+		cost := "this cannot be undone: " + c.step.loss
+		code, out := f.typed(c.line, "n\n")
+		if code != exitFailed || !strings.Contains(out, c.facts) || !strings.HasSuffix(out, cost+"\nGo on? [y/N] quord: nothing was changed\n") {
+			t.Errorf("%s: exit code %d, want a question with %q:\n%s", c.line, code, c.facts, out)
+		}
+		f.mustType(c.line+" --dry-run", c.facts)
+		f.mustType(c.line+" --dry-run", cost)
+	}
+	if _, out := f.typed("restore $DIR/b --follow --replace --delete-surplus", ""); !strings.Contains(out, surplusStep.loss+"\nGo on?") {
+		t.Errorf("--delete-surplus does not ask:\n%s", out)
+	}
+	f.want("new", "SET s1 v; GET book:1")
+	f.want("[app default]", "ACL USERS")
+	f.mustType("ring --json", `"tablets":1,`)
+	f.mustType("set", "history ")
+	f.mustType("set --json", `"history":"1h0m0s"`)
+	f.mustType("set --json", `"together":"auto"`)
+
+	if code, out := f.typed("del --match book:*", " Yes\n"); code != exitDone || !strings.HasSuffix(out, "deleted 1 key\n") {
+		t.Errorf("after a yes: exit code %d\n%s", code, out)
+	}
+	f.mustType("del --match s* --yes", "deleted 1 key")
+
+	f.must(os.Mkdir(filepath.Join(f.dir, "b", "20260101T000000.000Z-00000000"), 0o700))
+	_, list := f.typed("list-backups $DIR/b", "")
+	if lines := strings.Split(list, "\n"); len(lines) != 4 || !slices.Contains(strings.Fields(lines[1]), "1") || !strings.Contains(lines[2], "incomplete") {
+		t.Errorf("the list of one backup and an incomplete one:\n%s", list)
+	}
+}

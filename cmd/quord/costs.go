@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/front/usage"
+	"github.com/quorddb/quord/internal/redis/eviction"
+)
+
+// The functions in this file find the cost of a step for confirmFound. Each returns "" if nothing would be lost.
+
+// unknownCost returns the text for a question that has failed. The verb itself reports a node that cannot be reached.
+func unknownCost(what string, err error) string {
+	if errors.Is(err, client.ErrUnreachable) {
+		return ""
+	}
+	return fmt.Sprintf("%s is unknown: %v", what, err)
+}
+
+// presentKeys names the keys that a copy into a database might overwrite.
+func presentKeys(ctx context.Context, t *target, database int) string {
+	server := migrate.Target{Deployment: t.data(), Database: database}
+	defer server.Close()
+	switch keys, err := server.Keys(ctx); {
+	case err != nil:
+		return unknownCost("the number of keys at "+t.addr, err)
+	case keys > 0:
+		return fmt.Sprintf("%s has %s already", t.addr, plural(keys, "key"))
+	}
+	return ""
+}
+
+// limitChange is the part of `keyspace set` that concerns the limit. A nil field stays as it is.
+type limitChange struct {
+	maxMemory *int64
+	policy    *string
+}
+
+// evictions names what a keyspace would lose by a change of its limit.
+func (change limitChange) evictions(ctx context.Context, t *target, k keyspaceChange) string {
+	if change == (limitChange{}) {
+		return ""
+	}
+	c := t.dial(usage.Timeout + client.ReplyTimeout)
+	defer c.Close()
+	var all admin.Keyspaces
+	if err := c.Ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+		return unknownCost("the present limit", err)
+	}
+	var limit admin.Limit
+	if i := slices.IndexFunc(all.Keyspaces, func(o admin.Keyspace) bool { return o.Prefix == k.Prefix && o.DB == k.DB && o.Limit != nil }); i >= 0 {
+		limit = *all.Keyspaces[i].Limit
+	}
+	if change.maxMemory != nil {
+		limit.MaxMemory = *change.maxMemory
+	}
+	if change.policy != nil {
+		limit.Policy = *change.policy
+	}
+	if policy, _, _ := eviction.ParsePolicy(limit.Policy); limit.MaxMemory == 0 || policy == (eviction.Policy{}) {
+		return ""
+	}
+	name := keyspaceName(&admin.Keyspace{Prefix: k.Prefix, DB: k.DB})
+	exact := limit.Counted == 100
+	if !exact {
+		var err error
+		if limit.Keys, limit.Bytes, exact, err = measure(ctx, c, k); err != nil {
+			return unknownCost("the size of "+name, err)
+		}
+	}
+	evicts := fmt.Sprintf("%s would evict all above %s", limit.Policy, bytesText(limit.MaxMemory))
+	switch {
+	case exact && limit.Bytes <= limit.MaxMemory:
+		return ""
+	case exact:
+		return fmt.Sprintf("%s has %s with %s, and %s", name, plural(limit.Keys, "key"), bytesText(limit.Bytes), evicts)
+	case limit.Keys == 0:
+		return fmt.Sprintf("a sample has no key of %s, but there may be some, and %s", name, evicts)
+	case 2*limit.Bytes <= limit.MaxMemory: // an estimate may be wrong
+		return ""
+	}
+	return fmt.Sprintf("%s has about %s with %s, and %s", name, plural(limit.Keys, "key"), bytesText(limit.Bytes), evicts)
+}
+
+// measure returns the size of a keyspace, or an estimate from a sample.
+func measure(ctx context.Context, c *client.Client, k keyspaceChange) (keys, bytes int64, exact bool, err error) {
+	command := []any{"QUORD.USAGE", "PREFIX", k.Prefix[:min(len(k.Prefix), usage.MaxPrefix)], "DEPTH", 1}
+	if k.DB >= 0 {
+		command = append(command, "DB", k.DB)
+	}
+	var u admin.Usage
+	if err = c.Ask(ctx, &u, command...); err == nil && len(u.MissingTablets) > 0 {
+		err = fmt.Errorf("tablet %d does not answer", u.MissingTablets[0].Tablet)
+	}
+	for _, d := range u.Databases {
+		keys, bytes = keys+d.Keys, bytes+d.Bytes
+	}
+	return keys, bytes, u.Share >= 1, err
+}
+
+// raisedFormat describes a raise of the format. The node refuses one that some member does not know.
+func raisedFormat(ctx context.Context, c *client.Client, wanted int) string {
+	var r admin.Ring
+	switch err := c.Ask(ctx, &r, "QUORD.RING"); {
+	case err != nil:
+		return unknownCost("the present format", err)
+	case wanted <= r.Upgrade.Format || wanted > r.Upgrade.NewestFormat:
+		return ""
+	}
+	return fmt.Sprintf("the format would rise from %d to %d, with %s", r.Upgrade.Format, wanted, versions(r.Upgrade.Nodes))
+}
+
+// keptHistory names the changes that `set history off` would delete.
+func keptHistory(ctx context.Context, c *client.Client) string {
+	var s admin.Status
+	switch err := c.Ask(ctx, &s, "QUORD.STATUS"); {
+	case err != nil:
+		return unknownCost("the size of the history", err)
+	case s.Settings == nil || s.Settings.History == "off":
+		return ""
+	}
+	return fmt.Sprintf("the tablets keep their changes for %s, at present %s", s.Settings.History, bytesText(s.HistoryBytes))
+}
+
+// strayDirectory names the directory for a DEST that may have been meant as a verb, as in `quord backup list`.
+func strayDirectory(dest string) string {
+	if _, err := os.Lstat(dest); strings.Contains(dest, "/") || !errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return fmt.Sprintf("this would copy all data into the new directory ./%s. `quord list-backups DEST` lists backups", dest)
+}
+
+// surplusBackups counts the backups in a place if --keep may delete some.
+func surplusBackups(ctx context.Context, dest bucket.Bucket, keep int) string {
+	if keep == 0 {
+		return ""
+	}
+	switch names, err := backup.Names(ctx, dest); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return unknownCost("the number of backups", err)
+	case len(names) >= keep:
+		return fmt.Sprintf("%s has %s, and --keep leaves %d with the new one", dest.Path(""), plural(len(names), "backup"), keep)
+	}
+	return ""
+}
