@@ -17,8 +17,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"quord": runQuord, "dumb": runDumb, "real-quord": main, "redis-server": main, "redis-cli": main})
+	testscript.Main(m, programs)
 }
+
+// programs are the names under which tests can start this binary.
+var programs = map[string]func(){"quord": runQuord, "dumb": runDumb, "real-quord": main, "redis-server": main, "redis-cli": main}
 
 // The scripts contain the commands and the output that users see. Texts, JSON and exit codes are part of the interface.
 func TestScripts(t *testing.T) {

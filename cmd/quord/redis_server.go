@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,7 +56,8 @@ func (a *app) redisServer() *cobra.Command {
 			"others. Those without a meaning, such as --save, are named in the log. An unknown one stops the start, as does a\n" +
 			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no.\n\n" +
 			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
-			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.",
+			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
+			"For tests: with QUORD_TEMPORARY=true, and neither dir nor QUORD_DIR, the node starts empty, and its data is removed at its end.",
 		Example:            "  quord redis-server --port 7000 --requirepass secret\n  quord redis-server /etc/redis/redis.conf --daemonize no",
 		DisableFlagParsing: true, DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -101,8 +104,26 @@ func (a *app) startStandalone(ctx context.Context, args []string) (err error) {
 }
 
 // runStandalone runs the node until it stops. out gets its log.
-func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.Writer) error {
+func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.Writer) (err error) {
 	log := newLogger(out, s.Node)
+	started := standalone.AskForTime(s)
+	defer started()
+	if a.variable("INVOCATION_ID") != "" { // systemd sets it
+		node.ExpectForeignUnit()
+	}
+	if s.WorkDir != "" {
+		if err := os.Chdir(s.WorkDir); err != nil {
+			return fmt.Errorf("dir: %w", err)
+		}
+	}
+	if s.Temporary {
+		remove, failed := standalone.UseTemporaryDir(s)
+		if failed != nil {
+			return failed
+		}
+		defer func() { err = errors.Join(err, remove()) }()
+		log.Warn("because of "+config.TemporaryName+", the node starts empty, and all its data is removed at its end", "dir", s.Node.Dir)
+	}
 	log.Info("Quord starts in the place of redis-server", "version", thisBuild().Version, "port", s.Shown["port"], "dir", s.Shown["dir"])
 	if len(s.Ignored) > 0 {
 		log.Warn("these settings of Redis have no meaning here; every write is on disk before its reply", "settings", strings.Join(s.Ignored, " "))
@@ -130,5 +151,8 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 			},
 		})
 	}
-	return a.runNode(ctx, s.Node, log, open, func(runningNode) { standalone.Announce(s, out, log) })
+	return a.runNode(ctx, s.Node, log, open, func(runningNode) {
+		started()
+		standalone.Announce(s, out, log)
+	})
 }

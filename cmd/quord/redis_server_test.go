@@ -25,7 +25,8 @@ type fixture struct {
 	*testing.T
 	dir  string
 	vars *strings.Replacer
-	log  string // of the latest start
+	log  string   // of the latest start
+	env  []string // further variables
 }
 
 // redisServer is the command line of a node on loopback.
@@ -67,7 +68,7 @@ func (f *fixture) command(line string) *exec.Cmd {
 	f.Cleanup(cancel)
 	words := strings.Fields(f.vars.Replace(line))
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Dir, cmd.Env = f.dir, []string{"QUORD_MEMORY=64MiB", "TMPDIR=" + f.dir, "GORACE=atexit_sleep_ms=0"}
+	cmd.Dir, cmd.Env = f.dir, append([]string{"QUORD_MEMORY=64MiB", "TMPDIR=" + f.dir, "GORACE=atexit_sleep_ms=0"}, f.env...)
 	cmd.SysProcAttr = childAttr()
 	return cmd
 }
@@ -229,10 +230,14 @@ func TestRedisDataIsImportedOnce(t *testing.T) {
 		commands = append(commands, fmt.Sprint("INCR n", i))
 	}
 	f.write(part, appendOnlyFile(commands...))
+	f.write("quord-scratch-1.locked/file", "of an import that was killed later")
 	f.kill(f.startUntil(line, "importing the data"))
 	n := f.startUntil(line+"--maxmemory 1kb", "")
 	f.want(strconv.Itoa(keys), "DBSIZE")
 	f.want("3", "DEL n0; SELECT 3; GET third")
+	if left, _ := filepath.Glob(filepath.Join(f.dir, "quord-scratch-*.locked")); len(left) > 0 {
+		t.Errorf("the killed import has left %s", left)
+	}
 	f.stop(n)
 
 	f.start(line)
@@ -351,8 +356,14 @@ func TestRedisServerTellsWhenItIsReady(t *testing.T) {
 	f.must(unit.Start())
 	f.must(systemd.SetDeadline(time.Now().Add(2 * time.Minute)))
 	message := make([]byte, 100)
-	if _, _, err := systemd.ReadFrom(message); err != nil || !strings.Contains(string(message), "READY=1") {
-		t.Errorf("systemd got %q, %v", message, err)
+	for asked := false; ; asked = true {
+		n, _, err := systemd.ReadFrom(message)
+		f.must(err)
+		if text := string(message[:n]); asked && strings.Contains(text, "READY=1") {
+			break
+		} else if !strings.Contains(text, "EXTEND_TIMEOUT_USEC=60000000\n") {
+			t.Fatalf("systemd got %q during the start", text)
+		}
 	}
 	f.stop(unit)
 }
@@ -372,4 +383,69 @@ func TestRedisServerGrowsIntoACluster(t *testing.T) {
 	f.run("redis-cli -s s -a secret shutdown", 0, "unknown command")
 	f.stop(n)
 	f.run(redisServer, 1, "one of 2 members")
+}
+
+// Redis changes to its directory, so a short name of a socket works in a directory with any path.
+func TestUnixSocketInALongPath(t *testing.T) {
+	f := newFixture(t)
+	dir := strings.Repeat("d", 120)
+	f.write(dir+"/log", "")
+	f.startUntil("redis-server --port 0 --unixsocket s --pidfile pid --logfile log --dir "+dir, "")
+	f.await("the start", func() bool { return strings.Contains(f.read(dir+"/log"), "Ready to accept") })
+	cli := f.command("redis-cli -s s ping")
+	cli.Dir = filepath.Join(f.dir, dir)
+	if out, err := cli.CombinedOutput(); string(out) != "PONG\n" || f.read(dir+"/pid") == "" || f.read(dir+"/quord-node/file-names") == "" {
+		t.Errorf("redis-cli says %q, %v, and the pidfile has %q", out, err, f.read(dir+"/pid"))
+	}
+}
+
+// A test must not find the keys of the last one. But a server with a directory must never lose its keys.
+func TestATemporaryDirectory(t *testing.T) {
+	f := newFixture(t)
+	f.env = []string{"QUORD_TEMPORARY=true"}
+	f.write("kept/notes", "")
+	for _, c := range []struct{ more, count string }{{"", "1"}, {"", "1"}, {"--dir kept", "1"}, {"--dir kept", "2"}} {
+		n := f.start(redisServer + c.more)
+		f.want(c.count, "INCR starts")
+		if logged := strings.Contains(f.read(f.log), "all its data is removed"); logged != (c.more == "") {
+			t.Errorf("the log with %q:\n%s", c.more, f.read(f.log))
+		}
+		f.stop(n)
+	}
+	f.env = append(f.env, "QUORD_DIR=kept")
+	f.stop(f.start(redisServer))
+	if left, _ := filepath.Glob(filepath.Join(f.dir, "quord-*")); len(left) > 0 || strings.Contains(f.read(f.log), "is removed") {
+		t.Errorf("%s is left, and the log with QUORD_DIR is:\n%s", left, f.read(f.log))
+	}
+	f.env = []string{"QUORD_TEMPORARY=maybe"}
+	f.run(redisServer, 2, "want true or false")
+}
+
+// A daemon has no other place for the trace of its crash.
+func TestACrashIsInTheLogFile(t *testing.T) {
+	f := newFixture(t)
+	f.run(redisServer+"--daemonize yes --logfile log --pidfile pid", 0, "")
+	pid, err := strconv.Atoi(strings.TrimSpace(f.read("pid")))
+	f.must(err)
+	f.must(syscall.Kill(pid, syscall.SIGABRT))
+	f.log = "log"
+	f.await("the trace", func() bool {
+		return strings.Contains(f.read("log"), "SIGABRT") && strings.Contains(f.read("log"), "runNode")
+	})
+}
+
+// Health checks and scripts are written for the real redis-cli.
+func TestFlagsOfRedisCLI(t *testing.T) {
+	f := newFixture(t)
+	f.start(redisServer + "--requirepass secret")
+	f.run("redis-cli --version", 0, "redis-cli 7.")
+	f.run("redis-cli -t 2.5 -p $PORT -a secret -n 3 set k third", 0, "OK")
+	f.run("redis-cli -u redis://:secret@127.0.0.1:$PORT/3 get k", 0, "third")
+	f.run("redis-cli -u redis://secret@127.0.0.1:$PORT -n 3 get k", 0, "third")
+	f.run("redis-cli -u redis://default:wrong@127.0.0.1:1/3 -p $PORT -a secret get k", 0, "third")
+	f.run("redis-cli -e -p $PORT -a secret -n 99 set k v", 1, "out of range")
+	f.run("redis-cli -p $PORT -n 3 ping", 0, "NOAUTH")
+	f.run("redis-cli -t -1 ping", 2, "want 0 to")
+	f.run("redis-cli -u localhost ping", 2, "quord: -u: ")
+	f.want("0", "AUTH secret; DBSIZE")
 }

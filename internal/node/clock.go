@@ -1,6 +1,7 @@
 package node
 
 import (
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,6 +33,12 @@ func wall() time.Time { return time.Now().Add(wallShift()) }
 // syncedEvery is the interval at which the kernel is asked whether the wall clock is synchronised. An older answer is
 // harmless, because the core does not trust a clock that has just jumped.
 const syncedEvery = time.Second
+
+var foreignUnit atomic.Bool
+
+// ExpectForeignUnit tells the nodes of this process that its unit of systemd was written for another program. The filter of such a unit
+// may kill the process when it asks the kernel about the clock, as that of Debian's Redis does.
+func ExpectForeignUnit() { foreignUnit.Store(true) }
 
 // clock reads the clocks of the machine for the core. Only the worker uses it.
 type clock struct {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -20,9 +21,19 @@ func readLeaseClock(ts *unix.Timespec) error {
 // kernelSynchronised reports whether the kernel considers the wall clock synchronised (by NTP or PTP). Reading this needs no
 // privilege. If a sandbox forbids it, the clock counts as not synchronised.
 func kernelSynchronised() bool {
+	if foreignUnit.Load() && hasFilter() {
+		_, err := os.Stat("/run/systemd/timesync/synchronized") // by which systemd-timesyncd tells the same
+		return err == nil
+	}
 	var t unix.Timex // Modes 0: change nothing
 	state, err := unix.Adjtimex(&t)
 	return err == nil && state != unix.TIME_ERROR && t.Status&unix.STA_UNSYNC == 0
+}
+
+// hasFilter reports whether the process may have a filter of system calls.
+func hasFilter() bool {
+	mode, err := unix.PrctlRetInt(unix.PR_GET_SECCOMP, 0, 0, 0, 0)
+	return err != nil || mode != unix.SECCOMP_MODE_DISABLED
 }
 
 // newSocket returns a TCP socket that does not block, and that child processes do not inherit.

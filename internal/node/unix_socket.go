@@ -12,6 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// MaxSocketPath is the length of the longest path of a Unix socket.
+const MaxSocketPath = len(unix.RawSockaddrUnix{}.Path) - 1
+
 // unixListener is a Unix socket whose file lasts until Close.
 type unixListener struct {
 	net.Listener
@@ -22,8 +25,8 @@ type unixListener struct {
 //
 // Unlike a boundAddress it listens at once, because programs connect as soon as they see the file. They wait until the node accepts them.
 func listenUnix(path string, perm fs.FileMode) (net.Listener, error) {
-	if longest := len(unix.RawSockaddrUnix{}.Path) - 1; len(path) > longest {
-		return nil, fmt.Errorf("the path has %d bytes, and the system allows %d", len(path), longest)
+	if len(path) > MaxSocketPath {
+		return nil, fmt.Errorf("the path has %d bytes, and the system allows %d", len(path), MaxSocketPath)
 	}
 	if path[0] == '@' { // Go would make an abstract socket, which has no permissions
 		path = "./" + path

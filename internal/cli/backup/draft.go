@@ -24,7 +24,7 @@ type Draft struct {
 
 // NewDraft returns an empty backup of the cluster of another one, at a later time. named tells that the user has chosen this cluster.
 func NewDraft(from *Backup, at time.Time, named bool) (*Draft, error) {
-	dir, err := tempdir.New("quord-moment-")
+	dir, err := tempdir.Scratch("quord-moment-")
 	if err != nil {
 		return nil, err
 	}

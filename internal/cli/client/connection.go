@@ -67,7 +67,7 @@ func (l *Login) Dial(ctx context.Context) (net.Conn, error) {
 		return l.Through(), nil
 	}
 	network := "tcp"
-	if strings.HasPrefix(l.Addr, "/") {
+	if strings.HasPrefix(l.Addr, "/") || strings.HasPrefix(l.Addr, "./") {
 		network = "unix"
 	}
 	nc, err := dialWithin(ctx, nil, network, l.Addr, DialTimeout)

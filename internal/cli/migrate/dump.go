@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
+	"github.com/quorddb/quord/internal/cli/tempdir"
 )
 
 // importDump stores the content of Redis's own files. It stores nothing if they are damaged.
@@ -65,11 +66,15 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 
 // importPipedDump is importDump for a stream of bytes. It keeps them in a temporary file, because they are read twice.
 func importPipedDump(ctx context.Context, in io.Reader, from File, to *Target, p *Progress) (err error) {
-	f, err := os.CreateTemp("", "quord-input-")
+	dir, err := tempdir.Scratch("quord-input-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.Remove(f.Name())) }()
+	defer func() { err = errors.Join(err, dir.Remove()) }()
+	f, err := os.CreateTemp(dir.Path, "")
+	if err != nil {
+		return err
+	}
 	_, err = io.Copy(f, in)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("copy the input to a temporary file: %w", err)

@@ -38,6 +38,7 @@ func (d directive) errorf(format string, args ...any) error {
 // reader collects directives. It executes dir and include, because each depends on the ones before it.
 type reader struct {
 	dir          string // where relative paths begin: Redis changes its working directory at each dir
+	hasDir       bool   // dir is not just the working directory
 	list         []directive
 	files, depth int
 }
@@ -148,7 +149,7 @@ func (r *reader) add(words []string, where string) error {
 	case len(d.values) != 1 || d.values[0] == "":
 		return d.errorf("want one path")
 	case d.name == "dir":
-		r.dir = r.path(d.values[0])
+		r.dir, r.hasDir = r.path(d.values[0]), true
 	case r.depth == maxDepth:
 		return d.errorf("the files include each other more than %d deep", maxDepth)
 	default:

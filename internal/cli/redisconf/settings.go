@@ -21,6 +21,10 @@ import (
 type Settings struct {
 	// Node has the settings that `quord serve` has too. Its Dir is not yet that of the node, but that of Redis.
 	Node config.Serve
+	// Temporary puts a new directory in the place of Node.Dir, for this run alone.
+	Temporary bool
+	// WorkDir, unless it is "", must become the working directory. The path of the Unix socket is too long from the present one.
+	WorkDir string
 	// Binds are the TCP addresses for clients.
 	Binds     []node.Bind
 	Protected bool
@@ -57,6 +61,7 @@ type loader struct {
 	port       string
 	hosts      []string
 	aclFile    string
+	socket     string // as it is given
 	userLines  []directive
 	supervised bool
 }
@@ -67,12 +72,13 @@ const maxErrors = 20
 // Load returns the settings for the arguments of redis-server. stdin is the standard input if ReadsStdin, and otherwise "".
 //
 // The variables of `quord serve` in environ count where the arguments are silent. QUORD_DIR takes the place of the working directory.
+// Without it and without dir, QUORD_TEMPORARY asks for a temporary one.
 func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	l := &loader{
 		Settings: Settings{
 			Protected: true, Parameters: map[string]string{}, Files: Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir"},
 		},
-		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), ".")},
+		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), "."), hasDir: variable(environ, "QUORD_DIR") != ""},
 		flags:  map[string]string{}, port: "6379", hosts: []string{"*", "-::*"},
 	}
 	if err := l.read(args, stdin); err != nil {
@@ -165,11 +171,30 @@ func (l *loader) complete(environ []string) (err error) {
 	}
 	// The node gets these after an import, which must evict nothing. And CONFIG SET could not remove a node's own password.
 	l.Node.Parameters, l.Node.Password = nil, ""
+	temporary, err := strconv.ParseBool(cmp.Or(variable(environ, config.TemporaryName), "false"))
+	if err != nil {
+		return fmt.Errorf("%s %q: want true or false", config.TemporaryName, variable(environ, config.TemporaryName))
+	}
+	l.Temporary = temporary && !l.hasDir
 	dir, err := filepath.Abs(l.dir)
+	if err == nil && len(l.Node.UnixSocket) > node.MaxSocketPath && l.socket != "" && !filepath.IsAbs(l.socket) {
+		err = l.enter(dir)
+	}
 	l.Shown = map[string]string{
 		"dir": dir, "port": l.port, "bind": strings.Join(l.hosts, " "), "protected-mode": map[bool]string{true: "yes", false: "no"}[l.Protected],
 		"unixsocket": l.Node.UnixSocket, "unixsocketperm": fmt.Sprintf("%o", l.Node.UnixSocketPerm),
 		"aclfile": l.aclFile, "logfile": l.LogFile, "pidfile": l.PIDFile,
+	}
+	return err
+}
+
+// enter rewrites the paths for a process that changes to the directory, as Redis always does.
+func (l *loader) enter(dir string) (err error) {
+	l.WorkDir, l.Node.Dir, l.Node.UnixSocket = dir, dir, l.socket
+	for _, path := range []*string{&l.LogFile, &l.PIDFile} {
+		if *path != "" && err == nil {
+			*path, err = filepath.Abs(*path)
+		}
 	}
 	return err
 }
@@ -185,7 +210,7 @@ var applied = map[string]func(l *loader, value string) error{
 	"port":               (*loader).setPort,
 	"bind":               (*loader).setHosts,
 	"protected-mode":     func(l *loader, v string) error { return choose(&l.Protected, v, yesOrNo) },
-	"unixsocket":         func(l *loader, v string) error { return l.setFlag("unixsocket", l.path(v)) },
+	"unixsocket":         func(l *loader, v string) error { l.socket = v; return l.setFlag("unixsocket", l.path(v)) },
 	"unixsocketperm":     func(l *loader, v string) error { return l.setFlag("unixsocketperm", v) },
 	"requirepass":        func(l *loader, v string) error { return l.setFlag("password", v) },
 	"aclfile":            func(l *loader, v string) error { l.aclFile = l.path(v); return nil },

@@ -63,7 +63,7 @@ type Server struct {
 func Open() (*Server, error) { return open(bufferBytes, -1) }
 
 func open(buffer, valueCache int64) (*Server, error) {
-	dir, err := tempdir.New("quord-scratch-")
+	dir, err := tempdir.Scratch("quord-scratch-")
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/node"
 )
 
@@ -18,6 +19,7 @@ const (
 	nodeDir       = "quord-node"
 	importingFile = "importing"
 	importedFile  = "imported"
+	namesFile     = "file-names"
 
 	// lockWithin is how long a start waits for an earlier process. Scripts start a server as soon as its SHUTDOWN has returned.
 	lockWithin = 5 * time.Second
@@ -57,12 +59,25 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 		err = d.planImport()
 	}
 	if err == nil {
+		err = d.claim()
+	}
+	if err == nil {
 		err = syncPath(path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+// UseTemporaryDir puts a new directory into the settings, and returns the function that removes it.
+func UseTemporaryDir(s *redisconf.Settings) (remove func() error, err error) {
+	d, err := tempdir.New("quord-redis-server-")
+	if err != nil {
+		return nil, fmt.Errorf("make a temporary directory: %w", err)
+	}
+	s.Node.Dir, s.Shown["dir"] = d.Path, d.Path
+	return d.Remove, nil
 }
 
 // Close lets other processes use the directory.
@@ -99,6 +114,38 @@ func (d *Dir) planImport() error {
 	importing := filepath.Join(d.Path, importingFile)
 	return errors.Join(err, os.WriteFile(importing, []byte(d.listing), 0o600), syncPath(importing), d.lock.Sync())
 }
+
+// claim records the names of the files of Redis for a new node, and refuses other names for an existing one. Instances of Redis may share
+// a directory, but the second one must not serve the keys of the first. A node without the record takes any names.
+func (d *Dir) claim() error {
+	path, now := filepath.Join(d.Path, namesFile), d.redis.Files
+	if !node.Exists(d.Path) {
+		text := fmt.Appendf(nil, namesLine, now.RDB, now.AppendOnly, now.AOFDir, now.AOF)
+		return errors.Join(os.WriteFile(path, text, 0o600), syncPath(path), d.lock.Sync())
+	}
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var then redisconf.Files
+	if err == nil {
+		_, err = fmt.Sscanf(string(text), namesLine, &then.RDB, &then.AppendOnly, &then.AOFDir, &then.AOF)
+	}
+	first, second := then.RDB, now.RDB
+	if first == second && then.AppendOnly && now.AppendOnly {
+		first, second = filepath.Join(then.AOFDir, then.AOF), filepath.Join(now.AOFDir, now.AOF)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("read %s: %w. The node starts without this file", path, err)
+	case first != second:
+		return fmt.Errorf("%s has the keys of the server with the file %q, and this one has %q: give each server a dir of its own, "+
+			"and move its files there. If it is the same server, delete %s", d.Path, first, second, path)
+	}
+	return nil
+}
+
+const namesLine = "dbfilename %q appendonly %t appenddirname %q appendfilename %q\n"
 
 // deleteNode deletes everything but the record of the incomplete import.
 func (d *Dir) deleteNode() error {

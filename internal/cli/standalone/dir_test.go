@@ -65,6 +65,12 @@ func TestWhatAStartImports(t *testing.T) {
 		{files: "snapshot a.aof=", appendOnly: true, error: "a.aof, which has no keys"},
 		{files: unused + "snapshot=nokeys", appendOnly: true, source: "log/a.aof.manifest"},
 		{files: parts + "snapshot=nokeys", error: "snapshot, which has no keys"},
+		{files: "temp-17.rdb temp-1798630717.17.rdb temp-rewriteaof-17.aof"},
+		{files: "snapshot temp-rewriteaof-bg-17.aof=command", source: "snapshot"},
+		{files: "snapshot=nokeys temp-17.rdb", source: "snapshot"},
+		{files: "temp-backup.rdb", error: "temp-backup.rdb"},
+		{files: "snapshot=nokeys", appendOnly: true},
+		{files: unused},
 		{files: "snapshot=", error: "is empty"},
 		{files: "snapshot quord-node/node.key quord-node/imported"},
 		{files: "snapshot quord-node/node.key quord-node/importing", source: "snapshot"},
@@ -167,5 +173,40 @@ func TestAdviceForAnotherOwner(t *testing.T) {
 	want := fmt.Sprintf("chown -R %d:%d /data", os.Getuid(), os.Getgid())
 	if err := withOwner(fs.ErrPermission, dir); !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// Debian's instances of Redis share a directory. The second one must not serve the keys of the first.
+func TestANodeBelongsToOneServer(t *testing.T) {
+	first := redisconf.Files{AppendOnly: true, RDB: "dump a.rdb", AOF: "a.aof", AOFDir: "log"}
+	for _, c := range []struct {
+		change  func(*redisconf.Files)
+		refusal string
+	}{
+		{func(*redisconf.Files) {}, ""},
+		{func(f *redisconf.Files) { f.AppendOnly, f.AOF = false, "unused.aof" }, ""},
+		{func(f *redisconf.Files) { f.RDB = "dump-b.rdb" }, `"dump a.rdb", and this one has "dump-b.rdb"`},
+		{func(f *redisconf.Files) { f.AOF = "b.aof" }, `"log/b.aof"`},
+	} {
+		t.Chdir(t.TempDir())
+		start := func(files redisconf.Files) error {
+			d, err := OpenDir(".", files)
+			if err != nil {
+				return err
+			}
+			return d.Close()
+		}
+		second := first
+		c.change(&second)
+		if err := errors.Join(start(second), start(first)); err != nil {
+			t.Fatalf("a start that has made no node claims the directory: %v", err)
+		}
+		writeFiles(t, "quord-node/node.key")
+		if err := start(second); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%+v: %v, want %q", second, err, c.refusal)
+		}
+		if err := errors.Join(os.Remove("quord-node/"+namesFile), start(second), start(first)); err != nil {
+			t.Errorf("a node of format 4, which has no record: %v", err)
+		}
 	}
 }

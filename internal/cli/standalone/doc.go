@@ -9,6 +9,7 @@
 //	quord-node/                the node
 //	quord-node/importing       the list of the files of Redis, while the import is incomplete
 //	quord-node/imported        the same file afterwards
+//	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
 //
 // The list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //
@@ -22,5 +23,5 @@
 //
 // # Concurrency
 //
-// A lock on quord-node keeps other processes out. The package starts no goroutine.
+// A lock on quord-node keeps other processes out. Only the timer of AskForTime runs on another goroutine.
 package standalone

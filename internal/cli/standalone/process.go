@@ -10,7 +10,9 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,7 +26,8 @@ const (
 	detachedVariable = "_QUORD_DETACHED"
 )
 
-// LogFile is the path of a log. Each write opens it anew, as in Redis, so that logrotate needs no signal.
+// LogFile is the path of a log. Each write opens it anew, as in Redis, so that logrotate needs no signal. The trace of a crash
+// goes to the file of the latest write, because a daemon has no standard error.
 type LogFile string
 
 func (path LogFile) Write(p []byte) (int, error) {
@@ -32,6 +35,7 @@ func (path LogFile) Write(p []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // without a free descriptor, the earlier file stays
 	n, err := f.Write(p)
 	return n, errors.Join(err, f.Close())
 }
@@ -69,7 +73,7 @@ func Announce(s *redisconf.Settings, out io.Writer, log *slog.Logger) {
 		say("unix")
 	}
 	if s.NotifySocket != "" {
-		if err := notify(s.NotifySocket); err != nil {
+		if err := notify(s.NotifySocket, "STATUS="+readyLine+"\nREADY=1\n"); err != nil {
 			log.Warn("systemd cannot be told that the node is ready", "error", err)
 		}
 	}
@@ -78,12 +82,39 @@ func Announce(s *redisconf.Settings, out io.Writer, log *slog.Logger) {
 	}
 }
 
-func notify(socket string) error {
+// A start asks systemd for askedTime at each askEvery.
+const askEvery, askedTime = 5 * time.Second, time.Minute
+
+// AskForTime keeps systemd from ending the start, until stop is called. Otherwise a long import would be killed and begun again for ever.
+func AskForTime(s *redisconf.Settings) (stop func()) {
+	if s.NotifySocket == "" {
+		return func() {}
+	}
+	var mu sync.Mutex
+	var stopped bool
+	var ask func()
+	ask = func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if !stopped {
+			_ = notify(s.NotifySocket, fmt.Sprintf("STATUS=Loading the data\nEXTEND_TIMEOUT_USEC=%d\n", askedTime.Microseconds())) // Announce reports a failure
+			time.AfterFunc(askEvery, ask)
+		}
+	}
+	ask()
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		stopped = true
+	}
+}
+
+func notify(socket, message string) error {
 	conn, err := net.Dial("unixgram", socket)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(conn, "STATUS="+readyLine+"\nREADY=1\n")
+	_, err = io.WriteString(conn, message)
 	return errors.Join(err, conn.Close())
 }
 

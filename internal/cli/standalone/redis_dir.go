@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ func (r redisDir) loaded() (string, error) {
 		}
 		return path, r.checkChoice(name)
 	}
-	return "", r.leftOut(r.dataFiles(), names[0])
+	return "", r.leftOut(r.fullFiles(), names[0])
 }
 
 // checkReadable returns an error if the directory of the append-only files cannot be read. dataFiles would overlook them.
@@ -59,7 +60,7 @@ func (r redisDir) checkChoice(chosen string) error {
 	isEmpty := func(name string) bool { return !r.hasData(name) }
 	switch {
 	case isEmpty(chosen):
-		return r.leftOut(slices.DeleteFunc(r.dataFiles(), isEmpty), chosen+", which has no keys")
+		return r.leftOut(r.fullFiles(), chosen+", which has no keys")
 	case r.AppendOnly:
 		return nil
 	}
@@ -76,6 +77,11 @@ func (r redisDir) checkChoice(chosen string) error {
 
 // hasData is false only for a file that is known to have no keys and no commands.
 func (r redisDir) hasData(name string) bool { return !redisfile.IsEmpty(filepath.Join(r.path, name)) }
+
+// fullFiles returns those of dataFiles that may have keys or commands.
+func (r redisDir) fullFiles() []string {
+	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return !r.hasData(name) })
+}
 
 // isOfAOF reports whether a name from dataFiles is that of an append-only file, or of a part of one.
 func (r redisDir) isOfAOF(name string) bool {
@@ -109,12 +115,15 @@ func (r redisDir) checkContent(path string) error {
 	return nil
 }
 
+// unfinishedFile matches the files that Redis leaves if it is killed during a save, a rewrite or the copy of a master. It never loads them.
+var unfinishedFile = regexp.MustCompile(`^temp-(\d+(\.\d+)?\.rdb|rewriteaof-(bg-)?\d+\.aof)$`)
+
 // dataFiles returns the names of the files that have data of Redis, by the settings or by their usual endings.
 func (r redisDir) dataFiles() []string {
 	names := []string{r.RDB, r.AOF, r.manifest()}
 	for _, pattern := range []string{"*.rdb", "*.aof", "*/*.incr.aof", "*/*.base.rdb", "*/*.base.aof"} {
 		matches, _ := fs.Glob(os.DirFS(r.path), pattern) // the patterns are valid
-		names = append(names, matches...)
+		names = append(names, slices.DeleteFunc(matches, unfinishedFile.MatchString)...)
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -21,7 +22,8 @@ const renewEvery = time.Hour
 
 // Dir is a directory that stays until Remove.
 type Dir struct {
-	Path string
+	Path   string
+	locked bool
 
 	mu      sync.Mutex
 	lock    *os.File    // guarded by mu; nil after Remove
@@ -38,12 +40,47 @@ func New(prefix string) (*Dir, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(path))
 	}
-	_ = syscall.Flock(int(lock.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) // on a file system without locks, the times protect it
-	d := &Dir{Path: path, lock: lock}
+	locked := syscall.Flock(int(lock.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) == nil // on a file system without locks, the times protect it
+	d := &Dir{Path: path, locked: locked, lock: lock}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.renewal = time.AfterFunc(renewEvery, d.renew)
 	return d, nil
+}
+
+// lockedSuffix ends the name of a directory from Scratch once it has its lock. Without the lock, such a directory has no owner any more.
+const lockedSuffix = ".locked"
+
+// Scratch is like New for files that are useless after their process has ended. It first removes those of killed processes of this user.
+func Scratch(prefix string) (*Dir, error) {
+	entries, _ := os.ReadDir(os.TempDir()) // New reports a missing directory
+	for _, e := range entries {
+		if e.IsDir() && strings.HasPrefix(e.Name(), prefix) && strings.HasSuffix(e.Name(), lockedSuffix) {
+			removeAbandoned(filepath.Join(os.TempDir(), e.Name()))
+		}
+	}
+	d, err := New(prefix)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.locked && os.Rename(d.Path, d.Path+lockedSuffix) == nil {
+		d.Path += lockedSuffix
+	}
+	return d, nil
+}
+
+func removeAbandoned(path string) {
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	var s syscall.Stat_t
+	if syscall.Fstat(int(f.Fd()), &s) == nil && int(s.Uid) == os.Getuid() && syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+		_ = os.RemoveAll(path) // the next call tries again
+	}
 }
 
 func (d *Dir) renew() {

@@ -43,3 +43,34 @@ func TestCleanersSpareADirectory(t *testing.T) {
 		}
 	})
 }
+
+// The files of a killed import must not fill the disk, and those of a running one must stay.
+func TestScratchRemovesOnlyAbandonedDirectories(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	open := func(make func(string) (*Dir, error), prefix string, killed bool) string {
+		d, err := make(prefix)
+		if err == nil {
+			t.Cleanup(func() { _ = d.Remove() }) // fails if it is killed
+			err = os.WriteFile(filepath.Join(d.Path, "file"), nil, 0o600)
+		}
+		if err == nil && killed {
+			err = d.lock.Close()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return d.Path
+	}
+	kept := []string{open(Scratch, "a-", false), open(New, "a-", true), open(Scratch, "b-", true)}
+	link := filepath.Join(os.TempDir(), "a-link"+lockedSuffix)
+	if err := os.Symlink(kept[1], link); err != nil {
+		t.Fatal(err)
+	}
+	abandoned := open(Scratch, "a-", true)
+	open(Scratch, "a-", false)
+	for _, path := range append(kept, link, abandoned) {
+		if _, err := os.Stat(filepath.Join(path, "file")); (err == nil) != (path != abandoned) {
+			t.Errorf("%s: %v, and only %s was abandoned", path, err, abandoned)
+		}
+	}
+}

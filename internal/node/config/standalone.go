@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// TemporaryName is a variable of redis-server that is no setting of a node.
+const TemporaryName = "QUORD_TEMPORARY"
+
 // LoadStandalone is like Load for a node in the place of redis-server. values has the settings that follow from those of Redis, by the
 // names of their flags. The environment may add others, but no address: node.Standalone has those.
 func LoadStandalone(values map[string]string, environ []string) (Serve, error) {
